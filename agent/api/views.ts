@@ -28,7 +28,8 @@ import { replicaCount } from '../state/replication.ts'
 
 /** Returns the API view of a task, without secret and internal fields. */
 export function taskView(state: State, row: TaskRow): Task {
-  const node = row.node === null ? undefined : state.nodes.get(row.node)
+  const cluster = state.workloads.get(row.workload)?.spec.cluster
+  const node = row.node === null || cluster ? undefined : state.nodes.get(row.node)
   const nameOf = (id: string | null) => id && (state.nodes.get(id)?.name ?? id)
   const { artifacts = null } = withFiles(row)
   return {
@@ -42,6 +43,7 @@ export function taskView(state: State, row: TaskRow): Task {
     node: row.node,
     node_name: nameOf(row.node),
     node_unreachable_since: (holdsResources(row.state) && node?.unreachable_since) || null,
+    ...(cluster && { cluster }),
     runtime: row.runtime,
     isolation: row.runtime && isolationOf(row.runtime),
     resources: row.resources,

@@ -150,6 +150,8 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     ...notebookHandlers(services, gateway.sessions),
     ...volumeHandlers(services),
     ...flowHandlers(services),
+    'computeDefault.get': ({ actor }) => services.computes.getDefault(actor),
+    'computeDefault.set': ({ actor, body }) => services.computes.setDefault(actor, body.cluster),
     'computes.check': ({ actor, params }) => services.computes.check(actor, params.compute),
     ...notificationHandlers(services),
     ...dataHandlers(services),

@@ -106,6 +106,7 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   },
   'prices.put': { gpu: 1.5 },
   ...exampleBodies,
+  'computeDefault.set': { cluster: 'local' },
   'environmentDefaults.set_user': { environment: 'example' },
   'environmentDefaults.set_cluster': { environment: null },
   'environmentSettings.set': { pip_index: 'https://mirror.lab/simple' },

@@ -56,7 +56,7 @@ import { moved, setOutputStorage } from './output-storage.ts'
 import { updatePublicAccess } from './rules/public-access.ts'
 import * as notifications from './rules/notifications.ts'
 import { recordTick } from '../kinds/schedule/state.ts'
-import { adopt } from './rules/remote.ts'
+import { adopt, selectCompute } from './rules/remote.ts'
 
 type Rule<C extends Command> = (tx: Transaction, command: C) => unknown
 type Rules = { [T in Command['type']]: Rule<Extract<Command, { type: T }>> }
@@ -156,6 +156,7 @@ const rules: Rules = {
   'node.certificate': authority.certificate,
   'kerberos.set': kerberos.set,
   'clusterKey.rotate': clusterKey.rotate,
+  'compute.select': selectCompute,
   'environment.select': selectEnvironment,
   'environment.settings': setSettings,
   'build.ensure': ensureBuild,

@@ -125,6 +125,8 @@ export type Command =
   | IdentityCommand
   | ResourceCommand
   | SelectEnvironment
+  /** Sets a user's default compute cluster. */
+  | { type: 'compute.select'; name: string; for_user: string }
   | KernelCommand
   | NotificationCommand
   | { type: 'publicAccess.update'; change: Partial<PublicAccessFields> }

@@ -77,6 +77,7 @@ export const computeCommand: KindCommand<'compute'> = {
         }),
       )
     checkVerb(group, tool)
+    useVerb(group, tool)
   },
 }
 
@@ -170,6 +171,24 @@ function checkVerb(group: Command, tool: Tool): void {
             .join(''),
         )
         if (findings.some(({ status }) => status === 'failed')) throw new Exit(1)
+      }),
+    )
+}
+
+function useVerb(group: Command, tool: Tool): void {
+  verb(group, 'use', 'Show or set your default compute cluster')
+    .argument('[name]', 'Name of the compute cluster, or "local"')
+    .action((cluster: string | undefined, options: CommonOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const chosen = await (cluster
+          ? client.call('computeDefault.set', { body: { cluster } })
+          : client.call('computeDefault.get', {}))
+        print(
+          tool.terminal,
+          options.output,
+          chosen,
+          () => `Default compute cluster: ${plain(chosen.cluster)}\n`,
+        )
       }),
     )
 }

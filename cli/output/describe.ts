@@ -54,7 +54,11 @@ export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {
 
 /** Returns the node's name. An unreachable node is marked, because the task's state may be stale. */
 const nodeOf = (task: Task): string | null =>
-  task.node_unreachable_since === null ? task.node_name : `${task.node_name} (unreachable)`
+  task.cluster && task.node
+    ? `${task.cluster} (via ${task.node_name})`
+    : task.node_unreachable_since === null
+      ? task.node_name
+      : `${task.node_name} (unreachable)`
 
 export const confirmDownHint = (node: string): string =>
   `Its tasks are on hold until it responds. If you are sure that the node is powered off, run: submarine node confirm-down ${plain(node)}`
@@ -85,6 +89,7 @@ export function experimentTable(terminal: Terminal, experiments: readonly Experi
     {
       title: 'NODE',
       cell: (e) =>
+        e.spec.cluster ??
         unique(e.nodes.map(({ name, unreachable }) => (unreachable ? `${name} (unreachable)` : name))),
     },
     {
@@ -113,6 +118,7 @@ function schedulingOf(spec: Experiment['spec']): [string, string][] {
     ['queue', queue + (team === undefined ? '' : ` (team ${team})`)],
     ['priority', priority ?? 'queue default'],
   ]
+  if (spec.cluster) rows.push(['compute cluster', spec.cluster])
   if (timeout_seconds !== undefined) rows.push(['timeout', formatDuration(timeout_seconds)])
   if (retries)
     rows.push(['retries', `${retries.limit} (initial backoff ${formatDuration(retries.backoff_seconds)})`])
@@ -190,7 +196,7 @@ function earlierTable({ tasks }: Experiment): string {
     [
       { title: 'TASK', cell: (one) => taskName(one.task) },
       { title: 'ATTEMPT', cell: (one) => String(one.attempt) },
-      { title: 'NODE', cell: (one) => one.node_name ?? one.node ?? '-' },
+      { title: 'NODE', cell: (one) => one.task.cluster ?? one.node_name ?? one.node ?? '-' },
       { title: 'ENDED', cell: (one) => one.finished_at },
       { title: 'EXIT', cell: (one) => String(one.exit_code ?? '-') },
       { title: 'REASON', cell: reasonOf },

@@ -26,7 +26,7 @@ const replicaColumns: Column<Endpoint['replicas'][number]>[] = [
   { title: 'REPLICA', cell: ({ id }) => id },
   { title: 'REVISION', cell: ({ revision }) => String(revision) },
   { title: 'STATE', cell: ({ state }) => state },
-  { title: 'NODE', cell: ({ node }) => plain(node ?? '-') },
+  { title: 'NODE', cell: ({ cluster, node }) => plain(cluster ?? node ?? '-') },
   { title: 'REASON', cell: ({ reason }) => plain(reason?.message ?? '-') },
 ]
 

@@ -12,11 +12,17 @@ const mostShown = 12
  * unfinished tasks.
  */
 export function explanationText(terminal: Terminal, why: Explanation, tasks: number): string {
+  if (why.cluster && tasks) return `${plain(remoteLine(why))}\n`
   const parts = why.placeable ? placementLines(why, 'Can be scheduled now') : pendingLines(terminal, why)
   const rest = tasks - why.placements.length
   if (why.placements.length && rest > 0)
     parts.push(`  and ${counted(rest, 'more task')} when capacity is available`)
   return parts.map((line) => `${line}\n`).join('')
+}
+
+function remoteLine({ cluster, placeable, reason }: Explanation): string {
+  if (reason) return `Pending reason: ${reason.message} (${reason.code})`
+  return `${placeable ? 'Can be submitted now' : 'Already submitted'} to compute cluster ${cluster}.`
 }
 
 function placementLines({ placements, nodes, help }: Explanation, head: string): string[] {

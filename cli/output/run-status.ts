@@ -123,7 +123,7 @@ export function savedOutputsText({ id, tasks, started_at }: Experiment): string 
 
 /** Returns one line with an experiment's state, its nodes and the reason. */
 export function stateLine(e: Experiment): string {
-  const where = e.tasks.flatMap((t) => (t.node ? [`${t.node_name}, ${runtimeOf(t)}`] : []))
+  const where = e.tasks.flatMap((t) => (t.node ? [`${t.cluster ?? t.node_name}, ${runtimeOf(t)}`] : []))
   const place = where.length ? ` on ${[...new Set(where)].join('; ')}` : ''
   const texts = [e.reason && (failedTasksText(e) ?? e.reason.message), oomWarning(e)].filter(Boolean)
   return plain(`${e.id}: ${e.state}${place}${texts.length ? `: ${texts.join(' ')}` : ''}`)

@@ -28,6 +28,7 @@ interface QueueOptions extends CommonOptions {
   defaultRuntime?: Limit
   constraint?: string[]
   constraints?: boolean
+  cluster?: string | false
   open?: boolean
   close?: boolean
 }
@@ -64,6 +65,8 @@ export function queueVerbs(program: Command, tool: Tool): void {
       constraintOption,
     )
     .option('--no-constraints', 'Remove all constraints')
+    .option('--cluster <name>', 'Compute cluster for work that names none')
+    .option('--no-cluster', "Use each user's default compute cluster")
     .option('--open', 'Accept new experiments')
     .option('--close', 'Reject new experiments (pending and running ones are not affected)')
     .action((name: string, options: QueueOptions) =>
@@ -99,6 +102,7 @@ function queueChange(options: QueueOptions): QueueInput {
     max_runtime: limitOrNull(maxRuntime),
     default_runtime: limitOrNull(defaultRuntime),
     constraints: options.constraints === false ? [] : constraint,
+    cluster: options.cluster === false ? null : options.cluster,
     open: close ? false : open,
   })
 }
@@ -116,6 +120,7 @@ const queueTable = (queues: readonly Queue[]) =>
       { title: 'MAX PRIORITY', cell: (q) => q.max_priority },
       { title: 'MAX RUNTIME', cell: (q) => runtime(q.max_runtime_seconds) },
       { title: 'DEFAULT RUNTIME', cell: (q) => runtime(q.default_runtime_seconds) },
+      ...(queues.some((q) => q.cluster) ? [{ title: 'CLUSTER', cell: (q: Queue) => q.cluster ?? '-' }] : []),
       { title: 'CONSTRAINTS', cell: (q) => plain(q.constraints.map(formatConstraint).join('; ')) || '-' },
     ],
     queues,

@@ -48,7 +48,7 @@ const columns: Column<Session>[] = [
   { title: 'NAME', cell: ({ owner, name, shared }) => `${owner}/${name}${shared ? ' (shared)' : ''}` },
   { title: 'ID', cell: ({ id }) => id },
   { title: 'STATE', cell: ({ state }) => state },
-  { title: 'NODE', cell: ({ node }) => node ?? '-' },
+  { title: 'NODE', cell: ({ cluster, node }) => cluster ?? node ?? '-' },
   {
     title: 'RESOURCES',
     cell: ({ resources }) => sizeText(resources) + (resources.gpu ? `, ${resources.gpu} GPU` : ''),

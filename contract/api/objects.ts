@@ -171,6 +171,7 @@ export const Task = z
     node_unreachable_since: Time.nullable().describe(
       'Set while the task holds resources on an unreachable node. The state is then the last known one.',
     ),
+    cluster: Name.optional().describe('The compute cluster that runs it. If set, `node` only supervises it.'),
     runtime: RuntimeName.nullable(),
     isolation: z.enum(['container', 'none']).nullable(),
     resources: Resources,

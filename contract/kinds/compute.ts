@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { line } from '../grammar/text.ts'
+import { line, Name } from '../grammar/text.ts'
 import { defineKind } from './define.ts'
 
 export const computeLimits = { settings: 50, credentialBytes: 64 << 10, agentUrls: 20 }
@@ -68,3 +68,8 @@ export const ComputeCheck = z.object({
   findings: z.array(ComputeFinding).nullable().describe('null until the check has finished.'),
 })
 export type ComputeCheck = z.output<typeof ComputeCheck>
+
+export const ComputeDefault = z.strictObject({
+  cluster: Name.describe('The name of a compute cluster, or `local`.'),
+})
+export type ComputeDefault = z.output<typeof ComputeDefault>

@@ -119,6 +119,7 @@ const Replica = z.object({
   revision: z.int(),
   state: z.enum(['pending', 'starting', 'ready', 'draining', 'failed', 'stopped']),
   node: z.string().nullable().describe('Name of its node.'),
+  cluster: Name.optional().describe('The compute cluster that runs it. If set, `node` only supervises it.'),
   reason: Reason.nullable(),
   created_at: Time,
   ready_at: Time.nullable(),

@@ -22,9 +22,9 @@ export const experimentOfTask = (task: string): string => task.replace(/-[^-]+-\
 export function summarizeTasks(tasks: readonly Task[]) {
   const task_counts: ExperimentSummary['task_counts'] = {}
   const nodes = new Map<string, ExperimentSummary['nodes'][number]>()
-  for (const { state, node: id, node_name, node_unreachable_since } of tasks) {
+  for (const { state, cluster, node: id, node_name, node_unreachable_since } of tasks) {
     task_counts[state] = (task_counts[state] ?? 0) + 1
-    if (id && !nodes.get(id)?.unreachable)
+    if (id && !cluster && !nodes.get(id)?.unreachable)
       nodes.set(id, { id, name: node_name ?? id, unreachable: node_unreachable_since !== null })
   }
   const pending = tasks.filter(({ state }) => state === 'Accepted' || state === 'Queued')

@@ -8,6 +8,10 @@ export const t = texts({
     'The form and the YAML stay in sync, so you can edit either. To submit from a terminal, run `submarine experiment submit -f spec.yaml`.',
     '表单与 YAML 保持同步，可任选其一编辑。如需在终端中提交，请运行 `submarine experiment submit -f spec.yaml`。',
   ],
+  submitsTo: [
+    (name: string) => `The experiment can be submitted to compute cluster ${name}.`,
+    (name) => `实验可提交到计算集群 ${name}。`,
+  ],
   startsOn: [
     (nodes: string) => `The experiment can start now on ${nodes}.`,
     (nodes) => `实验可立即在 ${nodes} 上启动。`,

@@ -135,6 +135,8 @@ export const t = texts({
   retriesHint: ['Maximum number of retries for a failed task', '任务失败后的最大重试次数'],
   queue: ['Queue', '队列'],
   queueHint: ['Queue to submit to', '要提交到的队列'],
+  cluster: ['Compute cluster', '计算集群'],
+  defaultCluster: ['Default', '默认'],
   defaultQueue: ['Default', '默认队列'],
   priority: ['Priority', '优先级'],
   priorityHint: ['Jobs with higher priority start first', '优先级高的先运行'],

@@ -218,6 +218,7 @@ export class Preparation {
     if (fields.length) {
       const asked = await readSpec(deps.cluster, actor, {
         name: 'files',
+        cluster: 'local',
         command: 'true',
         ...storages,
         ...pickFields(document, fields),

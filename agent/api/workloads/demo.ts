@@ -66,6 +66,7 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
       const program = { python: 'python3', node: inContainers ? 'node' : process.execPath }[language]
       const spec = {
         name: 'penguins',
+        cluster: 'local',
         tags: ['demo'],
         code: { upload: sha256 },
         command: [program, script],

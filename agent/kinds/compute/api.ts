@@ -1,14 +1,16 @@
 import type { Actor } from '../../../contract/index.ts'
-import type { ComputeCheck } from '../../../contract/kinds/compute.ts'
+import type { ComputeCheck, ComputeDefault } from '../../../contract/kinds/compute.ts'
 import { bearerTokenOf } from '../../api/access/actors.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { PolledJobs } from '../../api/polled-jobs.ts'
-import { type PutRequest, ResourceService } from '../../api/resources.ts'
-import type { ComputeRow } from '../../state/computes.ts'
+import { type PutRequest, ResourceService, findResource } from '../../api/resources.ts'
+import { computeName, type ComputeRow, isLocal } from '../../state/computes.ts'
 import type { Finding } from '../../submitters/interface.ts'
 import { credentialsOf } from '../../submitters/processes.ts'
 import { invalidField } from '../invalid-field.ts'
+import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
+import { userOf } from '../../api/data/sandboxes.ts'
 
 export class ComputeService extends ResourceService<'compute'> {
   readonly #deps: ServiceDeps
@@ -39,6 +41,24 @@ export class ComputeService extends ResourceService<'compute'> {
       ),
     )
     return { step, findings }
+  }
+
+  async getDefault(actor: Actor): Promise<ComputeDefault> {
+    authorizeOwn(actor, 'compute:read')
+    const { cluster } = this.#deps
+    await cluster.barrier()
+    return { cluster: cluster.state().users.get(userOf(actor))?.default_compute ?? 'local' }
+  }
+
+  /** It affects all of a user's jobs, so it needs the same permissions as the default environment. */
+  async setDefault(actor: Actor, ref: string): Promise<ComputeDefault> {
+    authorize(actor, 'environment:create')
+    authorizeOwn(actor, 'environment:edit')
+    const { cluster } = this.#deps
+    await cluster.barrier()
+    const name = isLocal(ref) ? 'local' : computeName(findResource(actor, cluster.state(), 'compute', ref))
+    await cluster.propose({ type: 'compute.select', name, for_user: userOf(actor) }, actor)
+    return { cluster: name }
   }
 
   protected override async prepare(actor: Actor, { fields, before }: PutRequest<'compute'>) {

@@ -87,6 +87,7 @@ const replicaView = ({ nodes }: State, { workload, task, revision, state }: Repl
   revision,
   state,
   node: nodes.get(task.node ?? '')?.name ?? null,
+  ...(workload.spec.cluster && { cluster: workload.spec.cluster }),
   reason: reasonView(task.reason),
   created_at: workload.created_at,
   ready_at: task.server?.since ?? null,

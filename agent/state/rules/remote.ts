@@ -72,3 +72,10 @@ export function adopt(
   }
   noticeDrained(tx, from)
 }
+
+export function selectCompute(
+  tx: Transaction,
+  { name, for_user }: Extract<Command, { type: 'compute.select' }>,
+): void {
+  tx.put('users', for_user, { ...tx.getOrThrow('users', for_user, 'user'), default_compute: name })
+}

@@ -11,6 +11,7 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import TextFields from '../../ui/TextFields.svelte'
+  import ClusterField from '../compute/ClusterField.svelte'
   import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
   import { bodyOf, formOf, scaleFields } from './form.ts'
@@ -62,6 +63,7 @@
   lacking={!form.name.trim()}
 >
   <TextFields bind:form {fields} />
+  <ClusterField bind:value={form.cluster} />
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form fields={codeFields} />
   <DialogCodeField

@@ -38,6 +38,7 @@
   {#if key === 'id'}<code>{one.id}</code>
   {:else if key === 'state'}<State state={one.state} />
   {:else if key === 'revision'}{one.revision}
+  {:else if key === 'node' && one.cluster}{one.cluster}
   {:else if key === 'node' && one.node}<a href={href('node', { name: one.node })}>{one.node}</a>
   {:else if key === 'created'}<Time at={one.created_at} relative />
   {:else if key === 'reason' && one.reason}<span class="whole">{sentence(one.reason)}</span>

@@ -6,10 +6,11 @@ export const scaleFields = { min_replicas: { label: t.min, hint: t.minHint }, ma
 
 /** Returns the values of the form, as text. */
 export function formOf(endpoint: Partial<Endpoint>) {
-  const { environment, command = '', resources = '' } = endpoint
+  const { cluster = '', environment, command = '', resources = '' } = endpoint
   return {
     name: endpoint.id ?? endpoint.model?.replace(/^.*\/|@.*$/g, '') ?? '',
     model: endpoint.model ?? '',
+    cluster,
     runtime: endpoint.runtime ?? '',
     environment: typeof environment === 'string' ? environment : '',
     image: typeof environment === 'object' ? environment.image : '',
@@ -48,6 +49,7 @@ export function bodyOf(form: Form, before: Partial<Endpoint>): EndpointInput {
   return {
     ...Deployment.parse(before),
     model: text('model'),
+    cluster: text('cluster'),
     runtime: text('runtime'),
     script: text('script'),
     command: text('command'),

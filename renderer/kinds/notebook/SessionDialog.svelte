@@ -10,6 +10,7 @@
   import { bytes } from '../../ui/format.ts'
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextFields from '../../ui/TextFields.svelte'
+  import ClusterField from '../compute/ClusterField.svelte'
   import DataFields from '../DataFields.svelte'
   import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
@@ -24,7 +25,7 @@
       memory: '8Gi',
       gpu: '0',
     },
-    ...{ environment: '', image: '', kernel: '', mounts: '', models: '', shared: '' },
+    ...{ cluster: '', environment: '', image: '', kernel: '', mounts: '', models: '', shared: '' },
   })
   let data = $state({ datasets: '', storages: '' })
   let codeField = $state<DialogCodeField>()
@@ -65,6 +66,7 @@
       name: form.name.trim(),
       resources: { ...(size ? sessionSizes[size as keyof typeof sessionSizes] : { cpu, memory }), gpu },
       environment: form.environment || (image ? { image } : undefined),
+      cluster: form.cluster || undefined,
       mounts: listFrom(form.mounts),
       kernel: { pip: requirementLines(form.kernel) },
       models: listFrom(form.models),
@@ -80,6 +82,7 @@
 
 <FormDialog title={t.start} verb={t.start} {close} {save} lacking={!form.name.trim()}>
   <TextFields bind:form {fields} />
+  <ClusterField bind:value={form.cluster} />
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form fields={more} />
   <DataFields bind:form={data} />

@@ -52,7 +52,7 @@
   {:else if key === 'state'}
     <State state={one.state} />
     <small>{one.stops_at ? t.stopsAt(clockTime(one.stops_at)) : one.reason && sentence(one.reason)}</small>
-  {:else if key === 'node'}{one.node ?? unknown}
+  {:else if key === 'node'}{one.cluster ?? one.node ?? unknown}
   {:else}{t.sizeOf(one.resources.cpu, bytes(one.resources.memory), one.resources.gpu)}{/if}
 {/snippet}
 {#snippet actions(one: Session)}

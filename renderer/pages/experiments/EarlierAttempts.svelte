@@ -34,7 +34,7 @@
     >{t.logOf(number)}</a
   >
 {/snippet}
-{#snippet node({ node_name }: EarlierAttempt)}{node_name ?? unknown}{/snippet}
+{#snippet node({ task, node_name }: EarlierAttempt)}{task.cluster ?? node_name ?? unknown}{/snippet}
 {#snippet why({ reason }: EarlierAttempt)}
   <span class="whole">{reason ? sentence(reason) : unknown}</span>
 {/snippet}

@@ -32,6 +32,7 @@
   const { cluster } = getConsole()
 
   const nodeNames = (experiment: ExperimentSummary) =>
+    experiment.spec.cluster ??
     nodesOf(experiment)
       .map((id) => cluster.nodeName(id))
       .join(', ')

@@ -60,8 +60,8 @@
   >
   <OomBadge of={task} />{/snippet}
 {#snippet node(task: Task)}
-  {#if task.node}<a href={href('node', { name: cluster.nodeName(task.node) ?? task.node })}
-      >{cluster.nodeName(task.node)}</a
+  {#if task.cluster}{task.cluster}{:else if task.node}<a
+      href={href('node', { name: cluster.nodeName(task.node) ?? task.node })}>{cluster.nodeName(task.node)}</a
     >
     {#if task.node_unreachable_since}
       <Badge tone="bad" icon={Unplug} title={t.lastKnownState}>

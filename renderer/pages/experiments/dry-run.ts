@@ -17,6 +17,7 @@ export function dryRunSummary(plan: Explanation | null): DryRunSummary {
     const why = plan.reason ?? plan.rules[0]
     return { text: t.wouldQueue(why ? sentence(why) : '…'), waits: true, notes: [] }
   }
+  if (plan.cluster) return { text: t.submitsTo(plan.cluster), waits: false, notes: [] }
   const names = new Map(plan.nodes.map(({ node, name }) => [node, name]))
   const nodes = [...new Set(plan.placements.map(({ node }) => names.get(node) ?? node))]
   const text = nodes.length ? t.startsOn(nodes.join(', ')) : t.startsNow

@@ -43,6 +43,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/volumes/, 'volumes'],
   [/^\/code/, 'code'],
   [/^\/array/, 'array'],
+  [/^\/cluster/, 'cluster'],
   [/^\/queue/, 'queue'],
   [/^\/priority/, 'priority'],
   [/^\/retries/, 'retries'],

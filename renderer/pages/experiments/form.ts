@@ -58,6 +58,7 @@ export interface FormValues {
   nodes: string
   replicas: string
   array: string
+  cluster: string
   queue: string
   priority: string
   retries: string
@@ -104,6 +105,7 @@ export const emptyForm = (): FormValues => ({
   nodes: '',
   replicas: '1',
   array: '',
+  cluster: '',
   queue: '',
   priority: '',
   retries: '',
@@ -131,6 +133,7 @@ function resourcesOf({ cpu, memory, gpus, gpuModel, gpuMemory, beside }: FormVal
 /** What the scheduler is told, as far as it is. */
 function schedulingOf({
   timeout,
+  cluster,
   queue,
   priority,
   retries,
@@ -141,6 +144,7 @@ function schedulingOf({
   const limit = numeric(retries)
   return given({
     timeout: timeout.trim(),
+    cluster,
     queue: queue.trim(),
     priority: priority.trim(),
     retries: beside.retries && limit !== '' ? { limit, ...beside.retries } : limit,
@@ -271,6 +275,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   env: ['env'],
   code: ['code'],
   array: ['array'],
+  cluster: ['cluster'],
   queue: ['queue'],
   priority: ['priority'],
   retries: ['retries'],
@@ -361,11 +366,12 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
   }
 }
 
-function fromScheduling({ queue, priority, retries, array }: ExperimentSpec): Partial<FormValues> {
+function fromScheduling({ cluster, queue, priority, retries, array }: ExperimentSpec): Partial<FormValues> {
   const indices = array && arrayText(array)
   const { limit, ...pauses } = retries ?? { limit: '' }
   const isUsual = JSON.stringify(pauses) === JSON.stringify(defaultBackoff)
   return {
+    cluster: cluster ?? '',
     queue: queue ?? '',
     priority: priority ?? '',
     retries: String(limit),

@@ -4,6 +4,7 @@
   import { formatDuration } from '../../../contract/grammar/duration.ts'
   import type { Queue } from '../../../contract/workload/scheduling.ts'
   import { getConsole } from '../../app/context.ts'
+  import ClusterField from '../../kinds/compute/ClusterField.svelte'
   import { classes, t } from '../../messages/queue.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
@@ -24,12 +25,14 @@
   let most = $state(before?.max_priority ?? 'high')
   let usual = $state(time(before?.default_runtime_seconds))
   let longest = $state(time(before?.max_runtime_seconds))
+  let cluster = $state(before?.cluster ?? '')
   let nodes = $state(before?.constraints.map(formatConstraint).join('\n') ?? '')
 
   async function save(): Promise<string | undefined> {
     await api.call('queues.put', {
       params: { queue: name },
       body: {
+        cluster: cluster || null,
         priority,
         max_priority: most,
         default_runtime: usual.trim() || null,
@@ -78,6 +81,7 @@
   <Field label={t.maxTimeLimit} at="/max_runtime" hint={t.noLimitHint}>
     {#snippet children(control)}<input {...control} bind:value={longest} placeholder="12h" />{/snippet}
   </Field>
+  <ClusterField bind:value={cluster} />
   <Field label={t.nodes} at="/constraints" hint={t.nodesHint}>
     {#snippet children(control)}
       <textarea {...control} rows="2" bind:value={nodes} spellcheck="false" placeholder="gpu.model = A100"

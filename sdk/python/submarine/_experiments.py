@@ -197,7 +197,7 @@ def create_experiment(
     `environment` is a name or {"image": ...}. `code` is a directory to upload, or the result of `upload_code`. Instead,
     the cluster can fetch `git` (URL or URL#REF) or `archive` (the URL or host path of a tar or zip file). `spec` takes the
     other fields of an experiment spec, such as resources="cpu=4, gpu=1", datasets=["imagenet:/data"] or nodes=2.
-    steps=[...] defines a pipeline, and sweep={...} a hyperparameter search.
+    steps=[...] defines a pipeline, and sweep={...} a hyperparameter search. cluster="NAME" chooses a compute cluster.
     """
     if [code, git, archive].count(None) < 2:
         raise TypeError("create_experiment takes only one of code, git and archive.")

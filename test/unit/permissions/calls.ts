@@ -95,6 +95,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'tokens.create': () => ({ body: { name: 'laptop', scopes: ['token:create'] } }),
   'experiments.share': () => ({ body: { visibility: 'everyone' } }),
   ...Object.fromEntries(Object.entries(exampleBodies).map(([name, body]) => [name, () => ({ body })])),
+  'computeDefault.get': () => ({}),
+  'computeDefault.set': () => ({ body: { cluster: 'local' } }),
   'environmentDefaults.set_user': () => ({ body: { environment: 'ana/example' } }),
   'environmentDefaults.set_cluster': () => ({ body: { environment: null } }),
   'environmentSettings.set': () => ({ body: {} }),

@@ -262,6 +262,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'environments.delete': '401 401 404 404 404 +   404 +   403 403',
   'environments.share': '401 401 404 404 404 +   404 +   403 403',
   'environments.versions': '401 401 404 404 404 +   404 +   403 403',
+  'computeDefault.get': '401 401 +   +   +   +   +   +   403 403',
+  'computeDefault.set': '401 401 403 +   +   +   +   +   403 403',
   'environmentDefaults.get': '401 401 +   +   +   +   +   +   403 403',
   'environmentDefaults.set_user': '401 401 403 404 404 +   404 +   403 403',
   'environmentDefaults.set_cluster': '401 401 403 403 403 403 403 +   403 403',
@@ -489,5 +491,6 @@ export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   'storages.login': ['storage:read'],
   'storages.check': ['storage:read'],
   'endpoints.put': ['endpoint:edit', 'experiment:create'],
+  'computeDefault.set': ['environment:edit'],
   'environmentDefaults.set_user': ['environment:edit'],
 }
