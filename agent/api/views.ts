@@ -45,7 +45,7 @@ export function taskView(state: State, row: TaskRow): Task {
     node_unreachable_since: (holdsResources(row.state) && node?.unreachable_since) || null,
     ...(cluster && { cluster }),
     runtime: row.runtime,
-    isolation: row.runtime && isolationOf(row.runtime),
+    isolation: row.runtime === 'remote' ? (row.isolation ?? null) : row.runtime && isolationOf(row.runtime),
     resources: row.resources,
     gpus: [...row.gpus],
     image_id: row.image_id ?? null,

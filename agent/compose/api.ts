@@ -4,7 +4,7 @@ import { hashPassword, verifyPassword } from '../pki/crypto/seal.ts'
 import type { UsageMeter } from '../gateway/usage-meter.ts'
 import { createHttp } from '../http/server.ts'
 import { upgradeToGateway } from '../http/gateway-path.ts'
-import { listenLoopback } from '../http/listeners.ts'
+import { isFromHelper, listenLoopback } from '../http/listeners.ts'
 import { createMonitor, type Monitor } from '../monitoring/monitor.ts'
 import { taskHost } from '../node/docker/spec.ts'
 import { runIn } from '../node/run-in.ts'
@@ -53,7 +53,7 @@ export async function openApi(
   wire: Wire,
   { cluster, admission, clusterKey, sealer, rotation, authority, demand, tracking, submitters }: Core,
   kept: BlobStores,
-  { runtimes, load, images, sandbox, syncNow, liveEventFiles, connect }: Host,
+  { runtimes, load, images, sandbox, syncNow, liveEventFiles, connect, remote }: Host,
   monitor: Monitor,
   meter: UsageMeter,
 ) {
@@ -132,7 +132,10 @@ export async function openApi(
   started.add(api, (it) => it.close())
   http.handle(api.handler)
   const upgrade = upgradeToGateway(gateway.listener)
-  http.http1.on('upgrade', upgrade)
+  http.http1.on('upgrade', (request, socket, head) => {
+    if (isFromHelper(request)) remote.accept(request, socket).catch(() => socket.destroy())
+    else upgrade(request, socket, head)
+  })
   started.add(listener, (it) => it.close())
   await listener.listen(address.host, address.port)
   const loopback =

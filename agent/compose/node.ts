@@ -24,6 +24,8 @@ import { oursOn } from '../node/ours.ts'
 import { TaskPorts } from '../node/ports/task-ports.ts'
 import { ProcessRuntime } from '../node/process/runtime.ts'
 import type { NodeReconciler } from '../node/reconcile.ts'
+import { RemoteRuntime } from '../node/remote/runtime.ts'
+import { AttemptFolders } from '../node/task/folders.ts'
 import type { Runtime } from '../node/runtime.ts'
 import { LiveEventFiles } from '../node/tfevents/live.ts'
 import { serveSyncRequests } from '../node/sync-requests.ts'
@@ -47,7 +49,7 @@ export async function openHost(
   { folder, options, log, started, address, host: brought, versions }: AgentContext,
   { space, nodes }: Stores,
   { peers, addresses, self, gate }: Wire,
-  { cluster, sealer }: Core,
+  { cluster, sealer, submitters }: Core,
   { blobs, incoming }: BlobStores,
 ) {
   const { docker, dockerSocket, processRuntime, defaultImage = null, share } = options
@@ -179,11 +181,15 @@ export async function openHost(
   if (brought.runtimes) runtimes.push(...brought.runtimes)
   else if (processRuntime)
     runtimes.push(new ProcessRuntime({ folder: join(dataDir, 'processes'), gpu: (uuid) => gpus.gpu(uuid) }))
+  const folders = new AttemptFolders(dataDir)
+  const remote = new RemoteRuntime({ cluster, owner: owner.cluster, submitters, folders, space, log })
+  runtimes.push(started.add(remote, (it) => it.close()))
   const ports = new TaskPorts()
   const connector = started.add(new Connector({ cluster, self, addresses, ports }), (it) => it.close())
   gate.tunnel = (socket, member) => void connector.accept(socket, member)
   return {
     ports,
+    remote,
     connect: connector.connect,
     reporter,
     heartbeat,

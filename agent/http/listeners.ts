@@ -25,6 +25,10 @@ export interface Patience {
 }
 const patience: Patience = { head: 20_000, idle: 120_000, check: 5_000 }
 
+/** Whether a request comes from the helper of a remote task. */
+export const isFromHelper = ({ url, headers }: IncomingMessage): boolean =>
+  url === '/remote/v1' && headers.upgrade === 'submarine-helper'
+
 const shouldUpgradeCallback = (request: IncomingMessage) => isForGateway(request) && isUpgrade(request)
 
 /** Creates the HTTP/1.1 and HTTP/2 servers. The handler is attached later, before the port opens. */
@@ -42,7 +46,12 @@ export function httpServers({ head, idle, check }: Patience = patience): {
   }
   // An image may be on its way for hours: how long a body may take is for the routes to say.
   const http1 = createHttp1(
-    { headersTimeout: head, requestTimeout: 0, connectionsCheckingInterval: check, shouldUpgradeCallback },
+    {
+      headersTimeout: head,
+      requestTimeout: 0,
+      connectionsCheckingInterval: check,
+      shouldUpgradeCallback: (request) => isFromHelper(request) || shouldUpgradeCallback(request),
+    },
     answer,
   )
   const http2 = createHttp2({ settings: { maxConcurrentStreams: 256 } }, answer)

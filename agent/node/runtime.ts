@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream'
 import type { ContainerAsks, StoredReason, Resources, RuntimeName, WindowSize } from '../../contract/index.ts'
 import { render } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
@@ -33,6 +34,8 @@ export interface Runtime {
   hasOwnNetwork?(asks: ContainerAsks): Promise<boolean>
   /** Returns how a running attempt is reached from this host. */
   network?(found: Found): Promise<TaskNetwork>
+  /** Copies the settled outputs of an attempt that runs elsewhere to its directory. Returns notes for its log. */
+  pullOutputs?(found: Found, options: { stableMs: number; fillMs?: number | undefined }): Promise<string[]>
   /** SIGTERM, then SIGKILL after the grace; resolves when it has ended. */
   stop(found: Found, graceSeconds: number): Promise<void>
   /** Forget an ended attempt: its container, its files outside the task folder. */
@@ -46,7 +49,11 @@ export interface Runtime {
   exec?(found: Found, asked: ExecRequest): Promise<Execution>
 }
 
+export type TaskSocket = Duplex & { readonly bytesRead: number }
+
 export interface TaskNetwork {
+  /** Set if the attempt runs elsewhere, and is reached only through its runtime. */
+  readonly dial?: (port: number, signal?: AbortSignal) => Promise<TaskSocket>
   /** The attempt's IP address, or null if it shares the host's network. */
   readonly address: string | null
   /** A process in its network namespace, if one is known. */
@@ -175,6 +182,10 @@ export interface Launch {
   readonly ownFolder: string
   /** The cluster's CA certificate, a file of this host that the task may read. */
   readonly caFile: string | null
+  /** Called with the reason why a remote task has not started yet. */
+  readonly onPending?: (reason: StoredReason) => void
+  /** Completes the launch of a remote task, once the addresses of its gang are known, by task ID. */
+  readonly withPeers?: (launch: Launch, addresses: ReadonlyMap<string, string>) => Promise<Launch>
   /** Called when its image has to be brought to this host first, and then as it comes. */
   readonly onPull?: (image: string, progress: { bytes: number; total: number | null }) => void
 }
@@ -188,6 +199,8 @@ export interface Found {
   readonly spool?: string
   /** Digest of the image it was made of, as the engine names it. */
   readonly imageId?: string
+  /** Set for a remote attempt, whose isolation depends on the engine. */
+  readonly isolation?: 'container' | 'none'
   /** null: created, but not started yet. */
   readonly startedAt: string | null
   readonly exit: Exit | null
@@ -199,6 +212,10 @@ export interface Exit {
   /** Set when it has no exit code of its own: what went wrong and what to do. */
   readonly failure: StoredReason | null
   readonly finishedAt: string
+  /** Lines for the end of the log. */
+  readonly notes?: readonly string[]
+  /** The final files of a remote attempt did not arrive, so its last sync stays. */
+  readonly outputsLost?: true
 }
 
 /** Thrown when an attempt cannot be started on this node. It carries the reason that users see. */

@@ -184,6 +184,7 @@ export class TaskRunner {
     const notes = ignored.map(
       (name) => `${name} in the spec was ignored: a task sees exactly the GPUs that are allocated to it`,
     )
+    notes.push(...(attempt.record.exit?.notes ?? []))
     if (attempt.savesOutputs) notes.push(...(await unsavedNotes(attempt, this.#context, signal)))
     const lastLine = await lastLogLine(attempt, this.#context).catch(() => undefined)
     const pending = attempt.record.startedAt

@@ -188,6 +188,8 @@ export interface TaskReport {
   readonly exit_code?: number | null
   /** A process of the attempt was killed for lack of memory. */
   readonly oom_killed?: true
+  /** The isolation that an external engine gave the attempt. */
+  readonly isolation?: 'container' | 'none'
   /** Digest of the image it runs, as the engine names it. */
   readonly image_id?: string
   readonly started_at?: string

@@ -10,6 +10,7 @@ import { kernels } from './kernels.ts'
 import { models } from './models.ts'
 import { mounts } from './mounts.ts'
 import { reasons } from './reasons.ts'
+import { remote } from './remote.ts'
 import { servers } from './servers.ts'
 import { scheduler } from './scheduler.ts'
 import { supervision } from './supervision.ts'
@@ -30,6 +31,7 @@ export const { message, render } = catalog({
   ...mounts,
   ...gangs,
   ...flows,
+  ...remote,
   ...servers,
   ...supervision,
   ...warnings,

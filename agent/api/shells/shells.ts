@@ -77,6 +77,12 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
       const node = task.node
       if (task.state !== 'Running' || node === null) throw notRunning(task)
       if (task.runtime === 'process') throw uncontained(task)
+      if (task.runtime === 'remote')
+        throw new ProblemError(
+          'unsupported',
+          `Cannot run a command in ${task.id}, because it runs on the compute cluster ${row.spec.cluster}.`,
+          { hint: 'Use the terminal of a notebook session there, or run the job with --cluster local.' },
+        )
       if (request.program === 'main' && !row.spec.interactive) throw notInteractive(row.id)
       const object = { kind: 'experiment', id: row.id }
       const text = message(request.command.length ? 'audit.command' : 'audit.shell', { task: nameOf(task) })

@@ -22,31 +22,33 @@ const inContainer = { tools: toolsPath, hostfile: '/run/submarine/hostfile', nod
 
 /**
  * Tells a task of a distributed experiment about its peers. Other launches are returned unchanged. Throws StartFailure;
- * the code `rank_port_taken` makes the cluster place the gang again.
+ * the code `rank_port_taken` makes the cluster place the gang again. `remote` has the addresses of remote tasks, by ID.
  */
 export async function withGang(
   launch: Launch,
   attempt: Attempt,
   context: RunnerContext,
   signal: AbortSignal,
+  remote?: ReadonlyMap<string, string>,
 ): Promise<Launch> {
   const { task, workload } = attempt
   const { rank, port, runtime } = task
   if (!isDistributed(workload.spec.type) || rank === undefined || port === undefined) return launch
   const framework = frameworks[workload.spec.type]
   const tasks = await placedTasks(attempt, context, !!framework.needsKey, signal)
-  const { ips, device } = await addressesOf(tasks, context)
+  const { ips, device } =
+    remote && tasks.length > 1 ? { ips: remote, device: undefined } : await addressesOf(tasks, context)
   const [first, ...others] = tasks.map((one) => memberOf(one, ips))
   const self = [first, ...others][rank]
   if (!first || !self) throw new Error(`rank ${rank} not found in ${workload.id}`)
-  if (!(await context.runtime.hasOwnNetwork?.(launch.asks)) && !(await isFree(port, '0.0.0.0')))
+  if (!remote && !(await context.runtime.hasOwnNetwork?.(launch.asks)) && !(await isFree(port, '0.0.0.0')))
     throw new StartFailure('rank_port_taken', message('gang.port_taken', { port }))
   const onHost = {
     tools: shippedFiles.tools,
     hostfile: path.join(launch.ownFolder, 'hostfile'),
     node: process.execPath,
   }
-  const seen = runtime === 'docker' ? inContainer : onHost
+  const seen = runtime === 'docker' || remote ? inContainer : onHost
   // A plain process has the host's name, and its peers' names do not resolve.
   const named = (member: Member) =>
     member === self && seen === onHost ? { ...self, name: 'localhost' } : member
@@ -134,7 +136,7 @@ const memberOf = (task: TaskRow, ips: GangAddresses['ips']): Member => ({
   name: taskName(task),
   role: task.role,
   index: task.index,
-  address: ips.get(task.node ?? '') ?? '127.0.0.1',
+  address: ips.get(task.id) ?? ips.get(task.node ?? '') ?? '127.0.0.1',
   port: task.port ?? 0,
   cpu: task.resources.cpu,
   memory: task.resources.memory,

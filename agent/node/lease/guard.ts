@@ -119,7 +119,7 @@ export class LeaseGuard implements Leases {
   #leaseOf(task: TaskRow): Lease | undefined {
     const workload = workloadOf(this.#options.cluster.state(), task.workload)
     const policy = workload?.loss_policy
-    if (!workload || policy?.kind !== 'lease') return undefined
+    if (!workload || policy?.kind !== 'lease' || task.runtime === 'remote') return undefined
     const { id, attempt, runtime, evict } = task
     const graceSeconds = Math.max(workload.grace_seconds, evict?.grace_seconds ?? 0)
     return { task: id, attempt, runtime: runtime ?? 'docker', seconds: policy.seconds, graceSeconds }

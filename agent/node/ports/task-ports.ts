@@ -1,7 +1,6 @@
-import type { Socket } from 'node:net'
 import { ProblemError } from '../../../contract/index.ts'
 import { attemptKey } from '../key.ts'
-import type { TaskNetwork } from '../runtime.ts'
+import type { TaskNetwork, TaskSocket } from '../runtime.ts'
 import { dialInside, dialTcp, listenerOf } from './sockets.ts'
 
 export const notRunning = (task: string) =>
@@ -22,7 +21,7 @@ export class TaskPorts {
   }
 
   /** Connects to a port of an attempt. Throws ProblemError `conflict`, or the signal's abort reason. */
-  async connect(task: string, attempt: number, port: number, signal?: AbortSignal): Promise<Socket> {
+  async connect(task: string, attempt: number, port: number, signal?: AbortSignal): Promise<TaskSocket> {
     const socket = await this.#attempts
       .get(attemptKey(task, attempt))
       ?.connect(port, signal)
@@ -42,7 +41,7 @@ export class AttemptPorts {
   /** The port of the attempt's server, once it has been ready. */
   serverPort: number | undefined
   readonly #locate: () => Promise<TaskNetwork>
-  readonly #sockets = new Set<Socket>()
+  readonly #sockets = new Set<TaskSocket>()
   readonly #refusing = new AbortController()
   #network: TaskNetwork | undefined
   #onIdle = () => {}
@@ -62,7 +61,7 @@ export class AttemptPorts {
   }
 
   /** Resolves to undefined if the attempt is being stopped. */
-  async connect(port: number, signal?: AbortSignal): Promise<Socket | undefined> {
+  async connect(port: number, signal?: AbortSignal): Promise<TaskSocket | undefined> {
     if (this.refusing.aborted) return undefined
     const socket = await (port === this.serverPort ? this.dial(port, signal) : this.#dialAny(port, signal))
     if (this.refusing.aborted) return void socket.destroy()
@@ -74,8 +73,9 @@ export class AttemptPorts {
   }
 
   /** Connects to the attempt's address. The connection does not delay a drain. */
-  async dial(port: number, signal?: AbortSignal): Promise<Socket> {
+  async dial(port: number, signal?: AbortSignal): Promise<TaskSocket> {
     const network = await this.#located()
+    if (network.dial) return network.dial(port, signal)
     const socket = await dialTcp(network.address ?? '127.0.0.1', port, signal)
     // The address of a container that has just ended may be another user's already.
     if (network.isAlive()) return socket
@@ -86,7 +86,7 @@ export class AttemptPorts {
   /** Returns whose processes listen on a port of the attempt's network. */
   async listenerOf(port: number): Promise<'task' | 'other' | 'none'> {
     const network = await this.#located()
-    return network.address ? 'task' : listenerOf(port, await network.pids())
+    return network.address || network.dial ? 'task' : listenerOf(port, await network.pids())
   }
 
   /** Refuses new connections. Resolves when the open ones have closed, after `ms`, or when `signal` aborts. */
@@ -107,12 +107,12 @@ export class AttemptPorts {
     for (const socket of this.#sockets) setTimeout(() => socket.destroy(), 1000).unref()
   }
 
-  async #dialAny(port: number, signal?: AbortSignal): Promise<Socket> {
+  async #dialAny(port: number, signal?: AbortSignal): Promise<TaskSocket> {
     const network = await this.#located()
     // The agent is root, so it must not lend its connections to the host's other services.
     if ((await this.listenerOf(port)) !== 'task') throw new Error('no process of the task listens on it')
     return this.dial(port, signal).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ECONNREFUSED') throw error
+      if (network.dial || error.code !== 'ECONNREFUSED') throw error
       return network.address ? dialInside(network, port) : dialTcp('::1', port, signal)
     })
   }

@@ -68,7 +68,7 @@ export class Attempt {
     const { exit, stopped, violation } = this.#record
     return this.workload.build
       ? exit?.exitCode === 0 && !stopped && !violation
-      : this.workload.kind !== 'replica'
+      : this.workload.kind !== 'replica' && !exit?.outputsLost
   }
 
   /** On disk when it resolves. Changes are written one after the other. */
@@ -120,6 +120,7 @@ export class Attempt {
       node: this.task.node ?? '',
       state,
       ...(this.#record.oomKilled ? { oom_killed: true } : {}),
+      ...(this.found?.isolation && { isolation: this.found.isolation }),
       ...(startedAt ? { started_at: milliseconds(startedAt) } : {}),
     }
   }

@@ -32,7 +32,7 @@ export async function provideInputs(
       const locate = async () => locateInput(blobs, await tasksOf(cluster, input.experiment), input)
       const found = await patiently(locate, context, signal)
       if (!found) throw new Error('The experiment or these outputs were deleted.')
-      const target = context.runtime.name === 'docker' ? input.target : linkTarget(input.target)
+      const target = context.runtime.name !== 'process' ? input.target : linkTarget(input.target)
       await mount(attempt, context, { ...found, target }, source, signal)
     } catch (error) {
       signal.throwIfAborted()
@@ -58,7 +58,7 @@ export async function provideModels(
       const view = await patiently(() => TreeView.open(context.blobs, tree), context, signal)
       const onProgress = (bytes: number) =>
         tell(() => message('start.fetching_model', { model, bytes, total: tree.bytes }))
-      const at = context.runtime.name === 'docker' ? target : linkTarget(target)
+      const at = context.runtime.name !== 'process' ? target : linkTarget(target)
       await mount(attempt, context, { view, path: '', target: at }, { ...source, onProgress }, signal)
     } catch (error) {
       signal.throwIfAborted()
@@ -107,7 +107,7 @@ const linkTarget = (target: string): string =>
 
 /** Returns the directory in which the step of a pipeline sees the outputs of earlier steps. */
 export const inputsDirectory = (runtime: string, codeFolder: string): string =>
-  runtime === 'docker' ? inputsPath : path.join(codeFolder, inputsPath)
+  runtime !== 'process' ? inputsPath : path.join(codeFolder, inputsPath)
 
 /** Returns SUBMARINE_MODEL: the directory of the first model, as the task sees it. */
 export function modelEnvironment(
@@ -117,7 +117,7 @@ export function modelEnvironment(
 ): Record<string, string> {
   if (!first) return {}
   const linked = path.join(codeFolder, linkTarget(first.target).slice('/code'.length))
-  return { SUBMARINE_MODEL: runtime === 'docker' ? first.target : linked }
+  return { SUBMARINE_MODEL: runtime !== 'process' ? first.target : linked }
 }
 
 /** Caches a part of a tree, and records its mount. `dataset` is the cache key of a dataset. */
@@ -146,7 +146,7 @@ export async function mountCached(
   target: string,
   fill: () => Promise<void>,
 ): Promise<void> {
-  if (runtime.name !== 'docker' && !isWithin(target, '/code'))
+  if (runtime.name === 'process' && !isWithin(target, '/code'))
     throw new Error('Without Docker, the target must be a relative path such as "model".')
   const { code, output } = folders.of(attempt.task.id, attempt.task.attempt)
   const others = (attempt.record.inputs ?? []).filter((bind) => bind.target !== target)
@@ -156,7 +156,7 @@ export async function mountCached(
   await makeMountPoint(
     { codeFolder: code, outputFolder: output },
     target,
-    runtime.name === 'docker' ? kind : { linkTo: cached },
+    runtime.name !== 'process' ? kind : { linkTo: cached },
   )
 }
 

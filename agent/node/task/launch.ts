@@ -16,6 +16,8 @@ import { baselineOf } from '../disk/usage.ts'
 import { withGang } from '../gang/member.ts'
 import { NoTicket } from '../kerberos/failure.ts'
 import { bootId } from '../process/proc.ts'
+import { serverPortOf } from '../remote/jobs.ts'
+import { resume } from '../remote/resume.ts'
 import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.ts'
 import { withVolumes } from '../volumes/volumes.ts'
 import type { Attempt } from './attempt.ts'
@@ -47,6 +49,11 @@ export async function launched(
   stop: AbortSignal,
 ): Promise<Found> {
   const { found, record, task } = attempt
+  if (task.runtime === 'remote') {
+    if (attempt.server) await attempt.save({ port: attempt.server.port ?? serverPortOf(task) })
+    if (record.phase === 'running' || task.state === 'Running')
+      return (attempt.found = await resume(attempt, context, signal))
+  }
   if (found && (found.startedAt !== null || found.exit)) return found
   if (record.phase === 'running' || task.state === 'Running') throw nothingLeft(record.bootId)
   const either = AbortSignal.any([signal, stop])
@@ -69,7 +76,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   if (attempt.record.phase !== 'preparing') await attempt.save({ phase: 'preparing' })
   const restored = await prepareFiles(attempt, context, signal)
   await context.volumes.open(attempt, context.runtime, signal)
-  await announce(attempt, context, signal)
+  if (attempt.record.token) await announce(attempt, context, signal)
   signal.throwIfAborted()
   const cache = cacheOf(attempt, context)
   const diskBaseline = baselineOf({ files: 0, layers: 0, inodes: 0 }, 0, levels)
@@ -80,6 +87,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
     cache,
     diskBaseline,
     restored,
+    ...(attempt.task.runtime === 'remote' && { preparedAt: new Date().toISOString() }),
   })
 }
 
@@ -88,7 +96,7 @@ function cacheOf(
   { workload: { owner, spec, build, session } }: Attempt,
   { cluster, runtime }: RunnerContext,
 ) {
-  if (build || session?.shared || session?.tensorboard) return undefined
+  if (runtime.name === 'remote' || build || session?.shared || session?.tensorboard) return undefined
   const uid = spec.user === 'root' ? 0 : uidOf(cluster.state(), owner)
   return cacheName(owner, runtime.name === 'process' ? 'process' : uid)
 }
@@ -137,7 +145,10 @@ async function start(
     tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either))
-  const member = await withGang(launchOf(attempt, context), attempt, context, either)
+  const withPeers = (launch: Launch, addresses?: ReadonlyMap<string, string>) =>
+    withGang(launch, attempt, context, either, addresses)
+  const alone = launchOf(attempt, context)
+  const member = runtime.name === 'remote' ? { ...alone, withPeers, onPending: tell } : await withPeers(alone)
   const planned = await withPythonServer(
     await withKernels(await withQuery(member, attempt, context), attempt),
     attempt,

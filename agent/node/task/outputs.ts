@@ -1,9 +1,11 @@
 import { chmod, lchown, mkdir, readdir } from 'node:fs/promises'
 import path from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { ProblemError } from '../../../contract/index.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
+import { unlessAborted } from '../../store/peer-io.ts'
 import { Provisional } from '../../store/provisional.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
@@ -20,7 +22,7 @@ export interface SavedOutputs extends Pick<Saved, 'tree' | 'changing' | 'unstabl
 }
 
 /** A task that already runs may save this many times its owner's storage quota, so that its results are not lost. */
-const quotaOverdraft = 2
+export const quotaOverdraft = 2
 
 /** Saves and replicates the outputs of a running attempt. */
 export async function syncOutputs(
@@ -28,7 +30,12 @@ export async function syncOutputs(
   context: RunnerContext,
   options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'signal'>,
 ): Promise<SavedOutputs> {
-  return replicated(await save(attempt, context, options), attempt, context, options.signal)
+  const pulling = attempt.found && context.runtime.pullOutputs?.(attempt.found, options)
+  const notes = pulling && (await unlessAborted(pulling, options.signal))
+  // Pulled files are new on this host, but have settled where they were written.
+  if (pulling) await delay(20, undefined, { signal: options.signal })
+  const saved = await save(attempt, context, pulling ? { ...options, stableMs: 1, fillMs: 0 } : options)
+  return replicated({ ...saved, notes: [...(notes ?? []), ...saved.notes] }, attempt, context, options.signal)
 }
 
 /**
@@ -114,7 +121,7 @@ async function save(
 ): Promise<SavedOutputs> {
   const { task, workload, record } = attempt
   const folder = folders.of(task.id, task.attempt)
-  const as_of = record.startedAt ?? new Date(0).toISOString()
+  const as_of = record.preparedAt ?? record.startedAt ?? new Date(0).toISOString()
   const row = cluster.state().tasks.get(task.id)
   const synced = row?.attempt === task.attempt ? row.artifacts : undefined
   const previous = synced ? { as_of, stored: 0, ...synced } : record.restored && { ...record.restored, as_of }

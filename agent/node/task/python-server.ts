@@ -13,7 +13,7 @@ export async function withPythonServer(launch: Launch, { workload, task }: Attem
   const source = path.join(launch.ownFolder, 'model_server.py')
   await copyFile(shippedFiles.pythonServer, source)
   await chmod(source, 0o644)
-  const target = task.runtime === 'docker' ? '/run/submarine/model_server.py' : source
+  const target = task.runtime !== 'process' ? '/run/submarine/model_server.py' : source
   return {
     ...launch,
     command: launch.command.map((word) => word.replaceAll(placeholder, target)),

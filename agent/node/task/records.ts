@@ -22,7 +22,7 @@ export interface AttemptRecord {
   readonly runtime: RuntimeName
   /** Absent: not noted. */
   readonly gpus?: readonly string[]
-  /** With which the task calls the API; the cluster knows only its digest. */
+  /** With which the task calls the API; the cluster knows only its digest. Empty after an adoption. */
   readonly token: string
   /** The boot of the host in which it was started. */
   readonly bootId: string
@@ -43,6 +43,8 @@ export interface AttemptRecord {
   /** Bytes of disk that the task requested. */
   readonly diskRequest?: number
   readonly diskBaseline?: Baseline
+  /** When the files of a remote attempt were prepared here. After an adoption, that is later than its start. */
+  readonly preparedAt?: string
   readonly owner?: string
   /** The outputs of an earlier attempt that it started with. */
   readonly restored?: StoredTree | undefined
@@ -84,7 +86,8 @@ export interface MountedVolume {
 export type StopCause = 'requested' | 'peer_failed' | 'timeout' | 'evicted' | 'lease'
 
 /** Returns the boot ID of the host at the time when an attempt started. */
-export const bootOf = (task: TaskRow, record?: AttemptRecord) => record?.bootId ?? task.boot_id ?? bootId()
+export const bootOf = (task: TaskRow, record?: AttemptRecord) =>
+  task.runtime === 'remote' ? bootId() : (record?.bootId ?? task.boot_id ?? bootId())
 
 export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | undefined): AttemptRecord {
   // What an earlier boot announced may have run, and there is nothing to ask any more.
@@ -97,7 +100,7 @@ export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | un
     runtime,
     gpus: task.gpus,
     diskRequest: task.resources.disk,
-    token: newToken(),
+    token: runtime === 'remote' && task.token_sha256 ? '' : newToken(),
     bootId: bootOf(task),
     phase: started ? 'running' : 'preparing',
     startedAt: found?.startedAt ?? task.started_at,

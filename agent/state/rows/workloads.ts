@@ -158,6 +158,8 @@ export interface TaskRow extends Versioned {
   readonly idle_since?: string | null
   /** A process of the newest attempt was killed for lack of memory. */
   readonly oom_killed?: boolean
+  /** The isolation that an external engine gave the attempt. */
+  readonly isolation?: 'container' | 'none'
   /** Failures that were tried again so far. */
   readonly retried?: number
   /** Not placed before: the pause after a failure. */

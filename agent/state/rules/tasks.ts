@@ -39,7 +39,8 @@ export function report(tx: Transaction, command: TaskReport): void {
       ...(results && { results }),
     }
     if (reason?.code === 'mount_unavailable') return mountUnavailable(tx, ended, command.node, reason)
-    if (reason?.code === 'rank_port_taken') return requeueUnstarted(tx, ended, reason)
+    if (reason?.code === 'rank_port_taken' || reason?.code === 'remote_not_submitted')
+      return requeueUnstarted(tx, ended, reason)
     const loss = lossOf(tx, command)
     return loss ? lose(tx, ended, loss) : endAttempt(tx, ended, { state, reason })
   }
@@ -61,7 +62,7 @@ function checkCurrent(task: TaskRow, command: TaskReport): void {
   if (command.attempt === task.attempt && task.node === null && task.attempt > 0)
     throw new ProblemError('stale_attempt', `Attempt ${task.attempt} of ${task.id} has already ended.`)
   if (task.runtime === 'remote' && command.node !== task.node)
- throw new ProblemError('stale_attempt', `${command.node} no longer supervises ${task.id}.`)
+    throw new ProblemError('stale_attempt', `${command.node} no longer supervises ${task.id}.`)
   if (command.attempt > task.attempt || command.node !== task.node)
     throw new ProblemError(
       'conflict',
@@ -120,6 +121,7 @@ function merge(task: TaskRow, command: TaskReport): TaskRow {
     boot_id: command.boot_id ?? task.boot_id ?? null,
     exit_code: command.exit_code ?? task.exit_code,
     ...(command.image_id === undefined ? {} : { image_id: command.image_id }),
+    ...(command.isolation && { isolation: command.isolation }),
     ...(command.oom_killed ? { oom_killed: true } : {}),
     started_at: command.started_at ?? task.started_at,
     log: command.log ?? task.log,

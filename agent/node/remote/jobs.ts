@@ -1,0 +1,24 @@
+// Maps tasks to the jobs of an engine. Every agent derives the same answer from the replicated state.
+import { hash } from 'node:crypto'
+import { holdsResources } from '../../../contract/index.ts'
+import type { State, TaskRow } from '../../state/state.ts'
+
+const isInArray = (task: TaskRow) => task.array_index !== undefined
+
+/** `owner` is the ID of our own cluster. */
+export const jobName = (owner: string, task: TaskRow): string =>
+  `submarine-${hash('sha256', `${owner} ${isInArray(task) ? task.id : task.workload} ${task.attempt}`).slice(0, 16)}`
+
+/** Returns the tasks of a task's job, including itself. */
+export function jobTasks({ workloads, tasks }: State, task: TaskRow): TaskRow[] {
+  if (isInArray(task)) return [task]
+  const all = workloads.get(task.workload)?.tasks.flatMap((id) => tasks.get(id) ?? []) ?? []
+  return all.filter(({ attempt }) => attempt === task.attempt)
+}
+
+export const runsRemotely = (task: TaskRow): boolean =>
+  task.runtime === 'remote' && holdsResources(task.state)
+
+/** Returns the port of a server that names none. It is below Linux's ephemeral ports. */
+export const serverPortOf = ({ id, attempt }: TaskRow): number =>
+  20_000 + (hash('sha256', `${id} ${attempt}`, 'buffer').readUInt32BE() % 10_000)

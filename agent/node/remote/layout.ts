@@ -1,0 +1,92 @@
+// The files, environment and command of a remote task. They follow those of a container (../docker/spec.ts).
+import { lstat } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { isWithin } from '../../../contract/index.ts'
+import { toolsPath } from '../../../contract/kernels/kernel.ts'
+import { shippedFiles } from '../../shipped-files.ts'
+import { firstBootstrap } from '../docker/bootstrap.ts'
+import { homeOf, personEnvironment } from '../docker/task-user.ts'
+import type { Bind, Launch } from '../runtime.ts'
+import { proxyVariables } from '../task/proxy.ts'
+import { stoppable } from '../task/stoppable.ts'
+import { threadEnvironment } from '../task/threads.ts'
+import { withTracking } from '../task/tracking.ts'
+import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
+import { workdirOf } from '../task/workdir.ts'
+import { latin1 } from './files.ts'
+
+export const secretsPath = '/run/secrets'
+const caPath = '/run/submarine/ca.pem'
+const sdkPath = `${toolsPath}/python`
+/** An empty directory at one of these paths would break the image. */
+const systemPath = /^\/(etc|bin|lib|run|var|usr(\/.*)?)?$/
+
+/** Returns what is copied to the task, in order. */
+export const copiesOf = (launch: Launch): Omit<Bind, 'readOnly'>[] => [
+  { source: launch.codeFolder, target: '/code' },
+  { source: launch.outputFolder, target: '/output' },
+  { source: shippedFiles.tools, target: toolsPath },
+  { source: join(shippedFiles.pythonSdk, 'submarine'), target: `${sdkPath}/submarine` },
+  ...(launch.caFile ? [{ source: launch.caFile, target: caPath }] : []),
+  ...(launch.secrets ? [{ source: launch.secrets.folder, target: secretsPath }] : []),
+  ...(launch.binds ?? []),
+  ...(launch.kernels?.binds ?? []),
+]
+
+/** Returns the directories that the engine must provide, besides the one for secrets. None contains another. */
+export async function directoriesOf(launch: Launch): Promise<string[]> {
+  const targets = new Set([homeOf(launch.person), dirname(caPath)])
+  for (const { source, target } of copiesOf(launch))
+    targets.add((await lstat(source)).isDirectory() ? target : dirname(target))
+  const all = [...targets].filter((one) => one !== secretsPath && !systemPath.test(one))
+  return all.filter((one) => !all.some((other) => other !== one && isWithin(one, other)))
+}
+
+export interface Site {
+  /** The prefix that the helper gives to `directories`, if it cannot use their real paths. */
+  readonly root: string
+  readonly directories: readonly string[]
+  readonly apiPort: number
+  readonly token: string
+}
+
+/** Returns the input of the helper's `start`. The image's own variables take precedence over `defaults`. */
+export function commandOf(launch: Launch, { root, directories, apiPort, token }: Site): object {
+  const isOurs = (path: string) => path === '/inputs' || directories.some((one) => isWithin(path, one))
+  const moved = (text: string) =>
+    text.replace(/(?<=^|[\s=:,<>('"])\/[\w./-]+/g, (path) => (isOurs(path) ? root + path : path))
+  const movedAll = (all: Record<string, string>) =>
+    Object.fromEntries(Object.entries(all).map(([name, value]) => [name, moved(value)]))
+  const { PATH: _path, ...person } = personEnvironment(launch.person)
+  const { secrets, resources } = launch
+  const env = {
+    ...movedAll({ PYTHONUNBUFFERED: '1', ...person, ...withoutDeviceVariables(launch.env) }),
+    ...Object.fromEntries(
+      Object.entries(withoutDeviceVariables(secrets?.env ?? {})).map(([name, value]) => [
+        name,
+        value.startsWith(secretsPath) ? root + value : value,
+      ]),
+    ),
+    ...(!resources.gpu && visibleDevices([], 'nvidia')),
+    ...(secrets && { SUBMARINE_SECRETS: root + secretsPath }),
+    SUBMARINE_OUTPUT: `${root}/output`,
+    SUBMARINE_CA: root + caPath,
+    SUBMARINE_API: `https://127.0.0.1:${apiPort}`,
+    SUBMARINE_TOKEN: token,
+  }
+  const { command, toAll } = stoppable(launch.command)
+  const cwd = workdirOf(launch) ?? (launch.withoutCode && !root ? '' : '/code')
+  return {
+    command: [...firstBootstrap(launch, true), ...(launch.entrypoint ?? []), ...command].map(moved),
+    toAll,
+    cwd: moved(cwd),
+    // The helper adds the SDK, because only the task's shell knows the image's PYTHONPATH.
+    env: { ...withTracking(env, ''), ...(!launch.env['PYTHONPATH'] && { PYTHONPATH: undefined }) },
+    sdk: root + sdkPath,
+    defaults: {
+      ...threadEnvironment(resources.cpu / (launch.processes ?? 1), launch.env),
+      ...proxyVariables(launch, env, {}),
+    },
+    inputs: (launch.binds ?? []).map(({ target }) => latin1(target)),
+  }
+}

@@ -1,0 +1,148 @@
+// Starts the task's command through run.sh, and records its output.
+import { execFileSync, spawn } from 'node:child_process'
+import { EventEmitter, once } from 'node:events'
+import fs from 'node:fs'
+import { Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import { memoryOf, processesOf, processOf, textOf } from './processes.mjs'
+
+const maxSpoolBytes = 2 * 1024 ** 3
+/** More than the longest line of the spool, which holds one read of a pipe. */
+const blockBytes = 128 * 1024
+
+const quote = (word) => `'${word.replaceAll("'", `'\\''`)}'`
+
+export class Command {
+  /** `waiting` for run.sh, then `ready`, `running` and `ended`. */
+  phase = 'waiting'
+  exitCode = null
+  #changes = new EventEmitter().setMaxListeners(0)
+  #state
+  #marker
+  #spool
+  #size = 0
+  /** The latest output that did not fit into the spool. */
+  #tail = []
+  #toAll = false
+
+  /** `marker` is an environment variable that only the task's processes have. */
+  constructor(state, marker, startsRunner) {
+    this.#state = state
+    this.#marker = marker
+    this.#spool = fs.openSync(`${state}/log`, 'wx+', 0o600)
+    for (const stream of ['o', 'e']) {
+      execFileSync('mkfifo', ['-m', '600', `${state}/${stream}`])
+      const pipe = new Socket({ fd: fs.openSync(`${state}/${stream}`, 'r+'), writable: false })
+      pipe.on('data', (bytes) => this.#record(stream, bytes))
+    }
+    if (startsRunner) spawn('/bin/sh', [`${import.meta.dirname}/run.sh`, state], { stdio: 'inherit' })
+    void this.#awaitRunner()
+  }
+
+  /** Waits for a condition for up to five seconds. */
+  async until(condition) {
+    const signal = AbortSignal.timeout(5000)
+    while (!condition() && !signal.aborted) await once(this.#changes, 'change', { signal }).catch(() => {})
+  }
+
+  /** Starts the command, at most once. The script holds secrets, so it is written next to the others. */
+  start({ command, toAll, cwd, env, defaults, sdk }, secrets) {
+    if (this.phase !== 'ready') return
+    const assign = ([name, value]) => `export ${quote(`${name}=${value}`)}`
+    const script = [
+      ...Object.entries(defaults).map((one) => `[ -n "$${one[0]}" ] || ${assign(one)}`),
+      ...Object.entries(env).map(assign),
+      `export PATH="$HOME/.local/bin:$PATH" PYTHONPATH="\${PYTHONPATH:+$PYTHONPATH:}"${quote(sdk)}`,
+      cwd ? `cd ${quote(cwd)} || exit` : `[ "$PWD" != / ] || cd /code`,
+      `echo $$ >${quote(`${this.#state}/pid`)}`,
+      `exec ${command.map(quote).join(' ')}\n`,
+    ]
+    fs.writeFileSync(`${secrets}/.start`, script.join('\n'), { mode: 0o600 })
+    fs.symlinkSync(`${secrets}/.start`, `${this.#state}/start`)
+    this.#toAll = toAll
+    this.#enter('running')
+    void this.#awaitExit(`${secrets}/.start`)
+  }
+
+  signal(name) {
+    for (const { pid } of this.#processes())
+      try {
+        if (name === 'SIGKILL' || this.#toAll || pid === this.#number('pid')) process.kill(pid, name)
+      } catch {
+        // The process has just ended.
+      }
+  }
+
+  counters() {
+    const all = this.#processes()
+    const sum = (of) => all.reduce((total, one) => total + of(one), 0)
+    if (all.length)
+      return { cpuSeconds: sum((one) => one.cpuSeconds), memory: sum((one) => memoryOf(one.pid)) }
+  }
+
+  /** Returns the chunks of output from a byte offset of the spool, as `[time, stream, base64]`. */
+  async log(offset) {
+    await this.until(() => this.#size > offset || this.phase === 'ended')
+    const block = Buffer.alloc(Math.min(blockBytes, this.#size - offset))
+    fs.readSync(this.#spool, block, 0, block.length, offset)
+    const next = offset + block.lastIndexOf('\n') + 1
+    const lines = block.toString().split('\n').slice(0, -1)
+    const end = this.phase === 'ended' && next === this.#size
+    const chunks = [...lines, ...(end ? this.#tail : [])].map((line) => JSON.parse(line))
+    return { chunks, next, end, dropped: end && this.#tail.length > 0 }
+  }
+
+  release() {
+    this.signal('SIGKILL')
+    if (fs.existsSync(this.#state)) fs.writeFileSync(`${this.#state}/released`, '')
+  }
+
+  #record(stream, bytes) {
+    if (this.phase === 'ended') return
+    const line = `${JSON.stringify([Date.now(), stream, bytes.toString('base64')])}\n`
+    if (this.#tail.length || !this.#append(line)) this.#tail = [...this.#tail.slice(-7), line]
+    this.#changes.emit('change')
+  }
+
+  #append(line) {
+    try {
+      if (this.#size > maxSpoolBytes || fs.writeSync(this.#spool, line) < line.length) return false
+    } catch {
+      return false
+    }
+    this.#size += line.length
+    return true
+  }
+
+  async #awaitRunner() {
+    while (!this.#number('runner')) await delay(50)
+    this.#enter('ready')
+  }
+
+  async #awaitExit(script) {
+    const runs = () => processOf(this.#number('runner'))
+    while (runs() && !this.#number('pid')) await delay(20)
+    fs.rmSync(script, { force: true })
+    while (runs()) await delay(100)
+    this.signal('SIGKILL')
+    // The pipes are read to their end meanwhile.
+    await delay(50)
+    await new Promise(setImmediate)
+    this.exitCode = this.#number('exit') ?? 137
+    this.#enter('ended')
+  }
+
+  #enter(phase) {
+    this.phase = phase
+    this.#changes.emit('change')
+  }
+
+  #processes() {
+    return this.phase === 'running' ? processesOf(this.#number('runner'), this.#marker) : []
+  }
+
+  #number(name) {
+    const text = textOf(`${this.#state}/${name}`)
+    return text ? Number(text) : undefined
+  }
+}
