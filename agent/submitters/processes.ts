@@ -5,6 +5,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { AgentOptions } from '../options.ts'
 import { shippedFiles } from '../shipped-files.ts'
 import { computeOf, type ComputeRow } from '../state/computes.ts'
+import { kerberosOf } from '../state/rules/kerberos.ts'
 import { resourceContext } from '../state/sealed.ts'
 import { theCluster } from '../state/state.ts'
 import { type Method, submitterLimits, SubmitterProcess } from './child-process.ts'
@@ -77,7 +78,9 @@ export class Submitters {
     if (this.#current.get(name) !== before) return this.#processOf(name)
     const state = this.#deps.cluster.state()
     const row = computeOf(state, name)
-    const key = JSON.stringify(row ? [row.created_at, row.version, agentFiles(state, row.spec)] : null)
+    const key = JSON.stringify(
+      row ? [row.created_at, row.version, kerberosOf(state), agentFiles(state, row.spec)] : null,
+    )
     if (before?.key === key && ((old && !old.ended) || performance.now() - before.at < restartMs))
       return before.child
     old?.kill()
@@ -97,6 +100,7 @@ export class Submitters {
       settings: spec.settings,
       credentials,
       trustsCredentials: trustComputeCredentials,
+      kerberos: kerberosOf(cluster.state()),
       helper: await helperOf(cluster.state(), spec),
     }
     if (this.#isClosed) throw new Error('The agent is stopping.')

@@ -19,7 +19,7 @@ type Names = readonly string[]
 /** `name value` pairs. They are lists because the order of an object's keys is easily lost. */
 type Pairs = readonly (readonly (string | number | null)[])[]
 
-const noun = (kind: string) => kind.replaceAll('_', ' ')
+const noun = (kind: string) => (kind === 'compute' ? 'compute cluster' : kind.replaceAll('_', ' '))
 const pairs = (all: Pairs, word: (name: string) => string, comma: string) =>
   all.map(([name, value]) => word(String(name)) + (value == null ? '' : ` ${value}`)).join(comma)
 const days = (seconds: number | null, unit: string, forever: string) =>

@@ -6,7 +6,6 @@ import { readKubeconfig } from './kubeconfig.ts'
 import { headlessService, indexedJob, keys, objectName, ownedBy, Settings, tokenFiles } from './objects.ts'
 import { jobOf, readReplicas } from './status.ts'
 
-// eslint-disable-next-line import-x/no-default-export
 export default function kubernetes(connection: Connection): Submitter {
   const { owner, helper, credentials, trustsCredentials } = connection
   const { data: settings, error } = Settings.safeParse(connection.settings)

@@ -3,7 +3,6 @@ import type { Connection, Submitter } from '../interface.ts'
 import { check, isRecentProbe } from './check.ts'
 import { Jobs } from './jobs.ts'
 
-// eslint-disable-next-line import-x/no-default-export -- The submitter interface requires it.
 export default function yarnSubmitter(connection: Connection): Submitter {
   const jobs = new Jobs(connection)
   return {
