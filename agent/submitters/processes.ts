@@ -56,7 +56,9 @@ export class Submitters {
   /** Throws ProblemError `invalid_request` if the submitter is missing or refuses the settings or credentials. */
   async validate(spec: Spec, credentials: Credentials): Promise<void> {
     const child = await this.#start(spec, credentials).catch((error: Error) => {
-      throw new ProblemError('invalid_request', error.message)
+      throw new ProblemError('invalid_request', error.message, {
+        hint: 'Correct the settings or credentials.',
+      })
     })
     child.kill()
   }

@@ -59,15 +59,21 @@ describe('compute clusters in the console', needs.chromium, () => {
     const { page } = visit
     const dialog = page.getByRole('dialog')
     const click = (name: string) => page.getByRole('button', { name, exact: true }).first().click()
-    const save = () => click('Save').then(() => dialog.waitFor({ state: 'hidden' }))
+    const save = () =>
+      dialog
+        .getByRole('button')
+        .last()
+        .click()
+        .then(() => dialog.waitFor({ state: 'hidden' }))
 
     await visit.goto('/computes?do=new')
     await dialog.getByLabel('Name', { exact: true }).fill('big')
     await dialog.getByLabel('Namespace').fill('ml')
-    await dialog.getByLabel('Kubeconfig').setInputFiles(await kubeconfig({ exec: { command: 'id' } }))
+    await dialog
+      .getByLabel('Kubeconfig')
+      .setInputFiles(await kubeconfig({ exec: { apiVersion: 'v1', command: 'id' } }))
     await click('Save')
-    await dialog.getByRole('alert').getByText('--trust-compute-credentials').waitFor()
-    await page.screenshot({ path: '/tmp/compute1.png' })
+    await dialog.getByRole('alert').getByText('uses "exec"').waitFor()
     await dialog.getByLabel('Kubeconfig').setInputFiles([])
     await dialog.getByLabel('Kubeconfig').setInputFiles(await kubeconfig({ token: 'hunter2' }))
     await save()
@@ -85,7 +91,6 @@ describe('compute clusters in the console', needs.chromium, () => {
     })
     await click('Check big')
     await dialog.getByText('ECONNREFUSED').waitFor()
-    await page.screenshot({ path: '/tmp/compute2.png' })
     expect(visit.faults).toEqual([])
   })
 })
