@@ -1,0 +1,280 @@
+// Three agents submit to a real Kubernetes, with the limited service account of the guide.
+import { cp, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import type { Experiment } from '../../../contract/index.ts'
+import { password } from '../../cluster/lab.ts'
+import { launch } from '../../e2e/browser.ts'
+import { allOf, needs } from '../../setup/needs.ts'
+import { presetPack } from '../environments/packs.ts'
+import { LabPage } from '../notebooks/lab-page.ts'
+import { exec, nodes, ServingCluster, small } from '../serving/cluster.ts'
+import { buildPythonImage, pythonImage } from '../serving/programs.ts'
+import { Kubernetes, needsKubernetes } from './kubernetes.ts'
+
+const slow = { timeout: 120_000, interval: 1000 }
+const secret = 'confidential'
+
+describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium), timeout: 400_000 }, () => {
+  let kubernetes: Kubernetes
+  let cluster: ServingCluster
+
+  const run = (name: string, script: string, ...options: string[]) => [
+    ...['run', '--cluster', 'big', '--name', name, ...small, ...options],
+    ...['--', 'sh', '-c', script],
+  ]
+  const experiment = (name: string) => cluster.hosts.json<Experiment>('experiment', 'get', name)
+  const log = (name: string) => cluster.cli('experiment', 'logs', name)
+  const kubectl = (args: string) => kubernetes.sh(`kubectl -n ml ${args}`)
+  const register = (name: string, ...options: string[]) =>
+    cluster.cli(
+      'compute',
+      'add',
+      name,
+      '--kubeconfig',
+      `${cluster.shared}/kubeconfig`,
+      '--namespace',
+      'ml',
+      ...options,
+    )
+  async function failure(args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await cluster.attempt(args)
+    expect(code, stdout + stderr).not.toBe(0)
+    return stdout + stderr
+  }
+  async function download(name: string): Promise<string> {
+    const directory = path.join(cluster.shared, name)
+    await cluster.cli('experiment', 'artifacts', name, '--download', directory)
+    return directory
+  }
+
+  beforeAll(async () => {
+    kubernetes = await Kubernetes.start()
+    cluster = await ServingCluster.start()
+    for (const node of nodes) await buildPythonImage(cluster.hosts.machine(node).engine.docker, '/usr/bin')
+    const { host, engine } = cluster.hosts.machine('gpu-1')
+    await kubernetes.importImage(await engine.docker.getImage(pythonImage).get())
+    await writeFile(path.join(cluster.shared, 'kubeconfig'), await kubernetes.connect(host.address))
+    for (const project of ['project', '../distributed/project'])
+      await cp(path.join(import.meta.dirname, project), cluster.project, { recursive: true })
+    await cluster.cli('environment', 'set', 'base', '--image', pythonImage)
+    await cluster.cli('environment', 'default', '--cluster', 'base')
+    await cluster.hosts.cli(['secret', 'set', 'key'], secret)
+    await register('big')
+  }, 1_200_000)
+  afterEach(() => expect.poll(() => kubernetes.objects(), slow).toBe(''), 150_000)
+  afterAll(async () => {
+    await kubernetes?.stop()
+    await cluster?.stop()
+  })
+
+  it('passes the check', async () => {
+    expect(await cluster.cli('compute', 'check', 'big')).toContain('A test pod reached an agent')
+  })
+
+  it('gives the same log, metrics and artifacts as Docker for one spec file', async () => {
+    async function resultsOn(compute: string) {
+      await cluster.cli('compute', 'use', compute)
+      await cluster.cli('experiment', 'submit', '-f', 'fit.yaml', '--code', '.', '--wait')
+      const { id, spec } = await experiment('fit')
+      const files = await exec('sh', ['-c', 'find . -type f | sort | xargs sha256sum'], {
+        cwd: await download(id),
+      })
+      return {
+        cluster: spec.cluster,
+        log: await log(id),
+        metrics: await cluster.cli('experiment', 'metrics', id),
+        files: files.stdout,
+      }
+    }
+    const [remote, local] = [await resultsOn('big'), await resultsOn('docker')]
+    expect(local).toEqual({
+      log: expect.stringContaining('step 2 weight 21.0'),
+      metrics: expect.stringMatching(/loss.* 3/),
+      files: expect.stringMatching(/^(?=.*weights.bin)(?=.*result.txt)/s),
+    })
+    expect(remote).toEqual({ ...local, cluster: 'big' })
+  })
+
+  it('trains with torchrun in two pods', async () => {
+    const options = ['--nodes', '2', '--memory', '1Gi', '--env', `PATH=${kubernetes.pytorch}/bin:/usr/bin`]
+    const output = await cluster.cli(...run('ddp', 'echo pod $(hostname); torchrun ddp.py', ...options))
+    expect(new Set(output.match(/pod sm-\S+/g)).size).toBe(2)
+    const losses = [...output.matchAll(/epoch \d loss ([\d.]+)/g)].map(([, loss]) => Number(loss))
+    expect(losses[5]).toBeLessThan((losses[0] ?? 0) / 100)
+    const weights = output.match(/weights \S+/g)
+    expect(weights).toEqual([weights?.[0], weights?.[0]])
+  })
+
+  it('keeps secrets out of Kubernetes, and saves the outputs of a stopped job', async () => {
+    const script = 'trap "echo saved >/output/last; exit" TERM; echo has ${#KEY}; sleep 600 & wait'
+    await cluster.cli(...run('stopped', script, '--secret', 'KEY=key', '--detach'))
+    await expect.poll(() => log('stopped'), slow).toContain('has 12')
+    expect(await kubectl('get jobs,pods -o yaml')).not.toContain(secret)
+    expect(
+      await kubectl(
+        "get secrets --template '{{range .items}}{{range .data}}{{base64decode .}}{{end}}{{end}}'",
+      ),
+    ).not.toContain(secret)
+    await cluster.cli('experiment', 'stop', 'stopped')
+    await expect.poll(() => cluster.cli('experiment', 'artifacts', 'stopped'), slow).toContain('last')
+  })
+
+  it('retries with the outputs of the failed attempt', async () => {
+    const script = 'cat /output/checkpoint || { echo epoch $((3 + 4)) >/output/checkpoint; exit 3; }'
+    expect(await cluster.cli(...run('retried', script, '--retries', '1'))).toContain('epoch 7')
+    expect((await experiment('retried')).tasks).toMatchObject([{ attempt: 2 }])
+  })
+
+  it('retries after its pod is deleted', async () => {
+    await cluster.cli(...run('evicted', 'echo begun; sleep 600', '--retries', '1', '--detach'))
+    await expect.poll(() => log('evicted'), slow).toContain('begun')
+    await kubectl('delete pods --all')
+    await expect
+      .poll(() => experiment('evicted'), slow)
+      .toMatchObject({ tasks: [{ attempt: 2, state: 'Running' }] })
+    await cluster.cli('experiment', 'stop', 'evicted')
+  })
+
+  it.each([
+    ['exit', 'exit 7', [], /exit (code )?7/],
+    ['slow', 'sleep 600', ['--timeout', '5s'], /time limit|timed out/i],
+    ['greedy', `python -c "b'x' * 2**30"`, [], /out of memory/i],
+  ])('explains the failure of the job "%s"', async (name, script, options, reason) => {
+    expect(await failure(run(name, script, ...options))).toMatch(reason)
+  })
+
+  it('explains why pods do not start, and gives up at the start deadline', async () => {
+    await cluster.cli(...run('large', 'true', '--gpu', '8', '--detach'))
+    await expect
+      .poll(() => cluster.cli('experiment', 'get', 'large'), slow)
+      .toContain('Insufficient nvidia.com/gpu')
+    await cluster.cli('experiment', 'stop', 'large')
+    await register('hasty', '--start-deadline', '30s')
+    const outputs = await Promise.all([
+      failure(run('late', 'true', '--cluster', 'hasty', '--gpu', '8')),
+      failure(run('typo', 'true', '--cluster', 'hasty', '--image', 'localhost/missing')),
+    ])
+    expect(outputs).toEqual([
+      expect.stringMatching(/unschedulable/i),
+      expect.stringMatching(/pull.*localhost\/missing/),
+    ])
+  })
+
+  it('serves an endpoint through every gateway', async () => {
+    await writeFile(path.join(cluster.shared, 'weights.txt'), 'one')
+    await cluster.cli('model', 'register', 'app', '--from', path.join(cluster.shared, 'weights.txt'))
+    await cluster.cli(
+      'serve',
+      'app',
+      '--cluster',
+      'big',
+      '--script',
+      'version.py',
+      '--image',
+      pythonImage,
+      ...small,
+    )
+    expect(await kubernetes.objects()).toContain('pod/')
+    for (const node of nodes) {
+      const response = await cluster.request(node, '/endpoints/admin/app/invocations', {
+        json: { inputs: [1] },
+      })
+      expect(await response.json()).toEqual({ predictions: 'one' })
+    }
+    await cluster.cli('endpoint', 'delete', 'app', '--yes')
+  })
+
+  describe('with JupyterLab', () => {
+    beforeAll(async () => {
+      await cluster.cli('environment', 'import', await presetPack('jupyterlab'))
+      await cluster.cli('environment', 'settings', '--jupyterlab', 'admin/jupyterlab')
+    }, 1_200_000)
+
+    it('runs a job in a kernel', async () => {
+      expect(
+        await cluster.cli(
+          ...run('kernel', 'papermill --version', '--environment', 'jupyterlab', '--memory', '512Mi'),
+        ),
+      ).toMatch(/2\.7.* from /)
+    })
+
+    it('opens a notebook, runs a cell in the pod and saves it', async () => {
+      const url = await cluster.cli('notebook', 'start', '--cluster', 'big', '--cpu', '1')
+      const browser = await launch()
+      onTestFinished(() => browser.close())
+      const page = await browser.newPage({ ignoreHTTPSErrors: true })
+      page.setDefaultTimeout(slow.timeout)
+      await page.request.post(`https://${new URL(url).hostname}:7460/api/v2/login`, {
+        data: { user: 'admin', password },
+      })
+      await page.goto(url)
+      const lab = new LabPage(page)
+      await lab.newNotebook()
+      await lab.run('import socket; print(6 * 7, socket.gethostname())')
+      await lab.output('42 sm-')
+      await lab.saveAs('study.ipynb')
+      await expect.poll(() => cluster.cli('notebook', 'list'), slow).toContain('study')
+      await cluster.cli('notebook', 'stop')
+    })
+  })
+
+  describe('neither duplicates nor loses a job', () => {
+    /** Starts a job, lets it finish after the fault, and checks that it ran once. */
+    async function survives(name: string, fault: (supervisor: string) => Promise<void>): Promise<void> {
+      const script = `echo before | tee -a /output/steps; until [ -e /tmp/go ]; do sleep 0.2; done
+        python -c 'import submarine; submarine.log_metric("late", 1)'; echo after | tee -a /output/steps`
+      await cluster.cli(...run(name, script, '--detach'))
+      await expect.poll(() => log(name), slow).toContain('before')
+      const pod = await kubectl('get pods -o name')
+      await fault((await experiment(name)).tasks[0]?.node_name ?? '')
+      await expect.poll(() => kubectl('get pods -o name'), slow).toBe(pod)
+      await kubectl(`exec ${pod} -c main -- touch /tmp/go`)
+      await succeedsOnce(name)
+      expect((await log(name)).match(/^(before|after)$/gm)).toEqual(['before', 'after'])
+      expect(await readFile(`${await download(name)}/steps`, 'utf8')).toBe('before\nafter\n')
+      expect(await cluster.cli('experiment', 'metrics', name)).toContain('late')
+    }
+    const succeedsOnce = (name: string) =>
+      expect.poll(() => experiment(name), slow).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
+
+    it('when the submitter is killed', () =>
+      survives('crash', async (supervisor) => {
+        const parent = `${cluster.hosts.machine(supervisor).agent?.pid}`
+        const find = async () =>
+          (await exec('pgrep', ['--parent', parent, '--full', 'submitters/k8s'])).stdout.trim().split('\n')
+        const killed = await find()
+        await exec('kill', ['-KILL', ...killed])
+        await expect.poll(find, slow).not.toEqual(killed)
+      }))
+
+    it('when the API server is down', () =>
+      survives('outage', async () => {
+        await kubernetes.duringOutage(async () => {
+          await cluster.cli(...run('meanwhile', 'true', '--detach'))
+          await expect
+            .poll(() => cluster.cli('experiment', 'get', 'meanwhile'), slow)
+            .toContain('Cannot reach Kubernetes')
+        })
+        await succeedsOnce('meanwhile')
+      }))
+
+    it('when the leader, which supervises the job, is killed and comes back', async () => {
+      const leader = await cluster.leader()
+      const others = nodes.filter((node) => node !== leader)
+      for (const node of others) await cluster.cli('node', 'cordon', node)
+      await survives('failover', async (supervisor) => {
+        expect(supervisor).toBe(leader)
+        for (const node of others) await cluster.cli('node', 'uncordon', node)
+        await cluster.hosts.killAgent(supervisor)
+        await expect
+          .poll(async () => (await experiment('failover')).tasks[0]?.node_name, slow)
+          .toBeOneOf(others)
+        cluster.hosts.restartAgent(supervisor)
+        // The old supervisor has looked at its leftovers by the time that it has run another job.
+        for (const node of others) await cluster.cli('node', 'cordon', node)
+        await cluster.cli(...run('returned', 'true'))
+      })
+    })
+  })
+})
