@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { Finding, Helper } from '../interface.ts'
 import { type Api, ignore } from './api.ts'
-import { helperPod, keys, objectName, ownedBy, type Settings } from './objects.ts'
+import { helperPod, keys, ownedBy, type Settings } from './objects.ts'
 import { readReplicas } from './status.ts'
 
 type Result = [status: Finding['status'], detail: string]
@@ -89,7 +89,7 @@ async function gpus(api: Api, resource: string): Promise<Result> {
 }
 
 async function probe(api: Api, settings: Settings, helper: Helper): Promise<Result> {
-  const name = objectName(`check-${randomBytes(6).toString('hex')}`)
+  const name = `submarine-check-${randomBytes(6).toString('hex')}`
   const job = await api.create('jobs', {
     metadata: { name },
     spec: {

@@ -3,7 +3,7 @@ import type { Connection, Submitter } from '../interface.ts'
 import { Api, ignore } from './api.ts'
 import { check } from './check.ts'
 import { readKubeconfig } from './kubeconfig.ts'
-import { headlessService, indexedJob, keys, objectName, ownedBy, Settings, tokenFiles } from './objects.ts'
+import { headlessService, indexedJob, keys, ownedBy, Settings, tokenFiles } from './objects.ts'
 import { jobOf, readReplicas } from './status.ts'
 
 export default function kubernetes(connection: Connection): Submitter {
@@ -33,8 +33,7 @@ export default function kubernetes(connection: Connection): Submitter {
       const service =
         (await api.create('services', headlessService(owner, job)).catch(ignore(409))) ??
         (await api.list('services', partOf(job.name)))[0]
-      if (!service)
-        throw new Error(`Service ${objectName(job.name)} exists, but does not belong to this cluster.`)
+      if (!service) throw new Error(`Service ${job.name} exists, but does not belong to this cluster.`)
       const stringData = { ...helper.files, ...tokenFiles(job) }
       await api
         .create('secrets', { metadata: ownedBy('Service', service), immutable: true, stringData })

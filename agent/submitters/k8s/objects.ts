@@ -30,9 +30,6 @@ const restricted = {
   securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
 }
 
-/** The name of a Service must start with a letter. */
-export const objectName = (job: string): string => `sm-${job}`
-
 /** Returns metadata with which Kubernetes deletes an object when its owner is gone. */
 export function ownedBy(kind: 'Service' | 'Job', { metadata: { name, uid, labels } }: Stored) {
   return {
@@ -45,7 +42,7 @@ export function ownedBy(kind: 'Service' | 'Job', { metadata: { name, uid, labels
 export function headlessService(owner: string, job: Job): object {
   const labels = { [keys.owner]: owner, [keys.job]: job.name, [keys.workload]: job.workload }
   return {
-    metadata: { name: objectName(job.name), labels },
+    metadata: { name: job.name, labels },
     spec: { clusterIP: 'None', selector: labels, publishNotReadyAddresses: true },
   }
 }
@@ -130,8 +127,6 @@ export function helperPod(
     restartPolicy: 'Never',
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    // The agent gives the command its grace period before it deletes the pod.
-    terminationGracePeriodSeconds: 2,
     imagePullSecrets: settings.image_pull_secret ? [{ name: settings.image_pull_secret }] : [],
     securityContext: {
       runAsNonRoot: true,

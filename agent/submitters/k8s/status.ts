@@ -68,9 +68,14 @@ function statusOf({ metadata, status }: Pod): Status {
     const end = containers.find((container) => container.name === name)?.state.terminated
     if (!end) continue
     const { exitCode, reason, message } = end
+    if (name === 'main' && reason === 'OOMKilled') return { state: 'ended', exitCode, cause: 'oom' }
     if (exitCode === 0) return { state: 'ended', exitCode }
-    const cause = name === 'main' && reason === 'OOMKilled' ? 'oom' : 'failed'
-    return { state: 'ended', exitCode, cause, detail: `The ${name} container ended: ${message ?? reason}` }
+    return {
+      state: 'ended',
+      exitCode,
+      cause: 'failed',
+      detail: `The ${name} container ended: ${message ?? reason}`,
+    }
   }
   if (phase === 'Running') return { state: 'running' }
 

@@ -11,7 +11,8 @@ const files = {
     if (process.argv[2] === '--probe') throw 'no route'
     console.log(fs.readFileSync(process.argv[3], 'utf8'))
     if (process.env.JOB_COMPLETION_INDEX !== '0') setInterval(() => {}, 1000)`,
-  'run.sh': 'id -u; df -m --output=size /dev/shm; [ $JOB_COMPLETION_INDEX = 0 ] && exit 3; sleep 600',
+  'run.sh':
+    'trap exit TERM; id -u; df -m --output=size /dev/shm; [ $JOB_COMPLETION_INDEX = 0 ] && exit 3; sleep 600 & wait',
 }
 const job = (role: Partial<JobRole>): Job => ({
   name: 'train',

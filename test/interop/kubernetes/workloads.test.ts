@@ -59,7 +59,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
       await cp(path.join(import.meta.dirname, project), cluster.project, { recursive: true })
     await cluster.cli('environment', 'set', 'base', '--image', pythonImage)
     await cluster.cli('environment', 'default', '--cluster', 'base')
-    await cluster.hosts.cli(['secret', 'set', 'key'], secret)
+    await cluster.hosts.cli(['secret', 'set', 'key', '--value-stdin'], secret)
     await register('big')
   }, 1_200_000)
   afterEach(() => expect.poll(() => kubernetes.objects(), slow).toBe(''), 150_000)
@@ -99,7 +99,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
   it('trains with torchrun in two pods', async () => {
     const options = ['--nodes', '2', '--memory', '1Gi', '--env', `PATH=${kubernetes.pytorch}/bin:/usr/bin`]
     const output = await cluster.cli(...run('ddp', 'echo pod $(hostname); torchrun ddp.py', ...options))
-    expect(new Set(output.match(/pod sm-\S+/g)).size).toBe(2)
+    expect(new Set(output.match(/pod submarine-\S+/g)).size).toBe(2)
     const losses = [...output.matchAll(/epoch \d loss ([\d.]+)/g)].map(([, loss]) => Number(loss))
     expect(losses[5]).toBeLessThan((losses[0] ?? 0) / 100)
     const weights = output.match(/weights \S+/g)
@@ -126,18 +126,20 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     expect((await experiment('retried')).tasks).toMatchObject([{ attempt: 2 }])
   })
 
-  it('retries after its pod is deleted', async () => {
-    await cluster.cli(...run('evicted', 'echo begun; sleep 600', '--retries', '1', '--detach'))
+  it('resumes from a last checkpoint after its pod is deleted', async () => {
+    const script =
+      'cat /output/last && exit; trap "echo saved >/output/last; exit" TERM; echo begun; sleep 600 & wait'
+    await cluster.cli(...run('evicted', script, '--retries', '1', '--detach'))
     await expect.poll(() => log('evicted'), slow).toContain('begun')
     await kubectl('delete pods --all')
     await expect
       .poll(() => experiment('evicted'), slow)
-      .toMatchObject({ tasks: [{ attempt: 2, state: 'Running' }] })
-    await cluster.cli('experiment', 'stop', 'evicted')
+      .toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 2 }] })
   })
 
   it.each([
-    ['exit', 'exit 7', [], /exit (code )?7/],
+    ['exit', 'exit 7', [], /Exited with code 7/],
+    ['gang', '[ $RANK = 0 ] && sleep 600', ['--nodes', '2'], /Rank 1 .*failed first/],
     ['slow', 'sleep 600', ['--timeout', '5s'], /time limit|timed out/i],
     ['greedy', `python -c "b'x' * 2**30"`, [], /out of memory/i],
   ])('explains the failure of the job "%s"', async (name, script, options, reason) => {
@@ -212,7 +214,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
       const lab = new LabPage(page)
       await lab.newNotebook()
       await lab.run('import socket; print(6 * 7, socket.gethostname())')
-      await lab.output('42 sm-')
+      await lab.output('42 submarine-')
       await lab.saveAs('study.ipynb')
       await expect.poll(() => cluster.cli('notebook', 'list'), slow).toContain('study')
       await cluster.cli('notebook', 'stop')
@@ -265,11 +267,17 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
       for (const node of others) await cluster.cli('node', 'cordon', node)
       await survives('failover', async (supervisor) => {
         expect(supervisor).toBe(leader)
+        // A second job is submitted, but cannot start before it is adopted.
+        await kubectl('cordon kube-1')
+        await cluster.cli(...run('waiting', 'test -e fit.py', '--detach'))
+        await expect.poll(() => kubectl('get pods'), slow).toContain('Pending')
         for (const node of others) await cluster.cli('node', 'uncordon', node)
         await cluster.hosts.killAgent(supervisor)
         await expect
           .poll(async () => (await experiment('failover')).tasks[0]?.node_name, slow)
           .toBeOneOf(others)
+        await kubectl('uncordon kube-1')
+        await succeedsOnce('waiting')
         cluster.hosts.restartAgent(supervisor)
         // The old supervisor has looked at its leftovers by the time that it has run another job.
         for (const node of others) await cluster.cli('node', 'cordon', node)
