@@ -15,6 +15,10 @@ import { moneyPerSecond } from '../state/rules/prices.ts'
 import { drainController } from './drains.ts'
 import { lossesDue } from './node-watch/losses.ts'
 import { remoteController } from './remote.ts'
+import { regroup } from '../recovery/regroup.ts'
+import { message } from '../../contract/messages/cluster.ts'
+import { jobOwner } from '../state/computes.ts'
+import { planRemote } from '../scheduler/remote.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const environment = { image: 'python:3.12' }
@@ -97,6 +101,7 @@ test.each<[string, () => unknown]>([
         reason: '',
         deadline: new Date(0).toISOString(),
         grace_seconds: null,
+        power_off: false,
       }),
   ],
   ['removed', () => propose({ type: 'node.remove', node: 'node-1', force: false })],
@@ -113,6 +118,23 @@ test.each<[string, () => unknown]>([
     { node: 'node-2', attempt: 1, state: 'Starting' },
   ])
   expect(() => report(id, { node: 'node-1', state: 'Failed' })).toThrow('no longer supervises')
+})
+
+test.each([
+  [true, 'c-1', ['task.adopt']],
+  [false, 'c-2', []],
+])('a restore adopts jobs only if it continues the old cluster (%s)', async (keepTokens, owner, steps) => {
+  await submit()
+  reconcile()
+  const at = new Date(world.now).toISOString()
+  const { state } = regroup(world.log.state, 1000, at, {
+    cluster: { id: 'c-2', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed', key: 'k' },
+    node: { name: 'new', address: 'new:7460' },
+    keepTokens,
+    event: { code: 'cluster.restored', text: message('cluster.restored', { at }) },
+  })
+  expect(jobOwner(state)).toBe(owner)
+  expect([...planRemote(state, calm(world.now))].map(({ type }) => type)).toEqual(steps)
 })
 
 test('quotas apply in the order of priority, and a dry run says so', async () => {
@@ -194,7 +216,9 @@ test('pipeline steps inherit the cluster', async () => {
   const pipeline = { name: 'p', environment, steps: [{ name: 'a', command: 'true', resources: 'gpu=8' }] }
   const check = (cluster: string) =>
     services.experiments.create(ana, { ...pipeline, cluster }, { dryRun: true })
-  await expect(check('local')).rejects.toThrow('Unschedulable')
+  await expect(check('local')).rejects.toMatchObject({
+    errors: [{ message: expect.stringContaining('Unschedulable') }],
+  })
   await check('big')
 })
 

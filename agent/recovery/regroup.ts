@@ -20,6 +20,7 @@ import {
 import { Transaction } from '../state/transaction.ts'
 import type { StoredEvent } from '../store/state-db.ts'
 import { isOnStorage, isStorageHolder } from '../state/output-storage.ts'
+import { isSupervised } from '../state/rules/remote.ts'
 
 /** Describes a single-member cluster that continues from a known state. */
 export interface NewGroup {
@@ -70,6 +71,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
     ...(retention && !group.restored && { retention }),
     ...(output_targets && { output_targets }),
     ...group.cluster,
+    compute_owner: group.keepTokens ? (row.compute_owner ?? row.id) : group.cluster.id,
     next_member: member + 1,
   })
   tx.event(group.event.code, { kind: 'cluster', id: group.cluster.id }, group.event.text)
@@ -216,11 +218,13 @@ function keepArchive(tx: Transaction, here: Here, restored: [node: string, count
 }
 
 /** What ran on a lost host, and what waits for code that was only there, will never end by itself. */
-function failLost(tx: Transaction, { event }: NewGroup, node: string): string[] {
+function failLost(tx: Transaction, { event, keepTokens }: NewGroup, node: string): string[] {
   const failed: string[] = []
   for (const { id } of tx.state.tasks.values()) {
     // Failing one of a gang may have ended others.
     const task = tx.getOrThrow('tasks', id, 'task')
+    // The new node adopts it, unless this is a new cluster, which the job does not trust.
+    if (keepTokens && isSupervised(task)) continue
     const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, event.text)
     if (!reason) continue
     tx.put('tasks', id, { ...task, state: 'Failed', reason, token_sha256: null, finished_at: tx.at })
@@ -231,14 +235,9 @@ function failLost(tx: Transaction, { event }: NewGroup, node: string): string[] 
   return failed
 }
 
-function reasonToFail(
-  tx: Transaction,
-  task: TaskRow,
-  node: string,
-  lost: Message,
-): StoredReason | undefined {
+function reasonToFail(tx: Transaction, task: TaskRow, node: string, lost: Message): StoredReason | undefined {
   if (holdsResources(task.state))
-    return task.node === node || task.runtime === 'remote'
+    return task.node === node
       ? undefined
       : { code: 'node_lost', text: message('lost.outcome', { cause: lost }) }
   const spec = tx.get('workloads', task.workload)?.spec

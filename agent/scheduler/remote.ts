@@ -37,7 +37,9 @@ export function* planRemote(before: State, surroundings: Surroundings): Generato
   for (const workload of active)
     for (const gang of pendingGangs(state, workload)) {
       const reason =
-        obstacleOf(state, workload, gang, now) ?? full.get(workload.cluster) ?? overTaskLimit(state, workload, gang.length)
+        obstacleOf(state, workload, gang, now) ??
+        full.get(workload.cluster) ??
+        overTaskLimit(state, workload, gang.length)
       // Smaller gangs must not keep a large one waiting forever.
       if (reason?.code === 'compute_full') full.set(workload.cluster, reason)
       const step = stepOf(workload, gang, reason ?? chooseSupervisor(state, surroundings) ?? noSupervisor)
@@ -53,7 +55,11 @@ const noSupervisor: StoredReason = { code: 'no_supervisor', text: message('pendi
 function stepOf({ id }: Workload, gang: readonly TaskRow[], outcome: string | StoredReason): RemoteStep {
   if (typeof outcome !== 'string') return { type: 'workload.wait', id, reason: outcome }
   const where = { node: outcome, runtime: 'remote', gpus: [] } as const
-  return { type: 'workload.place', id, placements: gang.map((task) => ({ task: task.id, attempt: task.attempt + 1, ...where })) }
+  return {
+    type: 'workload.place',
+    id,
+    placements: gang.map((task) => ({ task: task.id, attempt: task.attempt + 1, ...where })),
+  }
 }
 
 function activeInOrder(state: State, now: number): Workload[] {
@@ -61,13 +67,21 @@ function activeInOrder(state: State, now: number): Workload[] {
   return workloadRefs
     .find(state.workloads, 'remote:active')
     .flatMap(({ id, awaits }) => (awaits ? [] : (workloadOf(state, id) ?? [])))
-    .map((workload) => ({ workload, share: shares(`user:${workload.owner}`), at: Date.parse(workload.created_at) }))
+    .map((workload) => ({
+      workload,
+      share: shares(`user:${workload.owner}`),
+      at: Date.parse(workload.created_at),
+    }))
     .sort((a, b) => priorityOf(b.workload) - priorityOf(a.workload) || a.share - b.share || a.at - b.at)
     .map(({ workload }) => workload)
 }
 
 function lostSupervisors(state: State, { liveness }: Surroundings, workload: Workload): string[] {
-  const ids = new Set(tasksOf(state, workload).filter(isSupervised).flatMap(({ node }) => node ?? []))
+  const ids = new Set(
+    tasksOf(state, workload)
+      .filter(isSupervised)
+      .flatMap(({ node }) => node ?? []),
+  )
   return [...ids].filter((id) => {
     const node = state.nodes.get(id)
     return !node || !!node.cordon?.drain || liveness(id) === 'unreachable'
@@ -77,12 +91,18 @@ function lostSupervisors(state: State, { liveness }: Surroundings, workload: Wor
 /** Returns the ready node that supervises the fewest tasks. A cordoned node is the last resort. */
 function chooseSupervisor(state: State, { liveness, diskLow }: Surroundings): string | undefined {
   return [...state.nodes.values()]
-    .filter(({ id, inventory, cordon }) => inventory && !cordon?.drain && liveness(id) === 'ready' && !diskLow(id))
-    .map(({ id, member, cordon }) => ({ id, member, cordoned: Number(!!cordon), load: tasksOn(state, id).filter(isSupervised).length }))
+    .filter(({ id, cordon }) => !cordon?.drain && liveness(id) === 'ready' && !diskLow(id))
+    .map(({ id, member, cordon }) => ({
+      id,
+      member,
+      cordoned: Number(!!cordon),
+      load: tasksOn(state, id).filter(isSupervised).length,
+    }))
     .sort((a, b) => a.cordoned - b.cordoned || a.load - b.load || a.member - b.member)[0]?.id
 }
 
-const notBefore = (gang: readonly TaskRow[]) => Math.max(...gang.map(({ not_before }) => (not_before ? Date.parse(not_before) : 0)))
+const notBefore = (gang: readonly TaskRow[]) =>
+  Math.max(...gang.map(({ not_before }) => (not_before ? Date.parse(not_before) : 0)))
 
 /** The gangs that wait for a retry come last, so that they do not delay the rest of an array. */
 function pendingGangs(state: State, workload: Workload): TaskRow[][] {
@@ -93,7 +113,12 @@ function pendingGangs(state: State, workload: Workload): TaskRow[][] {
     .sort((a, b) => notBefore(a) - notBefore(b))
 }
 
-function obstacleOf(state: State, workload: Workload, gang: readonly TaskRow[], now: number): StoredReason | null {
+function obstacleOf(
+  state: State,
+  workload: Workload,
+  gang: readonly TaskRow[],
+  now: number,
+): StoredReason | null {
   if (notBefore(gang) > now) return verdicts.notBefore(notBefore(gang)).reason(workload)
   const running = tasksOf(state, workload).filter((task) => holdsResources(task.state)).length
   if (running >= (workload.array_limit ?? Infinity)) return verdicts.arrayLimit(workload).reason(workload)

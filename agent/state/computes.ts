@@ -2,7 +2,7 @@ import { type Actor, permits } from '../../contract/index.ts'
 import { localClusterNames } from '../../contract/kinds/compute.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { resourceRefs, resourceTarget, workloadRefs } from './references.ts'
-import type { ResourceRow, State, WorkloadRow } from './state.ts'
+import { type ResourceRow, type State, theCluster, type WorkloadRow } from './state.ts'
 
 export type ComputeRow = ResourceRow<SpecOf<'compute'>>
 
@@ -25,6 +25,12 @@ export const supervises = (state: State, node: string, row: ResourceRow): boolea
   state.tasks.some(
     (task) => task.node === node && state.workloads.get(task.workload)?.spec.cluster === computeName(row),
   )
+
+/** Returns the ID that marks our jobs on compute clusters. */
+export function jobOwner({ cluster }: Pick<State, 'cluster'>): string {
+  const row = cluster.get(theCluster)
+  return row?.compute_owner ?? row?.id ?? ''
+}
 
 export const isLocal = (name: string): boolean => localClusterNames.includes(name)
 

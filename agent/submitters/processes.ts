@@ -4,10 +4,13 @@ import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AgentOptions } from '../options.ts'
 import { shippedFiles } from '../shipped-files.ts'
+<<<<<<< HEAD
 import { computeOf, type ComputeRow } from '../state/computes.ts'
 import { kerberosOf } from '../state/rules/kerberos.ts'
+=======
+import { computeOf, type ComputeRow, jobOwner } from '../state/computes.ts'
+>>>>>>> 73a71f42 (compute: adopt remote jobs after a recovery; set the default in the console)
 import { resourceContext } from '../state/sealed.ts'
-import { theCluster } from '../state/state.ts'
 import { type Method, submitterLimits, SubmitterProcess } from './child-process.ts'
 import { agentFiles, helperOf } from './helper.ts'
 import type { Connection, Finding, Submitter } from './interface.ts'
@@ -98,7 +101,7 @@ export class Submitters {
   async #start(spec: Spec, credentials: Credentials): Promise<SubmitterProcess> {
     const { cluster, limits, trustComputeCredentials = false } = this.#deps
     const connection: Connection = {
-      owner: cluster.state().cluster.get(theCluster)?.id ?? '',
+      owner: jobOwner(cluster.state()),
       settings: spec.settings,
       credentials,
       trustsCredentials: trustComputeCredentials,

@@ -2,6 +2,14 @@ import { texts } from './language.ts'
 
 export const t = texts({
   create: ['Add compute cluster', '添加计算集群'],
+  myDefault: ['My default', '我的默认集群'],
+  makeDefault: ['Use by default', '设为默认'],
+  unsetDefault: ['Stop using by default', '取消默认'],
+  defaultSet: [
+    (name: string) => `Your default compute cluster is now ${name}`,
+    (name) => `你的默认计算集群现为 ${name}`,
+  ],
+  defaultNotSet: ['Failed to change your default', '无法更改默认集群'],
   empty: ['No compute clusters', '没有计算集群'],
   hint: [
     'Run your jobs on Kubernetes or YARN. An admin adds the cluster and shares it with its users.',

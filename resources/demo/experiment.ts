@@ -70,7 +70,7 @@ export interface Outcome {
   readonly experiment: string
   readonly state: Experiment['state']
   readonly node: string | null
-  readonly runtime: 'docker' | 'process' | null
+  readonly runtime: string | null
   readonly accuracy: number | null
   readonly artifacts: readonly string[]
   readonly seconds: number

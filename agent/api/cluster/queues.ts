@@ -16,7 +16,7 @@ import {
 import type { z } from 'zod'
 import { free, thePrices } from '../../state/rules/prices.ts'
 import { monthUseOf } from '../../state/rules/budget.ts'
-import { usageOf } from '../../state/rules/allocations.ts'
+import { heldBy } from '../../state/rules/allocations.ts'
 import { quotaOf } from '../../state/rules/fair-share.ts'
 import { storageOf, teamStorageOf } from '../../state/rules/storage.ts'
 import type { QueueRow, QuotaRow, State } from '../../state/state.ts'
@@ -234,7 +234,7 @@ const hundredths = (value: number) => Math.round(value * 100) / 100
 
 function quotaView(state: State, subject: string, row: QuotaRow, now: number): QuotaUse {
   const many = subject.endsWith(':*')
-  const { gpu: held, cpu, memory, disk, running } = usageOf(state, subject)
+  const { gpu: held, remoteGpu, cpu, memory, disk, running } = heldBy(state, subject)
   const gpu = hundredths(held)
   const { gpu_hours, money } = monthUseOf(state, subject, now)
   const storage = (subject.startsWith('user:') ? storageOf : teamStorageOf)(
@@ -251,7 +251,8 @@ function quotaView(state: State, subject: string, row: QuotaRow, now: number): Q
     gpu_hours_month: gpu_hours,
     money_month: money,
   }
-  const borrowed_gpu = many || subject === 'cluster' ? 0 : Math.max(0, hundredths(held - row.guaranteed_gpu))
+  const borrowed_gpu =
+    many || subject === 'cluster' ? 0 : Math.max(0, hundredths(held - remoteGpu - row.guaranteed_gpu))
   return { subject, ...row, use: many ? null : use, borrowed_gpu }
 }
 

@@ -93,28 +93,71 @@ export function checkRunnable(
   checkWithinQuota(state, { owner, team: spec.team ?? null }, gang)
 }
 
-// prettier-ignore
 const specRules = (spec: WorkloadSpec): Rule[] => [
   ['/type', ['mpi', 'spark', 'sql'].includes(spec.type), `experiments of type ${spec.type}`],
   ['/interactive', spec.interactive, 'interactive experiments', 'Omit -it'],
-  ['/volumes', volumeUses(spec).length, 'volumes, including the home volume', 'Read from a dataset and write to /output'],
-  ['/mounts', spec.mounts?.length, `host paths such as ${spec.mounts?.[0]?.path}`, 'Upload the files as a dataset'],
+  [
+    '/volumes',
+    volumeUses(spec).length,
+    'volumes, including the home volume',
+    'Read from a dataset and write to /output',
+  ],
+  [
+    '/mounts',
+    spec.mounts?.length,
+    `host paths such as ${spec.mounts?.[0]?.path}`,
+    'Upload the files as a dataset',
+  ],
   ['/devices', spec.devices?.length, 'host devices'],
   ['/capabilities', spec.capabilities?.length, 'added capabilities'],
   ['/user', spec.user, 'running as root', 'Install system packages in the image'],
   ['/network', spec.network && !hasPeers(spec), 'the host network'],
   ['/constraints', spec.constraints?.length, 'node constraints', 'Remove them'],
   ['/affinities', spec.affinities?.length, 'node preferences', 'Remove them'],
-  ['/secrets', spec.secrets?.some(({ ticket }) => ticket), 'Kerberos tickets', 'Mount the keytab as a file and call kinit'],
+  [
+    '/secrets',
+    spec.secrets?.some(({ ticket }) => ticket),
+    'Kerberos tickets',
+    'Mount the keytab as a file and call kinit',
+  ],
 ]
 
-// prettier-ignore
-const roleRules = (state: State, spec: WorkloadSpec, role: RoleSpec, submitter: string | undefined): Rule[] => [
-  ['/environment', role.image && imageToRun(state, role.image), `imported images such as ${role.image}`, 'Push the image to a registry that the cluster can reach and name it with --image'],
-  ['/environment', submitter === 'k8s' && !role.image, 'tasks without an image', 'Use --image or --environment'],
-  ['/command', !role.command.length && !role.entrypoint?.length, "running an image's own ENTRYPOINT or CMD", 'Give the full command'],
-  ['/resources', role.gpu, 'GPU shares, MIG profiles, or choosing GPUs by model or memory', 'Request only a number of GPUs'],
-  ['/kernel', submitter === 'yarn' && needsKernel(state, spec, role), 'kernels and notebooks', 'Use --no-kernel with packages that are already installed'],
+const roleRules = (
+  state: State,
+  spec: WorkloadSpec,
+  role: RoleSpec,
+  submitter: string | undefined,
+): Rule[] => [
+  [
+    '/environment',
+    role.image && imageToRun(state, role.image),
+    `imported images such as ${role.image}`,
+    'Push the image to a registry that the cluster can reach and name it with --image',
+  ],
+  [
+    '/environment',
+    submitter === 'k8s' && !role.image,
+    'tasks without an image',
+    'Use --image or --environment',
+  ],
+  [
+    '/command',
+    !role.command.length && !role.entrypoint?.length,
+    "running an image's own ENTRYPOINT or CMD",
+    'Give the full command',
+  ],
+  [
+    '/resources',
+    role.gpu,
+    'GPU shares, MIG profiles, or choosing GPUs by model or memory',
+    'Request only a number of GPUs',
+  ],
+  [
+    '/kernel',
+    submitter === 'yarn' && needsKernel(state, spec, role),
+    'kernels and notebooks',
+    'Use --no-kernel with packages that are already installed',
+  ],
 ]
 
 function needsKernel(

@@ -27,6 +27,8 @@ export interface ClusterRow extends Versioned {
   readonly leader?: string
   /** ID of the environment for users who have no default of their own. */
   readonly default_environment?: string | null
+  /** The ID that marks its jobs on compute clusters. A recovery changes `id`, but not this. Default: `id`. */
+  readonly compute_owner?: string
   readonly environment_settings?: EnvironmentSettings
   /** The owner of each origin, as `USER/` or `USER/SHARED-SESSION`. Entries are never removed or reordered. */
   readonly session_origins?: readonly string[]

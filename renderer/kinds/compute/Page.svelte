@@ -3,19 +3,38 @@
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/computes.ts'
   import Button from '../../ui/Button.svelte'
+  import { Reading } from '../../ui/read.svelte.ts'
   import ResourcePage from '../ResourcePage.svelte'
   import CheckDialog from './CheckDialog.svelte'
   import ComputeDialog from './ComputeDialog.svelte'
   import { icon } from './icon.ts'
 
-  const { login } = getConsole()
+  const { api, login, notices } = getConsole()
   const columns = $derived([
     { key: 'submitter', title: t.submitter, cell: submitter },
+    ...(login.may('computeDefault.set') ? [{ key: 'default', title: t.myDefault, cell: choice }] : []),
     ...(login.isAdmin ? [{ key: 'check', title: t.check, cell: check, quiet: true }] : []),
   ])
   let checked = $state<string>()
+  const usual = new Reading(() => api.call('computeDefault.get', {}))
+  void usual.refresh()
+
+  async function setDefault(cluster: string) {
+    await notices.outcome(
+      () => api.call('computeDefault.set', { body: { cluster } }),
+      t.defaultSet(cluster),
+      t.defaultNotSet,
+    )
+    await usual.refresh()
+  }
 </script>
 
+{#snippet choice({ name }: Compute)}
+  {@const isDefault = usual.value?.cluster === name}
+  <Button small onclick={() => void setDefault(isDefault ? 'local' : name)}
+    >{isDefault ? t.unsetDefault : t.makeDefault}</Button
+  >
+{/snippet}
 {#snippet submitter(one: Compute)}{one.submitter}
   <code>{one.settings.namespace ?? one.settings.url}</code>{/snippet}
 {#snippet check({ name }: Compute)}

@@ -55,7 +55,9 @@
       <RichText text={t.endsBy}>{#snippet when()}<Time at={endsBy} />{/snippet}</RichText>
     </li>
   {/if}
-  {#if names.length}
+  {#if experiment.spec.cluster}
+    <li><RichText text={t.on} nodes={experiment.spec.cluster} /></li>
+  {:else if names.length}
     <li>
       <RichText text={t.on}>
         {#snippet nodes()}

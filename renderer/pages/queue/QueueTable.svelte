@@ -60,7 +60,9 @@
 {#snippet most(queue: Queue)}{classes[queue.max_priority]}{/snippet}
 {#snippet usual(queue: Queue)}{span(queue.default_runtime_seconds)}{/snippet}
 {#snippet longest(queue: Queue)}{span(queue.max_runtime_seconds)}{/snippet}
-{#snippet nodes({ constraints }: Queue)}{constraints.map(formatConstraint).join('; ') || t.allNodes}{/snippet}
+{#snippet nodes({ cluster, constraints }: Queue)}{[cluster ?? [], ...constraints.map(formatConstraint)]
+    .flat()
+    .join('; ') || t.allNodes}{/snippet}
 {#snippet change(queue: Queue)}
   <span class="actions">
     {#if queue.open}
