@@ -199,7 +199,10 @@ export class TaskRunner {
     const { timing, api, cluster, node } = this.#context
     const [publicUrl] = publicAccessOf(cluster.state()).urls
     const address = publicUrl ? new URL(publicUrl).host : cluster.state().nodes.get(node)?.address
-    const rewrite = (line: string) => withConsoleLinks(line, api.url, address)
+    // A remote task reaches the API through a loopback port that its helper chose.
+    const relayIn = (line: string) =>
+      this.#attempt.task.runtime === 'remote' ? /https:\/\/127\.0\.0\.1:\d+/.exec(line)?.[0] : undefined
+    const rewrite = (line: string) => withConsoleLinks(line, relayIn(line) ?? api.url, address)
     let progressed = false
     const onProgress = () => (progressed = true)
     const collector = new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress, rewrite })

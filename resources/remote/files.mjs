@@ -57,8 +57,8 @@ export class Files {
   }
 
   /** Lists /output and /code, parents first. With `only`, it lists the directories and the names that contain it. */
-  async list(only = '') {
-    const [entries, directories] = [[], ['/output', '/code']]
+  async *list(only = '') {
+    const directories = ['/output', '/code']
     let size = 0
     for (const directory of directories)
       for (const one of await this.#children(directory)) {
@@ -66,12 +66,13 @@ export class Files {
         if (this.excluded.has(path) || !(one.isDirectory() || one.name.includes(only))) continue
         const entry = await this.#entry(path).catch(() => {})
         if (!entry) continue
-        size += Buffer.byteLength(JSON.stringify(entry))
-        if (size > maxListBytes) return { entries, complete: false }
-        entries.push(entry)
+        const line = `${JSON.stringify(entry)}\n`
+        size += line.length
+        if (size > maxListBytes) return yield 'truncated'
+        yield line
         if (entry.type === 'directory') directories.push(path)
       }
-    return { entries, complete: true }
+    yield 'complete'
   }
 
   /** Sends a part of a file. If its time is no longer `mtime`, an extra byte makes the agent discard the copy. */

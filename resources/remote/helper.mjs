@@ -6,6 +6,7 @@ import { performServerHandshake } from 'node:http2'
 import { connect } from 'node:net'
 import path from 'node:path'
 import { json } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { agents, dial, probe, relayApi, splice } from './agents.mjs'
@@ -58,7 +59,10 @@ const operations = {
   counters: () => command.counters(),
   log: ({ offset }) => command.log(offset),
   put: (entry, stream) => files.put(entry, stream.iterator({ destroyOnReturn: false })),
-  list: ({ only }) => files.list(only),
+  list({ only }, stream) {
+    stream.resume().respond()
+    return pipeline(files.list(only), stream)
+  },
   get: (range, stream) => files.get(range, stream),
   async connect({ port }, stream) {
     const socket = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true })

@@ -26,7 +26,10 @@ async function run(script: string): Promise<string> {
   await mkdir(at('project'), { recursive: true })
   await writeFile(at('project', 'train.sh'), script)
   const env = { HOME: lab.folder, SUBMARINE_ADDRESS: (await lab.leader()).url, SUBMARINE_TOKEN: lab.token }
-  const ended = await runCli(['run', '-d', '--cluster', 'big', '--', 'sh', 'train.sh'], { env, cwd: at('project') })
+  const ended = await runCli(['run', '-d', '--cluster', 'big', '--', 'sh', 'train.sh'], {
+    env,
+    cwd: at('project'),
+  })
   expect(ended).toMatchObject({ code: 0 })
   return ended.stdout.trim()
 }
@@ -49,7 +52,9 @@ afterAll(async () => {
 })
 
 test('a job returns its log and outputs, and the next one gets them with its secrets and the API', async () => {
-  const id = await run(`echo out; printf '1%%\\r100%%\\n' >/dev/stderr; echo weights >模型.pt; head -c 30000000 /dev/zero >$SUBMARINE_OUTPUT/large`)
+  const id = await run(
+    `echo out; printf '1%%\\r100%%\\n' >/dev/stderr; echo weights >模型.pt; head -c 30000000 /dev/zero >$SUBMARINE_OUTPUT/large`,
+  )
   expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ isolation: 'none' }] })
   expect((await linesOf(id)).sort()).toEqual(['100%', 'out'])
   expect((await filesOf(id)).sort()).toEqual(['large', '模型.pt'])
@@ -58,7 +63,7 @@ test('a job returns its log and outputs, and the next one gets them with its sec
   const next = await submit(
     `wc -c <in/large; echo "$KEY" "$(cat /run/secrets/key)"; python3 -c 'import submarine'
     curl -so /dev/null -w '%{http_code}' --cacert $SUBMARINE_CA $SUBMARINE_API/livez`,
-    { inputs: [`${id}:large:in/large`], secrets: [{ name: 'key', env: 'KEY' }, { name: 'key' }] },
+    { inputs: [`${id}/large:in/large`], secrets: [{ name: 'key', env: 'KEY' }, { name: 'key' }] },
   )
   expect(await lab.ended(next)).toMatchObject({ state: 'Succeeded' })
   expect(await linesOf(next)).toEqual(['30000000', "it's it's", '200'])
@@ -67,7 +72,10 @@ test('a job returns its log and outputs, and the next one gets them with its sec
 
 test('a retry starts with the checkpoint, and ranks learn where their peers are', async () => {
   const retried = await submit('[ -e /output/step ] && exit 4; touch /output/step; exit 3', { retries: 1 })
-  const gang = await submit('echo $RANK $MASTER_ADDR', { type: 'pytorch', roles: { worker: { replicas: 2 } } })
+  const gang = await submit('echo $RANK $MASTER_ADDR', {
+    type: 'pytorch',
+    roles: { worker: { replicas: 2 } },
+  })
   expect(await lab.ended(retried)).toMatchObject({ state: 'Failed', tasks: [{ attempt: 2, exit_code: 4 }] })
   expect(await lab.ended(gang)).toMatchObject({ state: 'Succeeded' })
   expect((await linesOf(gang)).sort()).toEqual(['0 127.0.0.1', '1 127.0.0.1'])
@@ -118,7 +126,9 @@ test('every gateway reaches a remote replica', async () => {
 
 test('a job runs once and loses nothing when its supervisor restarts, and then dies', async () => {
   const gate = (name: string) => `until [ -e ${at(name)} ]; do sleep 0.1; done`
-  const id = await run(`echo run >>${at('runs')}; touch early; seq 1 500; ${gate('a')}; seq 501 1000; ${gate('b')}; seq 1001 1500; touch late`)
+  const id = await run(
+    `echo run >>${at('runs')}; touch early; seq 1 500; ${gate('a')}; seq 501 1000; ${gate('b')}; seq 1001 1500; touch late`,
+  )
   const killSupervisor = async (line: string, opens: string) => {
     await logged(id, line)
     const agent = lab.agentOf((await lab.get(id)).tasks[0]?.node ?? null)

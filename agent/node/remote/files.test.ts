@@ -16,14 +16,24 @@ beforeEach(async () => {
   return () => fs.rm(root, { recursive: true })
 })
 
-const file = (path: string, more = {}) => ({ path, type: 'file', mode: 0o644, mtime: 0, bytes: 4, age: 9000, ...more })
+const file = (path: string, more = {}) => ({
+  path,
+  type: 'file',
+  mode: 0o644,
+  mtime: 0,
+  bytes: 4,
+  age: 9000,
+  ...more,
+})
 const directory = (path: string) => file(path, { type: 'directory' })
 const outputs = () => fs.readdir(join(root, 'output'), { recursive: true })
 
 /** Pulls from a helper that lists these entries, and sends four bytes for every file. */
 async function pullFrom(entries: unknown[], options: Partial<PullOptions> = {}) {
   const server = createServer(({ url }, response) =>
-    response.end(url === '/list' ? JSON.stringify({ entries, complete: true }) : 'evil'),
+    response.end(
+      url === '/list' ? [...entries.map((one) => JSON.stringify(one)), 'complete'].join('\n') : 'evil',
+    ),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const link = new Link(connect((server.address() as AddressInfo).port, '127.0.0.1'))
@@ -67,12 +77,17 @@ describe('a hostile helper', () => {
       'Not saved: /output/b (changed while it was read)',
     ])
     expect(await outputs()).toEqual([])
-    await expect(pullFrom(['x'.repeat(2 ** 25)])).rejects.toThrow('too large')
+    await expect(pullFrom(['x'.repeat(2 ** 20)])).rejects.toThrow('too large')
   })
 })
 
 it('leaves a new directory for a later sync while one of its files changes', async () => {
-  const entries = [file('/output/done'), directory('/output/new'), file('/output/new/a'), file('/output/new/b', { age: 0 })]
+  const entries = [
+    file('/output/done'),
+    directory('/output/new'),
+    file('/output/new/a'),
+    file('/output/new/b', { age: 0 }),
+  ]
   await pullFrom(entries, { stableMs: 5000, fillMs: 60_000 })
   expect(await outputs()).toEqual(['done'])
 })

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs'
 import fs from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { setImmediate as immediate } from 'node:timers/promises'
+import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import type { Space } from '../../store/store.ts'
 import { absent } from '../files.ts'
@@ -23,9 +23,9 @@ const Entry = z.object({
   target: Path.optional(),
 })
 type Entry = z.infer<typeof Entry>
-const Listing = z.object({ entries: z.custom<unknown[]>(Array.isArray), complete: z.boolean() })
 
 const maxListingBytes = 32 * 1024 ** 2
+const maxLineBytes = 64 * 1024
 const saved = ['/code', '/output']
 /** TensorBoard's event files have this in their name, and only grow. */
 const events = 'tfevents'
@@ -83,14 +83,10 @@ export interface PullOptions {
 }
 
 /** Makes the local /code and /output equal to the task's. Returns notes about the files that were left out. */
-export async function pull(
-  link: Pick<Link, 'call' | 'read' | 'isOpen'>,
-  options: PullOptions,
-): Promise<string[]> {
+export async function pull(link: Link, options: PullOptions): Promise<string[]> {
   const { root, space, onlyEvents } = options
-  const listing = await link.call('list', onlyEvents ? { only: events } : {}, Listing, maxListingBytes)
-  const entries = await checked(listing.entries)
-  const notes = listing.complete ? [] : [`Not saved: the files after the first ${entries.size}`]
+  const { entries, complete } = await readListing(await link.read('list', onlyEvents ? { only: events } : {}))
+  const notes = complete ? [] : [`Not saved: the files after the first ${entries.size}`]
   const skip = (path: string) => (error: NodeJS.ErrnoException) => {
     if (!link.isOpen) throw error
     const cause = error.syscall ? error.code : error.message
@@ -123,15 +119,24 @@ export async function pull(
   return notes
 }
 
-async function checked(listed: readonly unknown[]): Promise<Map<string, Entry>> {
+/** Parses one entry per line, so that a huge listing cannot block the agent. The last word says if it is complete. */
+async function readListing(body: Readable) {
   const entries = new Map<string, Entry>()
-  for (const one of listed) {
-    const entry = Entry.safeParse(one).data
-    const isInside = entry && /^\/(code|output)\//.test(entry.path) && !/\/\.{0,2}(\/|$)/.test(entry.path)
-    if (!isInside || entries.has(entry.path)) throw new HelperError('the helper listed an invalid file')
-    if (entries.set(entry.path, entry).size % 4096 === 0) await immediate()
+  let [rest, bytes] = ['', 0]
+  for await (const text of body.setEncoding('utf8') as AsyncIterable<string>) {
+    const lines = (rest + text).split('\n')
+    rest = lines.pop() ?? ''
+    if ((bytes += text.length) > maxListingBytes || rest.length > maxLineBytes)
+      throw new HelperError("the helper's listing is too large")
+    for (const line of lines) {
+      const entry = Entry.safeParse(JSON.parse(line)).data
+      const isInside = entry && /^\/(code|output)\//.test(entry.path) && !/\/\.{0,2}(\/|$)/.test(entry.path)
+      if (!isInside || entries.has(entry.path)) throw new HelperError('the helper listed an invalid file')
+      entries.set(entry.path, entry)
+    }
   }
-  return entries
+  if (rest !== 'complete' && rest !== 'truncated') throw new HelperError("the helper's listing has no end")
+  return { entries, complete: rest === 'complete' }
 }
 
 const isEventFile = ({ type, path }: Entry) => type === 'file' && path.includes(events, path.lastIndexOf('/'))
@@ -163,7 +168,7 @@ async function makeDirectory({ path, mode }: Entry, { root, space }: PullOptions
 }
 
 async function download(
-  link: Pick<Link, 'read'>,
+  link: Link,
   entry: Entry,
   local: Entry | undefined,
   draft: string,

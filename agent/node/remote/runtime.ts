@@ -121,7 +121,7 @@ export class RemoteRuntime implements Runtime {
     let notes: string[] | undefined
     if (!failure) {
       notes = await task
-        .ask((link) => this.#pull(task, link, {}), signal)
+        .ask((link) => this.#pull(task, link), signal)
         .catch((error: Error) => void (failure = task.reason('failed', error.message)))
       if (!notes) failure ??= task.cause ?? task.reason('lost')
       await task.until(() => task.isLogSaved, killMs, signal)
@@ -186,17 +186,23 @@ export class RemoteRuntime implements Runtime {
     }
   }
 
-  async #pull(task: RemoteTask, link: Link, options: Partial<PullOptions>): Promise<string[]> {
+  /** Without options, it copies the final outputs. */
+  async #pull(task: RemoteTask, link: Link, options?: Partial<PullOptions>): Promise<string[]> {
     const { cluster, folders, space } = this.#options
     const workload = cluster.state().workloads.get(task.row.workload)
     if (!workload || workload.kind === 'replica') return []
     const { root } = folders.of(task.row.id, task.row.attempt)
     const maxBytes = quotaOverdraft * storageOf(cluster.state(), workload.owner).limit
-    return task.pulls.run(() => pull(link, { ...options, root, space, maxBytes }))
+    return task.pulls.run(async () => {
+      if (task.hasFinalOutputs) return []
+      const notes = await pull(link, { ...options, root, space, maxBytes })
+      task.hasFinalOutputs = !options
+      return notes
+    })
   }
 }
 
-function linkOf({ link }: RemoteTask): Link {
-  if (!link) throw new Error('the task is not connected to its supervisor')
+function linkOf({ link, hasStarted }: RemoteTask): Link {
+  if (!link || !hasStarted) throw new Error('the task is not connected to its supervisor')
   return link
 }

@@ -37,6 +37,8 @@ export class RemoteTask {
   /** Why the last call to the engine failed. */
   outage: string | undefined
   isLogSaved = false
+  /** The final outputs are here. They enter the blob store as hard links, so nothing may change them. */
+  hasFinalOutputs = false
   /** When a task that is being stopped is given up, by `performance.now()`. */
   giveUpAt = Infinity
   #link: Link | undefined
