@@ -182,7 +182,7 @@ export async function openHost(
   else if (processRuntime)
     runtimes.push(new ProcessRuntime({ folder: join(dataDir, 'processes'), gpu: (uuid) => gpus.gpu(uuid) }))
   const folders = new AttemptFolders(dataDir)
-  const remote = new RemoteRuntime({ cluster, owner: owner.cluster, submitters, folders, space, log })
+  const remote = new RemoteRuntime({ cluster, submitters, folders, space, log })
   runtimes.push(started.add(remote, (it) => it.close()))
   const ports = new TaskPorts()
   const connector = started.add(new Connector({ cluster, self, addresses, ports }), (it) => it.close())

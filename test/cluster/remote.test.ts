@@ -72,9 +72,11 @@ test('a job returns its log and outputs, and the next one gets them with its sec
 
 test('a retry starts with the checkpoint, and ranks learn where their peers are', async () => {
   const retried = await submit('[ -e /output/step ] && exit 4; touch /output/step; exit 3', { retries: 1 })
-  const gang = await submit('echo $RANK $MASTER_ADDR', {
+  const { id: gang } = await lab.submit({
+    name: 'gang',
+    cluster: 'big',
     type: 'pytorch',
-    roles: { worker: { replicas: 2 } },
+    roles: { worker: { replicas: 2, command: 'echo $RANK $MASTER_ADDR' } },
   })
   expect(await lab.ended(retried)).toMatchObject({ state: 'Failed', tasks: [{ attempt: 2, exit_code: 4 }] })
   expect(await lab.ended(gang)).toMatchObject({ state: 'Succeeded' })
@@ -95,7 +97,7 @@ test('a job that cannot start says why', async () => {
   const cases = [
     [await submit('true', { cluster: 'full' }), /start deadline.*Unschedulable.*no GPUs/],
     [await submit('true', { cluster: 'far' }), /has not reached an agent.*ECONNREFUSED/],
-    [await submit('true', { image: 'python:3' }), /big ignored the image/],
+    [await submit('true', { environment: { image: 'python:3' } }), /big ignored the image/],
   ] as const
   await lab.until(cases[0][0], ({ tasks }) => tasks[0]?.reason?.code === 'remote_unschedulable')
   for (const [id, why] of cases) expect((await lab.ended(id)).tasks[0]?.reason?.message).toMatch(why)

@@ -10,8 +10,6 @@ import { RemoteTask } from './task.ts'
 
 export interface EnginesOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'status' | 'barrier'>
-  /** The ID of our own cluster. */
-  readonly owner: string
   readonly submitters: Pick<Submitters, 'of'>
   readonly log: Pick<Logger, 'warn'>
 }
@@ -45,7 +43,7 @@ export class Engines {
     const row = this.#current(id, attempt)
     if (!row) throw new Error(`this node no longer supervises ${id}`)
     const index = jobTasks(state, row).filter((one) => one.role === row.role && one.index < row.index).length
-    const replica = { job: jobName(this.#options.owner, row), role: row.role, index }
+    const replica = { job: jobName(state, row), role: row.role, index }
     const task = new RemoteTask(row, state.workloads.get(row.workload)?.spec.cluster ?? '', replica)
     this.#tasks.set(attemptKey(id, attempt), task)
     return task
@@ -83,7 +81,7 @@ export class Engines {
   }
 
   async #observe(name: string, tasks: readonly RemoteTask[]): Promise<void> {
-    const { cluster, submitters, owner } = this.#options
+    const { cluster, submitters } = this.#options
     const [submitter, sweeps] = [submitters.of(name), this.#due.delete(name)]
     const observed = await submitter.observe().catch((error: Error) => {
       for (const task of tasks) task.outage = error.message
@@ -97,7 +95,8 @@ export class Engines {
     if (!sweeps || !jobs.size) return
     // A job is submitted after its placement, so a state that is newer than the list knows every job in it.
     await cluster.barrier()
-    for (const row of cluster.state().tasks.values()) if (runsRemotely(row)) jobs.delete(jobName(owner, row))
+    for (const row of cluster.state().tasks.values())
+      if (runsRemotely(row)) jobs.delete(jobName(cluster.state(), row))
     for (const job of jobs.keys()) this.#alone(`${name}/${job}`, () => submitter.stop(job))
   }
 

@@ -1,13 +1,13 @@
 // Maps tasks to the jobs of an engine. Every agent derives the same answer from the replicated state.
 import { hash } from 'node:crypto'
 import { holdsResources } from '../../../contract/index.ts'
+import { jobOwner } from '../../state/computes.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 
 const isInArray = (task: TaskRow) => task.array_index !== undefined
 
-/** `owner` is the ID of our own cluster. */
-export const jobName = (owner: string, task: TaskRow): string =>
-  `submarine-${hash('sha256', `${owner} ${isInArray(task) ? task.id : task.workload} ${task.attempt}`).slice(0, 16)}`
+export const jobName = (state: State, task: TaskRow): string =>
+  `submarine-${hash('sha256', `${jobOwner(state)} ${isInArray(task) ? task.id : task.workload} ${task.attempt}`).slice(0, 16)}`
 
 /** Returns the tasks of a task's job, including itself. */
 export function jobTasks({ workloads, tasks }: State, task: TaskRow): TaskRow[] {
