@@ -67,7 +67,7 @@ function parameters(route: Route): Json[] {
     schema: { type: 'string' },
   }))
   const query = route.query
-    ? (z.toJSONSchema(route.query, { io: 'input', unrepresentable: 'any' }) as {
+    ? (z.toJSONSchema(route.query, { io: 'input', unrepresentable: 'any', override: markInt64 }) as {
         properties?: Json
         required?: string[]
       })
@@ -162,13 +162,20 @@ function failures(route: Route): Json {
   )
 }
 
+/** Without this format, generated clients use 32 bits, which cannot hold a size of 2 GiB. */
+function markInt64({ jsonSchema }: { jsonSchema: z.core.JSONSchema.BaseSchema }): void {
+  if (jsonSchema.type === 'integer' && (jsonSchema.maximum ?? 0) >= 2 ** 31) jsonSchema.format = 'int64'
+}
+
 /** JSON Schema of a zod type, its named parts collected under components. */
 function schemaOf(type: z.ZodType, io: 'input' | 'output', components: Json): Json {
   const {
     $defs,
     $schema: _schema,
     ...schema
-  } = z.toJSONSchema(type, { io, unrepresentable: 'any', reused: 'inline' }) as Json & { $defs?: Json }
+  } = z.toJSONSchema(type, { io, unrepresentable: 'any', override: markInt64, reused: 'inline' }) as Json & {
+    $defs?: Json
+  }
   const rewrite = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(rewrite)
     if (typeof value !== 'object' || value === null) return value

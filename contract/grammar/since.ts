@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { parseDuration } from './duration.ts'
 
 const utc = z.iso.datetime()
+const zoned = z.iso.datetime({ offset: true })
 
 /**
  * Parses a time, or a duration before `now` (ms since 1970) such as `10m`, into an RFC 3339 time in UTC. A time of day
@@ -19,13 +20,7 @@ export function parseSince(text: string, now: number): string | undefined {
 export const sinceExpected = 'expected a time such as 2026-01-31T12:00:00Z or a duration such as 10m'
 
 /** A time with a zone, because the agent does not know the client's, or a duration. */
-export const Since = z.union(
-  [
-    z.iso.datetime({ offset: true }),
-    z
-      .string()
-      .max(40)
-      .refine((text) => typeof parseDuration(text) === 'number', sinceExpected),
-  ],
-  sinceExpected,
-)
+export const Since = z
+  .string()
+  .max(40)
+  .refine((text) => zoned.safeParse(text).success || typeof parseDuration(text) === 'number', sinceExpected)
