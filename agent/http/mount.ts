@@ -13,11 +13,9 @@ import {
 import { withOrigin } from '../cluster/audit/origin.ts'
 import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
-import type { GatewayListener } from '../gateway/listener.ts'
 import { type EventReply, sendEvents } from './events.ts'
 import { type FileReply, sendFile } from './files.ts'
-import { createHandlers } from './handlers.ts'
-import type { Call } from './call.ts'
+import type { Call, Handlers } from './call.ts'
 import { idempotencyKey } from './headers.ts'
 import { type Credential, credentialOf } from './login-cookie.ts'
 
@@ -36,7 +34,7 @@ declare module 'fastify' {
 
 export interface MountOptions {
   readonly heartbeatMs: number
-  readonly gateway: GatewayListener
+  readonly handlers: Handlers
   readonly admit: ReturnType<typeof admission>
 }
 
@@ -73,9 +71,8 @@ function mountAll(
   services: Services,
   options: MountOptions,
 ): void {
-  const handlers = createHandlers(services, options.gateway)
   for (const [id, route] of entries) {
-    const handle = handlers[id as RouteId] as (call: Call<RouteId>) => unknown
+    const handle = options.handlers[id as RouteId] as (call: Call<RouteId>) => unknown
     const read = readerOf(id as RouteId, route)
     app.route({
       method: route.method,
@@ -136,7 +133,7 @@ export function admission(services: Services) {
 const isOpen = ({ access }: Pick<Route, 'access'>) => access === 'public' || access === 'join token'
 
 /** Public routes ignore credentials, so that a stale cookie does not block them. */
-async function whoAsks(
+export async function whoAsks(
   { account }: Services,
   route: Pick<Route, 'access'>,
   request: FastifyRequest,

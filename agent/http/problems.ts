@@ -2,6 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { formatBytes, limits, ProblemError } from '../../contract/index.ts'
 import { RateLimited } from '../api/access/back-off.ts'
 import { mlflowError } from '../compat/mlflow/errors.ts'
+import { errorEnvelope } from '../compat/submarine/route.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 
 /** Converts any thrown value to a ProblemError. Errors that are neither ours nor Fastify's become `internal`. */
@@ -39,6 +40,8 @@ export function sendProblem(error: unknown, request: FastifyRequest, reply: Fast
     const { status, body } = mlflowError(problem)
     return void reply.status(status).type('application/json').send(body)
   }
+  if (/^\/api\/(v1|auth|metric|param)\//.test(request.url))
+    return void reply.status(problem.status).type('application/json').send(errorEnvelope(problem))
   reply
     .status(problem.status)
     .header('content-type', 'application/problem+json')

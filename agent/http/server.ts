@@ -15,6 +15,7 @@ import { limits, ProblemError } from '../../contract/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
+import { createHandlers } from './handlers.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
 import { mountMlflow } from './mlflow.ts'
 import { admission, mount } from './mount.ts'
@@ -23,6 +24,7 @@ import { auditDenial } from './audit.ts'
 import { limitBodies, usualBodyMs } from './pace.ts'
 import { sendProblem, toProblem } from './problems.ts'
 import { type ConsoleDeps, serveConsole } from './static.ts'
+import { mountSubmarine } from './submarine.ts'
 import { isForGateway, relayToGateway } from './gateway-path.ts'
 
 export interface HttpDeps extends ConsoleDeps {
@@ -71,10 +73,10 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   if (deps.answered) meterRequests(app, deps.answered)
   const { services, gateway, heartbeatMs = 15_000 } = deps
   const admit = admission(services)
-  await app.register(async (api) => mount(api, services, { gateway, heartbeatMs, admit }), {
-    prefix: '/api/v2',
-  })
+  const options = { handlers: createHandlers(services, gateway), heartbeatMs, admit }
+  await app.register(async (api) => mount(api, services, options), { prefix: '/api/v2' })
   await app.register(async (api) => mountMlflow(api, services, admit), { prefix: '/mlflow' })
+  await app.register(async (api) => mountSubmarine(api, services, options), { prefix: '/api' })
   serveMetrics(app, deps.services)
   await serveConsole(app, deps)
   await app.ready()

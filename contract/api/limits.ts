@@ -77,6 +77,10 @@ export const limits = {
   activeBytes: 16 * MiB,
   /** One page of the experiment list. A page ends early at this size. */
   pageBytes: MiB,
+  /** Apache Submarine's API has no pages, so its lists and logs are cut off. */
+  v1ListItems: 1000,
+  v1ResponseBytes: 4 * MiB,
+  v1YamlBytes: 32 * KiB,
   /** Metric points in one response. */
   metricPoints: 250_000,
   /** Different host paths of one user's active experiments that nodes look for. Further paths wait for their turn. */

@@ -11,7 +11,12 @@ import type { RunService } from '../tracking/runs.ts'
 import { UserSlots } from '../access/user-slots.ts'
 
 export interface MetricService {
-  log(actor: Actor, ref: string, batch: MetricBatch): Promise<{ accepted: number }>
+  log(
+    actor: Actor,
+    ref: string,
+    batch: MetricBatch,
+    params?: Record<string, string>,
+  ): Promise<{ accepted: number }>
   read(
     actor: Actor,
     ref: string,
@@ -61,12 +66,14 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
   }
 
   return {
-    async log(actor, ref, { task: asked, points }) {
+    async log(actor, ref, { task: asked, points }, params) {
       const row = await experimentFor(cluster, actor, 'metric:write', ref)
       const task = fenced(actor, taskToWrite(cluster, actor, row, asked))
       await runs.logForTask(
         task,
         points.map(({ time, ...point }) => ({ ...point, time: time ? Date.parse(time) : now() })),
+        '',
+        params,
       )
       return { accepted: points.length }
     },

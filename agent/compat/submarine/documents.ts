@@ -1,0 +1,161 @@
+// Environments and templates, which have the same five routes.
+import { z } from 'zod'
+import { fill, Scalar, type Value } from '../../../contract/flows/placeholders.ts'
+import type { ResourceOf } from '../../../contract/kinds/index.ts'
+import type { TemplateParameter } from '../../../contract/kinds/template.ts'
+import { parse } from '../mlflow/route.ts'
+import {
+  byId,
+  type Context,
+  firstPage,
+  nameFor,
+  optional,
+  put,
+  Ref,
+  route,
+  strong,
+  type SubmarineRoute,
+  Text,
+} from './route.ts'
+import {
+  EnvironmentSpec,
+  ExperimentSpec,
+  kernelView,
+  roleName,
+  specView,
+  toExperiment,
+  toKernel,
+} from './spec.ts'
+
+const [Named, Identified] = [z.object({ name: Ref }), z.object(byId)]
+
+function routesOf<K extends 'environment' | 'template'>(
+  kind: K,
+  toFields: (body: unknown, before?: ResourceOf<K>) => object,
+  view: (resource: ResourceOf<K>, name: string) => object,
+): Record<string, SubmarineRoute> {
+  const show = ({ actor }: Context, one: ResourceOf<K>) => view(one, nameFor(actor, one.id))
+  const get = ({ services, actor }: Context, id: string) => services.resources(kind).get(actor, id, strong)
+  return {
+    [`POST /v1/${kind}`]: {
+      access: `${kind}:create`,
+      handle: async (body, context) =>
+        show(context, await put(context, kind, parse(Named, body).name, toFields(body))),
+    },
+    [`PATCH /v1/${kind}/:id`]: {
+      access: `${kind}:edit`,
+      async handle(body, context) {
+        const before = await get(context, parse(Identified, body).id)
+        return show(
+          context,
+          await put(context, kind, before.id, toFields(body, before), before.resource_version),
+        )
+      },
+    },
+    [`GET /v1/${kind}`]: route(`${kind}:read`, {}, async (_, context) =>
+      (await context.services.resources(kind).list(context.actor, firstPage)).items.map((one) =>
+        show(context, one),
+      ),
+    ),
+    [`GET /v1/${kind}/:id`]: route(`${kind}:read`, byId, async ({ id }, context) =>
+      show(context, await get(context, id)),
+    ),
+    [`DELETE /v1/${kind}/:id`]: route(`${kind}:delete`, byId, async ({ id }, context) => {
+      const before = await get(context, id)
+      await context.services.resources(kind).delete(context.actor, id)
+      return show(context, before)
+    }),
+  }
+}
+
+export const environmentRoutes = routesOf(
+  'environment',
+  (body, before) => {
+    const spec = parse(EnvironmentSpec, body)
+    const retained = { cuda: before?.cuda, driver: before?.driver, 'vm-image': before?.['vm-image'] }
+    return {
+      ...retained,
+      description: spec.description,
+      'docker-image': spec.dockerImage ?? spec.image,
+      kernel: toKernel(spec),
+    }
+  },
+  ({ id, description, kernel, 'docker-image': dockerImage }, name) => ({
+    environmentId: id,
+    environmentSpec: { name, description, dockerImage, image: null, kernelSpec: kernelView(kernel) },
+  }),
+)
+
+const Parameter = z.object({
+  name: z.string(),
+  description: Text,
+  required: optional(Scalar),
+  value: optional(Scalar),
+})
+const TemplateSpec = z.object({
+  author: Text,
+  description: Text,
+  parameters: optional(z.array(Parameter)),
+  experimentSpec: ExperimentSpec,
+})
+
+/** Every template has parameters for the size of its roles. */
+const isImplicit = (name: string) => /^spec\.\w+\.(replicas|resourceMap\.(cpu|memory))$/.test(name)
+
+function toTemplate(body: unknown) {
+  const { experimentSpec, parameters: declared = [], ...fields } = parse(TemplateSpec, body)
+  const parameters = declared
+    .filter(({ name }) => !isImplicit(name))
+    .map(({ required, value, ...rest }): TemplateParameter =>
+      value === undefined
+        ? { ...rest, required: String(required) === 'true' }
+        : { ...rest, default: String(value) },
+    )
+  const experiment = toExperiment(experimentSpec)
+  const roles = Object.entries(experiment.roles).map(([role, task]) => {
+    function implicit(field: string, value: Scalar) {
+      if (String(value).includes('{{')) return value
+      const name = `spec.${roleName(role)}.${field}`
+      parameters.push({ name, default: value })
+      return `{{${name}}}`
+    }
+    const cpu = implicit('resourceMap.cpu', task.resources['cpu'] ?? '1')
+    const memory = implicit('resourceMap.memory', task.resources['memory'] ?? '1Gi')
+    return [
+      role,
+      {
+        ...task,
+        replicas: implicit('replicas', task.replicas),
+        resources: { ...task.resources, cpu, memory },
+      },
+    ] as const
+  })
+  return { ...fields, parameters, experiment: { ...experiment, roles: Object.fromEntries(roles) } }
+}
+
+export const templateRoutes = routesOf(
+  'template',
+  toTemplate,
+  ({ id, author = null, description, parameters, experiment }, name) => {
+    const values = parameters.map((one): [string, Value] => [
+      one.name,
+      isImplicit(one.name) ? (one.default ?? null) : `{{${one.name}}}`,
+    ])
+    return {
+      experimentTemplateId: id,
+      experimentTemplateSpec: {
+        ...{ name, author, description },
+        parameters: parameters.map((one) => ({
+          name: one.name,
+          description: one.description ?? null,
+          required: String(!!one.required),
+          value: one.default?.toString() ?? null,
+        })),
+        experimentSpec: specView({
+          ...experiment,
+          roles: fill(experiment, new Map(values)).document['roles'],
+        }),
+      },
+    }
+  },
+)
