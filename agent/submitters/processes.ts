@@ -4,12 +4,8 @@ import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AgentOptions } from '../options.ts'
 import { shippedFiles } from '../shipped-files.ts'
-<<<<<<< HEAD
-import { computeOf, type ComputeRow } from '../state/computes.ts'
-import { kerberosOf } from '../state/rules/kerberos.ts'
-=======
 import { computeOf, type ComputeRow, jobOwner } from '../state/computes.ts'
->>>>>>> 73a71f42 (compute: adopt remote jobs after a recovery; set the default in the console)
+import { kerberosOf } from '../state/rules/kerberos.ts'
 import { resourceContext } from '../state/sealed.ts'
 import { type Method, submitterLimits, SubmitterProcess } from './child-process.ts'
 import { agentFiles, helperOf } from './helper.ts'

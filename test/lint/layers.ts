@@ -35,7 +35,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['storages',    'storages/',              ''],
     ['distributed', 'distributed/',           'base'],
     ['state',       'state/ kinds/index.ts kinds/table.ts kinds/*/state.ts', 'crypto distributed'],
-    ['interface',   'cluster/cluster.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts', 'base state store'],
+    ['interface',   'cluster/cluster.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts submitters/interface.ts', 'base state store'],
     ['program',     'sandbox/program/',       'storages sandbox node'],
     ['sandbox',     'sandbox/',               'storages state'],
     ['store',       'store/ tracking/',       'base crypto storages state interface'],

@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { every } from '../../every.ts'
 import { computeName, computesOf } from '../../state/computes.ts'
-import type { Submitters } from '../../submitters/processes.ts'
+import type { Submitter } from '../../submitters/interface.ts'
 import { period } from '../../time-scale.ts'
 import { attemptKey } from '../key.ts'
 import { jobName, jobTasks, runsRemotely } from './jobs.ts'
@@ -10,7 +10,7 @@ import { RemoteTask } from './task.ts'
 
 export interface EnginesOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'status' | 'barrier'>
-  readonly submitters: Pick<Submitters, 'of'>
+  readonly submitters: { of(name: string): Submitter }
   readonly log: Pick<Logger, 'warn'>
 }
 
