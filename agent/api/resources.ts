@@ -260,11 +260,13 @@ export function resourceView<K extends KindName>(
     .filter((workload) => !isFinal(workload.state))
     .sort((a, b) => a.created_at.localeCompare(b.created_at))
     .slice(0, 100)
+  const isLost = (ref: string) => ref.startsWith('blob:') && !state.blobs.has(ref.slice('blob:'.length))
   return {
     ...{ id, name: id.slice(owner.length + 1), owner, team, description, version },
     ...row.spec,
     ...tableOf(row.kind).status?.view(state, row),
     ...{ sharing, created_at, updated_at, updated_by },
+    ...(row.refs.some(isLost) && { data_missing: true }),
     used_by: users.map(({ id: workload, name }) => named({ workload, name })),
     resource_version: row.resource_version,
   } as ResourceOf<K>

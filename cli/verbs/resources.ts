@@ -110,7 +110,7 @@ function columnsOf({ columns, omitted = [] }: KindCommand<KindName>): Column<Res
   ]
   const hidden = [...omitted, ...columns.map(({ title }) => title)]
   return [
-    { title: 'NAME', cell: ({ id }) => plain(id) },
+    { title: 'NAME', cell: ({ id, data_missing }) => plain(id) + (data_missing ? ' (data missing)' : '') },
     ...columns,
     ...common.filter(({ title }) => !hidden.includes(title)),
   ]

@@ -28,6 +28,10 @@ const metadata = {
   created_at: Time,
   updated_at: Time,
   updated_by: z.string(),
+  data_missing: z
+    .boolean()
+    .optional()
+    .describe('True if its uploaded files were lost, or were not in the restored backup.'),
   used_by: z
     .array(z.object({ workload: z.string(), name: z.string() }))
     .describe('Up to 100 active workloads that use the resource. Private workloads show only their owner.'),

@@ -13,6 +13,7 @@
   import { words } from '../messages/words.ts'
   import SharingDialog from '../pages/sharing/SharingDialog.svelte'
   import { sharingText } from '../pages/sharing/sharing.ts'
+  import Badge from '../ui/Badge.svelte'
   import Button from '../ui/Button.svelte'
   import Confirm from '../ui/Confirm.svelte'
   import Dialog from '../ui/Dialog.svelte'
@@ -95,7 +96,8 @@
 
 {#snippet name(one: Resource)}
   {#if detail}<a href={searchOf({ [kind]: one.id })}>{one.id}</a
-    >{:else}{one.id}{/if}{#if one.description}<small>{one.description}</small>{/if}
+    >{:else}{one.id}{/if}{#if one.data_missing}&nbsp;<Badge tone="warn">{t.dataMissing}</Badge
+    >{/if}{#if one.description}<small>{one.description}</small>{/if}
 {/snippet}
 {#snippet version(one: Resource)}{one.version}{/snippet}
 {#snippet versionButton(resource: Resource)}

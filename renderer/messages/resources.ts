@@ -11,6 +11,7 @@ export const t = texts({
   description: ['Description', '描述'],
   teamHint: ['Members of this team can use it too.', '该团队的成员也可以使用。'],
   sharedWith: ['Shared with', '共享给'],
+  dataMissing: ['Data missing', '数据缺失'],
   usedBy: ['Used by', '正在使用'],
   updated: ['Updated', '更新时间'],
   by: ['{time} by {who}', '{who} 更新于 {time}'],

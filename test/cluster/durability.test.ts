@@ -117,6 +117,7 @@ it('marks the data that a backup of the state alone lacks, until it is imported 
     missing,
   )
   expect((await cli('image', 'list')).stdout).toContain('unavailable')
+  expect((await client.call('notebooks.get', { params: { notebook: name } })).data_missing).toBe(true)
   expect((await cli('model', 'list')).stdout).toContain('missing')
   const image = savedArchive([{ names: [`${name}:1`], layers: [layerOf(text)] }])
   await client.raw('images.import', {}, new Blob([new Uint8Array(image)]))
