@@ -1,4 +1,4 @@
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { runCli } from '../../cli/testing/run-cli.ts'
@@ -75,7 +75,7 @@ test('a retry starts with the checkpoint, and ranks learn where their peers are'
   const { id: gang } = await lab.submit({
     name: 'gang',
     cluster: 'big',
-    type: 'pytorch',
+    type: 'distributed-pytorch',
     roles: { worker: { replicas: 2, command: 'echo $RANK $MASTER_ADDR' } },
   })
   expect(await lab.ended(retried)).toMatchObject({ state: 'Failed', tasks: [{ attempt: 2, exit_code: 4 }] })
@@ -124,6 +124,22 @@ test('every gateway reaches a remote replica', async () => {
     }
   }
   await lab.client().call('endpoints.delete', { params })
+})
+
+test('a job that is adopted before it starts gets its token', async () => {
+  await writeFile(at('big.hold'), '')
+  const id = await submit('echo ${SUBMARINE_TOKEN%%-*}')
+  const {
+    tasks: [first],
+  } = await lab.until(id, ({ tasks }) => tasks[0]?.reason?.code === 'remote_unconnected')
+  const agent = lab.agentOf(first?.node ?? null)
+  await agent.kill()
+  await lab.until(id, ({ tasks }) => tasks[0]?.node !== agent.node)
+  await agent.start()
+  await lab.ready()
+  await rm(at('big.hold'))
+  expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
+  expect(await linesOf(id)).toEqual(['task'])
 })
 
 test('a job runs once and loses nothing when its supervisor restarts, and then dies', async () => {

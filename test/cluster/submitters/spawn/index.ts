@@ -22,7 +22,12 @@ const create: SubmitterFactory = ({ settings: { directory = '', full }, helper }
       fs.writeFileSync(`${cwd}/${name}`, text)
     const log = fs.openSync(`${cwd}/log`, 'a')
     const args = ['helper.mjs', '--token-file', 'token', '--state', 'state', '--spawn']
-    const { pid } = spawn(process.execPath, args, { cwd, detached: true, stdio: ['ignore', log, log] })
+    const gate = ['-c', 'while [ -e "$0" ]; do sleep 0.1; done; exec "$@"', `${directory}.hold`]
+    const { pid } = spawn('/bin/sh', [...gate, process.execPath, ...args], {
+      cwd,
+      detached: true,
+      stdio: ['ignore', log, log],
+    })
     fs.writeFileSync(`${cwd}/pid`, String(pid))
   }
   return {
