@@ -1,22 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../interface.ts'
-import type { Jobs } from './jobs.ts'
+import { type Jobs, noGpus } from './jobs.ts'
 
-const probeSeconds = 90
+const probeSeconds = 180
 
 type Result = [status: Finding['status'], detail: string]
-
-interface Metrics {
-  readonly activeNodes: number
-  readonly totalClusterResourcesAcrossPartition?: {
-    resourceInformations?: { resourceInformation: { name: string; value: number }[] }
-  }
-}
 
 /** The agent must not delete a running check's job as an orphan, but must delete that of a crashed check. */
 export const isRecentProbe = (job: string) => Date.now() - Number(/^check-(\d+)$/.exec(job)?.[1]) < 600_000
 
-export async function check(jobs: Jobs): Promise<Finding[]> {
+export async function check(jobs: Jobs, progress?: (step: string) => void): Promise<Finding[]> {
   const findings: Finding[] = []
   const test = async (name: string, run: () => Promise<Result>, hint = '') => {
     const [status, detail] = await run().catch((error: Error): Result => [
@@ -25,23 +18,22 @@ export async function check(jobs: Jobs): Promise<Finding[]> {
     ])
     findings.push({ name, status, detail })
   }
-  const metrics = async () =>
-    (await jobs.hadoop.yarn<{ clusterMetrics: Metrics }>('GET', '/ws/v1/cluster/metrics')).clusterMetrics
+  
   await test('ResourceManager', async () => {
-    const { activeNodes } = await metrics()
+    const { activeNodes } = await jobs.capacity()
     return [activeNodes ? 'ok' : 'failed', `Active NodeManagers: ${activeNodes}.`]
   })
   const mkdir = () => jobs.staging.mkdir().then((): Result => ['ok', 'The directory ~/.submarine is ready.'])
   await test('HDFS', mkdir, 'Jobs need WebHDFS, and a home directory that the Hadoop user owns.')
   if (findings.some(({ status }) => status === 'failed')) return findings
   await test('GPUs', async () => {
-    const resources = (await metrics()).totalClusterResourcesAcrossPartition?.resourceInformations
-    const gpus = resources?.resourceInformation.find(({ name }) => name === 'yarn.io/gpu')?.value
+    const { gpus } = await jobs.capacity()
     return gpus
       ? ['ok', `GPUs: ${gpus}.`]
-      : ['warning', "No NodeManager offers yarn.io/gpu. Enable YARN's GPU plug-in to use GPUs."]
+      : ['warning', noGpus]
   })
-  await test('Test job', () => probe(jobs))
+  progress?.('Running a test job')
+await test('Test job', () => probe(jobs))
   return findings
 }
 

@@ -6,7 +6,7 @@ import { Jobs } from './jobs.ts'
 export default function yarnSubmitter(connection: Connection): Submitter {
   const jobs = new Jobs(connection)
   return {
-    check: () => check(jobs),
+    check: (progress) => check(jobs, progress),
     submit: (job) => jobs.submit(job),
     async observe() {
       const names = (await jobs.staging.jobs()).filter((name) => !isRecentProbe(name))

@@ -6,9 +6,9 @@ import { Hadoop, HadoopError, ignoreMissing } from './hadoop.ts'
 import {
   component,
   componentName,
-  type Container,
+  
   definition,
-  failureIn,
+  failureIn, launchFailureIn,
   type Service,
   startScript,
 } from './service.ts'
@@ -24,6 +24,14 @@ interface Application {
   readonly amContainerLogs?: string
 }
 
+interface Metrics {
+  readonly activeNodes: number
+  readonly totalClusterResourcesAcrossPartition?: {
+    resourceInformations?: { resourceInformation: { name: string; value: number }[] }
+  }
+}
+
+export const noGpus = "No NodeManager offers yarn.io/gpu. Enable YARN's GPU plug-in to use GPUs."
 const services = '/app/v1/services'
 const hasEnded = ({ state }: Application) => ['FINISHED', 'FAILED', 'KILLED'].includes(state)
 
@@ -40,10 +48,19 @@ export class Jobs {
     this.staging = new Staging(this.hadoop.hdfs, connection.owner)
   }
 
-  /** With `isProbe`, the helper only tests its connection. */
+  /** `gpus` is null if YARN has no such resource type, and undefined if it does not tell. */
+async capacity() {
+const { clusterMetrics } = await this.hadoop.yarn<{ clusterMetrics: Metrics }>('GET', '/ws/v1/cluster/metrics')
+const all = clusterMetrics.totalClusterResourcesAcrossPartition?.resourceInformations?.resourceInformation
+const gpus = all && (all.find(({ name }) => name === 'yarn.io/gpu')?.value ?? null)
+return { activeNodes: clusterMetrics.activeNodes, gpus }
+}
+
+/** With `isProbe`, the helper only tests its connection. */
   async submit(job: Job, isProbe = false): Promise<void> {
     if (await this.#service(job.name)) return
-    await this.staging.mkdir()
+    if (job.roles.some(({ gpus }) => gpus) && (await this.capacity()).gpus === null) throw permanent(noGpus)
+await this.staging.mkdir()
     await this.staging.mkdir(`jobs/${job.name}`)
     const roles: Roles = job.roles.map(({ name, tokens }) => [name, tokens.length])
     await this.staging.write(job.name, 'roles.json', JSON.stringify(roles))
@@ -78,14 +95,16 @@ export class Jobs {
         .yarn<{ app?: Application }>('GET', `/ws/v1/cluster/apps/${service.id}`)
         .catch(ignoreMissing)) ?? {}
     const replicas = await this.#replicas(job, service)
-    const hasFailures = replicas.some(({ container }) => container?.state === 'FAILED')
-    const log = app && hasFailures ? await this.#masterLog(app).catch(() => '') : ''
-    return replicas.map(({ container, ...replica }): ReplicaStatus => {
-      const detail = `YARN ${service.id} is ${app?.state ?? 'unknown'}. ${app?.diagnostics ?? ''}`
+    const needsLog = replicas.some(({ container }) => !container || container.state === 'FAILED')
+const log = app?.state === 'RUNNING' && needsLog ? await this.#masterLog(app).catch(() => '') : ''
+    return replicas.map(({ container, instance, ...replica }): ReplicaStatus => {
+      const detail = `YARN ${service.id} is ${app?.state ?? 'unknown'}. ${app?.diagnostics?.replace(/^\[.*?\] | Details :.*/g, '') ?? ''}`
         .trim()
         .slice(0, 1000)
       if (!app || hasEnded(app)) return { ...replica, state: 'ended', cause: 'failed', detail }
-      if (!container) return { ...replica, state: 'pending', detail: `Waiting for a container. ${detail}` }
+      const refusal = launchFailureIn(log, instance)
+if (refusal) return { ...replica, state: 'ended', cause: 'failed', detail: refusal }
+if (!container) return { ...replica, state: 'pending', detail: `Waiting for a container. ${detail}` }
       if (container.state === 'SUCCEEDED') return { ...replica, state: 'ended', exitCode: 0 }
       if (container.state === 'FAILED') return { ...replica, state: 'ended', ...failureIn(log, container.id) }
       return { ...replica, state: 'running', address: container.bare_host }
@@ -137,17 +156,15 @@ export class Jobs {
   async #replicas(
     job: string,
     service?: Service,
-  ): Promise<(Replica & { container: Container | undefined })[]> {
+  ) {
     const roles = ((await this.staging.readJson(job, 'roles.json')) ?? []) as Roles
     const containers = service?.components?.flatMap((one) => one.containers ?? []) ?? []
     const byName = new Map(containers.map((one) => [one.component_instance_name, one]))
     return roles.flatMap(([role, length], position) =>
-      Array.from({ length }, (_, index) => ({
-        job,
-        role,
-        index,
-        container: byName.get(`${componentName(role, position)}-${index}`),
-      })),
+      Array.from({ length }, (_, index) => {
+const instance = `${componentName(role, position)}-${index}`
+return { job, role, index, instance, container: byName.get(instance) }
+}),
     )
   }
 

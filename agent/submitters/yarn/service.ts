@@ -8,7 +8,7 @@ export interface Service {
   readonly components?: { containers?: Container[] }[]
 }
 
-export interface Container {
+interface Container {
   readonly id: string
   readonly component_instance_name: string
   readonly state: string
@@ -88,6 +88,10 @@ const causes: Record<string, ReplicaStatus['cause']> = {
   '-103': 'oom',
   '-104': 'oom',
 }
+
+/** Finds why the application master could not launch a container. The API omits such a container. */
+export const launchFailureIn = (log: string, instance: string) =>
+  new RegExp(`COMPINSTANCE ${instance} .*(Failed to launch container.*\\n.{0,500})`).exec(log)?.[1]?.replace('\n', ' ')
 
 /** Finds why a container failed in the log of the application master. The API does not tell. */
 export function failureIn(log: string, container: string): Partial<ReplicaStatus> {

@@ -14,7 +14,8 @@ const Settings = z.strictObject({
   service_principal: z.string().optional(),
   service_keytab: z.string().optional(),
   queue: z.string().optional(),
-  allow_no_isolation: z.enum(['true', 'false']).optional(),
+  default_image: z.string().optional(),
+allow_no_isolation: z.enum(['true', 'false']).optional(),
 })
 export type Settings = z.output<typeof Settings>
 

@@ -52,7 +52,8 @@ export async function startHadoop(host: Host, realm?: TestRealm) {
   // This is what `yarn app -enableFastLaunch` does.
   await exec('tar', ['-cf', `${directory}/services.tar`, '-C', await hadoopJars(), '.'])
   await daemons.ready(() => hdfs('user/ml?op=MKDIRS', '-XPUT'))
-  await hdfs('user/ml?op=SETOWNER&owner=ml', '-XPUT')
+  await hdfs('tmp?op=MKDIRS&permission=1777', '-XPUT')
+await hdfs('user/ml?op=SETOWNER&owner=ml', '-XPUT')
   await daemons.ready(() => hdfs('probe?op=CREATE&noredirect=true', '-XPUT'))
   await hdfs('services.tar?op=CREATE', '-T', `${directory}/services.tar`)
   await daemons.ready(async () => {
