@@ -46,6 +46,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['monitoring',  'monitoring/',            'base state interface'],
     ['plan-loop',   'scheduler/planner.ts scheduler/slices.ts', 'base state interface monitoring scheduler'],
     ['scheduler',   'scheduler/',             'state interface'],
+    ['yarn',        'submitters/yarn/',       'storages interface node'],
     ['submitters',  'submitters/',            'base state interface scheduler'],
     ['controllers', 'controllers/ kinds/*/controller.ts', 'base state interface scheduler'],
     ['upgrade',     'upgrade/',               'base state interface store controllers'],

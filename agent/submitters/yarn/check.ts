@@ -46,7 +46,7 @@ async function probe(jobs: Jobs): Promise<Result> {
     for (; ; await sleep(1000)) {
       const [status] = await jobs.statuses(name)
       if (status?.exitCode === 0) return ['ok', 'A container started and reached an agent.']
-      if (status?.state === 'ended') return ['failed', (await jobs.logs(status)) || (status.detail ?? '')]
+      if (status?.state === 'ended') return ['failed', (await jobs.logs(status).catch(() => '')) || (status.detail ?? '')]
       if (performance.now() > deadline)
         return ['warning', `The test job did not finish in ${probeSeconds} seconds. ${status?.detail ?? ''}`]
     }

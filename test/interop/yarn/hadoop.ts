@@ -78,6 +78,7 @@ const yarnSettings = ({ address }: Host, directory: string) => ({
   'yarn.nodemanager.hostname': address,
   'yarn.nodemanager.local-dirs': `${directory}/local`,
   'yarn.nodemanager.log-dirs': `${directory}/logs`,
+  'yarn.nodemanager.resource.memory-mb': '16384',
   'yarn.nodemanager.vmem-check-enabled': 'false',
   'yarn.nodemanager.disk-health-checker.max-disk-utilization-per-disk-percentage': '100',
   'yarn.scheduler.minimum-allocation-mb': '128',
@@ -111,7 +112,7 @@ async function secure({ address }: Host, kdc: TestRealm, directory: string, env:
     'hadoop.http.authentication.kerberos.principal': principal('HTTP'),
     'hadoop.http.authentication.kerberos.keytab': keytab('HTTP'),
     // Cookies expire during a test.
-    'hadoop.http.authentication.token.validity': '10',
+    'hadoop.http.authentication.token.validity': '20',
     'dfs.block.access.token.enable': 'true',
     'ignore.secure.ports.for.testing': 'true',
     'dfs.namenode.kerberos.principal': principal('root'),
