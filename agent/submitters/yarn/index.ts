@@ -10,7 +10,7 @@ export default function yarnSubmitter(connection: Connection): Submitter {
     submit: (job) => jobs.submit(job),
     async observe() {
       const names = (await jobs.staging.jobs()).filter((name) => !isRecentProbe(name))
-      return pMap(names, async (name) => ({ name, replicas: await jobs.statuses(name) }), { concurrency: 8 })
+      return pMap(names, (name) => jobs.observe(name), { concurrency: 8 })
     },
     logs: (replica) => jobs.logs(replica),
     // YARN reports what it allocated, not what was used.

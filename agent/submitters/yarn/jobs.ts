@@ -6,9 +6,9 @@ import { Hadoop, HadoopError, ignoreMissing } from './hadoop.ts'
 import {
   component,
   componentName,
-  
   definition,
-  failureIn, launchFailureIn,
+  failureIn,
+  launchFailureIn,
   type Service,
   startScript,
 } from './service.ts'
@@ -49,18 +49,21 @@ export class Jobs {
   }
 
   /** `gpus` is null if YARN has no such resource type, and undefined if it does not tell. */
-async capacity() {
-const { clusterMetrics } = await this.hadoop.yarn<{ clusterMetrics: Metrics }>('GET', '/ws/v1/cluster/metrics')
-const all = clusterMetrics.totalClusterResourcesAcrossPartition?.resourceInformations?.resourceInformation
-const gpus = all && (all.find(({ name }) => name === 'yarn.io/gpu')?.value ?? null)
-return { activeNodes: clusterMetrics.activeNodes, gpus }
-}
+  async capacity() {
+    const { clusterMetrics } = await this.hadoop.yarn<{ clusterMetrics: Metrics }>(
+      'GET',
+      '/ws/v1/cluster/metrics',
+    )
+    const all = clusterMetrics.totalClusterResourcesAcrossPartition?.resourceInformations?.resourceInformation
+    const gpus = all && (all.find(({ name }) => name === 'yarn.io/gpu')?.value ?? null)
+    return { activeNodes: clusterMetrics.activeNodes, gpus }
+  }
 
-/** With `isProbe`, the helper only tests its connection. */
+  /** With `isProbe`, the helper only tests its connection. */
   async submit(job: Job, isProbe = false): Promise<void> {
     if (await this.#service(job.name)) return
     if (job.roles.some(({ gpus }) => gpus) && (await this.capacity()).gpus === null) throw permanent(noGpus)
-await this.staging.mkdir()
+    await this.staging.mkdir()
     await this.staging.mkdir(`jobs/${job.name}`)
     const roles: Roles = job.roles.map(({ name, tokens }) => [name, tokens.length])
     await this.staging.write(job.name, 'roles.json', JSON.stringify(roles))
@@ -86,6 +89,16 @@ await this.staging.mkdir()
     if (!(await this.staging.jobs()).includes(job.name)) await this.stop(job.name)
   }
 
+  /** An application master that cannot be asked must not hide the other jobs, or prevent its own deletion. */
+  async observe(job: string) {
+    const replicas = await this.statuses(job).catch(async (error: unknown) => {
+      if (!(error instanceof HadoopError && error.status === 500)) throw error
+      const unknown = { job, state: 'pending', detail: error.message } as const
+      return (await this.#replicas(job)).map(({ role, index }) => ({ ...unknown, role, index }))
+    })
+    return { name: job, replicas }
+  }
+
   /** Returns nothing until the job has been submitted. */
   async statuses(job: string): Promise<ReplicaStatus[]> {
     const service = await this.#service(job)
@@ -96,15 +109,16 @@ await this.staging.mkdir()
         .catch(ignoreMissing)) ?? {}
     const replicas = await this.#replicas(job, service)
     const needsLog = replicas.some(({ container }) => !container || container.state === 'FAILED')
-const log = app?.state === 'RUNNING' && needsLog ? await this.#masterLog(app).catch(() => '') : ''
+    const log = app?.state === 'RUNNING' && needsLog ? await this.#masterLog(app).catch(() => '') : ''
     return replicas.map(({ container, instance, ...replica }): ReplicaStatus => {
-      const detail = `YARN ${service.id} is ${app?.state ?? 'unknown'}. ${app?.diagnostics?.replace(/^\[.*?\] | Details :.*/g, '') ?? ''}`
-        .trim()
-        .slice(0, 1000)
+      const detail =
+        `YARN ${service.id} is ${app?.state ?? 'unknown'}. ${app?.diagnostics?.replace(/^\[.*?\] | Details :.*/g, '') ?? ''}`
+          .trim()
+          .slice(0, 1000)
       if (!app || hasEnded(app)) return { ...replica, state: 'ended', cause: 'failed', detail }
       const refusal = launchFailureIn(log, instance)
-if (refusal) return { ...replica, state: 'ended', cause: 'failed', detail: refusal }
-if (!container) return { ...replica, state: 'pending', detail: `Waiting for a container. ${detail}` }
+      if (refusal) return { ...replica, state: 'ended', cause: 'failed', detail: refusal }
+      if (!container) return { ...replica, state: 'pending', detail: `Waiting for a container. ${detail}` }
       if (container.state === 'SUCCEEDED') return { ...replica, state: 'ended', exitCode: 0 }
       if (container.state === 'FAILED') return { ...replica, state: 'ended', ...failureIn(log, container.id) }
       return { ...replica, state: 'running', address: container.bare_host }
@@ -153,18 +167,15 @@ if (!container) return { ...replica, state: 'pending', detail: `Waiting for a co
     return this.hadoop.yarn<Service>('GET', `${services}/${this.#serviceName(job)}`).catch(ignoreMissing)
   }
 
-  async #replicas(
-    job: string,
-    service?: Service,
-  ) {
+  async #replicas(job: string, service?: Service) {
     const roles = ((await this.staging.readJson(job, 'roles.json')) ?? []) as Roles
     const containers = service?.components?.flatMap((one) => one.containers ?? []) ?? []
     const byName = new Map(containers.map((one) => [one.component_instance_name, one]))
     return roles.flatMap(([role, length], position) =>
       Array.from({ length }, (_, index) => {
-const instance = `${componentName(role, position)}-${index}`
-return { job, role, index, instance, container: byName.get(instance) }
-}),
+        const instance = `${componentName(role, position)}-${index}`
+        return { job, role, index, instance, container: byName.get(instance) }
+      }),
     )
   }
 

@@ -29,6 +29,9 @@ if ! command -v $node >/dev/null; then
   echo "The agent's Node.js needs Linux on ${process.arch} with glibc 2.28 or newer. Install Node.js 24 in the image." >&2
   exit 127
 fi
+# YARN sets a locale that may not be installed.
+unset LC_ALL LANGUAGE
+export LANG=C.UTF-8
 mkdir -m 700 state
 exec $node helper/helper.mjs ${options}
 `
@@ -91,7 +94,9 @@ const causes: Record<string, ReplicaStatus['cause']> = {
 
 /** Finds why the application master could not launch a container. The API omits such a container. */
 export const launchFailureIn = (log: string, instance: string) =>
-  new RegExp(`COMPINSTANCE ${instance} .*(Failed to launch container.*\\n.{0,500})`).exec(log)?.[1]?.replace('\n', ' ')
+  new RegExp(`COMPINSTANCE ${instance} .*(Failed to launch container.*\\n.{0,500})`)
+    .exec(log)?.[1]
+    ?.replace('\n', ' ')
 
 /** Finds why a container failed in the log of the application master. The API does not tell. */
 export function failureIn(log: string, container: string): Partial<ReplicaStatus> {

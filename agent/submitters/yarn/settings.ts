@@ -15,7 +15,7 @@ const Settings = z.strictObject({
   service_keytab: z.string().optional(),
   queue: z.string().optional(),
   default_image: z.string().optional(),
-allow_no_isolation: z.enum(['true', 'false']).optional(),
+  allow_no_isolation: z.enum(['true', 'false']).optional(),
 })
 export type Settings = z.output<typeof Settings>
 
@@ -30,5 +30,9 @@ export function parseSettings({ settings, credentials }: Connection): Settings {
   }
   if (!data.principal !== !credentials['keytab'])
     throw permanent('Kerberos needs both --principal and --keytab.')
+  if (data.principal && !(data.service_principal && data.service_keytab))
+    throw permanent(
+      "With Kerberos, YARN's application master needs an identity. Add --set service_principal=USER/_HOST@REALM --set service_keytab=file:///PATH.",
+    )
   return data
 }

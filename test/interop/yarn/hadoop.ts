@@ -53,7 +53,7 @@ export async function startHadoop(host: Host, realm?: TestRealm) {
   await exec('tar', ['-cf', `${directory}/services.tar`, '-C', await hadoopJars(), '.'])
   await daemons.ready(() => hdfs('user/ml?op=MKDIRS', '-XPUT'))
   await hdfs('tmp?op=MKDIRS&permission=1777', '-XPUT')
-await hdfs('user/ml?op=SETOWNER&owner=ml', '-XPUT')
+  await hdfs('user/ml?op=SETOWNER&owner=ml', '-XPUT')
   await daemons.ready(() => hdfs('probe?op=CREATE&noredirect=true', '-XPUT'))
   await hdfs('services.tar?op=CREATE', '-T', `${directory}/services.tar`)
   await daemons.ready(async () => {
@@ -79,6 +79,8 @@ const yarnSettings = ({ address }: Host, directory: string) => ({
   'yarn.nodemanager.local-dirs': `${directory}/local`,
   'yarn.nodemanager.log-dirs': `${directory}/logs`,
   'yarn.nodemanager.resource.memory-mb': '16384',
+  // Otherwise the NodeManager leaves memory limits to cgroups, which it does not use here.
+  'yarn.nodemanager.resource.memory.enforced': 'false',
   'yarn.nodemanager.vmem-check-enabled': 'false',
   'yarn.nodemanager.disk-health-checker.max-disk-utilization-per-disk-percentage': '100',
   'yarn.scheduler.minimum-allocation-mb': '128',
