@@ -1,5 +1,5 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2'
-import { Duplex, pipeline, type Readable } from 'node:stream'
+import { Duplex, PassThrough, pipeline, type Readable } from 'node:stream'
 import { z } from 'zod'
 
 const idleMs = 60_000
@@ -60,14 +60,15 @@ export class Link {
     const stream = this.#request('connect', { port })
     const abort = () => stream.destroy()
     signal?.addEventListener('abort', abort)
-    await accepted(stream)
+    const connection = new PortStream(stream)
+    await accepted(stream, connection)
       .catch((error: unknown) => {
         abort()
         throw error
       })
       .finally(() => signal?.removeEventListener('abort', abort))
     stream.setTimeout(0)
-    return new PortStream(stream)
+    return connection
   }
 
   #request(operation: string, value: object): ClientHttp2Stream {
@@ -78,13 +79,20 @@ export class Link {
   }
 }
 
-async function accepted(stream: ClientHttp2Stream): Promise<ClientHttp2Stream> {
+/**
+ * Returns the body of a successful response. Reading starts at once, because Node reports a premature close to a reader
+ * that begins after the last frame has arrived.
+ */
+async function accepted(
+  stream: ClientHttp2Stream,
+  body: Readable = pipeline(stream, new PassThrough(), () => undefined),
+): Promise<Readable> {
   const status = await new Promise((resolve, reject) => {
     stream.once('response', (headers) => resolve(headers[':status'])).once('error', reject)
     stream.once('close', () => reject(new Error('the connection to the helper was lost')))
   })
-  if (status !== 200) throw new HelperError(printable(await parse(stream, z.string(), 2 ** 16)))
-  return stream
+  if (status !== 200) throw new HelperError(printable(await parse(body, z.string(), 2 ** 16)))
+  return body
 }
 
 async function parse<T>(stream: Readable, schema: z.ZodType<T>, maxBytes: number): Promise<T> {

@@ -27,6 +27,8 @@ for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/p
 done
 for controller in /sys/fs/cgroup/*/; do mkdir -p "$controller$cgroup"; done
 cp /sys/fs/cgroup/cpuset/cpuset.{cpus,mems} "/sys/fs/cgroup/cpuset/$cgroup/"
+# By default, all pods together would get the CPU time of one process.
+echo 8192 >"/sys/fs/cgroup/cpu/$cgroup/cpu.shares"
 
 openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj /CN=kubernetes -addext "subjectAltName=DNS:kubernetes,IP:$address"
 token=$(openssl rand -hex 16)
