@@ -27,7 +27,7 @@
       name: 'yarn',
       file: 'keytab',
       required: ['url', 'webhdfs'],
-      keys: ['user', 'principal', 'queue', 'allow_no_isolation'],
+      keys: ['user', 'principal', 'service_principal', 'service_keytab', 'queue', 'allow_no_isolation'],
     },
   ] as const
   let form = $state({
