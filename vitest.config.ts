@@ -4,7 +4,7 @@ import { SkipReport } from './test/setup/skips.ts'
 /** Slow or peripheral system tests, which only `npm run test:system -- --full` runs. */
 const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
-  'test/cluster/{certificates,gateway,members,recovery,remote,serve}.test.ts',
+  'test/cluster/{certificates,gateway,members,recovery,remote,remote-faults,serve}.test.ts',
   'test/docker/{abandoned,base-image,engine,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
   'test/docker/models.test.ts',

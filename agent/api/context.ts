@@ -32,7 +32,7 @@ export interface ServiceDeps {
   readonly tracking: TrackingStore
   readonly replication: ReplicationStatus
   readonly space: Space
-  readonly submitters: Pick<Submitters, 'validate' | 'check'>
+  readonly submitters: Pick<Submitters, 'validate' | 'check' | 'sweep'>
   readonly sandboxes: Sandboxes
   readonly outputStorage: OutputStorage
   /** Checks a password. Without a hash (unknown user), it takes the same time and returns false. */

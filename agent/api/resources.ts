@@ -26,7 +26,7 @@ import { namesFor } from './access/redact.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 
-interface WriteOptions {
+export interface WriteOptions {
   /** The `resource_version` from an If-Match header. */
   readonly ifVersion?: number | undefined
   readonly idempotencyKey?: string | undefined

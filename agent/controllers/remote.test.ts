@@ -121,16 +121,17 @@ test.each<[string, () => unknown]>([
 })
 
 test.each([
-  [true, 'c-1', ['task.adopt']],
-  [false, 'c-2', []],
-])('a restore adopts jobs only if it continues the old cluster (%s)', async (keepTokens, owner, steps) => {
+  [{ survivor: 'node-2' }, 'c-1', ['task.adopt']],
+  [{}, 'c-2', []],
+])('a recovery adopts jobs, and a restore leaves them alone (%j)', async (how, owner, steps) => {
   await submit()
   reconcile()
   const at = new Date(world.now).toISOString()
   const { state } = regroup(world.log.state, 1000, at, {
     cluster: { id: 'c-2', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed', key: 'k' },
     node: { name: 'new', address: 'new:7460' },
-    keepTokens,
+    keepTokens: true,
+    ...how,
     event: { code: 'cluster.restored', text: message('cluster.restored', { at }) },
   })
   expect(jobOwner(state)).toBe(owner)

@@ -71,7 +71,8 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
     ...(retention && !group.restored && { retention }),
     ...(output_targets && { output_targets }),
     ...group.cluster,
-    compute_owner: group.keepTokens ? (row.compute_owner ?? row.id) : group.cluster.id,
+    // A restore leaves the remote jobs alone, because the original cluster may still be running them.
+    compute_owner: group.survivor ? (row.compute_owner ?? row.id) : group.cluster.id,
     next_member: member + 1,
   })
   tx.event(group.event.code, { kind: 'cluster', id: group.cluster.id }, group.event.text)
@@ -218,13 +219,13 @@ function keepArchive(tx: Transaction, here: Here, restored: [node: string, count
 }
 
 /** What ran on a lost host, and what waits for code that was only there, will never end by itself. */
-function failLost(tx: Transaction, { event, keepTokens }: NewGroup, node: string): string[] {
+function failLost(tx: Transaction, { event, survivor }: NewGroup, node: string): string[] {
   const failed: string[] = []
   for (const { id } of tx.state.tasks.values()) {
     // Failing one of a gang may have ended others.
     const task = tx.getOrThrow('tasks', id, 'task')
-    // The new node adopts it, unless this is a new cluster, which the job does not trust.
-    if (keepTokens && isSupervised(task)) continue
+    // After a recovery, the new node adopts it.
+    if (survivor && isSupervised(task)) continue
     const reason = isFinal(task.state) ? undefined : reasonToFail(tx, task, node, event.text)
     if (!reason) continue
     tx.put('tasks', id, { ...task, state: 'Failed', reason, token_sha256: null, finished_at: tx.at })

@@ -68,6 +68,21 @@ export class Submitters {
     return child.call<Finding[]>('check', null, onStep).finally(() => child.kill())
   }
 
+  /** Deletes the chosen jobs. The compute cluster need not be registered any more. */
+  async sweep(
+    spec: Spec,
+    credentials: Credentials,
+    choose: (jobs: { name: string }[]) => Promise<string[]>,
+  ): Promise<void> {
+    const child = await this.#start(spec, credentials)
+    try {
+      const jobs = await choose(await child.call<{ name: string }[]>('observe', null))
+      await Promise.allSettled(jobs.map((job) => child.call('stop', job)))
+    } finally {
+      child.kill()
+    }
+  }
+
   close(): void {
     this.#isClosed = true
     for (const child of this.#children) child.kill()

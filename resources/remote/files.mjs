@@ -56,11 +56,11 @@ export class Files {
     }
   }
 
-  /** Lists /output and /code, parents first. With `only`, it lists the directories and the names that contain it. */
+  /** Lists all of /output before /code, parents first. With `only`, it lists directories and the names that contain it. */
   async *list(only = '') {
-    const directories = ['/output', '/code']
+    const directories = ['/code', '/output']
     let size = 0
-    for (const directory of directories)
+    for (let directory; (directory = directories.pop());)
       for (const one of await this.#children(directory)) {
         const path = `${directory}/${one.name.toString('latin1')}`
         if (this.excluded.has(path) || !(one.isDirectory() || one.name.includes(only))) continue

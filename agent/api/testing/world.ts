@@ -115,7 +115,7 @@ export class World {
       tracking,
       replication: new ReplicationStatus(agent, tracking),
       space: this.space,
-      submitters: { validate: async () => undefined, check: async () => [] },
+      submitters: { validate: async () => undefined, check: async () => [], sweep: async () => undefined },
       sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),
       outputStorage: new OutputStorage(agent, async (sealed, context) => open(this.key, sealed, context)),
       // The hash of a double's password is the password.

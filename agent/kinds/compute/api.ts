@@ -4,7 +4,9 @@ import { bearerTokenOf } from '../../api/access/actors.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { PolledJobs } from '../../api/polled-jobs.ts'
-import { type PutRequest, ResourceService, findResource } from '../../api/resources.ts'
+import { type PutRequest, ResourceService, type WriteOptions, findResource } from '../../api/resources.ts'
+import { within } from '../../node/deadline.ts'
+import { orphansAmong } from '../../node/remote/jobs.ts'
 import { computeName, type ComputeRow, isLocal } from '../../state/computes.ts'
 import type { Finding } from '../../submitters/interface.ts'
 import { credentialsOf } from '../../submitters/processes.ts'
@@ -41,6 +43,16 @@ export class ComputeService extends ResourceService<'compute'> {
       ),
     )
     return { step, findings }
+  }
+
+  /** Also deletes what is left of ended jobs. An engine that no longer responds does not prevent the deletion. */
+  override async delete(actor: Actor, ref: string, options?: WriteOptions): Promise<void> {
+    const row = (await this.authorized(actor, ref, 'delete')) as ComputeRow
+    const { cluster, open, submitters } = this.#deps
+    const credentials = await credentialsOf(row, open, bearerTokenOf(actor)).catch(() => ({}))
+    await super.delete(actor, row.id, options)
+    const sweep = submitters.sweep(row.spec, credentials, (jobs) => orphansAmong(jobs, cluster))
+    await within(15_000, sweep, row.id).catch(() => undefined)
   }
 
   async getDefault(actor: Actor): Promise<ComputeDefault> {

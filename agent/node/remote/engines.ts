@@ -5,7 +5,7 @@ import { computeName, computesOf } from '../../state/computes.ts'
 import type { Submitter } from '../../submitters/interface.ts'
 import { period } from '../../time-scale.ts'
 import { attemptKey } from '../key.ts'
-import { jobName, jobTasks, runsRemotely } from './jobs.ts'
+import { jobName, jobTasks, orphansAmong, runsRemotely } from './jobs.ts'
 import { RemoteTask } from './task.ts'
 
 export interface EnginesOptions {
@@ -70,6 +70,8 @@ export class Engines {
 
   #tick(): void {
     for (const [key, task] of this.#tasks) {
+      // A helper could otherwise keep a call open for as long as it likes.
+      if (task.isLost) task.link?.close()
       if (this.#current(task.row.id, task.row.attempt)) continue
       task.close()
       this.#tasks.delete(key)
@@ -93,11 +95,8 @@ export class Engines {
       task.observe(jobs.get(job)?.find((one) => one.role === role && one.index === index) ?? null)
     }
     if (!sweeps || !jobs.size) return
-    // A job is submitted after its placement, so a state that is newer than the list knows every job in it.
-    await cluster.barrier()
-    for (const row of cluster.state().tasks.values())
-      if (runsRemotely(row)) jobs.delete(jobName(cluster.state(), row))
-    for (const job of jobs.keys()) this.#alone(`${name}/${job}`, () => submitter.stop(job))
+    for (const job of await orphansAmong(observed, cluster))
+      this.#alone(`${name}/${job}`, () => submitter.stop(job))
   }
 
   /** Runs work unless it is in progress, and logs the first of a series of failures. */

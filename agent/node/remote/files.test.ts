@@ -29,11 +29,9 @@ const directory = (path: string) => file(path, { type: 'directory' })
 const outputs = () => fs.readdir(join(root, 'output'), { recursive: true })
 
 /** Pulls from a helper that lists these entries, and sends four bytes for every file. */
-async function pullFrom(entries: unknown[], options: Partial<PullOptions> = {}) {
+async function pullFrom(entries: unknown[], options: Partial<PullOptions> = {}, end = 'complete') {
   const server = createServer(({ url }, response) =>
-    response.end(
-      url === '/list' ? [...entries.map((one) => JSON.stringify(one)), 'complete'].join('\n') : 'evil',
-    ),
+    response.end(url === '/list' ? [...entries.map((one) => JSON.stringify(one)), end].join('\n') : 'evil'),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const link = new Link(connect((server.address() as AddressInfo).port, '127.0.0.1'))
@@ -79,6 +77,12 @@ describe('a hostile helper', () => {
     expect(await outputs()).toEqual([])
     await expect(pullFrom(['x'.repeat(2 ** 20)])).rejects.toThrow('too large')
   })
+})
+
+it('keeps a synced checkpoint that a truncated listing omits', async () => {
+  await pullFrom([file('/output/checkpoint')])
+  await pullFrom([file('/output/sample')], {}, 'truncated')
+  expect(await outputs()).toEqual(['checkpoint', 'sample'])
 })
 
 it('leaves a new directory for a later sync while one of its files changes', async () => {

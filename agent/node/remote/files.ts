@@ -55,16 +55,16 @@ async function inParallel<T>(items: readonly T[], work: (item: T, lane: number) 
   await Promise.all(lanes)
 }
 
-/** Copies a file or directory to the task. It never follows a symlink. `onFile` gets the size of each file. */
+/** Copies a file or directory to the task. It never follows a symlink. `onFile` gets each size beforehand. */
 export async function push(link: Link, source: string, target: string, onFile?: (bytes: number) => void) {
   for (let level = ['']; level.length;) {
     const below: string[][] = []
     await inParallel(level, async (path) => {
       const entry = await entryOf(source, path)
+      onFile?.(entry.bytes)
       const body = entry.bytes ? createReadStream(at(source, path)) : undefined
       await link.send('put', { ...entry, path: latin1(target) + path }, body).finally(() => body?.destroy())
       if (entry.type === 'directory') below.push(await childrenOf(source, path))
-      onFile?.(entry.bytes)
     })
     level = below.flat()
   }
@@ -100,7 +100,7 @@ export async function pull(link: Link, options: PullOptions): Promise<string[]> 
     if (!directories.has(dirname(entry.path)) || !isDue(entry)) continue
     else if (entry.type !== 'directory') files.push(entry)
     else await makeDirectory(entry, options).then(() => directories.add(entry.path), skip(entry.path))
-  if (!onlyEvents)
+  if (complete && !onlyEvents)
     for (const directory of directories)
       for (const path of await childrenOf(root, directory))
         if (!entries.has(path)) await fs.rm(at(root, path), { recursive: true })

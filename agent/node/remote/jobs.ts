@@ -1,6 +1,7 @@
 // Maps tasks to the jobs of an engine. Every agent derives the same answer from the replicated state.
 import { hash } from 'node:crypto'
 import { holdsResources } from '../../../contract/index.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
 import { jobOwner } from '../../state/computes.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 
@@ -18,6 +19,19 @@ export function jobTasks({ workloads, tasks }: State, task: TaskRow): TaskRow[] 
 
 export const runsRemotely = (task: TaskRow): boolean =>
   task.runtime === 'remote' && holdsResources(task.state)
+
+/** Returns the names of the listed jobs that no task needs. */
+export async function orphansAmong(
+  jobs: readonly { name: string }[],
+  cluster: Pick<Cluster, 'barrier' | 'state'>,
+): Promise<string[]> {
+  const names = new Set(jobs.map(({ name }) => name))
+  // A job is submitted after its placement, so a state that is newer than the list knows every job in it.
+  await cluster.barrier()
+  for (const row of cluster.state().tasks.values())
+    if (runsRemotely(row)) names.delete(jobName(cluster.state(), row))
+  return [...names]
+}
 
 /** Returns the port of a server that names none. It is below Linux's ephemeral ports. */
 export const serverPortOf = ({ id, attempt }: TaskRow): number =>

@@ -21,6 +21,8 @@ const Prepared = z.object({
 /** An engine repeats a failed pull forever. */
 const pullPatienceMs = 60_000
 const reportEveryMs = 3000
+/** The slowest copy that is waited for. Time limits and billing begin only with the command. */
+const [minBytesPerMs, maxMsPerFile] = [100, 100]
 
 export interface StartOptions {
   readonly submitter: Submitter
@@ -39,6 +41,8 @@ export class Start {
   readonly #launch: Launch
   readonly #options: StartOptions
   #deadline = Infinity
+  /** False if only an earlier supervisor knew the tokens. */
+  #isSubmitted = true
   #reported = { text: '', at: performance.now() }
 
   constructor(task: RemoteTask, launch: Launch, options: StartOptions) {
@@ -58,15 +62,30 @@ export class Start {
     task.role = { name: task.row.role, image: launch.image, cpu, memory, gpus, directories }
     await task.until(() => gang().every((one) => one?.role ?? one?.hasStarted), Infinity, signal)
     this.#deadline = performance.now() + deadlineSeconds * 1000
-    await this.#awaitHelper(await this.#submit())
-    const site = await this.#ask((link) => this.#fill(link, [...directories, secretsPath]))
+    this.#isSubmitted = await this.#submit()
+    await this.#awaitHelper()
+    const site = await this.#inTime('copying', (due) =>
+      this.#ask((link) => this.#fill(link, [...directories, secretsPath], due)),
+    )
     while (site && !task.isLost && !gang().every((one) => one?.address ?? one?.hasStarted)) {
       this.#report(task.reason('peers'))
       await delay(100, undefined, { signal })
     }
-    if (site) await this.#ask((link) => this.#begin(link, site))
-    await task.until(() => task.hasStarted || task.isLost, Infinity, signal)
+    await this.#inTime('pending', async () => {
+      if (site) await this.#ask((link) => this.#begin(link, site))
+      await task.until(() => task.hasStarted || task.isLost, Infinity, signal)
+    })
     if (!task.hasStarted) throw failure(task.cause ?? task.reason('lost'))
+  }
+
+  /** Gives a step that depends on the helper its own start deadline. */
+  async #inTime<T>(step: 'copying' | 'pending', work: (due: number) => Promise<T>): Promise<T> {
+    const task = this.#task
+    task.startBy = performance.now() + this.#options.deadlineSeconds * 1000
+    const result = await work(task.startBy)
+    if (performance.now() > task.startBy) throw this.#late(task.reason(step))
+    task.startBy = Infinity
+    return result
   }
 
   /** Returns false if only an earlier supervisor knew the tokens. */
@@ -96,7 +115,7 @@ export class Start {
     return true
   }
 
-  async #awaitHelper(isSubmitted: boolean): Promise<void> {
+  async #awaitHelper(): Promise<void> {
     const [task, { signal, submitter }] = [this.#task, this.#options]
     const logs = () => submitter.logs(task.replica).catch(() => '')
     // Until the engine lists the replica, its absence does not mean that it is lost.
@@ -109,7 +128,7 @@ export class Start {
       const { observed, cause, outage, isLost } = task
       const now = performance.now()
       wasListed ||= !!observed
-      if (isLost && !wasListed && !isSubmitted) throw failure(task.reason('not_submitted'))
+      if (isLost && !wasListed && !this.#isSubmitted) throw failure(task.reason('not_submitted'))
       if (observed?.state === 'ended' && (isLost || task.status?.phase === 'waiting'))
         throw failure(
           cause && observed.cause !== 'failed'
@@ -128,15 +147,18 @@ export class Start {
   }
 
   /** Copies the files to the helper. Returns undefined if the command runs already. */
-  async #fill(link: Link, directories: string[]): Promise<Site | undefined> {
+  async #fill(link: Link, directories: string[], due: number): Promise<Site | undefined> {
     const [task, launch] = [this.#task, this.#launch]
     if (task.hasStarted) return undefined
     if (!task.status?.isolated && launch.image && !this.#options.allowsNoIsolation)
       throw failure(task.reason('no_isolation'))
     const { root, apiPort, address } = await link.call('prepare', { directories }, Prepared)
     if (root && launch.kernels?.binds.length) throw failure(task.reason('no_kernels'))
-    let bytes = 0
-    const onFile = (more: number) => this.#report(task.reason('copying', formatBytes((bytes += more))))
+    let [bytes, files] = [0, 0]
+    const onFile = (more: number) => {
+      this.#report(task.reason('copying', formatBytes((bytes += more))))
+      task.startBy = Math.max(task.startBy, due + bytes / minBytesPerMs + ++files * maxMsPerFile)
+    }
     for (const { source, target } of copiesOf(launch)) await push(link, source, target, onFile)
     task.address = task.observed?.address ?? address
     return { root, apiPort, directories, token: task.token ?? '' }
@@ -168,8 +190,13 @@ export class Start {
   /** Reports why the task has not started, or fails it with that reason after the deadline. */
   #pending(reason: StoredReason, now = performance.now()): void {
     if (now <= this.#deadline) return this.#report(reason)
+    // An interrupted submission may have left a job that can never start.
+    throw this.#isSubmitted ? this.#late(reason) : failure(this.#task.reason('not_submitted'))
+  }
+
+  #late(reason: StoredReason): StartFailure {
     const text = message('remote.deadline', { seconds: this.#options.deadlineSeconds, cause: reason.text })
-    throw new StartFailure('start_deadline', text)
+    return new StartFailure('start_deadline', text)
   }
 
   #report(reason: StoredReason): void {

@@ -41,6 +41,8 @@ export class RemoteTask {
   hasFinalOutputs = false
   /** When a task that is being stopped is given up, by `performance.now()`. */
   giveUpAt = Infinity
+  /** When a helper that stalls the start is given up. */
+  startBy = Infinity
   #link: Link | undefined
   #aliveAt = performance.now()
   #missingMs = 0
@@ -70,7 +72,9 @@ export class RemoteTask {
     // After a command has ended normally, the helper still has its results.
     const patience =
       observed?.exitCode === 0 && !observed.cause ? 600_000 : !status && row.token_sha256 ? 60_000 : 10_000
-    return performance.now() > this.giveUpAt || (!this.link && this.#missingMs > patience)
+    return (
+      performance.now() > Math.min(this.giveUpAt, this.startBy) || (!this.link && this.#missingMs > patience)
+    )
   }
 
   /** The engine's reason why the task is pending or has ended, if it gives one. */
