@@ -57,3 +57,14 @@ it('looks often at first and seldom in the end, so that weeks are a few thousand
   expect(pauseAfter(0)).toBe(2)
   expect(looks).toBeLessThan(12_000)
 })
+
+it('drops the last sample when the task cannot be measured', async () => {
+  const uses = new Map([['t', { cpu: 0, memory: 0 }]])
+  const over = new AbortController()
+  const context = { runtime: { counters: async () => undefined }, uses }
+  const attempt = { task: { id: 't' }, record: {} } as Attempt
+  const sampling = keepUse(attempt, {} as Found, context as never, over.signal)
+  await expect.poll(() => uses.size).toBe(0)
+  over.abort()
+  await expect(sampling).rejects.toThrow()
+})

@@ -48,6 +48,8 @@ export async function keepUse(
             told = true
           })
       }
+      // An old sample would make a busy remote task look idle while it is disconnected.
+      if (!now) uses?.delete(task.id)
       before = now
       await delay(pauseAfter(seconds) * 1000, undefined, { signal })
     }
