@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { pull, type PullOptions } from './files.ts'
 import { Link } from './link.ts'
+import { ProblemError } from '../../../contract/index.ts'
 
 let root: string
 beforeEach(async () => {
@@ -94,4 +95,13 @@ it('leaves a new directory for a later sync while one of its files changes', asy
   ]
   await pullFrom(entries, { stableMs: 5000, fillMs: 60_000 })
   expect(await outputs()).toEqual(['done'])
+})
+
+it('does not drop final outputs because the disk is full', async () => {
+  const check = () => {
+    throw new ProblemError('disk_low')
+  }
+  await expect(
+    pullFrom([file('/output/model')], { space: { check }, needsSpace: true }),
+  ).rejects.toMatchObject({ code: 'disk_low' })
 })

@@ -7,6 +7,7 @@ import { z } from 'zod'
 import type { Space } from '../../store/store.ts'
 import { absent } from '../files.ts'
 import { HelperError, type Link, printable } from './link.ts'
+import { isDiskLow } from '../task/restore.ts'
 
 const Path = z
   .string()
@@ -80,6 +81,8 @@ export interface PullOptions {
   readonly stableMs?: number | undefined
   readonly fillMs?: number | undefined
   readonly onlyEvents?: boolean
+  /** Throws ProblemError `disk_low` instead of leaving out a file that does not fit. */
+  readonly needsSpace?: boolean
 }
 
 /** Makes the local /code and /output equal to the task's. Returns notes about the files that were left out. */
@@ -88,7 +91,7 @@ export async function pull(link: Link, options: PullOptions): Promise<string[]> 
   const { entries, complete } = await readListing(await link.read('list', onlyEvents ? { only: events } : {}))
   const notes = complete ? [] : [`Not saved: the files after the first ${entries.size}`]
   const skip = (path: string) => (error: NodeJS.ErrnoException) => {
-    if (!link.isOpen) throw error
+    if (!link.isOpen || (options.needsSpace && isDiskLow(error))) throw error
     const cause = error.syscall ? error.code : error.message
     if (notes.length < 10) notes.push(`Not saved: ${printable(at('', path).toString())} (${cause})`)
   }

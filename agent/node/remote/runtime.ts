@@ -18,6 +18,7 @@ import { Link } from './link.ts'
 import { readLog } from './log.ts'
 import { Start } from './start.ts'
 import type { RemoteTask } from './task.ts'
+import { isDiskLow } from '../task/restore.ts'
 
 interface RemoteOptions extends EnginesOptions {
   readonly folders: Pick<AttemptFolders, 'of'>
@@ -120,9 +121,9 @@ export class RemoteRuntime implements Runtime {
     let failure = exitCode === null ? (task.cause ?? task.reason('lost')) : null
     let notes: string[] | undefined
     if (!failure) {
-      notes = await task
-        .ask((link) => this.#pull(task, link), signal)
-        .catch((error: Error) => void (failure = task.reason('failed', error.message)))
+      notes = await this.#pullFinal(task, signal).catch(
+        (error: Error) => void (failure = task.reason('failed', error.message)),
+      )
       if (!notes) failure ??= task.cause ?? task.reason('lost')
       await task.until(() => task.isLogSaved, killMs, signal)
     }
@@ -186,6 +187,16 @@ export class RemoteRuntime implements Runtime {
     }
   }
 
+  /** The helper has the only copy, so a full disk gets time to recover before the task fails. */
+  async #pullFinal(task: RemoteTask, signal: AbortSignal): Promise<string[] | undefined> {
+    for (const deadline = performance.now() + deliverMs; ; await delay(10_000, undefined, { signal }))
+      try {
+        return await task.ask((link) => this.#pull(task, link), signal)
+      } catch (error) {
+        if (!isDiskLow(error) || performance.now() > deadline) throw error
+      }
+  }
+
   /** Without options, it copies the final outputs. */
   async #pull(task: RemoteTask, link: Link, options?: Partial<PullOptions>): Promise<string[]> {
     const { cluster, folders, space } = this.#options
@@ -195,7 +206,7 @@ export class RemoteRuntime implements Runtime {
     const maxBytes = quotaOverdraft * storageOf(cluster.state(), workload.owner).limit
     return task.pulls.run(async () => {
       if (task.hasFinalOutputs) return []
-      const notes = await pull(link, { ...options, root, space, maxBytes })
+      const notes = await pull(link, { ...options, root, space, maxBytes, needsSpace: !options })
       task.hasFinalOutputs = !options
       return notes
     })
