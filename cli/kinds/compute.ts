@@ -36,6 +36,7 @@ export const computeCommand: KindCommand<'compute'> = {
     { title: 'LOCATION', cell: ({ settings }) => plain(settings.namespace ?? settings.url ?? '-') },
   ],
   omitted: ['VERSION', 'TEAM'],
+  uniqueNames: true,
   addVerbs(group, tool, show) {
     setOptions(verb(group, 'add', 'Register a compute cluster (admins only)')).action(
       (compute: string, options: SetOptions) =>

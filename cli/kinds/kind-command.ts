@@ -11,6 +11,8 @@ export interface KindCommand<K extends KindName> {
   readonly columns: readonly Column<ResourceOf<K>>[]
   /** Titles of the common columns that mean nothing for this kind. */
   readonly omitted?: readonly string[]
+  /** Whether names are unique in the cluster, and so are shown without their owner. */
+  readonly uniqueNames?: boolean
   /** Adds `set` and any other verbs of this kind, which may replace `get` and `delete`. `show` prints a resource in the requested format. */
   addVerbs(group: Command, tool: Tool, show: (resource: ResourceOf<K>, options: CommonOptions) => void): void
 }

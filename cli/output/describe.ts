@@ -94,8 +94,13 @@ export function experimentTable(terminal: Terminal, experiments: readonly Experi
     },
     {
       title: 'RUNTIME',
+      // A summary does not tell whether a remote task is isolated.
       cell: (e) =>
-        unique(e.runtimes.map((runtime) => runtimeOf({ runtime, isolation: isolationOf(runtime) }))),
+        unique(
+          e.runtimes.map((runtime) =>
+            runtimeOf({ runtime, isolation: runtime === 'remote' ? null : isolationOf(runtime) }),
+          ),
+        ),
     },
     { title: 'OWNER', cell: (e) => plain(e.owner) },
     { title: 'AGE', cell: (e) => ago(e.created_at) },

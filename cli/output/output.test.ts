@@ -1,10 +1,29 @@
 import { describe, expect, it } from 'vitest'
+import type { ExperimentSummary } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { describeFailure, exitCodeOf, UsageError } from '../failure.ts'
-import { wantsColour, writerTo } from '../terminal.ts'
+import { type Terminal, wantsColour, writerTo } from '../terminal.ts'
+import { experimentTable } from './describe.ts'
 import { plain, table } from './table.ts'
 
 describe('output', () => {
+  it('does not list every remote job as having no isolation', () => {
+    const terminal = { paint: (_: string, text: string) => text } as unknown as Terminal
+    const job = {
+      id: 'a',
+      name: 'a',
+      owner: 'ana',
+      state: 'Succeeded',
+      spec: {},
+      nodes: [],
+      created_at: '2026-01-01',
+    }
+    const listed = (runtime: string) =>
+      experimentTable(terminal, [{ ...job, runtimes: [runtime] } as unknown as ExperimentSummary])
+    expect(listed('process')).toContain('no isolation')
+    expect(listed('remote')).not.toContain('no isolation')
+  })
+
   it('aligns columns whatever colour their cells have, and ends no line in blanks', () => {
     const red = '\u001b[31mno\u001b[39m'
     const text = table(

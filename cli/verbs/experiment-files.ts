@@ -89,9 +89,12 @@ async function artifacts(
   const experiment = found.id
   const task = options.task === undefined ? undefined : findTask(found, options.task).id
   const taskNames = new Map(found.tasks.map((one) => [one.id, taskName(one)]))
+  const advice = found.spec.cluster
+    ? 'To save them more often, submit with --sync-interval.'
+    : 'Use `submarine cp` to get their current content.'
   if (found.tasks.some((one) => one.state === 'Running' && (task ?? one.id) === one.id))
     terminal.err(
-      `${experiment} is running, so files that are still changing may be missing or out of date. Use \`submarine cp\` to get their current content.\n`,
+      `${experiment} is running, so files that are still changing may be missing or out of date. ${advice}\n`,
     )
   if (archive !== undefined) {
     if (task === undefined && found.tasks.length > 1)

@@ -92,7 +92,7 @@ function addKind(program: Command, tool: Tool, kind: KindName): void {
       )
 }
 
-function columnsOf({ columns, omitted = [] }: KindCommand<KindName>): Column<Resource>[] {
+function columnsOf({ columns, omitted = [], uniqueNames }: KindCommand<KindName>): Column<Resource>[] {
   const usedBy = ({ used_by }: Resource) =>
     used_by.length > 3
       ? `${used_by.length} workloads`
@@ -110,7 +110,11 @@ function columnsOf({ columns, omitted = [] }: KindCommand<KindName>): Column<Res
   ]
   const hidden = [...omitted, ...columns.map(({ title }) => title)]
   return [
-    { title: 'NAME', cell: ({ id, data_missing }) => plain(id) + (data_missing ? ' (data missing)' : '') },
+    {
+      title: 'NAME',
+      cell: ({ id, name, data_missing }) =>
+        plain(uniqueNames ? name : id) + (data_missing ? ' (data missing)' : ''),
+    },
     ...columns,
     ...common.filter(({ title }) => !hidden.includes(title)),
   ]

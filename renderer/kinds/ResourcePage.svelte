@@ -95,8 +95,9 @@
 </script>
 
 {#snippet name(one: Resource)}
-  {#if detail}<a href={searchOf({ [kind]: one.id })}>{one.id}</a
-    >{:else}{one.id}{/if}{#if one.data_missing}&nbsp;<Badge tone="warn">{t.dataMissing}</Badge
+  {#if detail}<a href={searchOf({ [kind]: one.id })}>{one.id}</a>{:else}{kind === 'compute'
+      ? one.name
+      : one.id}{/if}{#if one.data_missing}&nbsp;<Badge tone="warn">{t.dataMissing}</Badge
     >{/if}{#if one.description}<small>{one.description}</small>{/if}
 {/snippet}
 {#snippet version(one: Resource)}{one.version}{/snippet}

@@ -5,6 +5,10 @@ export const t = texts({
   myDefault: ['My default', '我的默认集群'],
   makeDefault: ['Use by default', '设为默认'],
   unsetDefault: ['Stop using by default', '取消默认'],
+  defaultMissing: [
+    (name: string) => `Your default, ${name}, was deleted or is no longer shared with you.`,
+    (name: string) => `你的默认计算集群 ${name} 已被删除或不再与你共享。`,
+  ],
   defaultSet: [
     (name: string) => `Your default compute cluster is now ${name}`,
     (name) => `你的默认计算集群现为 ${name}`,

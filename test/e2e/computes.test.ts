@@ -47,6 +47,7 @@ it('adds, updates and checks a compute cluster with the CLI', async () => {
   await cli('compute update lab --set url=two')
   expect(await cli('compute check lab')).toMatch(/ok +Login: two/)
   expect(await cli('compute show lab')).toMatch(/Credentials: token\n.*deadline: 1.*30/s)
+  expect(await cli('compute list')).toMatch(/^lab +faulty/m)
   await cli('compute delete lab --yes')
 })
 
@@ -91,6 +92,14 @@ describe('compute clusters in the console', needs.chromium, () => {
     })
     await click('Check big')
     await dialog.getByText('ECONNREFUSED').waitFor()
+
+    await cli('compute use big')
+    await cli('compute delete big --yes')
+    await visit.goto('/computes')
+    const warning = page.getByText('Your default, big, was deleted')
+    await warning.getByRole('button').click()
+    await warning.waitFor({ state: 'hidden' })
+    expect(await cli('compute use')).toContain('local')
     expect(visit.faults).toEqual([])
   })
 })

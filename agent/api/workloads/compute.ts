@@ -38,7 +38,7 @@ export function chooseCluster(
     errors: [
       { pointer: '/cluster', message: `compute cluster ${name}${origin} not found, or not shared with you` },
     ],
-    hint: 'See `submarine compute list`. Choose another with --cluster, or change your default with `submarine compute use`.',
+    hint: 'See `submarine compute list`. Submit with another --cluster, or reset your default with `submarine compute use local`.',
   })
 }
 

@@ -44,10 +44,26 @@
 <ResourcePage
   kind="compute"
   {icon}
+  live
   texts={t}
   {columns}
   command="submarine compute add big --kubeconfig ~/.kube/config --namespace ml"
 >
+  {#snippet children(computes)}
+    {@const cluster = usual.value?.cluster ?? 'local'}
+    {#if cluster !== 'local' && !computes.some(({ name }) => name === cluster)}
+      <p role="status">
+        {t.defaultMissing(cluster)}
+        <Button small onclick={() => void setDefault('local')}>{t.unsetDefault}</Button>
+      </p>
+    {/if}
+  {/snippet}
   {#snippet form(compute, close)}<ComputeDialog {compute} {close} />{/snippet}
 </ResourcePage>
 {#if checked}<CheckDialog compute={checked} close={() => (checked = undefined)} />{/if}
+
+<style>
+  p {
+    margin-bottom: 0.75rem;
+  }
+</style>

@@ -49,7 +49,11 @@
   ] as const)
   // A step that registers or deploys a model has neither tasks nor children.
   const withoutTasks = $derived(experiment?.progress ? ['overview', 'events', 'spec'] : ['events'])
-  const tabs = $derived(allTabs.filter(({ key }) => experiment?.tasks.length || withoutTasks.includes(key)))
+  const tabs = $derived(
+    allTabs
+      .filter(({ key }) => experiment?.tasks.length || withoutTasks.includes(key))
+      .filter(({ key }) => key !== 'terminal' || !experiment?.spec.cluster),
+  )
   const current = $derived(tabs.find(({ key }) => key === router.query('tab'))?.key ?? tabs[0]!.key)
   const panels = {
     overview: OverviewTab,

@@ -2,7 +2,6 @@
   import { onMount } from 'svelte'
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import { getConsole } from '../../app/context.ts'
-  import ClusterField from '../../kinds/compute/ClusterField.svelte'
   import { t as models } from '../../messages/models.ts'
   import { t } from '../../messages/new-experiment.ts'
   import { classes } from '../../messages/queue.ts'
@@ -20,7 +19,6 @@
     'workdir',
     'replicas',
     'array',
-    'cluster',
     'queue',
     'priority',
     'retries',
@@ -96,7 +94,6 @@
         </select>
       {/snippet}
     </Field>
-    <ClusterField bind:value={form.values.cluster} error={fields.cluster} />
     <Field label={t.queue} error={fields.queue} hint={t.queueHint}>
       {#snippet children(control)}
         <select {...control} bind:value={form.values.queue}>

@@ -1,6 +1,7 @@
 <script lang="ts">
   import { isDistributed } from '../../../contract/workload/distributed.ts'
   import { getConsole } from '../../app/context.ts'
+  import ClusterField from '../../kinds/compute/ClusterField.svelte'
   import { t } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
@@ -26,6 +27,7 @@
 </script>
 
 <div class="grid">
+  <ClusterField bind:value={form.values.cluster} error={fields.cluster} />
   {#if !form.values.roles}
     <TextFields bind:form={form.values} fields={{ nodes: hasNodes && nodesField }} />
     <Field label={words.cpu} error={fields.cpu} hint={t.cpuHint}>

@@ -96,6 +96,8 @@ class Experiment:
         while True:
             current = self.get()
             state, reason = str(current["state"]), current["reason"]
+            if state == "Starting" and not reason:  # A compute cluster reports its pending reasons per task.
+                reason = next((task["reason"] for task in current["tasks"] if task["reason"]), None)
             status = f"{current['name']}: {state}" + (f" ({reason['message']})" if reason else "")
             if progress := current.get("progress"):
                 status += f", {progress['counts'].get('Succeeded', 0)} of {progress['total']} succeeded"
