@@ -100,9 +100,11 @@ export class ResourceService<K extends KindName> {
     const sealed =
       seal === undefined ? undefined : await this.#seal(seal, resourceContext({ kind, id, version }))
     const key = options.idempotencyKey
+    // Fields that come from the previous version can differ when a request is repeated.
+    const given = Object.entries(spec).filter(([name]) => name in fields)
     // The digest is stored unencrypted, so it covers only 8 bits of a confidential text.
     const body =
-      seal === undefined ? fields : [spec, seal.length, hash('sha256', `${key} ${seal}`).slice(0, 2)]
+      seal === undefined ? fields : [given, seal.length, hash('sha256', `${key} ${seal}`).slice(0, 2)]
     const request_sha256 = hash('sha256', JSON.stringify([kind, id, team, description, body]))
     const idempotency =
       key === undefined ? undefined : { key: idempotencyKeyOf(userOf(actor), key), request_sha256 }
