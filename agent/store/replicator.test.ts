@@ -83,7 +83,7 @@ async function finished(...nodes: string[]) {
   let sealed = { sha256: '', bytes: 0 }
   for (const { streams } of nodes.map((node) => rig.agent(node))) {
     await streams.local.append(key, Buffer.from('{"l":"a"}\n'), true)
-    sealed = await (await streams.local.file(key)).seal()
+    sealed = (await (await streams.local.file(key)).seal()) ?? sealed
   }
   const artifacts = await tree('weights', ...nodes)
   world.finish(task, { log: { files: 1, ...sealed, holders: nodes }, artifacts })
