@@ -24,7 +24,8 @@ export const drainController: Controller = {
 function evictionsFrom(state: State, node: NodeRow): Evict[] {
   const commands = new Map<string, Evict & { tasks: string[] }>()
   for (const task of state.tasks.values()) {
-    if (task.node !== node.id || !holdsResources(task.state) || task.evict || task.runtime === 'remote') continue
+    if (task.node !== node.id || !holdsResources(task.state) || task.evict || task.runtime === 'remote')
+      continue
     const command = commands.get(task.workload) ?? evictionFrom(node, task.workload)
     command.tasks.push(task.id)
     commands.set(task.workload, command)

@@ -24,7 +24,10 @@ export function remoteController(cluster: Cluster): Controller {
     reconcile(state, _, now) {
       if (!all(state).length) return {}
       const commands: RemoteStep[] = []
-      for (const step of planRemote(state, surroundingsOf(cluster, () => now)))
+      for (const step of planRemote(
+        state,
+        surroundingsOf(cluster, () => now),
+      ))
         if (!isRecorded(state, step) && commands.push(step) === commandsPerPass) break
       return { commands, runAt: now + periodMs }
     },

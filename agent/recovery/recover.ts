@@ -155,7 +155,9 @@ async function openSurvivor(folder: DataFolder): Promise<Survivor> {
 function planOf({ folder, machine, end, row, lastWritten }: Survivor): RecoveryPlan {
   const { identity, path } = folder
   const { state } = machine
-  const running = [...state.tasks.values()].filter((task) => holdsResources(task.state) && task.runtime !== 'remote')
+  const running = [...state.tasks.values()].filter(
+    (task) => holdsResources(task.state) && task.runtime !== 'remote',
+  )
   const here = (node: string | null) => node === identity.node
   const same_authority = keyInUse(folder, row) !== undefined
   return {

@@ -93,7 +93,11 @@ export function* explainSteps(
 }
 
 /** A compute cluster does not say when it will start a job, so there is no estimate. */
-function* explainRemote(state: State, surroundings: Surroundings, workload: Workload): Generator<void, Explanation, void> {
+function* explainRemote(
+  state: State,
+  surroundings: Surroundings,
+  workload: Workload,
+): Generator<void, Explanation, void> {
   const base = { ...settled(state, workload), nodes: [], placements: [], cluster: workload.cluster }
   for (const step of planRemote(state, surroundings)) {
     yield
@@ -101,7 +105,9 @@ function* explainRemote(state: State, surroundings: Surroundings, workload: Work
     if (step.type === 'workload.place') return { ...base, placeable: true }
     return { ...base, reason: reasonView(step.reason), rules: [reasonView(step.reason)] }
   }
-  const starting = workload.tasks.map((id) => state.tasks.get(id)).find((task) => task?.state === 'Starting' && task.reason)
+  const starting = workload.tasks
+    .map((id) => state.tasks.get(id))
+    .find((task) => task?.state === 'Starting' && task.reason)
   return { ...base, reason: base.reason ?? reasonView(starting?.reason) }
 }
 

@@ -31,7 +31,10 @@ const retriesOption = (text: string): number => {
 /** Adds the scheduling options that `run` and `serve` share. */
 export function queueOptions(command: Command): Command {
   return command
-    .option('--cluster <name>', 'Compute cluster to run on, or "local" (default: set by the queue or `compute use`)')
+    .option(
+      '--cluster <name>',
+      'Compute cluster to run on, or "local" (default: set by the queue or `compute use`)',
+    )
     .option('--queue <name>', 'Queue to submit to (default: "default")')
     .option('--team <name>', 'Team whose quota and fair share to use')
     .option('--project <name>', 'Project for its runs (default: your project "default")')

@@ -6,7 +6,8 @@ export const supervision = templates({
   'pending.compute_denied': [
     ({ cluster, owner }: Args<'cluster' | 'owner'>) =>
       `${owner} no longer has access to compute cluster ${cluster}. Ask an admin to share it, or submit to another cluster.`,
-    ({ cluster, owner }) => `${owner} 已无权使用计算集群 ${cluster}。请联系管理员共享该集群，或提交到其他集群。`,
+    ({ cluster, owner }) =>
+      `${owner} 已无权使用计算集群 ${cluster}。请联系管理员共享该集群，或提交到其他集群。`,
   ],
   'pending.compute_full': [
     ({ cluster, limit }: Args<'cluster', 'limit'>) =>
@@ -20,7 +21,8 @@ export const supervision = templates({
   'task.placed_remotely': [
     ({ id, cluster, node, attempt }: Args<'id' | 'cluster' | 'node', 'attempt'>) =>
       `${id} was placed on compute cluster ${cluster}, supervised by ${node} (attempt ${attempt})`,
-    ({ id, cluster, node, attempt }) => `${id} 已调度到计算集群 ${cluster}，由 ${node} 监管（第 ${attempt} 次尝试）`,
+    ({ id, cluster, node, attempt }) =>
+      `${id} 已调度到计算集群 ${cluster}，由 ${node} 监管（第 ${attempt} 次尝试）`,
   ],
   'task.adopted': [
     ({ id, node }: Args<'id' | 'node'>) => `${id} is now supervised by ${node}`,

@@ -198,7 +198,9 @@ export type Reservation = z.infer<typeof Reservation>
 export const Explanation = z
   .object({
     workload: z.string(),
-    cluster: Name.optional().describe('Its compute cluster. If set, there are no nodes, position or estimate.'),
+    cluster: Name.optional().describe(
+      'Its compute cluster. If set, there are no nodes, position or estimate.',
+    ),
     placeable: z.boolean().describe('Whether the next scheduling pass will place the workload.'),
     reason: Reason.nullable().describe('The main pending reason.'),
     position: z

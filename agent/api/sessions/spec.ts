@@ -26,7 +26,7 @@ export async function sessionSpec(
   const remote = chooseCluster(deps.cluster.state(), actor, input)
   const fields = {
     ...input,
- cluster: remote ?? 'local',
+    cluster: remote ?? 'local',
     resources: { ...sessionSizes[size], ...input.resources },
     command: [
       labProgram,

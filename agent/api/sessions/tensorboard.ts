@@ -37,7 +37,8 @@ export class TensorBoardService {
     return this.#starts.run(actor, async () => {
       const row = await this.#ensure(actor, input)
       const others = this.#activeOf(row.owner).filter(({ id }) => id !== row.id)
-      for (const { id } of others.slice(0, 1 - mostPerUser)) await cluster.propose({ type: 'workload.stop', id }, actor)
+      for (const { id } of others.slice(0, 1 - mostPerUser))
+        await cluster.propose({ type: 'workload.stop', id }, actor)
       return sessionView(cluster.state(), row)
     })
   }

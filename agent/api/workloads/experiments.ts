@@ -104,7 +104,8 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
     async stop(actor, ref, { force } = { force: false }) {
       const { id, state, stop_requested } = await experimentFor(cluster, actor, 'experiment:stop', ref)
       // A repeat of a stop that was acknowledged to nobody, perhaps: it is stopping, or has.
-      if (!stop_requested || (force && !isFinal(state))) await cluster.propose({ type: 'workload.stop', id, ...(force ? { force } : {}) }, actor)
+      if (!stop_requested || (force && !isFinal(state)))
+        await cluster.propose({ type: 'workload.stop', id, ...(force ? { force } : {}) }, actor)
       return viewOf(cluster.state(), id)
     },
     async delete(actor, ref, ifVersion) {

@@ -90,7 +90,15 @@ export async function create(
   const id = newId((deps.now ?? Date.now)())
   const exact = await withKernels(deps, actor, await pinnedTogether(deps, fetched), owner)
   const made = await cluster.propose(
-    { type: 'workload.create', kind: 'experiment', id, spec: exact, owner, ...options.lineage, ...(idempotency ? { idempotency } : {}) },
+    {
+      type: 'workload.create',
+      kind: 'experiment',
+      id,
+      spec: exact,
+      owner,
+      ...options.lineage,
+      ...(idempotency ? { idempotency } : {}),
+    },
     actor,
   )
   return viewOf(cluster.state(), made.id)

@@ -56,7 +56,10 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   const resolved = await withSecrets(cluster, actor, withImage, owner)
   const role = resolved.roles['server'] as RoleSpec
   const spec = model
-    ? { ...resolved, roles: { server: sizedFor(resolved.cluster ? undefined : state, role, source, runtime, model) } }
+    ? {
+        ...resolved,
+        roles: { server: sizedFor(resolved.cluster ? undefined : state, role, source, runtime, model) },
+      }
     : resolved
   checkSecrets(state, spec.secrets, owner)
   checkQueue(state, spec)
@@ -93,7 +96,12 @@ function clusterOf(state: State, actor: Actor, { owner, name, source }: DeployRe
 }
 
 /** Parses the deployment as an experiment without roles, so that errors point to the same fields. */
-function specOf(state: State, { name, team, source }: DeployRequest, runtime: ServingRuntime, cluster: string | undefined): WorkloadSpec {
+function specOf(
+  state: State,
+  { name, team, source }: DeployRequest,
+  runtime: ServingRuntime,
+  cluster: string | undefined,
+): WorkloadSpec {
   const environment = source.environment ?? runtime.environment
   const { kernel, code, secrets, mounts, resources, queue, priority, constraints } = source
   const parsed = parseSpec(

@@ -83,7 +83,8 @@ export const heldBy = (state: Tables, subject: string): Held =>
   allocationsOf(state).bySubject.get(subject) ?? nothingHeld
 
 /** The tasks that hold resources of a node. */
-export const occupantsOf = (state: Tables, node: string): TaskRow[] => tasksOn(state, node).filter(({ runtime }) => runtime !== 'remote')
+export const occupantsOf = (state: Tables, node: string): TaskRow[] =>
+  tasksOn(state, node).filter(({ runtime }) => runtime !== 'remote')
 
 /** The tasks that a node runs or supervises. */
 export const tasksOn = (state: Tables, node: string): TaskRow[] => [

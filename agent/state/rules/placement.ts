@@ -42,12 +42,12 @@ export function place(
     const placement = placed.get(task.id)
     if (!placement) continue
     const node = tx.getOrThrow('nodes', placement.node, 'node')
- if (!workload.cluster) {
- checkNode(node, placement)
-    checkConstraints(workload, task, node, placement.gpus)
-    reserved(node, occupants(node.id), placement.gpus)
-    free.set(node, take(task, node, placement, free.get(node)))
-}
+    if (!workload.cluster) {
+      checkNode(node, placement)
+      checkConstraints(workload, task, node, placement.gpus)
+      reserved(node, occupants(node.id), placement.gpus)
+      free.set(node, take(task, node, placement, free.get(node)))
+    }
     const taken = () => new Set([...leased, ...tasksOn(state, node.id).map(({ port }) => port)])
     const port = task.rank === undefined ? undefined : leasePort(task, taken())
     if (port) leased.push(port)

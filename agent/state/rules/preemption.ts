@@ -72,7 +72,11 @@ function checkVictim(
   const refuse = (why: string) => refusal(workload, why)
   const named = victim.tasks && new Set(victim.tasks)
   const tasks = tasksFor(tx, workload).filter(
-    (task) => holdsResources(task.state) && task.runtime !== 'remote' && !task.evict && (!named || named.has(task.id)),
+    (task) =>
+      holdsResources(task.state) &&
+      task.runtime !== 'remote' &&
+      !task.evict &&
+      (!named || named.has(task.id)),
   )
   if (!tasks.length) throw refuse('none of its tasks is running')
   const now = Date.parse(tx.at)

@@ -18,7 +18,7 @@ export async function check(jobs: Jobs, progress?: (step: string) => void): Prom
     ])
     findings.push({ name, status, detail })
   }
-  
+
   await test('ResourceManager', async () => {
     const { activeNodes } = await jobs.capacity()
     return [activeNodes ? 'ok' : 'failed', `Active NodeManagers: ${activeNodes}.`]
@@ -28,12 +28,10 @@ export async function check(jobs: Jobs, progress?: (step: string) => void): Prom
   if (findings.some(({ status }) => status === 'failed')) return findings
   await test('GPUs', async () => {
     const { gpus } = await jobs.capacity()
-    return gpus
-      ? ['ok', `GPUs: ${gpus}.`]
-      : ['warning', noGpus]
+    return gpus ? ['ok', `GPUs: ${gpus}.`] : ['warning', noGpus]
   })
   progress?.('Running a test job')
-await test('Test job', () => probe(jobs))
+  await test('Test job', () => probe(jobs))
   return findings
 }
 
@@ -46,7 +44,8 @@ async function probe(jobs: Jobs): Promise<Result> {
     for (; ; await sleep(1000)) {
       const [status] = await jobs.statuses(name)
       if (status?.exitCode === 0) return ['ok', 'A container started and reached an agent.']
-      if (status?.state === 'ended') return ['failed', (await jobs.logs(status).catch(() => '')) || (status.detail ?? '')]
+      if (status?.state === 'ended')
+        return ['failed', (await jobs.logs(status).catch(() => '')) || (status.detail ?? '')]
       if (performance.now() > deadline)
         return ['warning', `The test job did not finish in ${probeSeconds} seconds. ${status?.detail ?? ''}`]
     }
