@@ -10,7 +10,8 @@ const stops: (() => unknown)[] = []
 describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
   let site: Site
   const log = (name: string) => site.cli('experiment', 'logs', name)
-  const logged = (name: string, text: string) => vi.waitFor(async () => expect(await log(name)).toContain(text), slow)
+  const logged = (name: string, text: string) =>
+    vi.waitFor(async () => expect(await log(name)).toContain(text), slow)
 
   beforeAll(async () => {
     site = await startSite(stops)
@@ -23,7 +24,8 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
   it.concurrent('runs two roles with uploaded code, and returns their logs and outputs', async () => {
     const role = { command: 'sh train.sh', resources: 'cpu=1, memory=128Mi' }
     const spec = { name: 'train', cluster: 'big', roles: { chief: role, worker: { ...role, replicas: 2 } } }
-    const script = 'me=$SUBMARINE_ROLE-$SUBMARINE_INDEX; echo $me in $CONTAINER_ID; echo weights of $me >$SUBMARINE_OUTPUT/$me'
+    const script =
+      'me=$SUBMARINE_ROLE-$SUBMARINE_INDEX; echo $me in $CONTAINER_ID; echo weights of $me >$SUBMARINE_OUTPUT/$me'
     await writeFile(`${site.project}/train.sh`, script)
     await writeFile(`${site.project}/train.json`, JSON.stringify(spec))
     await site.cli('experiment', 'submit', '-f', 'train.json', '--code', '.', '--wait')
@@ -39,7 +41,9 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
   })
 
   it.concurrent('reports the exit code of a failing job', async () => {
-    await expect(site.run('big', 'failing', 'echo step $((3 + 4)) >&2; exit 3')).rejects.toThrow(/^Exit code 3:.*step 7/s)
+    await expect(site.run('big', 'failing', 'echo step $((3 + 4)) >&2; exit 3')).rejects.toThrow(
+      /^Exit code 3:.*step 7/s,
+    )
     expect(await site.lab.get('failing')).toMatchObject({ state: 'Failed', tasks: [{ exit_code: 3 }] })
   })
 
@@ -52,15 +56,21 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     await site.run('big', 'stopped', script, '--secret', 'KEY=key', '--detach')
     await logged('stopped', 'ready')
     await site.cli('experiment', 'stop', 'stopped')
-    await vi.waitFor(async () => expect(await site.cli('experiment', 'artifacts', 'stopped')).toContain('last'), slow)
+    await vi.waitFor(
+      async () => expect(await site.cli('experiment', 'artifacts', 'stopped')).toContain('last'),
+      slow,
+    )
     expect(await readFile(secrets, 'utf8')).toContain(value)
-    const search = (...pattern: string[]) => exec('grep', ['-rlF', ...pattern, `${site.hadoop.directory}/logs`])
+    const search = (...pattern: string[]) =>
+      exec('grep', ['-rlF', ...pattern, `${site.hadoop.directory}/logs`])
     expect((await search('helper/start.sh')).stdout).toContain('launch_container.sh')
     await expect(search('-f', secrets)).rejects.toMatchObject({ code: 1 })
   })
 
   it.concurrent('fails a job whose image the NodeManager ignores', async () => {
-    await expect(site.run('big', 'image', 'echo step 1', '--image', 'no/such-image:1')).rejects.toThrow('big ignored the image')
+    await expect(site.run('big', 'image', 'echo step 1', '--image', 'no/such-image:1')).rejects.toThrow(
+      'big ignored the image',
+    )
     expect(await log('image')).not.toContain('step 1')
   })
 
@@ -77,7 +87,9 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
 
   it.concurrent('says in the check what is missing', async () => {
     await site.register('stranger', '--user', 'stranger')
-    await expect(site.cli('compute', 'check', 'stranger')).rejects.toThrow(/Permission denied.*home directory/s)
+    await expect(site.cli('compute', 'check', 'stranger')).rejects.toThrow(
+      /Permission denied.*home directory/s,
+    )
     await site.register('far', '--user', 'ml', '--agent-url', 'https://127.0.0.1:1')
     await expect(site.cli('compute', 'check', 'far')).rejects.toThrow('Cannot reach the agent at')
   })
@@ -86,7 +98,9 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     await site.hadoop.hdfs('user/other?op=MKDIRS&permission=777', '-XPUT')
     await site.register('other', '--user', 'other')
     await site.hadoop.hdfs('tmp?op=SETPERMISSION&permission=755', '-XPUT')
-    await expect(site.cli('compute', 'check', 'other')).rejects.toThrow(/Failed to launch.*Permission denied/s)
+    await expect(site.cli('compute', 'check', 'other')).rejects.toThrow(
+      /Failed to launch.*Permission denied/s,
+    )
   })
 
   it('leaves only one copy of Node.js behind', async () => {

@@ -39,10 +39,15 @@ describe('Hadoop in secure mode', { ...allOf(needsYarn, needs.kerberos), timeout
   })
 
   it.concurrent('runs a job as the principal, labels its ignored image, and deletes it', async () => {
-    expect(await site.run('big', 'job', 'echo in $CONTAINER_ID', '--image', 'no/such-image:1')).toContain('in container_')
+    expect(await site.run('big', 'job', 'echo in $CONTAINER_ID', '--image', 'no/such-image:1')).toContain(
+      'in container_',
+    )
     expect(await site.lab.get('job')).toMatchObject({ state: 'Succeeded', tasks: [{ isolation: 'none' }] })
     expect(await site.hadoop.yarn('apps?')).toContain('"user":"ml"')
     const files = () => site.hadoop.hdfs('user/ml?op=GETCONTENTSUMMARY')
-    await vi.waitFor(async () => expect(await files()).toContain('"fileCount":1,'), { timeout: 200_000, interval: 1000 })
+    await vi.waitFor(async () => expect(await files()).toContain('"fileCount":1,'), {
+      timeout: 200_000,
+      interval: 1000,
+    })
   })
 })

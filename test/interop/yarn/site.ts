@@ -40,8 +40,33 @@ export async function startSite(stops: (() => unknown)[], { kerberos = false } =
     return stdout + stderr
   }
   const register = (name: string, ...options: string[]) =>
-    cli('compute', 'add', name, '--yarn', hadoop.url, '--webhdfs', hadoop.webhdfs, ...(options.includes('--agent-url') ? [] : ['--agent-url', agentUrl]), ...options)
+    cli(
+      'compute',
+      'add',
+      name,
+      '--yarn',
+      hadoop.url,
+      '--webhdfs',
+      hadoop.webhdfs,
+      ...(options.includes('--agent-url') ? [] : ['--agent-url', agentUrl]),
+      ...options,
+    )
   const run = (cluster: string, name: string, script: string, ...options: string[]) =>
-    cli('run', '--cluster', cluster, '--name', name, '--cpu', '1', '--memory', '128Mi', ...options, '--', 'sh', '-c', script)
+    cli(
+      'run',
+      '--cluster',
+      cluster,
+      '--name',
+      name,
+      '--cpu',
+      '1',
+      '--memory',
+      '128Mi',
+      ...options,
+      '--',
+      'sh',
+      '-c',
+      script,
+    )
   return { hadoop, realm, lab, project, cli, register, run }
 }
