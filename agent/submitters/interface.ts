@@ -52,7 +52,7 @@ export interface Replica {
   readonly index: number
 }
 
-/** What the engine knows about the container of a replica's command. */
+/** The status of the container that runs the command of a replica. */
 export interface ReplicaStatus extends Replica {
   readonly state: 'pending' | 'running' | 'ended'
   readonly exitCode?: number
@@ -66,7 +66,7 @@ export interface ReplicaStatus extends Replica {
 export interface Finding {
   readonly name: string
   readonly status: 'ok' | 'warning' | 'failed'
-  /** What was found, and what to do about it. */
+  /** The result of the check, and how to fix a failure. */
   readonly detail: string
 }
 

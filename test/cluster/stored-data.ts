@@ -8,7 +8,7 @@ import type { Client } from '../../contract/index.ts'
 import { emptyNotebook } from '../../contract/kinds/notebook.ts'
 import { type Agent, endTasksIn, eventually, type Lab } from './lab.ts'
 
-/** What `seedData` stored through one agent. Every file has the random `text` in it. */
+/** The data that `seedData` stored through one agent. Every file has the random `text` in it. */
 export interface Seeded {
   readonly name: string
   readonly text: string

@@ -16,7 +16,7 @@ const Status = z.object({
   evicted: z.boolean(),
 })
 
-/** What the supervisor knows about one attempt, from its helper and from the engine. None of it is stored. */
+/** The in-memory status of a remote attempt, as reported by its helper and the engine. */
 export class RemoteTask {
   readonly row: TaskRow
   /** The name of its compute cluster. */
@@ -26,7 +26,7 @@ export class RemoteTask {
   readonly pulls = new Lane()
   /** An adopter learns the token only when the helper connects. */
   token: string | undefined
-  /** What it needs from the engine, once its files are prepared. */
+  /** The image, resources and directories to request. Set once the files are prepared. */
   role: Omit<JobRole, 'tokens'> | undefined
   submission: Promise<void> | undefined
   /** Where its peers reach it. It is set once the helper has all files. */
