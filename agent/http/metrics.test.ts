@@ -167,7 +167,7 @@ it('are there under every name that rules, dashboard and documentation use', asy
   const shipped = [
     'resources/monitoring/alerts.yml',
     'resources/monitoring/dashboard.json',
-    'docs/monitoring.md',
+    'docs/admin/monitoring.md',
   ]
   const texts = await Promise.all(
     shipped.map((file) => readFile(new URL(`../../${file}`, import.meta.url), 'utf8')),

@@ -59,7 +59,7 @@ function changeVerbs(providers: Command, tool: Tool): void {
   verb(providers, 'set <name>', 'Add an identity provider, or replace its settings')
     .requiredOption(
       '-f, --file <file>',
-      'Settings file in YAML or JSON (- for stdin); see docs/login.md for examples',
+      'Settings file in YAML or JSON (- for stdin); see docs/admin/login.md for examples',
     )
     .option(
       '--secret-stdin',

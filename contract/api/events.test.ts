@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { eventsPage } from './events.ts'
 
-it('generates docs/events.md', async () => {
-  await expect(eventsPage()).toMatchFileSnapshot('../../docs/events.md')
+it('generates docs/reference/events.md', async () => {
+  await expect(eventsPage()).toMatchFileSnapshot('../../docs/reference/events.md')
 })

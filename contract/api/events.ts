@@ -179,7 +179,7 @@ export type EventCode =
 /** Events are retained for this many days on which the cluster was running. */
 export const eventsKeptDays = 90
 
-/** Returns the content of docs/events.md. */
+/** Returns the content of docs/reference/events.md. */
 export function eventsPage(): string {
   const entries = Object.entries<EventType>(eventCodes)
   const rows = entries.map(([code, { subject, meaning }]) => [`\`${code}\``, subject, meaning])
@@ -194,7 +194,7 @@ export function eventsPage(): string {
     '# Events',
     '',
     'Every state change is recorded as an event, with its time, code, subject, reason and actor. List events with `submarine event list`. A code never changes its meaning, so scripts should match on `code`. The English `message` is rendered from `text` (a key and arguments) when the event is read, and its wording can change.',
-    `Events are retained for ${eventsKeptDays} days on which the cluster was running. The [audit log](audit.md) is retained permanently.`,
+    `Events are retained for ${eventsKeptDays} days on which the cluster was running. The [audit log](../admin/audit.md) is retained permanently.`,
     'This page is generated from `contract/api/events.ts`. To update it, run `npm test -- -u contract/api/events`.',
     '',
     line(all[0] ?? []),

@@ -1,7 +1,7 @@
 const KiB = 1024
 const MiB = 1024 ** 2
 
-/** Limits on what one user controls. Sizes are in bytes. `docs/limits.md` documents each of them. */
+/** Limits on what one user controls. Sizes are in bytes. `docs/reference/limits.md` documents each of them. */
 export const limits = {
   /** A JSON request body, and the values in it. */
   bodyBytes: MiB,

@@ -10,7 +10,7 @@ import { allOf, needs } from '../setup/needs.ts'
 import { exec, HostileLab } from './hostile-lab.ts'
 
 const GiB = 1024 ** 3
-/** The bound that docs/limits.md gives for these floods. */
+/** The bound that docs/reference/limits.md gives for these floods. */
 const memoryBound = GiB
 /** Takes every block of the disk that `file` is on, and every block that is freed later. */
 const grab = (file: string) =>

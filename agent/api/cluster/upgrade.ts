@@ -121,7 +121,7 @@ function checkKnown({ nodes }: State): void {
   if (!old.length) return
   const names = old.map(({ name }) => name).join(', ')
   throw new ProblemError('conflict', `The agent on ${names} is too old for rolling upgrades.`, {
-    hint: 'Install this version there manually, one node at a time. See docs/operations.md.',
+    hint: 'Install this version there manually, one node at a time. See docs/admin/upgrade.md.',
   })
 }
 

@@ -45,7 +45,7 @@ const Login = z.object({
 
 const usesHost = ['exec', 'tokenFile', 'client-certificate', 'client-key', 'certificate-authority']
 const unsupported = ['auth-provider', 'username', 'as', 'proxy-url', 'insecure-skip-tls-verify']
-const remedy = 'Use a kubeconfig with an embedded CA and a service account token (docs/guide/kubernetes.md).'
+const remedy = 'Use a kubeconfig with an embedded CA and a service account token (docs/admin/kubernetes.md).'
 
 export interface Access {
   readonly server: string

@@ -20,7 +20,7 @@ export const needsKubernetes = allOf(
 )
 
 const exec = promisify(execFile)
-const guide = readFileSync(path.join(import.meta.dirname, '../../../docs/guide/kubernetes.md'), 'utf8')
+const guide = readFileSync(path.join(import.meta.dirname, '../../../docs/admin/kubernetes.md'), 'utf8')
 const firstBlock = (language: string) => guide.split('```' + language)[1]?.split('```')[0] ?? ''
 
 function install(...packages: string[]): string {

@@ -34,7 +34,7 @@ export class Site {
     await this.sh(
       `${newCertificate}; cp gpu-1/agent/tls/ca.pem submarine-ca.pem; ssh-keygen -qt ed25519 -N '' -f id`,
     )
-    const guide = await readFile(path.join(root, 'docs/guide/remote-access.md'), 'utf8')
+    const guide = await readFile(path.join(root, 'docs/admin/remote-access.md'), 'utf8')
     const config = (/```nginx\n([^`]+)/.exec(guide)?.[1] ?? '')
       .replaceAll('/etc/nginx/', this.file('/'))
       .replace('10.0.0.1', host.address)
