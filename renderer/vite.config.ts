@@ -36,7 +36,7 @@ export default defineConfig({
     },
   },
   server: {
-    // During development the page is served by Vite; the API by an agent or its double.
+    // During development the page is served by Vite, and the API by an agent.
     proxy: {
       '/api': { target: process.env['SUBMARINE_AGENT'] ?? 'http://127.0.0.1:7460', changeOrigin: true },
       '/demo.json': process.env['SUBMARINE_AGENT'] ?? 'http://127.0.0.1:7460',

@@ -1,6 +1,8 @@
 <script lang="ts">
   import type { Component } from 'svelte'
   import Activity from '@lucide/svelte/icons/activity'
+  import ChartPie from '@lucide/svelte/icons/chart-pie'
+  import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import FlaskConical from '@lucide/svelte/icons/flask-conical'
   import Gauge from '@lucide/svelte/icons/gauge'
   import Hourglass from '@lucide/svelte/icons/hourglass'
@@ -22,14 +24,26 @@
 
   type Icon = Component<{ size?: number; strokeWidth?: number }>
   const kindIcons = import.meta.glob<Icon>('../kinds/*/icon.ts', { eager: true, import: 'icon' })
-  const { computes, ...kinds } = Object.fromEntries(
+  const { notebooks, projects, datasets, models, endpoints, computes, ...setup } = Object.fromEntries(
     kindPageNames.map((page) => [page, kindIcons[`../kinds/${kindPages[page]}/icon.ts`]]),
   )
   const groups = $derived([
-    { title: sections.work, icons: { overview: Gauge, experiments: FlaskConical, ...kinds } },
+    // In the order of a model's life.
+    {
+      title: sections.work,
+      icons: { overview: Gauge, datasets, notebooks, experiments: FlaskConical, projects, models, endpoints },
+    },
+    { title: sections.setup, icons: setup },
     {
       title: sections.cluster,
-      icons: { nodes: Server, computes, queue: Hourglass, images: Package, events: Activity },
+      icons: {
+        nodes: Server,
+        queue: Hourglass,
+        usage: ChartPie,
+        images: Package,
+        computes,
+        events: Activity,
+      },
     },
     // Members find their tokens, teams and preferences on these pages.
     {
@@ -50,12 +64,18 @@
     about: 'settings',
   })
   const current = $derived(router.place && (parents[router.place.page] ?? router.place.page))
+  /** A first job needs none of the setup pages, so their group starts collapsed. */
+  let showsSetup = $derived(!!current && current in setup)
 </script>
 
 <nav aria-label={t.main}>
   {#each groups as { title, icons }, index (index)}
     <div role="group" aria-label={title}>
-      <p aria-hidden="true">{title}</p>
+      {#if icons === setup}
+        <button type="button" aria-expanded={showsSetup} onclick={() => (showsSetup = !showsSetup)}>
+          {title}<ChevronRight size={12} />
+        </button>
+      {:else}<p aria-hidden="true">{title}</p>{/if}
       {#each entries(icons) as [page, Icon] (page)}
         <a href={href(page)} aria-current={page === current ? 'page' : undefined}>
           <Icon size={16} strokeWidth={1.85} />

@@ -22,6 +22,7 @@ const loaders: Record<PageName, Loader> = {
   node: () => import('../pages/nodes/NodeDetail.svelte'),
   addHosts: () => import('../pages/hosts/AddHosts.svelte'),
   queue: () => import('../pages/queue/QueuePage.svelte'),
+  usage: () => import('../pages/usage/UsagePage.svelte'),
   images: () => import('../pages/images/ImagesPage.svelte'),
   ...(Object.fromEntries(
     kindPageNames.map((page) => [page, kindLoaders[`../kinds/${kindPages[page]}/Page.svelte`]]),

@@ -13,6 +13,7 @@ export const paths = {
   node: '/nodes/{name}',
   addHosts: '/add-hosts',
   queue: '/queue',
+  usage: '/usage',
   images: '/images',
   ...(Object.fromEntries(kindPageNames.map((page) => [page, `/${page}`])) as { [P in KindPage]: `/${P}` }),
   users: '/users',

@@ -20,5 +20,6 @@
 </script>
 
 <PageHead {...head} parent={{ title: kindTitles[list], href: href(list) }} />
-<Tabs label={head.title} {tabs} {current} panel="panel" select={(tab) => router.turnTo({ tab })} />
-<div id="panel" role="tabpanel" aria-label={titles[current]}>{@render children(current)}</div>
+<Tabs label={head.title} {tabs} {current} select={(tab) => router.turnTo({ tab })}>
+  {@render children(current)}
+</Tabs>

@@ -1,5 +1,6 @@
 <script lang="ts" generics="K extends KindName">
   import type { Component, Snippet } from 'svelte'
+  import Plus from '@lucide/svelte/icons/plus'
   import { permits } from '../../contract/api/permission.ts'
   import { resourceClient } from '../../contract/api/resource-client.ts'
   import type { Sharing } from '../../contract/api/sharing.ts'
@@ -73,13 +74,12 @@
     { key: 'id', title: words.name, cell: name, by: (one) => one.id, grow: true },
     ...columns,
     ...(definition.versioned ? [{ key: 'version', title: t.version, cell: versionButton }] : []),
-    { key: 'sharing', title: t.sharedWith, cell: sharedWith },
+    { key: 'sharing', title: t.sharedWith, text: (one) => sharingText(one.sharing, one.team) },
     // An endpoint is only used by its own replicas, a job has its own copy of a notebook or template, and a project lists its runs.
     ...(['endpoint', 'notebook', 'project', 'template', 'schedule', 'notification'].includes(kind)
       ? []
       : [{ key: 'used', title: t.usedBy, cell: usedBy }]),
     updatedColumn,
-    { key: 'actions', title: words.actions, cell: actions, quiet: true, end: true },
   ])
 
   function close() {
@@ -106,7 +106,6 @@
     >{t.history(resource.version)}</Button
   >
 {/snippet}
-{#snippet sharedWith(one: Resource)}{sharingText(one.sharing, one.team)}{/snippet}
 {#snippet usedBy({ used_by }: Resource)}
   <span class="wraps">
     {#each used_by.slice(0, 3) as { workload, name }, at (at)}
@@ -138,8 +137,9 @@
   {@render action('share', t.share, resource)}
   {@render action('delete', words.delete, resource)}
 {/snippet}
-{#snippet actions(resource: Resource)}<span class="actions">{@render buttons(resource)}</span>{/snippet}
-{#snippet add()}<Button onclick={() => (opened = { dialog: 'edit' })}>{texts.create}</Button>{/snippet}
+{#snippet add()}
+  <Button kind="primary" icon={Plus} onclick={() => (opened = { dialog: 'edit' })}>{texts.create}</Button>
+{/snippet}
 
 {#if shown?.value && shown.problem?.code !== 'not_found'}
   {@const resource = shown.value}
@@ -148,20 +148,19 @@
 {:else if shown?.problem}
   <PageHead title={shownId ?? ''} parent={{ title, href: location.pathname }} />
   <ProblemView problem={shown.problem} />
-{:else if shown}<Loading what={title} />
+{:else if shown}<Loading />
 {:else}
-  <PageHead {title} />
+  <PageHead {title} actions={may('create') ? add : undefined} />
   {#if reading.value}{@render children?.(reading.value)}{/if}
   <List
     label={title}
     {reading}
-    what={title}
     columns={all}
     key={(one) => one.id}
     hint={texts.hint}
     empty={texts.empty}
     {icon}
-    add={may('create') ? add : undefined}
+    actions={buttons}
     follows={kind}
     command={may('create') ? command : undefined}
   />
@@ -208,10 +207,5 @@
     margin: 0;
     overflow: hidden;
     text-overflow: ellipsis;
-  }
-  .wraps {
-    display: block;
-    min-width: 6rem;
-    white-space: normal;
   }
 </style>

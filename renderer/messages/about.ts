@@ -10,7 +10,6 @@ export const t = texts({
   thirdParty: ['Third-party software', '第三方软件'],
   search: ['Search packages and licences', '搜索软件包和许可证'],
   noList: ['Package list unavailable', '软件包列表不可用'],
-  loading: ['packages', '软件包列表'],
   nothingFound: ['No matching packages', '没有匹配的软件包'],
   searchHint: ['Try a different package name or licence.', '请尝试其他软件包名称或许可证。'],
   loadFailed: [

@@ -89,6 +89,7 @@ const fixedPages = texts({
   nodes: ['Nodes', '节点'],
   addHosts: ['Add hosts', '添加主机'],
   queue: ['Queue', '队列'],
+  usage: ['Usage', '用量'],
   images: ['Images', '镜像'],
   users: ['Users', '用户'],
   security: ['Security', '安全'],
@@ -101,6 +102,7 @@ export const pages = { ...fixedPages, ...kindTitles }
 /** The groups of the navigation. */
 export const sections = texts({
   work: ['Work', '工作'],
+  setup: ['Job setup', '作业配置'],
   cluster: ['Cluster', '集群'],
   admin: ['Admin', '管理'],
   account: ['Account', '账户'],

@@ -58,7 +58,6 @@ export const t = texts({
   missing: ['Files missing', '文件已丢失'],
 
   ca: ['Certificate authority (CA)', '证书颁发机构（CA）'],
-  loadingCa: ['CA details', 'CA 信息'],
   caHint: [
     'The CA signs the certificates that agents use to authenticate each other. Rotate it if a voter’s disk may have been compromised.',
     'CA 签发 Agent 之间相互认证所用的证书。如果投票成员的磁盘可能已泄露，请轮换 CA。',

@@ -2,7 +2,6 @@ import { texts } from './language.ts'
 
 export const t = texts({
   metrics: ['Metrics', '指标'],
-  loading: ['metrics', '指标'],
   search: ['Search metrics', '搜索指标'],
   noMatch: ['No matching metrics', '没有匹配的指标'],
   noMetrics: ['No metrics logged. Add this to your training code:', '没有记录指标。请在训练代码中添加：'],

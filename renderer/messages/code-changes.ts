@@ -4,7 +4,6 @@ export const t = texts({
   title: ['Code changes', '代码改动'],
   commit: ['Git commit', 'Git 提交'],
   diff: ['Diff', '差异'],
-  loading: ['changes', '改动'],
   noChanges: ['No uncommitted changes of tracked files were recorded.', '未记录已跟踪文件的未提交改动。'],
   forbidden: [
     'You need permission to run this experiment to see its uncommitted changes.',

@@ -18,7 +18,6 @@ export const t = texts({
   baseline: [(name: string) => `Use ${name} as baseline`, (name) => `将 ${name} 设为基准`],
   asBaseline: ['same', '相同'],
   toBaseline: ['Difference from baseline', '与基准的差值'],
-  loading: ['runs', '运行'],
 
   sideBySide: ['Comparison', '对比'],
   rows: ['Rows', '行'],

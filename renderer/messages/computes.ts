@@ -1,7 +1,7 @@
 import { texts } from './language.ts'
 
 export const t = texts({
-  create: ['Add compute cluster', '添加计算集群'],
+  create: ['New compute cluster', '新建计算集群'],
   myDefault: ['My default', '我的默认集群'],
   makeDefault: ['Use by default', '设为默认'],
   unsetDefault: ['Stop using by default', '取消默认'],

@@ -2,7 +2,6 @@ import { texts } from './language.ts'
 
 export const t = texts({
   events: ['Events', '事件'],
-  readingEvents: ['events', '事件'],
   showOlder: ['Show older events', '显示更早的事件'],
   searchEvents: ['Search events', '搜索事件'],
   searchBy: ['Node, experiment, user or event code', '节点、实验、用户或事件代码'],

@@ -125,7 +125,6 @@ export const t = texts({
     '实验可能已被删除，或您没有访问权限。',
   ],
   allExperiments: ['View all experiments', '查看全部实验'],
-  loadingExperiment: ['experiment', '实验'],
   experimentId: ['experiment ID', '实验 ID'],
   submittedWhen: ['submitted {when}', '提交于{when}'],
   ranFor: ['ran for {span}', '运行了 {span}'],
@@ -145,7 +144,6 @@ export const t = texts({
     (now: string) => `Another user changed the description to “${now}”. Saving will overwrite it.`,
     (now) => `其他用户已将描述改为“${now}”，保存将覆盖该内容。`,
   ],
-  notSaved: ['Failed to save your changes', '无法保存修改'],
   expectedPair: [
     (line: string) => `expected KEY=VALUE, not ${line}`,
     (line) => `应为 KEY=VALUE，而不是 ${line}`,
@@ -185,8 +183,6 @@ export const t = texts({
   specCopied: ['spec', '规格'],
   noEvents: ['No events', '暂无事件'],
   eventRetention: [`Events are retained for ${eventsKeptDays} days`, `事件保留 ${eventsKeptDays} 天`],
-  readingEvents: ['events', '事件'],
-  readingExperiments: ['experiments', '实验'],
 
   fileTotals: [
     (files: number, size: string) =>

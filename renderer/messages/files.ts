@@ -1,7 +1,6 @@
 import { texts } from './language.ts'
 
 export const t = texts({
-  files: ['files', '文件'],
   file: ['File', '文件'],
   directory: ['Directory', '目录'],
   symlink: ['Symlink', '符号链接'],
@@ -26,7 +25,6 @@ export const t = texts({
     '目录为空、路径不存在，或符号链接指向已保存文件之外的位置。',
   ],
   emptyFile: ['This file is empty', '此文件为空'],
-  preview: ['preview', '预览'],
   previewOf: [(name: string) => `Preview of ${name}`, (name) => `${name} 的预览`],
   noPreview: ['No preview', '无法预览'],
   noPreviewHint: [

@@ -85,6 +85,11 @@ export const t = texts({
   earlyStopping: ['Stop poor trials early (ASHA)', '提前停止表现差的试验（ASHA）'],
   trialName: [(name: string) => `Trial ${name}`, (name) => `试验 ${name}`],
   best: ['Best trial', '最佳试验'],
+  outputsOf: ['Outputs of', '输出来自'],
+  noResult: [
+    'This tab shows the outputs of the best trial or the last step. For other outputs, open a trial or a step.',
+    '此处显示最佳试验或最后一个步骤的输出。如需其他输出，请打开相应的试验或步骤。',
+  ],
   registerBest: ['Register best trial', '注册最佳试验'],
   sampler: ['Sampler', '采样器'],
   someCurves: [

@@ -4,7 +4,6 @@ import { texts } from './language.ts'
 export const t = texts({
   images: ['Images', '镜像'],
   image: ['Image', '镜像'],
-  tabs: ['Image tabs', '镜像标签页'],
   registries: ['Registries', '镜像仓库'],
   cleanUp: ['Cleanup', '清理'],
   replicas: ['Replicas', '副本'],
@@ -16,7 +15,6 @@ export const t = texts({
     'Imported images can run on any node without a registry. Images already in a node’s Docker Engine are also listed.',
     '导入的镜像无需镜像仓库即可在任意节点上运行。节点 Docker Engine 中已有的镜像也会列出。',
   ],
-  loadingImages: ['images', '镜像'],
   importImage: ['Import image', '导入镜像'],
   pullImage: ['Pull image', '拉取镜像'],
 
@@ -114,7 +112,6 @@ export const t = texts({
     (images) => `已移除 ${images} 个镜像`,
   ],
   cleanupFailed: ['Image cleanup failed', '镜像清理失败'],
-  loadingPolicy: ['retention policy', '保留策略'],
   removeCount: [
     (images: number) => `Remove ${count(images, 'image')}?`,
     (images) => `移除 ${images} 个镜像？`,
@@ -144,15 +141,12 @@ export const registries = texts({
   unverified: ['none (insecure)', '不验证（不安全）'],
   customCa: ['custom CA', '自定义 CA'],
   publicCas: ['public CAs', '公共 CA'],
-  removed: [(host: string) => `Removed ${host} and its credentials`, (host) => `已移除 ${host} 及其凭据`],
   none: ['No registries', '没有镜像仓库'],
   hint: [
     'Add a registry if it requires a login or uses a custom CA. The settings apply to all nodes.',
     '需要登录或使用自定义 CA 的镜像仓库须在此添加，设置对所有节点生效。',
   ],
-  loading: ['registries', '镜像仓库'],
-  add: ['Add registry', '添加镜像仓库'],
-  removeOne: [(host: string) => `Remove ${host}?`, (host) => `移除 ${host}？`],
+  add: ['New registry', '新建镜像仓库'],
   removeEffect: [
     'The registry’s credentials are deleted. Images already pulled stay on the nodes, but further pulls that require a login will fail.',
     '该仓库的凭据会被删除。已拉取的镜像仍保留在节点上，但之后需要登录的拉取将失败。',

@@ -5,7 +5,6 @@ export const t = texts({
   overview: ['Overview', '概览'],
   newExperiment: ['New experiment', '新建实验'],
   installCli: ['Install CLI', '安装命令行工具'],
-  loading: ['cluster', '集群'],
   fleet: ['Cluster nodes', '集群节点'],
   mine: ['My experiments', '我的实验'],
   allOf: [(all: number) => `View all ${all}`, (all) => `查看全部 ${all} 个`],

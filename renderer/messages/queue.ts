@@ -3,12 +3,11 @@ import { texts } from './language.ts'
 
 export const t = texts({
   queue: ['Queue', '队列'],
-  tabs: ['Queue tabs', '队列标签页'],
   pending: ['Pending', '排队中'],
   queues: ['Queues', '队列设置'],
   quotas: ['Quotas', '配额'],
   reservations: ['Reservations', '预留'],
-  usageTab: ['Usage', '用量'],
+  usageTab: ['Compute', '算力'],
 
   requested: ['Requested', '申请的资源'],
   submitted: ['Submitted', '提交时间'],
@@ -26,7 +25,6 @@ export const t = texts({
     (free: number, all: number) => `${free} of ${count(all, 'GPU')} ${free === 1 ? 'is' : 'are'} free.`,
     (free, all) => `${all} 个 GPU 中有 ${free} 个空闲。`,
   ],
-  loadingPending: ['pending jobs', '排队中的作业'],
   part: [
     (waiting: number, all: number) => `${waiting} of ${count(all, 'task')}`,
     (waiting, all) => `${all} 个任务中的 ${waiting} 个`,
@@ -59,7 +57,6 @@ export const t = texts({
   queueClosed: [(queue: string) => `Closed queue ${queue}`, (queue) => `已关闭队列 ${queue}`],
   queueOpened: [(queue: string) => `Opened queue ${queue}`, (queue) => `已开放队列 ${queue}`],
   notChanged: [(queue: string) => `Failed to update ${queue}`, (queue) => `无法修改 ${queue}`],
-  loadingQueues: ['queues', '队列'],
   queuesHint: [
     'Each queue sets priorities, time limits and eligible nodes for its jobs.',
     '每个队列为其中的作业设定优先级、时限和可用节点。',
@@ -67,9 +64,6 @@ export const t = texts({
   newQueue: ['New queue', '新建队列'],
   queueNamed: [(queue: string) => `Queue: ${queue}`, (queue) => `队列：${queue}`],
   queueSaved: [(queue: string) => `Queue ${queue} saved`, (queue) => `已保存队列 ${queue}`],
-  queueRemoved: [(queue: string) => `Queue ${queue} removed`, (queue) => `已移除队列 ${queue}`],
-  editQueue: [(queue: string) => `Edit queue ${queue}`, (queue) => `编辑队列 ${queue}`],
-  removeQueue: [(queue: string) => `Remove queue ${queue}`, (queue) => `移除队列 ${queue}`],
   removeQueueEffect: [
     'Only an empty queue can be removed. If it has pending or running jobs, close it and wait for them to finish.',
     '只能移除空队列。如果仍有排队或运行中的作业，请先关闭队列并等待它们结束。',
@@ -92,19 +86,13 @@ export const t = texts({
   otherUsers: ['Default per user', '每个用户的默认值'],
   otherTeams: ['Default per team', '每个团队的默认值'],
   quotaOf: [(subject: string) => `Quota: ${subject}`, (subject) => `配额：${subject}`],
+  quotaOf: [(subject: string) => `quota for ${subject}`, (subject) => `${subject} 的配额`],
   newQuota: ['New quota', '新建配额'],
   quotaSaved: [(subject: string) => `Saved quota for ${subject}`, (subject) => `已保存 ${subject} 的配额`],
-  quotaRemoved: [
-    (subject: string) => `Removed quota for ${subject}`,
-    (subject) => `已移除 ${subject} 的配额`,
-  ],
-  editQuota: [(subject: string) => `Edit quota for ${subject}`, (subject) => `编辑 ${subject} 的配额`],
-  removeQuota: [(subject: string) => `Remove quota for ${subject}`, (subject) => `移除 ${subject} 的配额`],
   removeQuotaEffect: [
     'Running jobs are not affected. Jobs blocked only by this quota can start immediately.',
     '运行中的作业不受影响。仅受此配额限制的作业可以立即启动。',
   ],
-  quotaNotRemoved: ['Failed to remove the quota', '无法移除配额'],
   appliesTo: ['Applies to', '适用对象'],
   appliesToHint: [
     'user:NAME, team:NAME or cluster. Use user:* or team:* to set the default for each user or team.',
@@ -126,7 +114,6 @@ export const t = texts({
     'Quotas limit the resources that a user or team can use. Without quotas, jobs can use the whole cluster and are ordered by fair share.',
     '配额限制用户或团队可使用的资源。没有配额时，作业可使用整个集群，并按公平份额排序。',
   ],
-  loadingQuotas: ['quotas', '配额'],
   atMost: [(limit: string) => `limit ${limit}`, (limit) => `上限 ${limit}`],
   usedOf: [(used: string, limit: string) => `${used} of ${limit}`, (used, limit) => `${used} / ${limit}`],
 
@@ -146,19 +133,11 @@ export const t = texts({
     'Allow overlap with running jobs. Jobs without a time limit are preempted and requeued when the reservation starts.',
     '允许与运行中的作业重叠。预留开始时，没有时限的作业会被抢占并重新排队。',
   ],
-  reserve: ['Reserve', '预留'],
   reservation: ['Reservation', '预留'],
   resources: ['Resources', '资源'],
-  deleteReservation: ['Delete', '删除'],
-  deleteReservationTitle: [(name: string) => `Delete reservation ${name}`, (name) => `删除预留 ${name}`],
   deleteReservationEffect: [
     'The reserved resources become available to all users immediately. Running jobs are not affected.',
     '预留的资源会立即向所有用户开放。运行中的作业不受影响。',
-  ],
-  reservationDeleted: [(name: string) => `Deleted reservation ${name}`, (name) => `已删除预留 ${name}`],
-  reservationNotDeleted: [
-    (name: string) => `Failed to delete reservation ${name}`,
-    (name) => `无法删除预留 ${name}`,
   ],
   past: ['ended', '已结束'],
   now: ['active', '生效中'],
@@ -171,7 +150,6 @@ export const t = texts({
     'Reserve nodes or GPUs for a user or team for a fixed period, such as a course or a paper deadline.',
     '在一段时间内为用户或团队预留节点或 GPU，例如上课期间或论文截稿前。',
   ],
-  loadingReservations: ['reservations', '预留'],
 
   byUser: ['By user', '按用户'],
   byTeam: ['By team', '按团队'],
@@ -197,7 +175,6 @@ export const t = texts({
       `${from} to ${to} (UTC). Wasted: used by attempts that failed, were preempted or were lost. Idle: allocated but not used.`,
     (from, to) => `${from} 至 ${to}（UTC）。浪费：失败、被抢占或丢失的尝试所用。闲置：已分配但未使用。`,
   ],
-  loadingUsage: ['usage', '用量'],
 
   idleNow: ['Jobs with idle GPUs', 'GPU 闲置的作业'],
   heldGpus: ['GPUs', 'GPU'],

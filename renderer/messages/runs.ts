@@ -3,7 +3,6 @@ import { texts } from './language.ts'
 export const t = texts({
   run: ['Run', '运行'],
   runs: ['Runs', '运行'],
-  loading: ['runs', '运行'],
   total: [(count: number) => `${count} ${count === 1 ? 'run' : 'runs'}`, (count) => `${count} 个运行`],
   filter: ['Filter runs', '筛选运行'],
   filterHint: [

@@ -1,7 +1,6 @@
 import { texts } from './language.ts'
 
 export const t = texts({
-  tabs: ['Security tabs', '安全标签页'],
   containers: ['Container policy', '容器策略'],
   providers: ['Identity providers', '身份提供方'],
   kerberos: ['Kerberos', 'Kerberos'],
@@ -12,23 +11,18 @@ export const t = texts({
     'user:NAME or team:NAME, separated by spaces. Use * for all users.',
     'user:名称 或 team:名称，以空格分隔。* 表示所有用户。',
   ],
-  updateFailed: [(what: string) => `Failed to update ${what}`, (what) => `无法更新 ${what}`],
 })
 
 /** Text of the container policy tab. */
 export const policy = texts({
-  loading: ['container policy', '容器策略'],
   none: ['No rules', '没有规则'],
   hint: [
     'By default, containers run with the UID of the user who submitted them, with no access to host paths, devices or the host network. Admins can add rules to allow more.',
     '默认情况下，容器以其所有者身份运行，无法访问宿主机路径、设备或网络。管理员可以添加规则放宽限制。',
   ],
   permission: ['Permission', '权限'],
-  addRule: ['Add rule', '添加规则'],
+  addRule: ['New rule', '新建规则'],
   allowed: [(what: string) => `Rule saved: ${what}`, (what) => `已保存规则：${what}`],
-  revoked: [(what: string) => `Rule revoked: ${what}`, (what) => `已撤销规则：${what}`],
-  revoke: ['Revoke', '撤销'],
-  revokeOne: [(what: string) => `Revoke ${what}`, (what) => `撤销 ${what}`],
   editOne: [(what: string) => `Edit ${what}`, (what) => `编辑 ${what}`],
   revokeEffect: [
     'Running tasks keep this permission until they end. New tasks that request it are rejected.',
@@ -65,7 +59,6 @@ export const policyHints = texts({
 })
 
 export const kerberos = texts({
-  loading: ['Kerberos realms', 'Kerberos 领域'],
   realm: ['Realm', '领域'],
   realmHint: ['In upper case, for example LAB.EXAMPLE.', '大写，例如 LAB.EXAMPLE。'],
   servers: ['KDC servers', 'KDC 服务器'],
@@ -80,7 +73,7 @@ export const kerberos = texts({
     'After you add a realm, tasks get a Kerberos ticket if their owner has stored a keytab as a secret.',
     '添加领域后，所有者保存了 keytab 机密的任务会获得票据。',
   ],
-  add: ['Add realm', '添加领域'],
+  add: ['New realm', '新建领域'],
   saved: [(realm: string) => `Saved ${realm}`, (realm) => `已保存 ${realm}`],
   removeEffect: [
     'Tasks no longer get tickets for this realm. Running tasks keep their tickets until they expire.',
@@ -88,14 +81,7 @@ export const kerberos = texts({
   ],
 })
 
-export const removal = texts({
-  title: [(name: string) => `Remove ${name}?`, (name) => `移除 ${name}？`],
-  button: [(name: string) => `Remove ${name}`, (name) => `移除 ${name}`],
-  done: [(name: string) => `Removed ${name}`, (name) => `已移除 ${name}`],
-})
-
 export const auditLog = texts({
-  loading: ['audit log', '审计日志'],
   actor: ['Actor', '操作者'],
   actorHint: ['ana or task:exp-…', 'ana，或 task:exp-…'],
   action: ['Action', '操作'],
@@ -135,14 +121,13 @@ export const auditLog = texts({
 })
 
 export const providers = texts({
-  loading: ['identity providers', '身份提供方'],
   none: ['No identity providers', '没有身份提供方'],
   hint: [
     'Add a provider to let users log in with LDAP, Active Directory or OpenID Connect, in addition to local passwords.',
     '添加身份提供方后，除本地密码外，用户还可以通过 LDAP、Active Directory 或 OpenID Connect 登录。',
   ],
-  addLdap: ['Add LDAP', '添加 LDAP'],
-  addOidc: ['Add OpenID Connect', '添加 OpenID Connect'],
+  create: ['New identity provider', '新建身份提供方'],
+  protocol: ['Protocol', '协议'],
   ldap: ['LDAP', 'LDAP'],
   oidc: ['OpenID Connect', 'OpenID Connect 服务'],
   address: ['Address', '地址'],

@@ -1,8 +1,6 @@
 import { texts } from './language.ts'
 
 export const t = texts({
-  settings: ['Settings', '设置'],
-  tabs: ['Settings tabs', '设置标签页'],
   general: ['General', '常规'],
   versions: ['Versions', '版本'],
   recovery: ['Backup and keys', '备份与密钥'],
@@ -46,9 +44,7 @@ export const t = texts({
   leader: ['leader', 'Leader'],
 
   fromTerminal: ['Command line', '命令行'],
-  command: ['command', '命令'],
   installCli: ['Install the CLI from this cluster', '从本集群安装命令行工具'],
-  installCommand: ['install command', '安装命令'],
   operatingSystem: ['Operating system', '操作系统'],
   unix: ['Linux and macOS', 'Linux 和 macOS'],
   windows: ['Windows (PowerShell)', 'Windows（PowerShell）'],

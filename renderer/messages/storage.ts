@@ -3,7 +3,6 @@ import { texts } from './language.ts'
 
 export const t = texts({
   storage: ['Storage', '存储'],
-  loading: ['storage usage', '存储用量'],
   storageOf: [(user: string) => `Storage of ${user}`, (user) => `${user} 的存储`],
   used: ['Used', '已用'],
   usedOf: [(used: string, limit: string) => `${used} of ${limit}`, (used, limit) => `${used} / ${limit}`],

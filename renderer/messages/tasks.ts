@@ -52,7 +52,6 @@ export const t = texts({
     (time: string) => `Estimated start: ${time} (rough estimate).`,
     (time) => `预计启动时间：${time}（粗略估计）。`,
   ],
-  loadingReason: ['pending reason', '排队原因'],
 
   succeeded: ['The command succeeded.', '命令执行成功。'],
   failedWith: [

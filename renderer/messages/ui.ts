@@ -10,7 +10,7 @@ export const t = texts({
   error: ['error details', '错误信息'],
   dismiss: ['Dismiss', '关闭提示'],
   notMeasured: ['no data', '暂无数据'],
-  loading: [(what: string) => `Loading ${what}…`, (what) => `正在加载${what}…`],
+  loading: ['Loading…', '正在加载…'],
   rowsShown: [(shown: number, all: number) => `${shown} of ${all}`, (shown, all) => `${shown} / ${all}`],
   select: [(name: string) => `Select ${name}`, (name) => `选择 ${name}`],
   selectAll: ['Select all', '全选'],

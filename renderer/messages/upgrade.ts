@@ -13,8 +13,6 @@ export const t = texts({
   ],
 
   agents: ['Agents', 'Agent'],
-  loadingVersions: ['versions', '版本'],
-  loadingReleases: ['releases', '已导入的版本'],
   currentVersion: ['Current version', '当前版本'],
   previousVersion: ['Previous version', '之前版本'],
   upgrade: ['Upgrade', '升级'],

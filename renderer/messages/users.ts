@@ -2,15 +2,12 @@ import { texts } from './language.ts'
 
 export const t = texts({
   users: ['Users', '用户'],
-  tabs: ['User tabs', '用户标签页'],
   teams: ['Teams', '团队'],
   yourTokens: ['Your tokens', '我的令牌'],
-  loadingUsers: ['users', '用户'],
   role: ['Role', '角色'],
   account: ['Status', '状态'],
   lastLogin: ['Last login', '最近登录'],
   never: ['never', '从未'],
-  edit: ['Edit', '编辑'],
   create: ['Create', '创建'],
   done: ['Done', '完成'],
   usersHint: [
@@ -53,7 +50,6 @@ export const t = texts({
     '管理员拥有全部权限，成员可以运行实验，只读用户只能查看共享给他们的内容。',
   ],
   saved: [(name: string) => `Saved ${name}`, (name) => `已保存 ${name}`],
-  notSaved: [(name: string) => `Failed to save ${name}`, (name) => `无法保存 ${name}`],
   notChanged: [(name: string) => `Failed to update ${name}`, (name) => `无法修改 ${name}`],
 
   resetPassword: ['Reset password', '重置密码'],
@@ -70,7 +66,6 @@ export const t = texts({
     '登录和令牌会失效。运行中的任务不受影响，账户可以重新启用。',
   ],
   enable: ['Enable', '启用'],
-  deleteTitle: [(user: string) => `Delete user ${user}?`, (user) => `删除用户 ${user}？`],
   deleteEffect: [
     'The user’s tokens, team memberships, and personal secrets, environments and volumes are deleted. Their experiments are retained. The user name cannot be reused.',
     '该用户的令牌、团队成员身份以及个人的机密、环境和存储卷会被删除，实验会保留。用户名不可重复使用。',
@@ -96,12 +91,8 @@ export const t = texts({
     'Team members can see the team’s experiments and share its quota.',
     '团队成员可以查看团队的实验，并共用团队配额。',
   ],
-  loadingTeams: ['teams', '团队'],
   newTeam: ['New team', '新建团队'],
   teamNamed: [(team: string) => `Team ${team}`, (team) => `团队 ${team}`],
-  teamNotChanged: [(team: string) => `Failed to update team ${team}`, (team) => `无法修改团队 ${team}`],
-  teamDeleted: [(team: string) => `Deleted team ${team}`, (team) => `已删除团队 ${team}`],
-  deleteTeam: [(team: string) => `Delete team ${team}?`, (team) => `删除团队 ${team}？`],
   deleteTeamEffect: [
     'Members lose access to everything shared with this team. A team with unfinished experiments cannot be deleted.',
     '成员将无法再访问共享给该团队的内容。仍有未结束实验的团队无法删除。',
@@ -127,7 +118,6 @@ export const t = texts({
   login: ['login', '登录'],
   from: [(address: string) => `from ${address}`, (address) => `来自 ${address}`],
   newToken: ['New token', '新建令牌'],
-  readingTokens: ['your tokens', '您的令牌'],
   yourNewToken: ['Your new token', '您的新令牌'],
   tokenNote: [
     'Send this token as a bearer token, or set it in SUBMARINE_TOKEN.',

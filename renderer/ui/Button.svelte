@@ -147,9 +147,4 @@
   .spin {
     animation: spin 0.9s linear infinite;
   }
-  @keyframes spin {
-    to {
-      rotate: 360deg;
-    }
-  }
 </style>

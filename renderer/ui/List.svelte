@@ -1,52 +1,105 @@
 <script lang="ts" generics="T">
   import { type Component, type Snippet, untrack } from 'svelte'
+  import Plus from '@lucide/svelte/icons/plus'
   import { getConsole } from '../app/context.ts'
+  import { onUrlAction } from '../app/url-action.svelte.ts'
+  import { t } from '../messages/resources.ts'
+  import { words } from '../messages/words.ts'
+  import Button from './Button.svelte'
   import Card from './Card.svelte'
+  import ConfirmButton from './ConfirmButton.svelte'
   import EmptyState from './EmptyState.svelte'
   import Loading from './Loading.svelte'
-  import ProblemView from './ProblemView.svelte'
   import type { Reading } from './read.svelte.ts'
   import Table from './Table.svelte'
   import type { Column } from './table.ts'
 
+  /** A table with its empty state and its New, Edit and Delete buttons, which are the same for every list. */
   interface Props {
     label: string
     reading: Reading<readonly T[]>
-    /** The noun for the loading message. */
-    what: string
     columns: readonly Column<T>[]
     key: (row: T) => string
-    /** What these things are for. */
+    /** The name of a row in buttons and messages. The default is its key. */
+    rowName?: (row: T) => string
     hint: string
     empty: string
     icon: Component<{ size?: number; strokeWidth?: number }>
-    /** The buttons that make a new one. */
-    add?: Snippet | undefined
     /** The event code prefix that triggers a reload. */
     follows: string
     /** A command that fills the empty list. */
-    command?: string | undefined
+    command?: string
+    /** Hides the buttons and the command. */
+    readonly?: boolean
+    /** The text of the button that opens `form` without a row. */
+    create?: string
+    form?: Snippet<[close: () => void, row: T | undefined]>
+    editable?: true | ((row: T) => boolean)
+    deletion?: { effect: string; run: (row: T) => Promise<unknown>; allowed?: (row: T) => boolean }
+    /** The buttons of a row that come before Edit and Delete. */
+    actions?: Snippet<[row: T]>
   }
-  const { label, reading, what, columns, key, hint, empty, icon, add, follows, command }: Props = $props()
-  const { cluster } = getConsole()
-  const newest = $derived(cluster.events.find(({ code }) => code.startsWith(`${follows}.`))?.id)
+  const { label, reading, key, rowName = key, hint, readonly, create, form, ...props }: Props = $props()
+  const { editable, deletion, actions } = $derived(props)
+  const { cluster, notices } = getConsole()
+  const newest = $derived(cluster.events.find(({ code }) => code.startsWith(`${props.follows}.`))?.id)
+  const last = { key: 'actions', title: words.actions, cell: buttons, quiet: true, end: true }
+  const columns = $derived(readonly ? props.columns : [...props.columns, last])
+  const mayCreate = $derived(create && !readonly)
+  let isOpen = $state(false)
+  let edited = $state.raw<T>()
+  if (untrack(() => form)) onUrlAction({ new: open })
 
-  // Once at first, then whenever somebody changed something.
   $effect(() => {
     void newest
     untrack(() => void reading.refresh())
   })
+
+  function open(row?: T) {
+    edited = row
+    isOpen = true
+  }
+  function close() {
+    isOpen = false
+    void reading.refresh()
+  }
+  async function remove(row: T) {
+    await notices.outcome(() => deletion!.run(row), t.deleted(rowName(row)), t.notDeleted(rowName(row)))
+    await reading.refresh()
+  }
 </script>
+
+{#snippet add()}<Button kind="primary" icon={Plus} onclick={() => open()}>{create}</Button>{/snippet}
+{#snippet buttons(row: T)}
+  <span class="actions">
+    {@render actions?.(row)}
+    {#if editable === true || editable?.(row)}
+      <Button small label={t.editOne(rowName(row))} onclick={() => open(row)}>{words.edit}</Button>
+    {/if}
+    {#if deletion && (deletion.allowed?.(row) ?? true)}
+      <ConfirmButton
+        verb={words.delete}
+        label="{words.delete} {rowName(row)}"
+        title={t.deleteOne(rowName(row))}
+        effect={deletion.effect}
+        act={() => remove(row)}
+      />
+    {/if}
+  </span>
+{/snippet}
 
 <Card flush>
   {#if reading.value?.length}
     <div class="sheet-top">
       <p>{hint}</p>
-      {#if add}<div>{@render add()}</div>{/if}
+      {#if mayCreate}<div>{@render add()}</div>{/if}
     </div>
     <Table {label} rows={reading.value} {columns} {key} />
   {:else if reading.value}
-    <EmptyState title={empty} {icon} {command} {...add ? { actions: add } : {}}>{hint}</EmptyState>
-  {:else if reading.problem}<ProblemView problem={reading.problem} />
-  {:else}<Loading {what} />{/if}
+    {@const command = readonly ? undefined : props.command}
+    <EmptyState title={props.empty} icon={props.icon} {command} actions={mayCreate ? add : undefined}>
+      {hint}
+    </EmptyState>
+  {:else}<Loading problem={reading.problem} />{/if}
 </Card>
+{#if isOpen}{@render form?.(close, edited)}{/if}

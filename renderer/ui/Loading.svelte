@@ -1,11 +1,15 @@
 <script lang="ts">
   import LoaderCircle from '@lucide/svelte/icons/loader-circle'
+  import type { ProblemError } from '../../contract/api/problem.ts'
   import { t } from '../messages/ui.ts'
+  import ProblemView from './ProblemView.svelte'
 
-  const { what }: { what: string } = $props()
+  /** Stands in for data that is still loading, or that failed to load with `problem`. */
+  const { problem }: { problem?: ProblemError } = $props()
 </script>
 
-<p role="status"><LoaderCircle size={15} />{t.loading(what)}</p>
+{#if problem}<ProblemView {problem} />
+{:else}<p role="status"><LoaderCircle size={15} />{t.loading}</p>{/if}
 
 <style>
   p {
@@ -24,11 +28,6 @@
   @keyframes appear {
     from {
       opacity: 0;
-    }
-  }
-  @keyframes spin {
-    to {
-      rotate: 360deg;
     }
   }
 </style>

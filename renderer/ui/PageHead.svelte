@@ -28,7 +28,7 @@
     </div>
     {@render below?.()}
   </div>
-  {#if actions}<div class="actions">{@render actions()}</div>{/if}
+  {#if actions}<div class="toolbar">{@render actions()}</div>{/if}
 </header>
 
 <style>
@@ -63,10 +63,5 @@
   }
   h1 {
     overflow-wrap: anywhere;
-  }
-  .actions {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 0.5rem;
   }
 </style>

@@ -78,15 +78,10 @@
     color: var(--bad);
   }
   .turn {
-    animation: turn 2.4s linear infinite;
+    animation: spin 2.4s linear infinite;
   }
   .beat {
     animation: beat 2.4s ease-in-out infinite;
-  }
-  @keyframes turn {
-    to {
-      rotate: 360deg;
-    }
   }
   @keyframes beat {
     50% {

@@ -60,6 +60,10 @@
   }
 </script>
 
+{#snippet cell(row: T, column: Column<T>)}
+  {#if column.cell}{@render column.cell(row, column.key)}{:else}{column.text?.(row)}{/if}
+{/snippet}
+
 <div class="sheet-scroll">
   <table class="sheet" aria-label={label}>
     <thead>
@@ -120,8 +124,8 @@
               }}
             >
               {#if column.link && href}
-                <a class="row" href={href(row)}>{@render column.cell(row, column.key)}</a>
-              {:else}{@render column.cell(row, column.key)}{/if}
+                <a class="row" href={href(row)}>{@render cell(row, column)}</a>
+              {:else}{@render cell(row, column)}{/if}
             </td>
           {/each}
         </tr>

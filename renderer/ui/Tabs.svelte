@@ -1,13 +1,16 @@
 <script lang="ts" generics="K extends string">
+  import type { Snippet } from 'svelte'
+
   interface Props {
     label: string
     tabs: readonly { key: K; title: string; note?: string | undefined }[]
     current: K
     select: (key: K) => void
-    /** Id of the panel the tabs switch. */
-    panel: string
+    /** The content of the current tab. */
+    children: Snippet
   }
-  const { label, tabs, current, select, panel }: Props = $props()
+  const { label, tabs, current, select, children }: Props = $props()
+  const panel = $props.id()
   let bar: HTMLElement
 
   function move(event: KeyboardEvent) {
@@ -43,6 +46,9 @@
       {tab.title}{#if tab.note}<span class="note number" aria-hidden="true">{tab.note}</span>{/if}
     </button>
   {/each}
+</div>
+<div id={panel} role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
+  {@render children()}
 </div>
 
 <style>

@@ -55,7 +55,7 @@
 </script>
 
 <Dialog open {title} {close}>
-  <div class="fields">
+  <div class="stack">
     <Field label={t.file} {hint}>
       {#snippet children(control)}
         <input {...control} type="file" {accept} bind:files disabled={running} />
@@ -65,7 +65,10 @@
     {#if upload}
       {@const { sent, size, stop } = upload}
       <Progress label={sent < size ? t.uploaded : t.storing} {sent} {size} />
-      <p>{t.uploadContinues} <Button small kind="quiet" onclick={stop}>{t.cancelUpload}</Button></p>
+      <p class="muted">
+        {t.uploadContinues}
+        <Button small kind="quiet" onclick={stop}>{t.cancelUpload}</Button>
+      </p>
     {/if}
     {#if problem}<ProblemView {problem} />{/if}
   </div>
@@ -76,13 +79,3 @@
     >
   {/snippet}
 </Dialog>
-
-<style>
-  .fields {
-    display: grid;
-    gap: 0.8rem;
-  }
-  p {
-    color: var(--text-2);
-  }
-</style>

@@ -5,7 +5,9 @@ export interface Column<T> {
   readonly key: string
   readonly title: string
   /** The key of its column lets one snippet serve several. */
-  readonly cell: Snippet<[row: T, key: string]>
+  readonly cell?: Snippet<[row: T, key: string]>
+  /** Use this instead of `cell` for plain text. */
+  readonly text?: (row: T) => string | number | null | undefined
   /** What to sort by; columns without it do not sort. Unknown values stand last both ways. */
   readonly by?: (row: T) => string | number | null
   /** The server can sort by this column. */

@@ -81,10 +81,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
       .allInnerTexts()
   const accessible = async () => {
     expect([...(await axe(visit.page, visit.page.url())), ...(await tooWide(visit.page))]).toEqual([])
-    await shot() // SHOT
   }
-  let count = 0 // SHOT
-  const shot = () => visit.page.screenshot({ path: `/tmp/console-shots/en-${++count}.png` }) // SHOT
   async function fill(values: Record<string, string>) {
     for (const [label, value] of Object.entries(values))
       await ui.dialog
@@ -93,7 +90,6 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
         .fill(value)
   }
   async function save(verb = 'Save') {
-    await shot() // SHOT
     await click(verb, ui.dialog)
     await ui.dialog.waitFor({ state: 'detached' })
   }

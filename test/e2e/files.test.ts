@@ -142,7 +142,7 @@ describe('files in the console', needs.chromium, () => {
   it('shows storage usage, and deletes unused uploads', async () => {
     const { main, dialog } = experiment
     await lab.client().raw('blobs.create', {}, Buffer.alloc(3 * 1024 ** 2, 1))
-    await visit.goto('/queue?tab=storage')
+    await visit.goto('/usage?tab=storage')
     await main
       .getByRole('table', { name: 'Largest experiments' })
       .getByRole('link', { name: 'train' })

@@ -1,4 +1,4 @@
-// Pipelines, templates and sweeps in the console. SUBMARINE_SCREENSHOTS names a directory for screenshots.
+// Pipelines, templates and sweeps in the console.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -71,9 +71,7 @@ describe('flows in the console', allOf(needs.chromium, commands('python3')), () 
     return lab.ended(path.basename(visit.page.url()))
   }
   async function inspect(name: string) {
-    const directory = process.env['SUBMARINE_SCREENSHOTS']
     expect([...(await axe(visit.page, name)), ...(await tooWide(visit.page))]).toEqual([])
-    if (directory) await visit.page.screenshot({ path: path.join(directory, `${name}.png`) })
   }
 
   it('builds a pipeline, and retries it from the step that failed', async () => {
@@ -228,7 +226,9 @@ describe('flows in the console', allOf(needs.chromium, commands('python3')), () 
     await shell.main.getByRole('tab', { name: 'Lineage' }).click()
     await shell.main.locator(`a[href*="${progress?.result}"]`).first().waitFor()
 
-    await visit.goto(`/experiments/${id}`)
+    await visit.goto(`/experiments/${id}?tab=artifacts`)
+    await shell.main.locator(`a[href="/experiments/${progress?.result}"]`).waitFor()
+    await shell.main.getByRole('link', { name: /^model/ }).waitFor()
     await follow('Clone')
     await shows('algorithm: grid')
     await click('Submit')

@@ -57,6 +57,9 @@ describe('the console of a member', needs.chromium, () => {
     expect(await page.getByRole('region', { name: 'Cluster health' }).innerText()).not.toContain('typo')
     await shell.foot.getByText('Healthy', { exact: true }).waitFor()
     await page.getByRole('group', { name: 'Work' }).getByRole('link', { name: 'Projects' }).waitFor()
+    expect(await page.getByRole('link', { name: 'Secrets' }).count()).toBe(0)
+    await page.getByRole('button', { name: 'Job setup' }).click()
+    await page.getByRole('link', { name: 'Secrets' }).waitFor()
     expect(visit.faults).toEqual([])
   })
 

@@ -52,7 +52,7 @@ it(
     await cli('storage retention set logs --max-age 1s')
     await lab.until(train.id, ({ expired }) => !!expired?.logs)
 
-    await visit.goto('/queue?tab=disks')
+    await visit.goto('/usage?tab=disks')
     await page.getByRole('table', { name: 'By team' }).getByText('vision').waitFor()
     await page.getByRole('row', { name: 'Outputs' }).getByRole('button').click()
     await page.getByLabel('Maximum age').fill('1s')

@@ -55,8 +55,8 @@ describe('attack: the console of one person, opened at the work of another', nee
       '/experiments',
       '/events',
       '/queue',
-      '/queue?tab=usage',
-      '/queue?tab=storage',
+      '/usage',
+      '/usage?tab=storage',
       '/nodes/host-1',
     ]) {
       await ben.goto(path)

@@ -9,7 +9,6 @@
   import Facts from '../../ui/Facts.svelte'
   import { unknown } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import Status from '../../ui/Status.svelte'
   import Table from '../../ui/Table.svelte'
@@ -65,5 +64,4 @@
         command="submarine run --dataset {ref}:/data -- python train.py"
       />{/if}
   </Card>
-{:else if reading.problem}<ProblemView problem={reading.problem} />
-{:else}<Loading what={t.lineage} />{/if}
+{:else}<Loading problem={reading.problem} />{/if}

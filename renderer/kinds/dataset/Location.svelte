@@ -6,15 +6,6 @@
   const { dataset }: { dataset: Dataset } = $props()
 </script>
 
-<span>
+<span class="wraps">
   {#if dataset.url}<code>{dataset.url}</code>{:else}{t.uploaded(bytes(dataset.bytes))}{/if}
 </span>
-
-<style>
-  span {
-    display: block;
-    min-width: 7rem;
-    white-space: normal;
-    overflow-wrap: anywhere;
-  }
-</style>

@@ -27,18 +27,10 @@
 <Card title={t.requests}>
   {#snippet aside()}{t.inFlight(stats.value?.in_flight ?? 0)}{/snippet}
   {#if stats.problem}<ProblemView problem={stats.problem} />{/if}
-  <div>
+  <div class="auto-grid">
     {#each points.length ? Object.entries(charts) : [] as [label, curves] (label)}
       <Chart {label} {curves} isTime fromZero height={130} sync="traffic" />
     {/each}
   </div>
   {#if stats.value?.missing_nodes.length}<p>{t.missing(stats.value.missing_nodes.join(', '))}</p>{/if}
 </Card>
-
-<style>
-  div {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(18rem, 100%), 1fr));
-    gap: 1.25rem 2rem;
-  }
-</style>

@@ -45,7 +45,7 @@
 
 <div class="defaults">
   <Card>
-    <div class="fields">
+    <div class="auto-grid">
       {@render choice('user', t.userDefault, t.userDefaultHint)}
       {@render choice('cluster', t.clusterDefault, t.clusterDefaultHint)}
     </div>
@@ -55,11 +55,5 @@
 <style>
   .defaults {
     margin-bottom: 1rem;
-  }
-  .fields {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(18rem, 100%), 1fr));
-    align-items: start;
-    gap: 1rem;
   }
 </style>

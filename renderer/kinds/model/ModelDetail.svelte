@@ -14,7 +14,6 @@
   import FileBrowser from '../../ui/files/FileBrowser.svelte'
   import type { FileSource } from '../../ui/files/source.ts'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import DetailPage from '../DetailPage.svelte'
   import EndpointDialog from '../endpoint/EndpointDialog.svelte'
@@ -70,8 +69,7 @@
     {#if tab === 'card'}<Card><p class="plain-text">{model.card || t.noCard}</p></Card>
     {:else if !chosen}
       {#if reading.value}{@render empty()}
-      {:else if reading.problem}<ProblemView problem={reading.problem} />
-      {:else}<Loading what={t.versions} />{/if}
+      {:else}<Loading problem={reading.problem} />{/if}
     {:else if tab === 'versions'}<Versions {model} {rows} {deploy} {refresh} />
     {:else}
       <div class="stack">

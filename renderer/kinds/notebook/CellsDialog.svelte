@@ -8,8 +8,8 @@
   import { t } from '../../messages/notebooks.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { notebook, content, close }: { notebook: Notebook; content: Ipynb; close: () => void } = $props()
   const { api } = getConsole()
@@ -40,16 +40,12 @@
 
 <FormDialog title={t.editCells} {close} {save} isEditor>
   {#each cells as cell, at (cell)}
-    <Field label={t.cell(at + 1)}>
-      {#snippet children(control)}
-        <textarea
-          {...control}
-          class={{ mono: cell.cell_type === 'code' }}
-          rows={cell.source.split('\n').length + 1}
-          spellcheck="false"
-          bind:value={cell.source}></textarea>
-      {/snippet}
-    </Field>
+    <TextField
+      label={t.cell(at + 1)}
+      class={{ mono: cell.cell_type === 'code' }}
+      rows={cell.source.split('\n').length + 1}
+      bind:value={cell.source}
+    />
     <div>
       <Button small label="{words.remove} {t.cell(at + 1)}" onclick={() => cells.splice(at, 1)}
         >{words.remove}</Button

@@ -56,7 +56,7 @@
       </select>
       {#if mayEdit && at > 0}<Button onclick={() => void restore(chosen)}>{t.restore}</Button>{/if}
     </div>
-    {#await compare(chosen, versions[at + 1])}<Loading what={t.history} />
+    {#await compare(chosen, versions[at + 1])}<Loading />
     {:then { notebook, changes }}
       <Card>
         {#if changes?.every(({ added, removed }) => !added && !removed)}{t.sameCells}

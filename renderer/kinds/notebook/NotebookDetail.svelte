@@ -64,7 +64,7 @@
     {#if tab === 'history'}<History {id} {mayEdit} />
     {:else if reading.problem}<ProblemView problem={reading.problem} />
     {:else if reading.value}<Card><NotebookView notebook={reading.value.content} /></Card>
-    {:else}<Loading what={t.cells} />{/if}
+    {:else}<Loading />{/if}
   {/snippet}
 </DetailPage>
 {#if dialog === 'run'}<RunDialog {notebook} {close} />

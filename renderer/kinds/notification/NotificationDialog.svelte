@@ -60,8 +60,6 @@
   fieldset {
     display: grid;
     gap: 0.5rem;
-    margin: 0;
     padding: 0.5rem 0 0;
-    border: 0;
   }
 </style>

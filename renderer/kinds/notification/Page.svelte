@@ -41,17 +41,19 @@
 
 {#snippet destination({ type, host }: Notification)}{typeNames[type]}{#if host}<br /><code>{host}</code
     >{/if}{/snippet}
-{#snippet events(one: Notification)}<p>{one.events.map((event) => eventNames[event]).join(', ')}</p>{/snippet}
+{#snippet events(one: Notification)}<p class="wraps">
+    {one.events.map((event) => eventNames[event]).join(', ')}
+  </p>{/snippet}
 {#snippet delivery({ id, last_delivery: last, pending, dropped }: Notification)}
   {#if last}
-    <p>
+    <p class="wraps">
       <Badge tone={last.error ? 'bad' : 'good'}>{last.error ? t.failed : t.delivered}</Badge>
       <Time at={last.at} relative />
     </p>
-    {#if last.error}<p>{last.error}</p>{/if}
+    {#if last.error}<p class="wraps">{last.error}</p>{/if}
   {/if}
-  {#if pending || dropped}<p>{t.backlog(pending, dropped)}</p>{/if}
-  {#if login.may('notifications.put')}<p>
+  {#if pending || dropped}<p class="wraps">{t.backlog(pending, dropped)}</p>{/if}
+  {#if login.may('notifications.put')}<p class="wraps">
       <Button small busy={testing === id} onclick={() => void test(id)}>{t.test}</Button>
     </p>{/if}
 {/snippet}
@@ -72,12 +74,6 @@
 {#if settings}<SettingsDialog {settings} close={() => (settings = undefined)} />{/if}
 
 <style>
-  p {
-    margin-block: 0.25rem;
-    min-width: 7rem;
-    white-space: normal;
-    overflow-wrap: anywhere;
-  }
   .settings {
     margin-block: 0 1rem;
   }

@@ -24,16 +24,16 @@
 
 {#snippet times({ cron, time_zone }: Schedule)}<code>{cron}</code><br />{time_zone}{/snippet}
 {#snippet next(one: Schedule)}
-  <p>
+  <p class="wraps">
     {#if one.paused}<Badge tone="neutral">{t.paused}</Badge>{:else}<Time at={one.next_run} />{/if}
   </p>
-  {#if login.may('schedules.put')}<p>
+  {#if login.may('schedules.put')}<p class="wraps">
       <Button small onclick={() => void toggle(one)}>{one.paused ? t.resume : t.pause}</Button>
     </p>{/if}
 {/snippet}
 {#snippet runs({ last_runs }: Schedule)}
   {#each last_runs.slice(0, 3) as { due_at, outcome, experiment, error } (due_at)}
-    <p>
+    <p class="wraps">
       {#if experiment}<a href={href('experiment', { id: experiment })}>{t.submitted}</a>
       {:else}<Badge tone={error ? 'bad' : 'neutral'}>{t[outcome]}</Badge>{/if}
       <Time at={due_at} relative />
@@ -52,12 +52,3 @@
 >
   {#snippet form(schedule, close)}<ScheduleDialog {schedule} {close} />{/snippet}
 </ResourcePage>
-
-<style>
-  p {
-    margin-block: 0.25rem;
-    min-width: 8rem;
-    white-space: normal;
-    overflow-wrap: anywhere;
-  }
-</style>

@@ -8,6 +8,7 @@
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import TextFields from '../../ui/TextFields.svelte'
   import { type SecretKind, valueOf } from './value.ts'
 
@@ -60,11 +61,7 @@
   lacking={!name.trim() || large || (!file && !value)}
 >
   {#if !before}
-    <Field label={words.name} at="/path/secret" hint={t.nameHint}>
-      {#snippet children(control)}
-        <input {...control} bind:value={name} autocapitalize="none" autocomplete="off" />
-      {/snippet}
-    </Field>
+    <TextField label={words.name} at="/path/secret" hint={t.nameHint} bind:value={name} />
     <Field label={t.kind} hint={t.kindHint}>
       {#snippet children(control)}
         <select {...control} bind:value={kind}>
@@ -76,35 +73,23 @@
     </Field>
   {/if}
   {#if kind === 'keytab'}
-    <Field label={t.principal} at="/principal" optional hint={t.principalHint}>
-      {#snippet children(control)}<input
-          {...control}
-          bind:value={principal}
-          autocapitalize="none"
-        />{/snippet}
-    </Field>
+    <TextField label={t.principal} at="/principal" optional hint={t.principalHint} bind:value={principal} />
   {/if}
   <TextFields bind:form={server} fields={serverFields} />
-  <Field label={t.value} at="/value" hint={t.valueHint}>
-    {#snippet children(control)}
-      <input
-        {...control}
-        type="password"
-        autocomplete="new-password"
-        disabled={file !== undefined}
-        bind:value
-      />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.value}
+    at="/value"
+    hint={t.valueHint}
+    type="password"
+    autocomplete="new-password"
+    disabled={file !== undefined}
+    bind:value
+  />
   <Field label={t.orFile} optional error={large ? t.tooLarge(mostSecretBytes / 1024) : undefined}>
     {#snippet children(control)}<input {...control} type="file" bind:files />{/snippet}
   </Field>
   {#if !before}
-    <Field label={words.team} at="/team" optional hint={common.teamHint}>
-      {#snippet children(control)}<input {...control} bind:value={team} autocapitalize="none" />{/snippet}
-    </Field>
+    <TextField label={words.team} at="/team" optional hint={common.teamHint} bind:value={team} />
   {/if}
-  <Field label={common.description} at="/description" optional>
-    {#snippet children(control)}<input {...control} bind:value={description} />{/snippet}
-  </Field>
+  <TextField label={common.description} at="/description" optional bind:value={description} />
 </FormDialog>

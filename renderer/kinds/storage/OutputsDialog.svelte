@@ -1,9 +1,9 @@
 <script lang="ts">
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/storages.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   const { close }: { close: () => void } = $props()
   const { api, notices } = getConsole()
@@ -18,16 +18,14 @@
 </script>
 
 <FormDialog title={t.outputs} {close} {save} lacking={!current.value}>
-  <Field label={t.outputsUrl} at="/url" optional hint={t.outputsHint}>
-    {#snippet children(control)}
-      <input
-        {...control}
-        class="mono"
-        bind:value={url}
-        placeholder="s3://BUCKET/outputs"
-        autocapitalize="none"
-      />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.outputsUrl}
+    at="/url"
+    optional
+    hint={t.outputsHint}
+    class="mono"
+    bind:value={url}
+    example="s3://BUCKET/outputs"
+  />
   {#if current.value?.url}<p>{t.outputsPending(current.value.pending)}</p>{/if}
 </FormDialog>

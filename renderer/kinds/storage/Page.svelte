@@ -45,7 +45,7 @@
 </script>
 
 {#snippet location({ type, url }: Storage)}
-  <span class="location">{typeNames[type]}<br /><code>{url}</code></span>
+  <span class="wraps">{typeNames[type]}<br /><code>{url}</code></span>
 {/snippet}
 {#snippet access(storage: Storage)}
   {@const { id, type, url } = storage}
@@ -86,12 +86,6 @@
 {#if queried}<QueryDialog storage={queried} close={() => (queried = undefined)} />{/if}
 
 <style>
-  .location {
-    display: block;
-    min-width: 9rem;
-    white-space: normal;
-    overflow-wrap: anywhere;
-  }
   .access {
     display: flex;
     flex-wrap: wrap;

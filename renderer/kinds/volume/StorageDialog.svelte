@@ -1,9 +1,9 @@
 <script lang="ts">
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/volumes.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   const { close }: { close: () => void } = $props()
   const { api, notices } = getConsole()
@@ -18,15 +18,13 @@
 </script>
 
 <FormDialog title={t.storage} {close} {save} lacking={!storage.value}>
-  <Field label={t.sharedPath} at="/shared_path" optional hint={t.sharedPathHint}>
-    {#snippet children(control)}
-      <input
-        {...control}
-        class="mono"
-        bind:value={path}
-        placeholder="/nfs/submarine/volumes"
-        autocapitalize="none"
-      />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.sharedPath}
+    at="/shared_path"
+    optional
+    hint={t.sharedPathHint}
+    class="mono"
+    bind:value={path}
+    example="/nfs/submarine/volumes"
+  />
 </FormDialog>

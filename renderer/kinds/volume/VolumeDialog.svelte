@@ -7,8 +7,8 @@
   import { t as common } from '../../messages/resources.ts'
   import { t } from '../../messages/volumes.ts'
   import { words } from '../../messages/words.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   /** `volume` is the one to edit, or undefined to create one. */
   const { volume, close }: { volume: Volume | undefined; close: () => void } = $props()
@@ -35,14 +35,8 @@
   lacking={!name.trim() || !size.trim()}
 >
   {#if !before}
-    <Field label={words.name} at="/path/volume">
-      {#snippet children(control)}<input {...control} bind:value={name} autocapitalize="none" />{/snippet}
-    </Field>
+    <TextField label={words.name} at="/path/volume" bind:value={name} />
   {/if}
-  <Field label={t.size} at="/size" hint={t.sizeHint}>
-    {#snippet children(control)}<input {...control} bind:value={size} autocapitalize="none" />{/snippet}
-  </Field>
-  <Field label={common.description} at="/description" optional>
-    {#snippet children(control)}<input {...control} bind:value={description} />{/snippet}
-  </Field>
+  <TextField label={t.size} at="/size" hint={t.sizeHint} bind:value={size} />
+  <TextField label={common.description} at="/description" optional bind:value={description} />
 </FormDialog>

@@ -10,7 +10,6 @@
   import FileBrowser from '../../ui/files/FileBrowser.svelte'
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import RichText from '../../ui/RichText.svelte'
   import { sentence } from '../../ui/sentence.ts'
@@ -95,10 +94,7 @@
       {/key}
     {/if}
   </div>
-{:else if reading.problem}
-  <ProblemView problem={reading.problem} />
-{:else}
-  <Loading what={id} />
+{:else}<Loading problem={reading.problem} />
 {/if}
 
 <style>

@@ -2,8 +2,8 @@
   import { homeVolume } from '../../../contract/kinds/volume.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/volumes.ts'
-  import Field from '../../ui/Field.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   /** `value` has one `NAME:TARGET[:ro]` per line. */
   let { value = $bindable(), error }: { value: string; error: string | undefined } = $props()
@@ -17,20 +17,14 @@
 </script>
 
 {#if names.length || value || error}
-  <Field
+  <TextField
     label={t.mounts}
     optional
     {error}
     hint={t.mountsHint([...new Set([homeVolume, ...names])].slice(0, 20).join(', '))}
-  >
-    {#snippet children(control)}
-      <textarea
-        {...control}
-        class="mono"
-        rows={Math.max(2, value.split('\n').length)}
-        bind:value
-        placeholder={`${names[0] ?? homeVolume}:/data`}
-        spellcheck="false"></textarea>
-    {/snippet}
-  </Field>
+    class="mono"
+    rows={Math.max(2, value.split('\n').length)}
+    bind:value
+    example={`${names[0] ?? homeVolume}:/data`}
+  />
 {/if}

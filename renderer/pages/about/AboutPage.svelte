@@ -5,12 +5,12 @@
   import Card from '../../ui/Card.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
   import Facts, { type Fact } from '../../ui/Facts.svelte'
-  import Field from '../../ui/Field.svelte'
   import { unknown } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
+  import TextField from '../../ui/TextField.svelte'
   import { Dependencies, type Dependency } from './dependencies.svelte.ts'
 
   const { login } = getConsole()
@@ -25,29 +25,25 @@
     { name: t.servedBy, value: version?.node.name ?? unknown },
   ])
   const columns: Column<Dependency>[] = [
-    { key: 'name', title: t.package, cell: name, by: (one) => one.name, grow: true },
+    { key: 'name', title: t.package, text: (one) => one.name, by: (one) => one.name, grow: true },
     { key: 'version', title: t.version, cell: number },
-    { key: 'licence', title: t.licence, cell: licence, by: (one) => one.licence },
+    { key: 'licence', title: t.licence, text: (one) => one.licence, by: (one) => one.licence },
   ]
 </script>
 
-{#snippet name(one: Dependency)}{one.name}{/snippet}
 {#snippet number(one: Dependency)}<code>{one.version}</code>{/snippet}
-{#snippet licence(one: Dependency)}{one.licence}{/snippet}
 
 <PageHead title={t.about} />
-<div class="parts">
+<div class="stack">
   <Card title="Submarine"><Facts {facts} /></Card>
   <Card title={t.thirdParty} flush>
     <div class="search">
-      <Field label={t.search}>
-        {#snippet children(field)}<input type="search" {...field} bind:value={dependencies.words} />{/snippet}
-      </Field>
+      <TextField label={t.search} type="search" bind:value={dependencies.words} />
     </div>
     {#if dependencies.problem}
       <EmptyState title={t.noList}>{dependencies.problem}</EmptyState>
     {:else if !dependencies.all}
-      <Loading what={t.loading} />
+      <Loading />
     {:else if dependencies.found.length}
       <Table
         label={t.packages}
@@ -62,10 +58,6 @@
 </div>
 
 <style>
-  .parts {
-    display: grid;
-    gap: var(--gap);
-  }
   .search {
     padding: 0.9rem 1rem;
     max-width: 26rem;

@@ -43,12 +43,12 @@
         </div>
         {#if charts.length}<ChartControls parameters={differingParams(subjects)} />{/if}
       </div>
-      {#if partial}<p>{t.partial}</p>{/if}
+      {#if partial}<p class="muted">{t.partial}</p>{/if}
       {#if values.length}<KeyValues
           entries={values.map((key) => [key, figure(subjects[0]?.metrics.get(key)?.last)])}
         />{/if}
       {#if charts.length}
-        <div class="charts">
+        <div class="auto-grid" style:--column="20rem">
           {#each charts.slice(0, limit) as { title, keys } (keys[0])}<MetricChart
               {title}
               lines={linesOf(subjects, keys, group)}
@@ -66,23 +66,15 @@
             {t.zoomHint}</small
           >
         </p>
-      {:else if !values.length}<p>{t.noMatch}</p>{/if}
+      {:else if !values.length}<p class="muted">{t.noMatch}</p>{/if}
     {:else}
-      <p>{t.noMetrics}</p>
+      <p class="muted">{t.noMetrics}</p>
       <CodeBlock code="import submarine; submarine.log_metric('loss', loss, step=step)" />
     {/if}
   </div>
 </Card>
 
 <style>
-  .charts {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(20rem, 100%), 1fr));
-    gap: 1.25rem 2rem;
-  }
-  p {
-    color: var(--text-3);
-  }
   small {
     margin-inline-start: auto;
     font-size: var(--size-s);

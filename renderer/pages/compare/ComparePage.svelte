@@ -54,5 +54,5 @@
     <Differences {subjects} {remove} />
   {:else if !ids.length}
     <Card><EmptyState title={t.nothingYet} icon={GitCompare}>{t.howTo(maxCompared)}</EmptyState></Card>
-  {:else if !problem && !ids.every(problemOf)}<Loading what={t.loading} />{/if}
+  {:else if !problem && !ids.every(problemOf)}<Loading />{/if}
 </div>

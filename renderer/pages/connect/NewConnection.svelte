@@ -5,9 +5,9 @@
   import { askDesktop } from '../../api/desktop.ts'
   import { t } from '../../messages/connect.ts'
   import Button from '../../ui/Button.svelte'
-  import Field from '../../ui/Field.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import RichText from '../../ui/RichText.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   let address = $state('')
   let busy = $state(false)
@@ -38,21 +38,7 @@
 </script>
 
 <form onsubmit={look}>
-  <Field label={t.address}>
-    {#snippet children(control)}
-      <!-- svelte-ignore a11y_autofocus -->
-      <input
-        {...control}
-        bind:value={address}
-        placeholder="gpu-server-1"
-        autocapitalize="none"
-        autocomplete="off"
-        spellcheck="false"
-        required
-        autofocus
-      />
-    {/snippet}
-  </Field>
+  <TextField label={t.address} bind:value={address} example="gpu-server-1" required autofocus />
   <div>
     <Button kind={found ? 'plain' : 'primary'} type="submit" busy={busy && !found}>{t.connectButton}</Button>
   </div>
@@ -66,7 +52,7 @@
     {#if isOther}
       <p class="other" role="alert">{t.rejected}</p>
     {:else}
-      <div class="answers">
+      <div class="toolbar">
         <Button kind="primary" {busy} onclick={() => found && void trust(found)}>{t.trust}</Button>
         <Button onclick={() => (isOther = true)}>{t.reject}</Button>
       </div>
@@ -86,11 +72,6 @@
     border-radius: var(--radius-s);
     background: var(--sunken);
     overflow-wrap: anywhere;
-  }
-  .answers {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 0.5rem;
   }
   .other {
     color: var(--bad);

@@ -85,7 +85,7 @@
 <Card flush>
   {#if events.length}
     <EventRows {events} />
-  {:else if busy || (!read && !problem)}<Loading what={t.readingEvents} />
+  {:else if busy || (!read && !problem)}<Loading />
   {:else if text}<EmptyState title={t.nothingFound} icon={Search}>{t.noMatch(text)}</EmptyState>
   {:else if read}<EmptyState title={t.noEvents} icon={Activity} />{/if}
   {#if token}<div class="more">

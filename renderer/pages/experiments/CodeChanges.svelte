@@ -31,10 +31,10 @@
   <Card title={t.title}>
     <p>{t.commit} <code>{git.commit}</code>{git.branch ? ` (${git.branch})` : ''}</p>
     {#await loading}
-      <Loading what={t.loading} />
+      <Loading />
     {:then diff}
       {#if typeof diff !== 'string'}
-        {#if diff.code === 'forbidden'}<p class="none">{t.forbidden}</p>{:else}<ProblemView
+        {#if diff.code === 'forbidden'}<p class="muted">{t.forbidden}</p>{:else}<ProblemView
             problem={diff}
           />{/if}
       {:else if diff}
@@ -46,8 +46,8 @@
               >{/each}</pre>
           <span class="copy"><CopyButton text={diff} what={t.diff} /></span>
         </div>
-        {#if lines.length > mostLines}<p class="none">{t.shortened(mostLines)}</p>{/if}
-      {:else}<p class="none">{t.noChanges}</p>{/if}
+        {#if lines.length > mostLines}<p class="muted">{t.shortened(mostLines)}</p>{/if}
+      {:else}<p class="muted">{t.noChanges}</p>{/if}
     {/await}
   </Card>
 {/if}
@@ -78,8 +78,5 @@
     position: absolute;
     top: 0.4rem;
     right: 0.4rem;
-  }
-  .none {
-    color: var(--text-3);
   }
 </style>

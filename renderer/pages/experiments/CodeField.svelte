@@ -53,12 +53,12 @@
             >{t.uploadedBefore}
             <code title={form.values.code.upload}>{short(form.values.code.upload ?? '')}</code></span
           >
-        {:else}<span class="none">{t.none}</span>{/if}
+        {:else}<span class="muted">{t.none}</span>{/if}
         {#if form.folder || form.values.code}
           <Button small kind="quiet" icon={X} label={t.noCode} onclick={() => setCode(null)} />
         {/if}
       </div>
-      {#if form.folder?.skipped}<p class="none">
+      {#if form.folder?.skipped}<p class="muted">
           {t.notUploaded(form.folder.skippedNames.slice(0, 12).join(', '))}
         </p>{/if}
     {/snippet}
@@ -80,8 +80,5 @@
   /* Field gives its inputs the whole width; this one is only its button's other half. */
   .row > input {
     width: 1px;
-  }
-  .none {
-    color: var(--text-3);
   }
 </style>

@@ -19,22 +19,20 @@
     all.length > mostEarlier ? t.lastAttempts(mostEarlier, all.length) : t.earlierAttempts,
   )
   const columns: Column<EarlierAttempt>[] = [
-    { key: 'task', title: t.task, cell: name },
+    { key: 'task', title: t.task, text: ({ task }) => taskName(task) },
     { key: 'attempt', title: t.attempt, cell: attempt },
-    { key: 'node', title: words.node, cell: node },
+    { key: 'node', title: words.node, text: ({ task, node_name }) => task.cluster ?? node_name ?? unknown },
     { key: 'why', title: t.endReason, cell: why, grow: true },
     { key: 'ended', title: t.ended, cell: ended, wideOnly: true },
     { key: 'duration', title: t.duration, cell: ran, end: true, wideOnly: true },
   ]
 </script>
 
-{#snippet name({ task }: EarlierAttempt)}{taskName(task)}{/snippet}
 {#snippet attempt({ task, attempt: number }: EarlierAttempt)}
   <a href={href('experiment', { id: experiment.id }, { tab: 'log', task: task.id, attempt: String(number) })}
     >{t.logOf(number)}</a
   >
 {/snippet}
-{#snippet node({ task, node_name }: EarlierAttempt)}{task.cluster ?? node_name ?? unknown}{/snippet}
 {#snippet why({ reason }: EarlierAttempt)}
   <span class="whole">{reason ? sentence(reason) : unknown}</span>
 {/snippet}

@@ -35,7 +35,7 @@
   {#if isOld}<p>{t.eventRetention}</p>{/if}
   <Card flush><EventRows {events} /></Card>
 {:else if reading.value}<Card><EmptyState title={isOld ? t.eventRetention : t.noEvents} /></Card>
-{:else if !reading.problem}<Loading what={t.readingEvents} />{/if}
+{:else if !reading.problem}<Loading />{/if}
 
 <style>
   p {

@@ -10,9 +10,9 @@
   import EmptyState from '../../ui/EmptyState.svelte'
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import Status from '../../ui/Status.svelte'
   import Tabs from '../../ui/Tabs.svelte'
+  import FlowArtifacts from '../flows/FlowArtifacts.svelte'
   import FlowOverview from '../flows/FlowOverview.svelte'
   import TerminalTab from '../terminal/TerminalTab.svelte'
   import ArtifactsTab from './ArtifactsTab.svelte'
@@ -48,7 +48,9 @@
     { key: 'spec', title: t.spec },
   ] as const)
   // A step that registers or deploys a model has neither tasks nor children.
-  const withoutTasks = $derived(experiment?.progress ? ['overview', 'events', 'spec'] : ['events'])
+  const withoutTasks = $derived(
+    experiment?.progress ? ['overview', 'artifacts', 'events', 'spec'] : ['events'],
+  )
   const tabs = $derived(
     allTabs
       .filter(({ key }) => experiment?.tasks.length || withoutTasks.includes(key))
@@ -65,7 +67,8 @@
   }
   const shownData: Partial<Record<string, RetentionKind>> = { log: 'logs', artifacts: 'outputs' }
   const data = $derived(shownData[current])
-  const Panel = $derived(current === 'overview' && experiment?.progress ? FlowOverview : panels[current])
+  const flowPanels = { ...panels, overview: FlowOverview, artifacts: FlowArtifacts }
+  const Panel = $derived((experiment?.progress ? flowPanels : panels)[current])
 </script>
 
 {#if experiment}
@@ -87,20 +90,17 @@
     label={t.tabs}
     {tabs}
     {current}
-    panel="experiment-panel"
     select={(key) => router.turnTo({ tab: key === 'overview' ? undefined : key })}
-  />
-  <div id="experiment-panel" role="tabpanel" aria-label={tabs.find(({ key }) => key === current)?.title}>
+  >
     {#if data && experiment.expired?.[data]}
       <EmptyState title={storage.expired(dataNames[data], experiment.expired[data])}
         >{storage.pinHint}</EmptyState
       >
     {:else}<Panel {experiment} />{/if}
-  </div>
+  </Tabs>
 {:else if problem?.code === 'not_found'}
   <EmptyState page title={t.notFound}>
     {t.notFoundHint}
     {#snippet actions()}<Button href={href('experiments')}>{t.allExperiments}</Button>{/snippet}
   </EmptyState>
-{:else if problem}<ProblemView {problem} />
-{:else}<Loading what={t.loadingExperiment} />{/if}
+{:else}<Loading {problem} />{/if}

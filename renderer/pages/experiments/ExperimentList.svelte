@@ -109,7 +109,7 @@
 
 <Card flush>
   {#if !cluster.loaded}
-    <Loading what={t.readingExperiments} />
+    <Loading />
   {:else if rows.length}
     <ExperimentTable label={t.experiments} {rows} {metric} {selected} select={tick} />
   {:else if cluster.experiments.length}

@@ -42,4 +42,4 @@
       {:else if subjects[0]}<Button small href={subjects[0].href}>{t.open}</Button>{/if}
     {/snippet}
   </MetricCharts>
-{:else if !reading.problem}<Card title={charts.metrics}><Loading what={charts.loading} /></Card>{/if}
+{:else if !reading.problem}<Card title={charts.metrics}><Loading /></Card>{/if}

@@ -44,9 +44,9 @@
     { key: 'name', title: words.name, cell: name, by: (row) => row.name, link: true },
     { key: 'command', title: t.command, cell: command, by: (row) => row.command ?? null, grow: true },
     { key: 'tags', title: t.tags, cell: tags, wideOnly: true },
-    { key: 'owner', title: words.owner, cell: owner, by: (row) => row.owner, wideOnly: true },
+    { key: 'owner', title: words.owner, text: (row) => row.owner, by: (row) => row.owner, wideOnly: true },
     { key: 'node', title: words.node, cell: node, by: (row) => nodeNames(row) || null },
-    { key: 'gpus', title: t.gpus, cell: gpus, by: (row) => row.gpus, end: true },
+    { key: 'gpus', title: t.gpus, text: (row) => row.gpus || unknown, by: (row) => row.gpus, end: true },
     { key: 'duration', title: t.duration, cell: duration, by: ran, end: true },
     { key: 'created', title: t.submitted, cell: created, by: (row) => row.created_at, end: true },
   ]
@@ -72,12 +72,10 @@
   {#if row.state === 'Failed' && row.reason}<div class="reason">{localized(row.reason)}</div>{/if}
 {/snippet}
 {#snippet tags(row: ExperimentSummary)}<Tags tags={tagsOf(row)} />{/snippet}
-{#snippet owner(row: ExperimentSummary)}{row.owner}{/snippet}
 {#snippet node(row: ExperimentSummary)}{nodeNames(row) || unknown}{/snippet}
 {#snippet result(row: ExperimentSummary)}{metric
     ? figure(resultOf(row, metric, cluster.results))
     : ''}{/snippet}
-{#snippet gpus(row: ExperimentSummary)}{row.gpus || unknown}{/snippet}
 {#snippet duration(row: ExperimentSummary)}<Duration from={row.started_at} to={row.finished_at} />{/snippet}
 {#snippet created(row: ExperimentSummary)}<Time at={row.created_at} relative />{/snippet}
 

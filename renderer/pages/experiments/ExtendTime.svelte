@@ -3,9 +3,9 @@
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
-  import Field from '../../ui/Field.svelte'
   import { timeSpan } from '../../ui/format.ts'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { experiment, close }: { experiment: Experiment; close: () => void } = $props()
   const { api, cluster, notices } = getConsole()
@@ -32,12 +32,11 @@
   lacking={wrong !== undefined}
 >
   <p>{t.currentLimit(timeSpan(limit))}</p>
-  <Field
+  <TextField
     label={t.additionalTime}
     at="/by"
     error={wrong}
     hint={typeof by === 'number' ? t.newLimit(timeSpan(limit + by)) : ''}
-  >
-    {#snippet children(control)}<input {...control} bind:value={more} autocomplete="off" />{/snippet}
-  </Field>
+    bind:value={more}
+  />
 </FormDialog>

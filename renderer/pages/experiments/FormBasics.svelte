@@ -7,6 +7,7 @@
   import { t, typeHints, typeNames } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import TextFields from '../../ui/TextFields.svelte'
   import CodeField from './CodeField.svelte'
   import EnvField from './EnvField.svelte'
@@ -21,23 +22,22 @@
   const types = $derived(Object.entries({ ...typeNames, ...(!(type in typeNames) && { [type]: type }) }))
 </script>
 
-<div class="fields">
-  <Field label={words.name} error={fields.name} hint={t.nameHint}>
-    {#snippet children(control)}
-      <input
-        {...control}
-        bind:value={form.values.name}
-        placeholder="resnet-baseline"
-        autocomplete="off"
-        spellcheck="false"
-      />
-    {/snippet}
-  </Field>
-  <Field label={t.project} optional error={fields.project} hint={t.projectHint}>
-    {#snippet children(control)}
-      <input {...control} bind:value={form.values.project} placeholder="default" spellcheck="false" />
-    {/snippet}
-  </Field>
+<div class="stack">
+  <TextField
+    label={words.name}
+    error={fields.name}
+    hint={t.nameHint}
+    bind:value={form.values.name}
+    example="resnet-baseline"
+  />
+  <TextField
+    label={t.project}
+    optional
+    error={fields.project}
+    hint={t.projectHint}
+    bind:value={form.values.project}
+    example="default"
+  />
   <TextFields
     bind:form={form.values}
     fields={{
@@ -61,24 +61,16 @@
     </p>
   {:else}
     <EnvironmentField bind:value={form.values.environment} />
-    <Field
+    <TextField
       label={t.image}
       optional
       error={fields.image}
       hint={form.values.environment ? t.imageOfEnvironment : t.imageHint}
-    >
-      {#snippet children(control)}
-        <input
-          {...control}
-          class="mono"
-          bind:value={form.values.image}
-          disabled={!!form.values.environment}
-          placeholder={form.values.environment ? '' : exampleImage}
-          autocomplete="off"
-          spellcheck="false"
-        />
-      {/snippet}
-    </Field>
+      class="mono"
+      bind:value={form.values.image}
+      disabled={!!form.values.environment}
+      example={form.values.environment ? '' : exampleImage}
+    />
     <Field label={t.command} error={fields.command} hint={t.commandHint}>
       {#snippet children(control)}
         <textarea
@@ -103,11 +95,6 @@
 </div>
 
 <style>
-  .fields {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr);
-    gap: 1.125rem;
-  }
   .roles {
     padding: 0.6rem 0.75rem;
     border-radius: var(--radius-s);

@@ -17,7 +17,7 @@
 <div class="foot">
   <FormResult {form} />
   {#if form.fetched !== undefined}<p role="status">{source.fetching(bytes(form.fetched))}</p>{/if}
-  <div class="actions">
+  <div class="toolbar">
     <Button kind="primary" type="submit" icon={Send} busy={form.busy === 'submit' || form.busy === 'upload'}>
       {form.busy ? doing[form.busy] : t.submit}
     </Button>
@@ -37,10 +37,6 @@
     padding-block: 0.75rem;
     border-top: 1px solid var(--line);
     background: var(--bg);
-  }
-  .actions {
-    display: flex;
-    gap: 0.5rem;
   }
   @media (width < 900px) {
     .foot {

@@ -7,6 +7,7 @@
   import { classes } from '../../messages/queue.ts'
   import Field from '../../ui/Field.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
   import TextFields from '../../ui/TextFields.svelte'
   import { emptyForm, hasReplicas } from './form.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
@@ -57,34 +58,46 @@
   <summary><ChevronRight size={14} />{t.more}<span>{t.moreHint}</span></summary>
   <div class="grid">
     {#if !form.values.roles && form.values.type !== 'sql'}
-      <Field label={t.entrypoint} optional error={fields.entrypoint} hint={t.entrypointHint}>
-        {#snippet children(control)}
-          <input {...control} bind:value={form.values.entrypoint} autocomplete="off" spellcheck="false" />
-        {/snippet}
-      </Field>
-      <Field label={t.workdir} optional error={fields.workdir} hint={t.workdirHint}>
-        {#snippet children(control)}
-          <input {...control} bind:value={form.values.workdir} autocomplete="off" spellcheck="false" />
-        {/snippet}
-      </Field>
+      <TextField
+        label={t.entrypoint}
+        optional
+        error={fields.entrypoint}
+        hint={t.entrypointHint}
+        bind:value={form.values.entrypoint}
+      />
+      <TextField
+        label={t.workdir}
+        optional
+        error={fields.workdir}
+        hint={t.workdirHint}
+        bind:value={form.values.workdir}
+      />
       {#if hasReplicas(form.values)}
-        <Field label={t.replicas} error={fields.replicas} hint={t.replicasHint}>
-          {#snippet children(control)}
-            <input {...control} bind:value={form.values.replicas} inputmode="numeric" autocomplete="off" />
-          {/snippet}
-        </Field>
+        <TextField
+          label={t.replicas}
+          error={fields.replicas}
+          hint={t.replicasHint}
+          bind:value={form.values.replicas}
+          inputmode="numeric"
+        />
       {/if}
     {/if}
-    <Field label={t.array} optional error={fields.array} hint={t.arrayHint}>
-      {#snippet children(control)}
-        <input {...control} bind:value={form.values.array} placeholder="1-8%2" autocomplete="off" />
-      {/snippet}
-    </Field>
-    <Field label={t.retries} optional error={fields.retries} hint={t.retriesHint}>
-      {#snippet children(control)}
-        <input {...control} bind:value={form.values.retries} inputmode="numeric" autocomplete="off" />
-      {/snippet}
-    </Field>
+    <TextField
+      label={t.array}
+      optional
+      error={fields.array}
+      hint={t.arrayHint}
+      bind:value={form.values.array}
+      example="1-8%2"
+    />
+    <TextField
+      label={t.retries}
+      optional
+      error={fields.retries}
+      hint={t.retriesHint}
+      bind:value={form.values.retries}
+      inputmode="numeric"
+    />
     <Field label={t.restart} error={fields.restart}>
       {#snippet children(control)}
         <select {...control} bind:value={form.values.restart}>
@@ -126,17 +139,16 @@
     <div class="wide"><TextFields bind:form={form.values} fields={{ models: modelsField }} /></div>
     <div class="wide"><TextFields bind:form={form.values} fields={{ downloads: downloadsField }} /></div>
     <div class="wide">
-      <Field label={t.inputs} optional error={fields.inputs} hint={t.inputsHint}>
-        {#snippet children(control)}
-          <textarea
-            {...control}
-            class="mono"
-            rows="2"
-            bind:value={form.values.inputs}
-            placeholder="my-run/checkpoints:/model"
-            spellcheck="false"></textarea>
-        {/snippet}
-      </Field>
+      <TextField
+        label={t.inputs}
+        optional
+        error={fields.inputs}
+        hint={t.inputsHint}
+        class="mono"
+        rows={2}
+        bind:value={form.values.inputs}
+        example="my-run/checkpoints:/model"
+      />
     </div>
   </div>
 </details>

@@ -5,6 +5,7 @@
   import { t } from '../../messages/new-experiment.ts'
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import TextFields from '../../ui/TextFields.svelte'
   import FormMore from './FormMore.svelte'
   import type { NewExperiment } from './new-experiment.svelte.ts'
@@ -30,25 +31,20 @@
   <ClusterField bind:value={form.values.cluster} error={fields.cluster} />
   {#if !form.values.roles}
     <TextFields bind:form={form.values} fields={{ nodes: hasNodes && nodesField }} />
-    <Field label={words.cpu} error={fields.cpu} hint={t.cpuHint}>
-      {#snippet children(control)}<input
-          {...control}
-          bind:value={form.values.cpu}
-          autocomplete="off"
-        />{/snippet}
-    </Field>
-    <Field label={words.memory} error={fields.memory} hint={t.memoryHint}>
-      {#snippet children(control)}<input
-          {...control}
-          bind:value={form.values.memory}
-          autocomplete="off"
-        />{/snippet}
-    </Field>
-    <Field label={t.gpus} error={fields.gpus} hint={t.gpusHint}>
-      {#snippet children(control)}
-        <input {...control} bind:value={form.values.gpus} inputmode="numeric" autocomplete="off" />
-      {/snippet}
-    </Field>
+    <TextField label={words.cpu} error={fields.cpu} hint={t.cpuHint} bind:value={form.values.cpu} />
+    <TextField
+      label={words.memory}
+      error={fields.memory}
+      hint={t.memoryHint}
+      bind:value={form.values.memory}
+    />
+    <TextField
+      label={t.gpus}
+      error={fields.gpus}
+      hint={t.gpusHint}
+      bind:value={form.values.gpus}
+      inputmode="numeric"
+    />
     <Field label={t.gpuModel} optional error={fields.gpuModel} hint={t.gpuModelHint}>
       {#snippet children(control)}
         <input
@@ -69,20 +65,14 @@
       {/snippet}
     </Field>
   {/if}
-  <Field label={t.timeout} optional error={fields.timeout} hint={t.timeoutHint}>
-    {#snippet children(control)}<input
-        {...control}
-        bind:value={form.values.timeout}
-        autocomplete="off"
-      />{/snippet}
-  </Field>
-  <Field label={t.tags} optional error={fields.tags} hint={t.tagsHint}>
-    {#snippet children(control)}<input
-        {...control}
-        bind:value={form.values.tags}
-        autocomplete="off"
-      />{/snippet}
-  </Field>
+  <TextField
+    label={t.timeout}
+    optional
+    error={fields.timeout}
+    hint={t.timeoutHint}
+    bind:value={form.values.timeout}
+  />
+  <TextField label={t.tags} optional error={fields.tags} hint={t.tagsHint} bind:value={form.values.tags} />
 </div>
 <FormMore {form} />
 

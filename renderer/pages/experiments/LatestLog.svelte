@@ -50,7 +50,7 @@
       {/each}
     </div>
   {:else}
-    <p>{feed.status instanceof ProblemError ? feed.status.message : feed.waiting}</p>
+    <p class="muted">{feed.status instanceof ProblemError ? feed.status.message : feed.waiting}</p>
   {/if}
 </Card>
 
@@ -64,8 +64,5 @@
     line-height: 1.55;
     letter-spacing: 0;
     font-variant-ligatures: none;
-  }
-  p {
-    color: var(--text-3);
   }
 </style>

@@ -31,7 +31,7 @@
 </script>
 
 <div class="log fills-page">
-  <div class="choices">
+  <div class="toolbar">
     {#if experiment.tasks.length > 1}
       <select
         aria-label={t.task}
@@ -123,11 +123,5 @@
   h3 {
     font-size: var(--size-m);
     font-weight: 550;
-  }
-  .choices {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: center;
-    gap: 0.5rem;
   }
 </style>

@@ -2,8 +2,8 @@
   import { onMount } from 'svelte'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/new-experiment.ts'
-  import Field from '../../ui/Field.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   let { value = $bindable(), error }: { value: string; error: string | undefined } = $props()
   const { api } = getConsole()
@@ -15,17 +15,16 @@
 <!-- Most clusters allow no host paths, and the field would only be in the way. -->
 {#if allowed.length || value || error}
   <div>
-    <Field label={t.mounts} optional {error} hint={t.mountsHint}>
-      {#snippet children(control)}
-        <textarea
-          {...control}
-          class="mono"
-          rows={Math.max(2, value.split('\n').length)}
-          bind:value
-          placeholder={`${allowed[0]?.path ?? '/data'}:data`}
-          spellcheck="false"></textarea>
-      {/snippet}
-    </Field>
+    <TextField
+      label={t.mounts}
+      optional
+      {error}
+      hint={t.mountsHint}
+      class="mono"
+      rows={Math.max(2, value.split('\n').length)}
+      bind:value
+      example={`${allowed[0]?.path ?? '/data'}:data`}
+    />
     <ul aria-label={t.allowedMounts}>
       {#each allowed as { path, read_only, nodes } (path)}
         <li><code>{path}</code> {t.allowedMount(read_only, nodes.join(', '))}</li>
@@ -37,8 +36,6 @@
 <style>
   ul {
     margin: 0.3rem 0 0;
-    padding: 0;
-    list-style: none;
     font-size: var(--size-s);
     color: var(--text-2);
     overflow-wrap: anywhere;

@@ -106,12 +106,6 @@
     grid-template-columns: minmax(0, 1fr);
     gap: var(--gap);
   }
-  fieldset {
-    min-width: 0;
-    margin: 0;
-    padding: 0;
-    border: 0;
-  }
   .templates {
     margin-bottom: 1rem;
   }

@@ -49,7 +49,7 @@
   })
 </script>
 
-<div class="tab">
+<div class="stack">
   {#each retentionKinds as kind (kind)}
     {#if expired[kind]}<p>{storage.expired(dataNames[kind], expired[kind])}</p>{/if}
   {/each}
@@ -65,11 +65,3 @@
   {#if inputs.length}<Inputs {inputs} />{/if}
   <EarlierAttempts {experiment} />
 </div>
-
-<style>
-  .tab {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr);
-    gap: var(--gap);
-  }
-</style>

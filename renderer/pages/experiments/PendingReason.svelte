@@ -10,7 +10,6 @@
   import Card from '../../ui/Card.svelte'
   import { localTime } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import RichText from '../../ui/RichText.svelte'
   import { sentence } from '../../ui/sentence.ts'
@@ -82,15 +81,13 @@
     {#if why.nodes.length}
       <Table label={t.nodeReason} rows={why.nodes} {columns} key={(one) => one.node} />
     {/if}
-  {:else if reading.problem}<ProblemView problem={reading.problem} />
-  {:else}<Loading what={t.loadingReason} />{/if}
+  {:else}<Loading problem={reading.problem} />{/if}
 </Card>
 
 <style>
   ul {
     display: grid;
     gap: 0.3rem;
-    margin: 0;
     padding: 0.25rem 1rem 0.75rem;
     overflow-wrap: anywhere;
   }

@@ -13,7 +13,7 @@
 {#if charts.length}
   <Card title={t.title}>
     {#each hints as hint (hint)}<p>{hint}</p>{/each}
-    <div class="charts">
+    <div class="auto-grid">
       {#each charts as { title, curves } (title)}
         <Chart
           label={title}
@@ -32,10 +32,5 @@
   p {
     margin: 0 0 0.75rem;
     color: var(--text-2);
-  }
-  .charts {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(18rem, 100%), 1fr));
-    gap: 1.25rem 2rem;
   }
 </style>

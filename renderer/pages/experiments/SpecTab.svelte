@@ -23,7 +23,7 @@
   let format = $state<'yaml' | 'json'>('yaml')
 </script>
 
-<div class="tab">
+<div class="stack">
   <Card title={t.storedSpec}>
     {#snippet aside()}
       <Choice label={t.format} options={formats} current={format} select={(key) => (format = key)} />
@@ -33,11 +33,3 @@
   </Card>
   <CodeChanges {experiment} />
 </div>
-
-<style>
-  .tab {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr);
-    gap: var(--gap);
-  }
-</style>

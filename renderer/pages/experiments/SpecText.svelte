@@ -6,18 +6,15 @@
   interface Props {
     value: unknown
     format?: 'yaml' | 'json'
-    /** Digests are shown by their beginning; what is copied is whole. */
-    brief?: boolean
   }
-  const { value, format = 'yaml', brief = false }: Props = $props()
+  const { value, format = 'yaml' }: Props = $props()
   const text = $derived(
     format === 'json' ? JSON.stringify(value, null, 2) : stringify(value, { lineWidth: 0 }).trimEnd(),
   )
-  const shown = $derived(brief ? text.replaceAll(/\b([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1…') : text)
 </script>
 
 <div class="spec">
-  <pre>{#each shown.split('\n') as line, at (at)}<span class="line">{line}</span>{/each}</pre>
+  <pre>{#each text.split('\n') as line, at (at)}<span class="line">{line}</span>{/each}</pre>
   <span class="copy"><CopyButton {text} what={t.specCopied} /></span>
 </div>
 

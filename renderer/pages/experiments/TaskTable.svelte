@@ -28,15 +28,15 @@
   const { tasks, withExperiment = false }: Props = $props()
   const { cluster } = getConsole()
   const all: Column<Task>[] = [
-    { key: 'task', title: t.task, cell: name },
-    { key: 'rank', title: t.rank, cell: rank },
+    { key: 'task', title: t.task, text: (task) => taskName(task) },
+    { key: 'rank', title: t.rank, text: (task) => task.rank ?? unknown },
     { key: 'experiment', title: words.experiment, cell: experiment },
     { key: 'state', title: words.state, cell: state },
     { key: 'node', title: words.node, cell: node },
     { key: 'gpus', title: t.gpus, cell: gpus },
     { key: 'runtime', title: t.runtime, cell: runtime },
     { key: 'takes', title: t.resources, cell: takes, wideOnly: true },
-    { key: 'attempt', title: t.attempt, cell: attempt, end: true },
+    { key: 'attempt', title: t.attempt, text: (task) => task.attempt || unknown, end: true },
     { key: 'exit', title: t.exitCode, cell: exit, end: true },
     { key: 'duration', title: t.duration, cell: ran, end: true },
   ]
@@ -48,8 +48,6 @@
   const columns = $derived(all.filter(({ key }) => !left.includes(key)))
 </script>
 
-{#snippet name(task: Task)}{taskName(task)}{/snippet}
-{#snippet rank(task: Task)}{task.rank ?? unknown}{/snippet}
 {#snippet experiment(task: Task)}
   <a href={href('experiment', { id: task.workload })}
     >{cluster.experiment(task.workload)?.name ?? task.workload}</a
@@ -88,7 +86,6 @@
 {#snippet takes({ resources }: Task)}
   {cores(resources.cpu)} CPU, {bytes(resources.memory)}{resources.gpu ? `, ${resources.gpu} GPU` : ''}
 {/snippet}
-{#snippet attempt(task: Task)}{task.attempt || unknown}{/snippet}
 {#snippet exit(task: Task)}
   <span title={task.exit_code === null ? undefined : explainExit(task.exit_code)}
     >{task.exit_code ?? unknown}</span

@@ -62,7 +62,7 @@
     ...(sweep
       ? Object.keys(sweep.parameters).map(parameterColumn)
       : [{ key: 'needs', title: t.needs, cell: needs }]),
-    { key: 'reason', title: t.details, cell: reason, grow: true },
+    { key: 'reason', title: t.details, text: (row) => (row.reason ? localized(row.reason) : ''), grow: true },
     ...(items.some((row) => row.earlier?.length)
       ? [{ key: 'earlier', title: t.earlier, cell: earlier }]
       : []),
@@ -78,7 +78,6 @@
 {#snippet parameter(row: Child, key: string)}{valueText(row.parameters?.[key.slice(1)])}{/snippet}
 {#snippet needs(row: Child)}<span style:white-space="normal">{row.needs?.join(', ') || unknown}</span
   >{/snippet}
-{#snippet reason(row: Child)}{row.reason ? localized(row.reason) : ''}{/snippet}
 {#snippet earlier(row: Child)}
   <span class="toolbar"
     >{#each row.earlier ?? [] as id, at (id)}<a href={href('experiment', { id })}>#{at + 1}</a>{/each}</span
@@ -93,7 +92,7 @@
     {:else}
       <Card title={t.graph}>
         {#snippet aside()}<RetryButtons {experiment} />{/snippet}
-        {#await import('./Graph.svelte')}<Loading what={t.graph} />
+        {#await import('./Graph.svelte')}<Loading />
         {:then { default: Graph }}<Graph steps={items} detail={status} action={open} />{/await}
       </Card>
     {/if}
@@ -107,5 +106,5 @@
       {/snippet}
       <Table label={title} {rows} {columns} key={(row) => row.name} />
     </Card>
-  {:else if !reading.problem}<Loading what={title} />{/if}
+  {:else if !reading.problem}<Loading />{/if}
 </div>

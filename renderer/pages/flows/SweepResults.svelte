@@ -77,7 +77,7 @@
     close={() => (registering = undefined)}
   />{/if}
 {#if curves.problem}<ProblemView problem={curves.problem} />{/if}
-<div class="plots">
+<div class="auto-grid" style:--column="28rem">
   {#if curves.value && metric}
     <Card title={charts.metrics}>
       {#snippet aside()}
@@ -98,11 +98,6 @@
 </div>
 
 <style>
-  .plots {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(28rem, 100%), 1fr));
-    gap: var(--gap);
-  }
   dl {
     display: flex;
     flex-wrap: wrap;

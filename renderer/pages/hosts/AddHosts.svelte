@@ -11,7 +11,7 @@
   const { cluster, router } = getConsole()
 </script>
 
-{#snippet why()}<p class="why">{t.addHostsWhy}</p>{/snippet}
+{#snippet why()}<p class="muted">{t.addHostsWhy}</p>{/snippet}
 
 <PageHead title={t.addHosts} parent={{ title: pages.nodes, href: href('nodes') }} below={why} />
 {#if inDesktop()}
@@ -19,9 +19,3 @@
 {:else}
   <JoinCommands />
 {/if}
-
-<style>
-  .why {
-    color: var(--text-2);
-  }
-</style>

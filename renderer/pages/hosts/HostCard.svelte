@@ -46,7 +46,7 @@
   {#if host.question}<HostQuestion {target} question={host.question} />{/if}
   {#if host.failure}<HostErrorView failure={host.failure} />{/if}
   {#if phase === 'stopped'}
-    <div class="actions">
+    <div class="toolbar">
       <Button kind="primary" onclick={() => void askDesktop('hosts.retry', at)}>{words.retry}</Button>
       {#if host.failure?.code === 'other_cluster'}<CleanHost {target} />{/if}
     </div>
@@ -98,10 +98,6 @@
   }
   .joins {
     color: var(--text-2);
-  }
-  .actions {
-    display: flex;
-    gap: 0.5rem;
   }
   summary {
     cursor: pointer;

@@ -5,8 +5,8 @@
   import { t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
   import Choice from '../../ui/Choice.svelte'
-  import Field from '../../ui/Field.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { addressesIn } from './hosts.ts'
 
   const { first }: { first: boolean } = $props()
@@ -42,35 +42,23 @@
 </script>
 
 <form onsubmit={connect}>
-  <Field label={t.addresses} hint={t.addressesHint.replaceAll('`', '')} error={wrong}>
-    {#snippet children(control)}
-      <!-- svelte-ignore a11y_autofocus -->
-      <input
-        {...control}
-        bind:value={typed}
-        placeholder={t.address}
-        autocapitalize="none"
-        autocomplete="off"
-        spellcheck="false"
-        required
-        autofocus={first}
-      />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.addresses}
+    hint={t.addressesHint.replaceAll('`', '')}
+    error={wrong}
+    bind:value={typed}
+    example={t.address}
+    required
+    autofocus={first}
+  />
   <div class="way">
     <p>{t.authentication}</p>
     <Choice label={t.authentication} options={ways} current={way} select={(key) => (way = key)} />
   </div>
   {#if way === 'file'}
-    <Field label={t.keyFile} hint={t.keyFileHint}>
-      {#snippet children(control)}<input {...control} bind:value={identity} class="mono" required />{/snippet}
-    </Field>
+    <TextField label={t.keyFile} hint={t.keyFileHint} bind:value={identity} class="mono" required />
   {:else if way === 'password'}
-    <Field label={t.password} hint={t.passwordReuse}>
-      {#snippet children(control)}
-        <input {...control} bind:value={password} type="password" autocomplete="off" required />
-      {/snippet}
-    </Field>
+    <TextField label={t.password} hint={t.passwordReuse} bind:value={password} type="password" required />
   {/if}
   {#if problem}<ProblemView {problem} />{/if}
   <div><Button kind={first ? 'primary' : 'plain'} type="submit">{t.connect}</Button></div>

@@ -6,8 +6,8 @@
   import { t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
-  import Field from '../../ui/Field.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { target, question }: { target: string; question: HostQuestion } = $props()
   let secret = $state('')
@@ -41,11 +41,13 @@
     <div><Button kind="primary" type="submit">{t.trustHost}</Button></div>
   {:else}
     <p>{render(question.message, language)}</p>
-    <Field label={question.kind === 'passphrase' ? t.passphrase : t.password} hint={t.passwordReuse}>
-      {#snippet children(control)}
-        <input {...control} bind:value={secret} type="password" autocomplete="off" required />
-      {/snippet}
-    </Field>
+    <TextField
+      label={question.kind === 'passphrase' ? t.passphrase : t.password}
+      hint={t.passwordReuse}
+      bind:value={secret}
+      type="password"
+      required
+    />
     <div><Button kind="primary" type="submit">{t.continue}</Button></div>
   {/if}
 </form>

@@ -28,10 +28,10 @@
 </script>
 
 {#if view}
-  <div class="wizard">
+  <div class="stack">
     {#if created && !created.passwordSaved}<ClusterCreated name={created.name} />{/if}
     {#if view.hosts.length}
-      <div class="hosts">
+      <div class="auto-grid" style:--column="21rem">
         {#each view.hosts as host (host.target)}
           <HostCard
             {host}
@@ -49,15 +49,3 @@
     {#if view.hosts.length}<NextStep {view} {nodes} {end} {finish} />{/if}
   </div>
 {/if}
-
-<style>
-  .wizard {
-    display: grid;
-    gap: 1rem;
-  }
-  .hosts {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(21rem, 100%), 1fr));
-    gap: 1rem;
-  }
-</style>

@@ -67,9 +67,4 @@
     color: var(--text-3);
     overflow-wrap: anywhere;
   }
-  @keyframes spin {
-    to {
-      rotate: 360deg;
-    }
-  }
 </style>

@@ -4,7 +4,7 @@
   import { askDesktop } from '../../api/desktop.ts'
   import { t } from '../../messages/hosts.ts'
   import Button from '../../ui/Button.svelte'
-  import Field from '../../ui/Field.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { type ClusterNode, mayFail, othersThan, countHosts } from './hosts.ts'
 
   interface Props {
@@ -43,9 +43,11 @@
     <Button kind="primary" busy>{t.installing}</Button>
   {:else if standing.ready > 0 || standing.working + standing.done === 0}
     {#if creates && standing.ready > 0}
-      <Field label={t.clusterName} error={named.success ? undefined : named.error.issues[0]?.message}>
-        {#snippet children(control)}<input {...control} bind:value={clusterName} />{/snippet}
-      </Field>
+      <TextField
+        label={t.clusterName}
+        error={named.success ? undefined : named.error.issues[0]?.message}
+        bind:value={clusterName}
+      />
     {/if}
     <Button
       kind="primary"

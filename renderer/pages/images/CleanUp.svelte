@@ -7,10 +7,9 @@
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import Confirm from '../../ui/Confirm.svelte'
-  import Field from '../../ui/Field.svelte'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
+  import TextField from '../../ui/TextField.svelte'
   import { cleanupLines, daysOf, secondsOf } from './images.ts'
 
   const { api, notices } = getConsole()
@@ -52,13 +51,21 @@
 {#if reading.value}
   <Card title={t.retention}>
     <div class="fields">
-      <Field label={t.nodeRetention} hint={t.nodeRetentionHint} error={say(engineSeconds)}>
-        {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={engine} />{/snippet}
-      </Field>
-      <Field label={t.clusterRetention} hint={t.clusterRetentionHint} error={say(keptSeconds)}>
-        {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={kept} />{/snippet}
-      </Field>
-      <div class="do">
+      <TextField
+        label={t.nodeRetention}
+        hint={t.nodeRetentionHint}
+        error={say(engineSeconds)}
+        inputmode="decimal"
+        bind:value={engine}
+      />
+      <TextField
+        label={t.clusterRetention}
+        hint={t.clusterRetentionHint}
+        error={say(keptSeconds)}
+        inputmode="decimal"
+        bind:value={kept}
+      />
+      <div class="toolbar">
         <Button
           kind="primary"
           {busy}
@@ -72,8 +79,7 @@
       </p>
     </div>
   </Card>
-{:else if reading.problem}<Card><ProblemView problem={reading.problem} /></Card>
-{:else}<Card><Loading what={t.loadingPolicy} /></Card>{/if}
+{:else}<Card><Loading problem={reading.problem} /></Card>{/if}
 
 <Confirm
   open={found !== undefined}
@@ -95,10 +101,6 @@
     display: grid;
     gap: 0.8rem;
     max-width: 30rem;
-  }
-  .do {
-    display: flex;
-    gap: 0.5rem;
   }
   p {
     font-size: var(--size-s);

@@ -36,7 +36,7 @@
   const columns = $derived<Column<Image>[]>([
     { key: 'name', title: t.image, cell: name, by: nameOf },
     { key: 'size', title: words.size, cell: size, by: (image) => image.bytes, end: true },
-    { key: 'copies', title: t.replicas, cell: copies, by: (image) => image.copies },
+    { key: 'copies', title: t.replicas, text: (image) => copiesOf(image), by: (image) => image.copies },
     { key: 'used', title: t.lastUsed, cell: used, by: (image) => image.last_used_at, wideOnly: true },
     ...(nodes.length > mostColumns
       ? [{ key: 'nodes', title: t.nodes, cell: summed }]
@@ -72,7 +72,6 @@
     >{/if}
 {/snippet}
 {#snippet size(image: Image)}{bytes(image.bytes)}{/snippet}
-{#snippet copies(image: Image)}{copiesOf(image)}{/snippet}
 {#snippet used({ last_used_at: at }: Image)}{#if at}<Time {at} relative />{:else}{unknown}{/if}{/snippet}
 {#snippet summed(image: Image)}{summary(image.nodes)}{/snippet}
 {#snippet place(image: Image, key: string)}
@@ -104,7 +103,7 @@
       command="submarine image import image.tar --name {login.user}/tool:v1"
       icon={Package}
     />
-  {:else if !reading.problem}<Loading what={t.loadingImages} />{/if}
+  {:else if !reading.problem}<Loading />{/if}
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 </Card>
 {#if shown}<ImageNodes image={shown} {close} changed={() => void look()} />{/if}

@@ -6,7 +6,7 @@
   import { t } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'
   import type { UploadTools } from '../../state/uploads.svelte.ts'
-  import Field from '../../ui/Field.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import UploadDialog from '../../ui/UploadDialog.svelte'
   import { nameOf } from './images.ts'
 
@@ -44,16 +44,14 @@
   {close}
 >
   {#snippet more(sending)}
-    <Field label={words.name} optional hint={t.nameHint} error={wrong}>
-      {#snippet children(control)}
-        <input
-          {...control}
-          bind:value={name}
-          placeholder="{login.user?.toLowerCase()}/tool:v1"
-          autocomplete="off"
-          disabled={sending}
-        />
-      {/snippet}
-    </Field>
+    <TextField
+      label={words.name}
+      optional
+      hint={t.nameHint}
+      error={wrong}
+      bind:value={name}
+      example="{login.user?.toLowerCase()}/tool:v1"
+      disabled={sending}
+    />
   {/snippet}
 </UploadDialog>

@@ -8,7 +8,7 @@
   const place = $derived(on && placeOf(on))
 </script>
 
-{#if !place || place.kind === 'none'}<span class="none"
+{#if !place || place.kind === 'none'}<span class="muted"
     >–<span class="visually-hidden">{t.notPresent}</span></span
   >
 {:else if place.kind === 'coming'}
@@ -24,8 +24,5 @@
   /* Row and column say it to those who see. */
   .bar :global(.label) {
     display: none;
-  }
-  .none {
-    color: var(--text-3);
   }
 </style>

@@ -4,6 +4,7 @@
   import { t } from '../../messages/images.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { close }: { close: () => void } = $props()
   const { api, cluster, notices } = getConsole()
@@ -26,11 +27,14 @@
   verb={t.pull}
   lacking={!image.trim() || wrong !== undefined}
 >
-  <Field label={t.image} at="/image" hint={t.pullHint} error={wrong}>
-    {#snippet children(control)}
-      <input {...control} bind:value={image} placeholder="python:3.12" autocomplete="off" />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.image}
+    at="/image"
+    hint={t.pullHint}
+    error={wrong}
+    bind:value={image}
+    example="python:3.12"
+  />
   <Field label={t.nodes} at="/nodes" hint={t.nodesHint}>
     {#snippet children(control)}
       <select {...control} multiple bind:value={nodes} size={Math.min(6, Math.max(2, able.length))}>

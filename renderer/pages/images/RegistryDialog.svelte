@@ -4,8 +4,8 @@
   import { getConsole } from '../../app/context.ts'
   import { registries } from '../../messages/images.ts'
   import { words } from '../../messages/words.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { close }: { close: () => void } = $props()
   const { api, notices } = getConsole()
@@ -36,28 +36,25 @@
   }
 </script>
 
-<FormDialog title={registries.add} {close} {save} verb={words.add} lacking={errors.length > 0}>
-  <Field label={registries.host} hint={registries.hostHint} error={at('/host', host)}>
-    {#snippet children(control)}
-      <input {...control} bind:value={host} placeholder="registry.lab:5000" autocomplete="off" />
-    {/snippet}
-  </Field>
-  <Field label={words.user} optional>
-    {#snippet children(control)}<input {...control} bind:value={user} autocomplete="off" />{/snippet}
-  </Field>
-  <Field
+<FormDialog title={registries.add} {close} {save} lacking={errors.length > 0}>
+  <TextField
+    label={registries.host}
+    hint={registries.hostHint}
+    error={at('/host', host)}
+    bind:value={host}
+    example="registry.lab:5000"
+  />
+  <TextField label={words.user} optional bind:value={user} />
+  <TextField
     label={registries.password}
     optional
     hint={registries.passwordHint}
     error={at('/password', user || password)}
-  >
-    {#snippet children(control)}
-      <input {...control} type="password" bind:value={password} autocomplete="new-password" />
-    {/snippet}
-  </Field>
-  <Field label={registries.ca} optional hint={registries.caHint}>
-    {#snippet children(control)}<textarea {...control} rows="3" bind:value={ca}></textarea>{/snippet}
-  </Field>
+    type="password"
+    bind:value={password}
+    autocomplete="new-password"
+  />
+  <TextField label={registries.ca} optional hint={registries.caHint} rows={3} bind:value={ca} />
   <label>
     <input type="checkbox" bind:checked={insecure} />
     {registries.insecure}

@@ -6,9 +6,9 @@
   import Logo from '../../app/Logo.svelte'
   import { t } from '../../messages/login.ts'
   import Button from '../../ui/Button.svelte'
-  import Field from '../../ui/Field.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import RichText from '../../ui/RichText.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import NewPassword from './NewPassword.svelte'
   import { takeStoredProblem } from './stored-problem.ts'
   import TrustCertificate from './TrustCertificate.svelte'
@@ -49,31 +49,14 @@
     {:else}
       <form onsubmit={logIn}>
         {#if problem}<ProblemView {problem} />{/if}
-        <Field label={t.userName}>
-          {#snippet children(control)}
-            <!-- The page has one purpose. -->
-            <!-- svelte-ignore a11y_autofocus -->
-            <input
-              {...control}
-              bind:value={user}
-              autocomplete="username"
-              autocapitalize="none"
-              required
-              autofocus
-            />
-          {/snippet}
-        </Field>
-        <Field label={t.password}>
-          {#snippet children(control)}
-            <input
-              {...control}
-              bind:value={password}
-              type="password"
-              autocomplete="current-password"
-              required
-            />
-          {/snippet}
-        </Field>
+        <TextField label={t.userName} bind:value={user} autocomplete="username" required autofocus />
+        <TextField
+          label={t.password}
+          bind:value={password}
+          type="password"
+          autocomplete="current-password"
+          required
+        />
         <Button kind="primary" type="submit" {busy}>{t.logIn}</Button>
       </form>
       <ProviderButtons />

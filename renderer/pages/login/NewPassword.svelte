@@ -5,9 +5,9 @@
   import { t } from '../../messages/login.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
-  import Field from '../../ui/Field.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import RichText from '../../ui/RichText.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   /** The one-time password, where it was typed just now; empty after the page was opened anew. */
   const { old }: { old: string } = $props()
@@ -38,30 +38,32 @@
   {#if problem}<ProblemView {problem} />{/if}
   <p><RichText text={t.oneTime} user={login.user} /></p>
   {#if !old}
-    <Field label={t.oneTimePassword}>
-      {#snippet children(control)}
-        <input {...control} bind:value={once} type="password" autocomplete="current-password" required />
-      {/snippet}
-    </Field>
+    <TextField
+      label={t.oneTimePassword}
+      bind:value={once}
+      type="password"
+      autocomplete="current-password"
+      required
+    />
   {/if}
-  <Field label={t.newPassword} hint={t.atLeast} error={short ? t.tooShort : undefined}>
-    {#snippet children(control)}
-      <!-- svelte-ignore a11y_autofocus -->
-      <input
-        {...control}
-        bind:value={chosen}
-        type="password"
-        autocomplete="new-password"
-        required
-        autofocus
-      />
-    {/snippet}
-  </Field>
-  <Field label={t.confirmPassword} error={differs ? t.mismatch : undefined}>
-    {#snippet children(control)}
-      <input {...control} bind:value={again} type="password" autocomplete="new-password" required />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.newPassword}
+    hint={t.atLeast}
+    error={short ? t.tooShort : undefined}
+    bind:value={chosen}
+    type="password"
+    autocomplete="new-password"
+    required
+    autofocus
+  />
+  <TextField
+    label={t.confirmPassword}
+    error={differs ? t.mismatch : undefined}
+    bind:value={again}
+    type="password"
+    autocomplete="new-password"
+    required
+  />
   <Button kind="primary" type="submit" {busy}>{t.setPassword}</Button>
   <Button onclick={() => login.logOut()}>{words.logOut}</Button>
 </form>

@@ -3,8 +3,8 @@
   import { parseDuration } from '../../../contract/grammar/duration.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/nodes.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { node, close }: { node: Node; close: () => void } = $props()
   const { api, notices } = getConsole()
@@ -25,16 +25,7 @@
 
 <FormDialog title={t.drainNode(node.name)} save={drain} {close} verb={t.drain} lacking={wrong !== undefined}>
   <p>{node.tasks ? t.drainTasks(node.tasks) : t.drainEmpty}</p>
-  <Field label={t.deadline} hint={t.deadlineHint} error={wrong}>
-    {#snippet children(control)}<input {...control} bind:value={after} autocomplete="off" />{/snippet}
-  </Field>
-  <Field label={t.reason} at="/reason" optional hint={t.reasonHint}>
-    {#snippet children(control)}<input
-        {...control}
-        bind:value={reason}
-        maxlength="500"
-        autocomplete="off"
-      />{/snippet}
-  </Field>
+  <TextField label={t.deadline} hint={t.deadlineHint} error={wrong} bind:value={after} />
+  <TextField label={t.reason} at="/reason" optional hint={t.reasonHint} bind:value={reason} maxlength={500} />
   <label><input type="checkbox" bind:checked={restarts} /> {t.restarts}</label>
 </FormDialog>

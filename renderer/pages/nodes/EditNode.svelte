@@ -3,8 +3,8 @@
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { labelChanges, labelLines } from './labels.ts'
 
   const { node, close }: { node: Node; close: () => void } = $props()
@@ -30,13 +30,16 @@
 </script>
 
 <FormDialog title={t.editNode(before.name)} {save} {close} lacking={!name.trim() || wrong !== undefined}>
-  <Field label={words.name} at="/name" hint={t.nodeNameHint}>
-    {#snippet children(control)}<input {...control} bind:value={name} autocomplete="off" />{/snippet}
-  </Field>
-  <Field label={t.labels} at="/labels" optional hint={t.labelsHint} error={wrong}>
-    {#snippet children(control)}
-      <textarea {...control} class="mono" rows="5" bind:value={lines} spellcheck="false" placeholder="zone=a"
-      ></textarea>
-    {/snippet}
-  </Field>
+  <TextField label={words.name} at="/name" hint={t.nodeNameHint} bind:value={name} />
+  <TextField
+    label={t.labels}
+    at="/labels"
+    optional
+    hint={t.labelsHint}
+    error={wrong}
+    class="mono"
+    rows={5}
+    bind:value={lines}
+    example="zone=a"
+  />
 </FormDialog>

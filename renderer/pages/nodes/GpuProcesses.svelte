@@ -18,7 +18,7 @@
     { key: 'card', title: cards.gpu, cell: card, by: (row) => row.gpu.index },
     { key: 'whose', title: cards.owner, cell: whose },
     { key: 'name', title: cards.process, cell: name, grow: true },
-    { key: 'pid', title: cards.pid, cell: pid, end: true, wideOnly: true },
+    { key: 'pid', title: cards.pid, text: ({ pid: number }) => number, end: true, wideOnly: true },
     { key: 'memory', title: cards.memory, cell: memory, end: true, by: (row) => row.memory ?? 0 },
   ]
 </script>
@@ -35,7 +35,6 @@
 {#snippet name({ name: program, kind }: Row)}<span class="mono">{program}</span>{kind === 'graphics'
     ? cards.graphics
     : ''}{/snippet}
-{#snippet pid({ pid: number }: Row)}{number}{/snippet}
 {#snippet memory({ memory: used }: Row)}{used === null ? unknown : bytes(used)}{/snippet}
 
 {#if rows.length}

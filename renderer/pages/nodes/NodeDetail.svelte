@@ -64,7 +64,7 @@
     {/snippet}
     {#snippet actions()}{#if login.may('nodes.edit')}<NodeActions {node} />{/if}{/snippet}
   </PageHead>
-  <div class="column">
+  <div class="stack">
     <NodeNotices {node} />
     <NodeLoad {node} />
     <NodeHistory {node} />
@@ -84,14 +84,9 @@
   <EmptyState page title={t.notFound(params['name'])}>
     {#snippet actions()}<Button href={href('nodes')}>{t.allNodes}</Button>{/snippet}
   </EmptyState>
-{:else}<Loading what={t.loadingNode} />{/if}
+{:else}<Loading />{/if}
 
 <style>
-  .column {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr);
-    gap: var(--gap);
-  }
   .none {
     padding: 0.5rem 1rem 1rem;
     color: var(--text-3);

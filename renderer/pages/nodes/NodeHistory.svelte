@@ -9,7 +9,6 @@
   import type { Curve } from '../../ui/chart-data.ts'
   import Choice from '../../ui/Choice.svelte'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
 
   const { node }: { node: Node } = $props()
@@ -51,8 +50,7 @@
   {#if reading.value}
     <Chart label={t.inPercent} {curves} height={170} upTo={100} isTime />
     <p>{t.sinceStart}</p>
-  {:else if reading.problem}<ProblemView problem={reading.problem} />
-  {:else}<Loading what={t.loadingHistory} />{/if}
+  {:else}<Loading problem={reading.problem} />{/if}
 </Card>
 
 <style>

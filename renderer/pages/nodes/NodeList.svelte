@@ -24,7 +24,7 @@
   const { cluster, login } = getConsole()
 
   const columns: Column<Node>[] = [
-    { key: 'name', title: words.name, cell: name, by: (node) => node.name, link: true },
+    { key: 'name', title: words.name, text: (node) => node.name, by: (node) => node.name, link: true },
     { key: 'state', title: words.state, cell: state, by: (node) => node.liveness },
     { key: 'cpu', title: words.cpu, cell: cpu, by: (node) => cpuLevel(node).value },
     { key: 'memory', title: words.memory, cell: memory, by: (node) => memoryLevel(node).value },
@@ -34,7 +34,6 @@
   ]
 </script>
 
-{#snippet name(node: Node)}{node.name}{/snippet}
 {#snippet state(node: Node)}
   <span class="state"><Status state={node.liveness} /> <NodeBadges {node} role /></span>
 {/snippet}
@@ -49,7 +48,7 @@
   </div>
 {/snippet}
 {#snippet gpus(node: Node)}
-  {#if node.inventory === null}{unknown}{:else if node.inventory.gpus.length === 0}<span class="none"
+  {#if node.inventory === null}{unknown}{:else if node.inventory.gpus.length === 0}<span class="muted"
       >{t.none}</span
     >
   {:else}<GpuTiles {node} />{/if}
@@ -61,7 +60,7 @@
 <PageHead title={t.nodes} {...login.may('joinTokens.create') ? { actions: add } : {}} />
 <Card flush>
   {#if !cluster.loaded}
-    <Loading what={t.nodes} />
+    <Loading />
   {:else if cluster.nodes.length}
     <div class="nodes">
       <Table
@@ -95,9 +94,6 @@
     display: inline-flex;
     align-items: center;
     gap: 0.5rem;
-  }
-  .none {
-    color: var(--text-3);
   }
   .legend {
     margin-top: 0.75rem;

@@ -53,7 +53,7 @@
   {/snippet}
 </PageHead>
 {#if !cluster.loaded}
-  <Loading what={t.loading} />
+  <Loading />
 {:else}
   <div class="page">
     <Totals />

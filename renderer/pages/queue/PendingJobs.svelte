@@ -27,8 +27,8 @@
   const columns: Column<ExperimentSummary>[] = [
     { key: 'place', title: t.position, cell: place, end: true },
     { key: 'name', title: words.experiment, cell: name, link: true },
-    { key: 'owner', title: words.owner, cell: owner, by: (row) => row.owner },
-    { key: 'takes', title: t.requested, cell: asks, wideOnly: true },
+    { key: 'owner', title: words.owner, text: (row) => row.owner, by: (row) => row.owner },
+    { key: 'takes', title: t.requested, text: (row) => takes(row), wideOnly: true },
     { key: 'since', title: t.submitted, cell: since, by: (row) => row.created_at, wideOnly: true },
     { key: 'start', title: t.expectedStart, cell: start },
     { key: 'why', title: t.pendingReason, cell: why, grow: true },
@@ -62,8 +62,6 @@
   {#if waiting < all}<Badge>{t.part(waiting, all)}</Badge>{/if}
   {#if spec.queue && spec.queue !== 'default'}<Badge>{spec.queue}</Badge>{/if}
   {#if spec.priority && spec.priority !== 'normal'}<Badge>{classes[spec.priority]}</Badge>{/if}{/snippet}
-{#snippet owner(row: ExperimentSummary)}{row.owner}{/snippet}
-{#snippet asks(row: ExperimentSummary)}{takes(row)}{/snippet}
 {#snippet since(row: ExperimentSummary)}<Time at={row.created_at} relative />{/snippet}
 {#snippet start({ id }: ExperimentSummary)}
   {@const expected = reasons.known.get(id)?.expected_start}
@@ -79,7 +77,7 @@
 
 <Card flush>
   {#if !cluster.loaded}
-    <Loading what={t.loadingPending} />
+    <Loading />
   {:else if rows.length}
     <Table
       label={t.pending}

@@ -9,6 +9,7 @@
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   interface Props {
     /** undefined: a new one. */
@@ -57,11 +58,7 @@
 
 <FormDialog title={queue ? t.queueNamed(queue.name) : t.newQueue} {close} {save} lacking={!name}>
   {#if !queue}
-    <Field label={words.name} at="/path/queue">
-      {#snippet children(control)}
-        <input {...control} bind:value={name} autocapitalize="none" placeholder="night" />
-      {/snippet}
-    </Field>
+    <TextField label={words.name} at="/path/queue" bind:value={name} example="night" />
   {/if}
   {@render chosen(
     t.defaultPriority,
@@ -75,17 +72,27 @@
     () => most,
     (to) => (most = to),
   )}
-  <Field label={t.defaultTimeLimit} at="/default_runtime" hint={t.defaultTimeLimitHint}>
-    {#snippet children(control)}<input {...control} bind:value={usual} placeholder="2h" />{/snippet}
-  </Field>
-  <Field label={t.maxTimeLimit} at="/max_runtime" hint={t.noLimitHint}>
-    {#snippet children(control)}<input {...control} bind:value={longest} placeholder="12h" />{/snippet}
-  </Field>
+  <TextField
+    label={t.defaultTimeLimit}
+    at="/default_runtime"
+    hint={t.defaultTimeLimitHint}
+    bind:value={usual}
+    example="2h"
+  />
+  <TextField
+    label={t.maxTimeLimit}
+    at="/max_runtime"
+    hint={t.noLimitHint}
+    bind:value={longest}
+    example="12h"
+  />
   <ClusterField bind:value={cluster} />
-  <Field label={t.nodes} at="/constraints" hint={t.nodesHint}>
-    {#snippet children(control)}
-      <textarea {...control} rows="2" bind:value={nodes} spellcheck="false" placeholder="gpu.model = A100"
-      ></textarea>
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.nodes}
+    at="/constraints"
+    hint={t.nodesHint}
+    rows={2}
+    bind:value={nodes}
+    example="gpu.model = A100"
+  />
 </FormDialog>

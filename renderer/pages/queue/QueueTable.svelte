@@ -2,10 +2,8 @@
   import ListOrdered from '@lucide/svelte/icons/list-ordered'
   import { formatConstraint } from '../../../contract/grammar/constraint.ts'
   import type { Queue } from '../../../contract/workload/scheduling.ts'
-  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { classes, t } from '../../messages/queue.ts'
-  import { words } from '../../messages/words.ts'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
@@ -17,19 +15,14 @@
 
   const { api, notices, login } = getConsole()
   const reading = new Reading(async () => (await api.call('queues.list', {})).items)
-  /** What the dialog is open for: a queue, or a new one. */
-  let editing = $state.raw<Queue | 'new'>()
-  const mayChange = $derived(login.may('queues.put'))
-  onUrlAction({ new: () => (editing = 'new') })
-  const columns = $derived<Column<Queue>[]>([
+  const columns: Column<Queue>[] = [
     { key: 'name', title: t.queue, cell: name },
-    { key: 'priority', title: t.defaultPriority, cell: priority },
-    { key: 'most', title: t.maxPriority, cell: most },
-    { key: 'usual', title: t.defaultTimeLimit, cell: usual },
-    { key: 'longest', title: t.maxTimeLimit, cell: longest },
+    { key: 'priority', title: t.defaultPriority, text: (queue) => classes[queue.priority] },
+    { key: 'most', title: t.maxPriority, text: (queue) => classes[queue.max_priority] },
+    { key: 'usual', title: t.defaultTimeLimit, text: (queue) => span(queue.default_runtime_seconds) },
+    { key: 'longest', title: t.maxTimeLimit, text: (queue) => span(queue.max_runtime_seconds) },
     { key: 'nodes', title: t.nodes, cell: nodes, grow: true },
-    ...(mayChange ? [{ key: 'open', title: words.edit, cell: change, quiet: true, end: true }] : []),
-  ])
+  ]
 
   async function set(queue: Queue) {
     await notices.outcome(
@@ -39,69 +32,44 @@
     )
     await reading.refresh()
   }
-  async function remove(queue: string) {
-    await notices.outcome(
-      () => api.call('queues.delete', { params: { queue } }),
-      t.queueRemoved(queue),
-      t.notChanged(queue),
-    )
-    await reading.refresh()
-  }
-  function closed() {
-    editing = undefined
-    void reading.refresh()
-  }
+  const remove = (queue: Queue) => api.call('queues.delete', { params: { queue: queue.name } })
   const span = (seconds: number | null) => (seconds === null ? t.unlimited : timeSpan(seconds))
 </script>
 
 {#snippet name({ name: text, open }: Queue)}{text}
   {#if !open}<Badge tone="warn">{t.closed}</Badge>{/if}{/snippet}
-{#snippet priority(queue: Queue)}{classes[queue.priority]}{/snippet}
-{#snippet most(queue: Queue)}{classes[queue.max_priority]}{/snippet}
-{#snippet usual(queue: Queue)}{span(queue.default_runtime_seconds)}{/snippet}
-{#snippet longest(queue: Queue)}{span(queue.max_runtime_seconds)}{/snippet}
 {#snippet nodes({ cluster, constraints }: Queue)}{[cluster ?? [], ...constraints.map(formatConstraint)]
     .flat()
     .join('; ') || t.allNodes}{/snippet}
-{#snippet change(queue: Queue)}
-  <span class="actions">
-    {#if queue.open}
-      {@const title = t.closeQueue(queue.name)}
-      <ConfirmButton
-        verb={t.close}
-        label={title}
-        title="{title}?"
-        effect={t.closeQueueEffect}
-        act={() => set(queue)}
-      />
-    {:else}
-      <Button small label={t.openQueue(queue.name)} onclick={() => void set(queue)}>{t.open}</Button>
-    {/if}
-    <Button small label={t.editQueue(queue.name)} onclick={() => (editing = queue)}>{words.edit}</Button>
-    {#if queue.name !== 'default'}
-      {@const title = t.removeQueue(queue.name)}
-      <ConfirmButton
-        verb={words.remove}
-        label={title}
-        title="{title}?"
-        effect={t.removeQueueEffect}
-        act={() => remove(queue.name)}
-      />
-    {/if}
-  </span>
+{#snippet actions(queue: Queue)}
+  {#if queue.open}
+    {@const title = t.closeQueue(queue.name)}
+    <ConfirmButton
+      verb={t.close}
+      label={title}
+      title="{title}?"
+      effect={t.closeQueueEffect}
+      act={() => set(queue)}
+    />
+  {:else}
+    <Button small label={t.openQueue(queue.name)} onclick={() => void set(queue)}>{t.open}</Button>
+  {/if}
 {/snippet}
 
-{#snippet add()}<Button onclick={() => (editing = 'new')}>{t.newQueue}</Button>{/snippet}
 <List
   label={t.queues}
   {reading}
-  what={t.loadingQueues}
   {columns}
   key={(queue) => queue.name}
   hint={t.queuesHint}
   empty={t.queues}
   icon={ListOrdered}
-  add={mayChange ? add : undefined}
   follows="queue"
-/>
-{#if editing}<QueueDialog queue={editing === 'new' ? undefined : editing} close={closed} />{/if}
+  readonly={!login.may('queues.put')}
+  create={t.newQueue}
+  editable
+  deletion={{ effect: t.removeQueueEffect, run: remove, allowed: (queue) => queue.name !== 'default' }}
+  {actions}
+>
+  {#snippet form(close, queue)}<QueueDialog {queue} {close} />{/snippet}
+</List>

@@ -6,6 +6,7 @@
   import { bounds, t } from '../../messages/queue.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { parseLimit, subjectLabel } from './queue.ts'
 
   interface Props {
@@ -73,9 +74,13 @@
 
 <FormDialog title={quota ? t.quotaOf(subjectLabel(quota.subject)) : t.newQuota} {close} {save} {lacking}>
   {#if !quota}
-    <Field label={t.appliesTo} at="/path/subject" hint={t.appliesToHint}>
-      {#snippet children(control)}<input {...control} bind:value={subject} placeholder="user:ana" />{/snippet}
-    </Field>
+    <TextField
+      label={t.appliesTo}
+      at="/path/subject"
+      hint={t.appliesToHint}
+      bind:value={subject}
+      example="user:ana"
+    />
   {/if}
   <fieldset>
     <legend>{t.limits}</legend>
@@ -96,21 +101,25 @@
       {/each}
     </div>
   </fieldset>
-  <Field label={t.guaranteedGpus} at="/guaranteed_gpu" error={wrong(guaranteed)} hint={t.guaranteedHint}>
-    {#snippet children(control)}<input {...control} inputmode="numeric" bind:value={guaranteed} />{/snippet}
-  </Field>
-  <Field label={t.weight} at="/weight" error={wrong(weight)} hint={t.weightHint}>
-    {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={weight} />{/snippet}
-  </Field>
+  <TextField
+    label={t.guaranteedGpus}
+    at="/guaranteed_gpu"
+    error={wrong(guaranteed)}
+    hint={t.guaranteedHint}
+    inputmode="numeric"
+    bind:value={guaranteed}
+  />
+  <TextField
+    label={t.weight}
+    at="/weight"
+    error={wrong(weight)}
+    hint={t.weightHint}
+    inputmode="decimal"
+    bind:value={weight}
+  />
 </FormDialog>
 
 <style>
-  fieldset {
-    min-width: 0;
-    margin: 0;
-    padding: 0;
-    border: 0;
-  }
   legend {
     padding: 0;
     font-weight: 550;

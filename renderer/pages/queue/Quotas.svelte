@@ -1,12 +1,8 @@
 <script lang="ts">
   import Scale from '@lucide/svelte/icons/scale'
   import type { QuotaUse } from '../../../contract/cluster/queues.ts'
-  import { onUrlAction } from '../../app/url-action.svelte.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/queue.ts'
-  import { words } from '../../messages/words.ts'
-  import ConfirmButton from '../../ui/ConfirmButton.svelte'
-  import Button from '../../ui/Button.svelte'
   import { unknown } from '../../ui/format.ts'
   import Meter from '../../ui/Meter.svelte'
   import List from '../../ui/List.svelte'
@@ -15,35 +11,18 @@
   import QuotaDialog from './QuotaDialog.svelte'
   import { quotaLimits, subjectLabel } from './queue.ts'
 
-  const { api, notices, login } = getConsole()
+  const { api, login } = getConsole()
   const reading = new Reading(async () => (await api.call('quotas.list', {})).items)
-  /** What the dialog is open for: a quota, or a new one. */
-  let editing = $state.raw<QuotaUse | 'new'>()
-  const mayChange = $derived(login.may('quotas.put'))
-  onUrlAction({ new: () => (editing = 'new') })
-  const columns = $derived<Column<QuotaUse>[]>([
-    { key: 'who', title: t.appliesTo, cell: who },
+  const columns: Column<QuotaUse>[] = [
+    { key: 'who', title: t.appliesTo, text: ({ subject }) => subjectLabel(subject) },
     { key: 'bounds', title: t.limits, cell: bounds, grow: true },
     { key: 'sure', title: t.guaranteed, cell: sure },
-    { key: 'weight', title: t.weight, cell: weight, end: true },
-    ...(mayChange ? [{ key: 'do', title: words.edit, cell: change, quiet: true, end: true }] : []),
-  ])
+    { key: 'weight', title: t.weight, text: ({ weight: value }) => value, end: true },
+  ]
 
-  async function remove(subject: string) {
-    await notices.outcome(
-      () => api.call('quotas.delete', { params: { subject } }),
-      t.quotaRemoved(subjectLabel(subject)),
-      t.quotaNotRemoved,
-    )
-    await reading.refresh()
-  }
-  function closed() {
-    editing = undefined
-    void reading.refresh()
-  }
+  const remove = ({ subject }: QuotaUse) => api.call('quotas.delete', { params: { subject } })
 </script>
 
-{#snippet who({ subject }: QuotaUse)}{subjectLabel(subject)}{/snippet}
 {#snippet bounds({ limits, use }: QuotaUse)}
   <div class="bounds">
     {#each quotaLimits(limits, use) as { name, used, limit, text } (name)}
@@ -54,38 +33,25 @@
 {#snippet sure({ guaranteed_gpu: gpus, borrowed_gpu: borrowed }: QuotaUse)}
   {[...(gpus ? [t.gpus(gpus)] : []), ...(borrowed ? [t.borrowed(borrowed)] : [])].join(', ') || unknown}
 {/snippet}
-{#snippet weight({ weight: value }: QuotaUse)}{value}{/snippet}
-{#snippet change(quota: QuotaUse)}
-  {@const title = t.removeQuota(subjectLabel(quota.subject))}
-  <span class="actions">
-    <Button small label={t.editQuota(subjectLabel(quota.subject))} onclick={() => (editing = quota)}
-      >{words.edit}</Button
-    >
-    <ConfirmButton
-      verb={words.remove}
-      label={title}
-      title="{title}?"
-      effect={t.removeQuotaEffect}
-      act={() => remove(quota.subject)}
-    />
-  </span>
-{/snippet}
 
-{#snippet add()}<Button onclick={() => (editing = 'new')}>{t.newQuota}</Button>{/snippet}
 <List
   label={t.quotas}
   {reading}
-  what={t.loadingQuotas}
   {columns}
   key={(quota) => quota.subject}
   hint={t.noQuotasHint}
   empty={t.noQuotas}
-  command={mayChange ? "submarine quota set 'user:*' --gpu 4" : undefined}
+  command="submarine quota set 'user:*' --gpu 4"
   icon={Scale}
-  add={mayChange ? add : undefined}
   follows="quota"
-/>
-{#if editing}<QuotaDialog quota={editing === 'new' ? undefined : editing} close={closed} />{/if}
+  rowName={(quota) => t.quotaOf(subjectLabel(quota.subject))}
+  readonly={!login.may('quotas.put')}
+  create={t.newQuota}
+  editable
+  deletion={{ effect: t.removeQuotaEffect, run: remove }}
+>
+  {#snippet form(close, quota)}<QuotaDialog {quota} {close} />{/snippet}
+</List>
 
 <style>
   .bounds {

@@ -4,6 +4,7 @@
   import { words } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { parseLimit } from './queue.ts'
 
   const { close }: { close: () => void } = $props()
@@ -37,17 +38,15 @@
   }
 </script>
 
-<FormDialog title={t.newReservation} {close} {save} verb={t.reserve} lacking={!whole}>
-  <Field label={words.name} at="/name">
-    {#snippet children(control)}<input {...control} bind:value={name} placeholder="course-week-1" />{/snippet}
-  </Field>
-  <Field label={t.reservedFor} at="/holders" hint={t.reservedForHint}>
-    {#snippet children(control)}<input
-        {...control}
-        bind:value={holders}
-        placeholder="team:vision"
-      />{/snippet}
-  </Field>
+<FormDialog title={t.newReservation} {close} {save} lacking={!whole}>
+  <TextField label={words.name} at="/name" bind:value={name} example="course-week-1" />
+  <TextField
+    label={t.reservedFor}
+    at="/holders"
+    hint={t.reservedForHint}
+    bind:value={holders}
+    example="team:vision"
+  />
   <Field label={t.nodes} at="/nodes">
     {#snippet children(control)}
       <select {...control} multiple bind:value={nodes} size={Math.min(6, Math.max(2, cluster.nodes.length))}>
@@ -55,19 +54,15 @@
       </select>
     {/snippet}
   </Field>
-  <Field
+  <TextField
     label={t.gpusPerNode}
     at="/gpus"
     hint={t.wholeNodes}
     error={Number.isNaN(most) ? t.expectedNumber : undefined}
-  >
-    {#snippet children(control)}<input {...control} inputmode="numeric" bind:value={gpus} />{/snippet}
-  </Field>
-  <Field label={t.from} at="/starts_at" hint={t.fromHint}>
-    {#snippet children(control)}<input {...control} type="datetime-local" bind:value={starts} />{/snippet}
-  </Field>
-  <Field label={t.to} at="/ends_at">
-    {#snippet children(control)}<input {...control} type="datetime-local" bind:value={ends} />{/snippet}
-  </Field>
+    inputmode="numeric"
+    bind:value={gpus}
+  />
+  <TextField label={t.from} at="/starts_at" hint={t.fromHint} type="datetime-local" bind:value={starts} />
+  <TextField label={t.to} at="/ends_at" type="datetime-local" bind:value={ends} />
   <label><input type="checkbox" bind:checked={overRunning} /> {t.overRunning}</label>
 </FormDialog>

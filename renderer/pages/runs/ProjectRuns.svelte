@@ -71,7 +71,7 @@
           <Button small disabled={!next || next === page} onclick={forward}>{paging.next}</Button>
         {/if}
       </div>
-    {:else if !found.value}{#if !found.problem}<Loading what={t.loading} />{/if}
+    {:else if !found.value}{#if !found.problem}<Loading />{/if}
     {:else if body.filter || body.deleted}<EmptyState title={t.noMatch} />
     {:else}
       <EmptyState title={t.noRuns}>

@@ -38,17 +38,17 @@
         {#each series.slice(0, limit) as one (one.key)}<ImageSteps {run} {...one} />{/each}
       </div>
     {:else if reading.value}
-      <p>{t.noImages}</p>
+      <p class="muted">{t.noImages}</p>
       <CodeBlock code="{library}.log_image(key='samples', image=image, step=step)" />
     {/if}
     {#if series.length > limit}
-      <p>
+      <p class="muted">
         <Button small onclick={() => (limit += step)}
           >{t.showMore(Math.min(step, series.length - limit))}</Button
         >
       </p>
     {/if}
-    {#if reading.value?.partial}<p>{t.someFiles(maxFiles)}</p>{/if}
+    {#if reading.value?.partial}<p class="muted">{t.someFiles(maxFiles)}</p>{/if}
   </div>
 </Card>
 
@@ -57,8 +57,5 @@
     display: grid;
     grid-template-columns: repeat(auto-fill, minmax(min(20rem, 100%), 1fr));
     gap: 1.25rem 2rem;
-  }
-  p {
-    color: var(--text-3);
   }
 </style>

@@ -62,28 +62,28 @@
     label={t.run}
     {tabs}
     current={tab.key}
-    panel="panel"
     select={(key) => router.turnTo({ tab: key, path: undefined, model: undefined })}
-  />
-  <div id="panel" class="stack" role="tabpanel" aria-label={tab.title}>
-    {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
-    {#if tab.key === 'files'}<RunFiles {run} {live} />
-    {:else}
-      <RunSummary {run} />
-      <MetricCharts subjects={[subject]}>
-        {#snippet aside()}
-          {#if subject.metrics.size}<Button
-              small
-              download
-              href={urlOf(routes['runs.export'], { params: { run: id } })}>{t.export}</Button
-            >{/if}
-        {/snippet}
-      </MetricCharts>
-      <RunImages run={id} library={libraryOf(run)} {live} />
-      {#if run.models.length}<LoggedModels {run} />{/if}
-    {/if}
-  </div>
+  >
+    <div class="stack">
+      {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
+      {#if tab.key === 'files'}<RunFiles {run} {live} />
+      {:else}
+        <RunSummary {run} />
+        <MetricCharts subjects={[subject]}>
+          {#snippet aside()}
+            {#if subject.metrics.size}<Button
+                small
+                download
+                href={urlOf(routes['runs.export'], { params: { run: id } })}>{t.export}</Button
+              >{/if}
+          {/snippet}
+        </MetricCharts>
+        <RunImages run={id} library={libraryOf(run)} {live} />
+        {#if run.models.length}<LoggedModels {run} />{/if}
+      {/if}
+    </div>
+  </Tabs>
 {:else if reading.problem}
   <PageHead title={t.run} parent={{ title: kindTitles.projects, href: href('projects') }} />
   <ProblemView problem={reading.problem} />
-{:else}<Loading what={t.loading} />{/if}
+{:else}<Loading />{/if}

@@ -20,7 +20,6 @@
   import AuditFilter from './AuditFilter.svelte'
   import AuditTools from './AuditTools.svelte'
 
-  const { admin: _ }: { admin: boolean } = $props()
   const { api, cluster, router } = getConsole()
   let records = $state.raw<readonly AuditRecord[]>()
   let next = $state<string | null>(null)
@@ -31,7 +30,7 @@
   const columns: Column<AuditRecord>[] = [
     { key: 'at', title: words.time, cell: at },
     { key: 'who', title: a.actor, cell: who },
-    { key: 'what', title: a.action, cell: what },
+    { key: 'what', title: a.action, text: (one) => one.action },
     { key: 'object', title: a.object, cell: object, grow: true },
     { key: 'result', title: a.result, cell: result },
   ]
@@ -65,7 +64,6 @@
 {#snippet at(one: AuditRecord)}<Time at={one.at} />{/snippet}
 {#snippet who(one: AuditRecord)}{actorText(one.actor, cluster)}{#if one.address}<small>{one.address}</small
     >{/if}{/snippet}
-{#snippet what(one: AuditRecord)}{one.action}{/snippet}
 {#snippet object(one: AuditRecord)}
   {@const name = nameOf(one, cluster)}
   <span title={one.message ?? undefined}>{name ?? objectText(one)}</span>{#if name}<small
@@ -95,7 +93,7 @@
       </div>
     {/if}
   {:else if records}<EmptyState title={a.none} icon={ScrollText}>{a.hint}</EmptyState>
-  {:else}<Loading what={a.loading} />{/if}
+  {:else}<Loading />{/if}
 </Card>
 <AuditTools />
 

@@ -8,7 +8,7 @@
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Dialog from '../../ui/Dialog.svelte'
-  import Field from '../../ui/Field.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { provider, close }: { provider: IdentityProvider; close: () => void } = $props()
   const { api } = getConsole()
@@ -36,14 +36,8 @@
 <Dialog open title={p.checkOf(provider.name)} {close}>
   <div class="parts">
     {#if isDirectory}
-      <Field label={p.checkUser} hint={p.checkUserHint} optional>
-        {#snippet children(control)}<input {...control} bind:value={user} autocapitalize="none" />{/snippet}
-      </Field>
-      <Field label={p.checkPassword} optional>
-        {#snippet children(control)}
-          <input {...control} type="password" autocomplete="off" bind:value={password} />
-        {/snippet}
-      </Field>
+      <TextField label={p.checkUser} hint={p.checkUserHint} optional bind:value={user} />
+      <TextField label={p.checkPassword} optional type="password" bind:value={password} />
     {/if}
     <div aria-live="polite" class="parts">
       {#if found}

@@ -4,23 +4,31 @@
   import type { FieldError } from '../../../contract/api/problem-schema.ts'
   import { getConsole } from '../../app/context.ts'
   import { providerFields as f, providers as p } from '../../messages/security.ts'
-  import Field from '../../ui/Field.svelte'
+  import Choice from '../../ui/Choice.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { fieldsOf, hintOf, type ProviderKind, secretIn, settingsFrom, textsOf } from './providers.ts'
 
   interface Props {
-    kind: ProviderKind
     /** The one to change; undefined: a new one. */
     provider: IdentityProvider | undefined
     close: () => void
   }
-  const { kind, provider, close }: Props = $props()
+  const { provider, close }: Props = $props()
   const { api, notices } = getConsole()
   const before = untrack(() => provider)
-  const texts = $state(untrack(() => textsOf(kind, before)))
+  let kind = $state<ProviderKind>(before?.settings.kind ?? 'ldap')
+  let texts = $state(untrack(() => textsOf(kind, before)))
+  const kinds = (['ldap', 'oidc'] as const).map((key) => ({ key, title: p[key] }))
   let name = $state(before?.name ?? '')
   let errors = $state.raw<readonly FieldError[]>([])
   const errorAt = (key: string) => errors.find(({ pointer }) => pointer.split('/')[1] === key)?.message
+
+  function select(chosen: ProviderKind) {
+    kind = chosen
+    texts = textsOf(kind, undefined)
+    errors = []
+  }
 
   async function save(): Promise<string | undefined> {
     const made = settingsFrom(kind, texts, before?.settings)
@@ -37,30 +45,22 @@
   }
 </script>
 
-<FormDialog
-  title={before ? p.editOne(before.name) : kind === 'ldap' ? p.addLdap : p.addOidc}
-  {close}
-  {save}
-  lacking={!name.trim()}
->
+<FormDialog title={before ? p.editOne(before.name) : p.create} {close} {save} lacking={!name.trim()}>
   {#if !before}
-    <Field label={f.name} at="/path/provider" hint={f.nameHint}>
-      {#snippet children(control)}<input {...control} bind:value={name} autocapitalize="none" />{/snippet}
-    </Field>
+    <div><Choice label={p.protocol} options={kinds} current={kind} {select} /></div>
+    <TextField label={f.name} at="/path/provider" hint={f.nameHint} bind:value={name} />
   {/if}
   {#each fieldsOf[kind] as { key, is, choices, optional = false } (key)}
     {@const hint = is === 'secret' && !before ? undefined : hintOf(key)}
-    <Field label={f[key]} {...hint ? { hint } : {}} error={errorAt(key)} {optional}>
-      {#snippet children(control)}
-        {#if choices}
-          <select {...control} bind:value={texts[key]}>
-            {#each choices as one (one)}<option>{one}</option>{/each}
-          </select>
-        {:else if is === 'area'}<textarea {...control} rows="3" bind:value={texts[key]}></textarea>
-        {:else if is === 'secret'}
-          <input {...control} type="password" autocomplete="new-password" bind:value={texts[key]} />
-        {:else}<input {...control} bind:value={texts[key]} autocapitalize="none" />{/if}
-      {/snippet}
-    </Field>
+    <TextField
+      label={f[key]}
+      {hint}
+      error={errorAt(key)}
+      {optional}
+      options={choices?.map((one) => [one, one])}
+      rows={is === 'area' ? 3 : undefined}
+      {...is === 'secret' ? { type: 'password', autocomplete: 'new-password' } : {}}
+      bind:value={texts[key]}
+    />
   {/each}
 </FormDialog>

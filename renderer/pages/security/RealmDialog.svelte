@@ -4,8 +4,8 @@
   import { fieldErrors } from '../../../contract/api/problem-schema.ts'
   import { getConsole } from '../../app/context.ts'
   import { kerberos as k, policy as p } from '../../messages/security.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { listFrom } from './policy.ts'
 
   type Realm = KerberosSettings['realms'][number]
@@ -37,18 +37,8 @@
   lacking={!name.trim() || !kdcs.trim()}
 >
   {#if !before}
-    <Field label={k.realm} hint={k.realmHint}>
-      {#snippet children(control)}<input
-          {...control}
-          bind:value={name}
-          autocapitalize="characters"
-        />{/snippet}
-    </Field>
+    <TextField label={k.realm} hint={k.realmHint} bind:value={name} />
   {/if}
-  <Field label={k.servers} hint={k.serversHint}>
-    {#snippet children(control)}<input {...control} bind:value={kdcs} autocapitalize="none" />{/snippet}
-  </Field>
-  <Field label={k.domains} hint={k.domainsHint} optional>
-    {#snippet children(control)}<input {...control} bind:value={domains} autocapitalize="none" />{/snippet}
-  </Field>
+  <TextField label={k.servers} hint={k.serversHint} bind:value={kdcs} />
+  <TextField label={k.domains} hint={k.domainsHint} optional bind:value={domains} />
 </FormDialog>

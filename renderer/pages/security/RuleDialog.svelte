@@ -6,6 +6,7 @@
   import { policy as p, policyHints, policyKinds, t } from '../../messages/security.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import {
     isNamed,
     listFrom,
@@ -54,16 +55,12 @@
     </Field>
   {/if}
   {#if isNamed(kind)}
-    <Field label={policyKinds[kind]} hint={policyHints[kind]}>
-      {#snippet children(control)}<input {...control} bind:value={what} autocapitalize="none" />{/snippet}
-    </Field>
+    <TextField label={policyKinds[kind]} hint={policyHints[kind]} bind:value={what} />
   {/if}
   {#if kind === 'mount'}
     <label><input type="checkbox" bind:checked={readOnly} />{p.readOnly}</label>
   {/if}
-  <Field label={t.appliesTo} hint={t.appliesToHint}>
-    {#snippet children(control)}<input {...control} bind:value={subjects} autocapitalize="none" />{/snippet}
-  </Field>
+  <TextField label={t.appliesTo} hint={t.appliesToHint} bind:value={subjects} />
   {#if kind === 'root'}<p>{p.rootWarning}</p>{/if}
 </FormDialog>
 

@@ -16,9 +16,9 @@
   type Agent = Upgrade['nodes'][number]
   const { upgrade }: { upgrade: Upgrade } = $props()
   const columns: Column<Agent>[] = [
-    { key: 'name', title: words.node, cell: name, by: (agent) => agent.name, link: true },
+    { key: 'name', title: words.node, text: (agent) => agent.name, by: (agent) => agent.name, link: true },
     { key: 'version', title: t.currentVersion, cell: version, by: (agent) => agent.version },
-    { key: 'before', title: t.previousVersion, cell: before },
+    { key: 'before', title: t.previousVersion, text: (agent) => agent.before ?? unknown },
     { key: 'state', title: t.upgrade, cell: state, grow: true },
   ]
   const looks = {
@@ -28,9 +28,7 @@
   } as const
 </script>
 
-{#snippet name(agent: Agent)}{agent.name}{/snippet}
 {#snippet version(agent: Agent)}{agent.version ?? t.notReported}{/snippet}
-{#snippet before(agent: Agent)}{agent.before ?? unknown}{/snippet}
 {#snippet state({ state: at, by_itself }: Agent)}
   {#if at}<Badge {...looks[at]}>{t[at]}</Badge>{/if}
   {#if !by_itself && at !== 'done'}<Badge tone="warn" icon={Hand} title={t.manualHint}>{t.manual}</Badge>{/if}

@@ -36,7 +36,7 @@
 </script>
 
 <Card title={t.backup}>
-  <div class="lines">
+  <div class="stack">
     <p>{t.description}</p>
     {#if last.value}
       <p>
@@ -51,10 +51,6 @@
 {#if taking}<BackupDialog close={closed} />{/if}
 
 <style>
-  .lines {
-    display: grid;
-    gap: 0.75rem;
-  }
   .warn {
     color: var(--warn);
   }

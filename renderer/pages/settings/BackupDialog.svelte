@@ -2,9 +2,9 @@
   import { shortestPassphrase } from '../../../contract/cluster/passphrase.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/backup.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import { save } from '../../ui/save.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   const { close }: { close: () => void } = $props()
   const { api, notices, login } = getConsole()
@@ -34,14 +34,18 @@
   lacking={passphrase.length < shortestPassphrase || again !== passphrase}
 >
   <p>{t.description}</p>
-  <Field label={t.passphrase} hint={t.passphraseHint(shortestPassphrase)}>
-    {#snippet children(control)}
-      <input {...control} type="password" autocomplete="new-password" bind:value={passphrase} />
-    {/snippet}
-  </Field>
-  <Field label={t.confirmPassphrase} error={differs ? t.mismatch : undefined}>
-    {#snippet children(control)}
-      <input {...control} type="password" autocomplete="new-password" bind:value={again} />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.passphrase}
+    hint={t.passphraseHint(shortestPassphrase)}
+    type="password"
+    autocomplete="new-password"
+    bind:value={passphrase}
+  />
+  <TextField
+    label={t.confirmPassphrase}
+    error={differs ? t.mismatch : undefined}
+    type="password"
+    autocomplete="new-password"
+    bind:value={again}
+  />
 </FormDialog>

@@ -4,6 +4,7 @@
   import { t } from '../../messages/backup.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { close }: { close: () => void } = $props()
   const { api } = getConsole()
@@ -18,14 +19,21 @@
 </script>
 
 <FormDialog title={t.backUpToStorage} {save} {close} lacking={!form.url || !again || differs}>
-  <Field label={t.destination} at="/url">
-    {#snippet children(control)}
-      <input {...control} class="mono" bind:value={form.url} placeholder="s3://BUCKET/backups" />
-    {/snippet}
-  </Field>
-  <Field label={t.schedule} at="/cron" optional hint={t.scheduleHint(time_zone)}>
-    {#snippet children(control)}<input {...control} class="mono" bind:value={form.cron} />{/snippet}
-  </Field>
+  <TextField
+    label={t.destination}
+    at="/url"
+    class="mono"
+    bind:value={form.url}
+    example="s3://BUCKET/backups"
+  />
+  <TextField
+    label={t.schedule}
+    at="/cron"
+    optional
+    hint={t.scheduleHint(time_zone)}
+    class="mono"
+    bind:value={form.cron}
+  />
   <Field label={t.retain} at="/retain">
     {#snippet children(control)}<input
         {...control}
@@ -34,14 +42,19 @@
         bind:value={form.retain}
       />{/snippet}
   </Field>
-  <Field label={t.passphrase} at="/passphrase" hint={t.storedPassphraseHint(shortestPassphrase)}>
-    {#snippet children(control)}
-      <input {...control} type="password" autocomplete="new-password" bind:value={form.passphrase} />
-    {/snippet}
-  </Field>
-  <Field label={t.confirmPassphrase} error={again && differs ? t.mismatch : undefined}>
-    {#snippet children(control)}
-      <input {...control} type="password" autocomplete="new-password" bind:value={again} />
-    {/snippet}
-  </Field>
+  <TextField
+    label={t.passphrase}
+    at="/passphrase"
+    hint={t.storedPassphraseHint(shortestPassphrase)}
+    type="password"
+    autocomplete="new-password"
+    bind:value={form.passphrase}
+  />
+  <TextField
+    label={t.confirmPassphrase}
+    error={again && differs ? t.mismatch : undefined}
+    type="password"
+    autocomplete="new-password"
+    bind:value={again}
+  />
 </FormDialog>

@@ -50,7 +50,7 @@
 {/snippet}
 {#snippet api()}<a href={urlOf(routes['openapi.get'], {})} target="_blank">{t.openApi}</a>{/snippet}
 
-<div class="columns">
+<div class="auto-grid" style:--column="24rem">
   <Appearance />
   <Account />
   <Card title={t.aboutCluster}>
@@ -64,11 +64,6 @@
 </div>
 
 <style>
-  .columns {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(24rem, 100%), 1fr));
-    gap: var(--gap);
-  }
   .whole {
     grid-column: 1 / -1;
   }

@@ -5,7 +5,6 @@
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import Card from '../../ui/Card.svelte'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import { fingerprint } from '../login/fingerprint.ts'
 
@@ -37,7 +36,7 @@
 </script>
 
 <Card title={t.ca}>
-  <div class="lines">
+  <div class="stack">
     <p>{t.caHint}</p>
     {#if reading.value}
       <p>{t.fingerprint} <code>{fingerprint(reading.value.ca_sha256)}</code></p>
@@ -62,12 +61,11 @@
           />
         {/if}
       </div>
-    {:else if reading.problem}<ProblemView problem={reading.problem} />
-    {:else}<Loading what={t.loadingCa} />{/if}
+    {:else}<Loading problem={reading.problem} />{/if}
   </div>
 </Card>
 <Card title={t.key}>
-  <div class="lines">
+  <div class="stack">
     <p>{t.keyHint}</p>
     <div>
       <ConfirmButton
@@ -81,10 +79,6 @@
 </Card>
 
 <style>
-  .lines {
-    display: grid;
-    gap: 0.75rem;
-  }
   code {
     overflow-wrap: anywhere;
   }

@@ -3,8 +3,8 @@
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/settings.ts'
   import { t as words } from '../../messages/login.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   const { close }: { close: () => void } = $props()
   const { notices, login } = getConsole()
@@ -33,19 +33,20 @@
   verb={words.setPassword}
   lacking={!old || chosen.length < 10 || again !== chosen}
 >
-  <Field label={t.currentPassword}>
-    {#snippet children(control)}
-      <input {...control} type="password" autocomplete="current-password" bind:value={old} />
-    {/snippet}
-  </Field>
-  <Field label={words.newPassword} hint={words.atLeast} error={short ? words.tooShort : undefined}>
-    {#snippet children(control)}
-      <input {...control} type="password" autocomplete="new-password" bind:value={chosen} />
-    {/snippet}
-  </Field>
-  <Field label={words.confirmPassword} error={differs ? words.mismatch : undefined}>
-    {#snippet children(control)}
-      <input {...control} type="password" autocomplete="new-password" bind:value={again} />
-    {/snippet}
-  </Field>
+  <TextField label={t.currentPassword} type="password" autocomplete="current-password" bind:value={old} />
+  <TextField
+    label={words.newPassword}
+    hint={words.atLeast}
+    error={short ? words.tooShort : undefined}
+    type="password"
+    autocomplete="new-password"
+    bind:value={chosen}
+  />
+  <TextField
+    label={words.confirmPassword}
+    error={differs ? words.mismatch : undefined}
+    type="password"
+    autocomplete="new-password"
+    bind:value={again}
+  />
 </FormDialog>

@@ -4,16 +4,8 @@
   import FullBackups from './FullBackups.svelte'
 </script>
 
-<div class="column">
+<div class="stack">
   <Backup />
   <FullBackups />
   <KeyRotation />
 </div>
-
-<style>
-  .column {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr);
-    gap: 1rem;
-  }
-</style>

@@ -10,6 +10,7 @@
   import { Reading } from '../../ui/read.svelte.ts'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
+  import ImportRelease from './ImportRelease.svelte'
 
   const { upgrade, changed }: { upgrade: Upgrade | undefined; changed: () => void } = $props()
   const { api, notices } = getConsole()
@@ -17,10 +18,9 @@
   const columns: Column<Release>[] = [
     { key: 'version', title: t.version, cell: version },
     { key: 'follows', title: t.upgradesFrom, cell: follows, wideOnly: true },
-    { key: 'size', title: words.size, cell: size, end: true },
-    { key: 'copies', title: t.replicas, cell: copies, end: true, wideOnly: true },
+    { key: 'size', title: words.size, text: (release) => bytes(release.bytes), end: true },
+    { key: 'copies', title: t.replicas, text: (release) => release.copies, end: true, wideOnly: true },
     { key: 'imported', title: t.importedAt, cell: imported, grow: true },
-    { key: 'start', title: t.start, cell: start, quiet: true, end: true },
   ]
   const busy = $derived(upgrade?.state === 'running' || upgrade?.state === 'paused')
   const runsEverywhere = (version: string) => upgrade?.nodes.every((node) => node.version === version)
@@ -36,14 +36,12 @@
 
 {#snippet version(release: Release)}<b>{release.version}</b>{/snippet}
 {#snippet follows({ upgrades_from }: Release)}{t.andNewer(upgrades_from)}{/snippet}
-{#snippet size(release: Release)}{bytes(release.bytes)}{/snippet}
-{#snippet copies(release: Release)}{release.copies}{/snippet}
 {#snippet imported({ imported_at, imported_by }: Release)}
   <Time at={imported_at} relative />
-  <span class="quiet">{t.importedBy(imported_by.replace(/^user:/, ''))}</span>
+  <span class="muted">{t.importedBy(imported_by.replace(/^user:/, ''))}</span>
 {/snippet}
-{#snippet start(release: Release)}
-  {#if runsEverywhere(release.version)}<span class="quiet">{t.runsEverywhere}</span>
+{#snippet actions(release: Release)}
+  {#if runsEverywhere(release.version)}<span class="muted">{t.runsEverywhere}</span>
   {:else if !busy && isNewer(release.version)}
     <ConfirmButton
       kind="primary"
@@ -59,7 +57,6 @@
 <List
   label={t.releases}
   {reading}
-  what={t.loadingReleases}
   {columns}
   key={(release) => release.version}
   hint={t.releasesHint}
@@ -67,10 +64,8 @@
   command="submarine upgrade import submarine-release-VERSION.tar"
   icon={Package}
   follows="release"
-/>
-
-<style>
-  .quiet {
-    color: var(--text-3);
-  }
-</style>
+  create={t.importRelease}
+  {actions}
+>
+  {#snippet form(close)}<ImportRelease {close} />{/snippet}
+</List>

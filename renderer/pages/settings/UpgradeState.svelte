@@ -41,7 +41,7 @@
 </script>
 
 <Card {title}>
-  <div class="lines">
+  <div class="stack">
     {#if isOpen}
       <Meter label={t.agents} value={done / concerned.length} text={t.doneOf(done, concerned.length)} />
       <p class={{ bad: upgrade.state === 'failed' }} role={upgrade.state === 'failed' ? 'alert' : 'status'}>
@@ -57,7 +57,7 @@
       </p>
     {/if}
     {#if upgrade.state !== 'none'}
-      <div class="buttons">
+      <div class="toolbar">
         {#if upgrade.state === 'running'}
           <Button icon={Pause} {busy} onclick={() => void act('upgrade.pause', t.paused, t.notPaused)}
             >{t.pause}</Button
@@ -74,7 +74,7 @@
             effect={t.rollBackEffect}
             act={() => act('upgrade.rollback', t.rollingBack, t.notRolledBack)}
           />
-        {:else}<p class="quiet">
+        {:else}<p class="muted">
             {t.cannotRollBack(localized({ message: upgrade.no_way_back, text: upgrade.no_way_back_text }))}
           </p>{/if}
       </div>
@@ -83,20 +83,7 @@
 </Card>
 
 <style>
-  .lines {
-    display: grid;
-    gap: 0.75rem;
-  }
-  .buttons {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: center;
-    gap: 0.5rem;
-  }
   .bad {
     color: var(--bad);
-  }
-  .quiet {
-    color: var(--text-3);
   }
 </style>

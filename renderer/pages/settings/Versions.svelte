@@ -1,10 +1,8 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { getConsole } from '../../app/context.ts'
-  import { t } from '../../messages/upgrade.ts'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
-  import { Reading } from '../../ui/read.svelte.ts'
+  import { poll, Reading } from '../../ui/read.svelte.ts'
   import AgentVersions from './AgentVersions.svelte'
   import Releases from './Releases.svelte'
   import UpgradeState from './UpgradeState.svelte'
@@ -20,26 +18,14 @@
     void newest
     untrack(refresh)
   })
-  $effect(() => {
-    if (upgrade?.state !== 'running') return
-    const timer = setInterval(refresh, 2000)
-    return () => clearInterval(timer)
-  })
+  const isRunning = $derived(upgrade?.state === 'running')
+  $effect(() => (isRunning ? poll(reading, 2000) : undefined))
 </script>
 
-<div class="column">
+<div class="stack">
   {#if upgrade}
     <UpgradeState {upgrade} changed={refresh} />
     <AgentVersions {upgrade} />
-  {:else if reading.problem}<ProblemView problem={reading.problem} />
-  {:else}<Loading what={t.loadingVersions} />{/if}
+  {:else}<Loading problem={reading.problem} />{/if}
   <Releases {upgrade} changed={refresh} />
 </div>
-
-<style>
-  .column {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr);
-    gap: 1rem;
-  }
-</style>

@@ -5,8 +5,8 @@
   import { levels as levelWords, t, visibilities as seenBy } from '../../messages/sharing.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
-  import Dialog from '../../ui/Dialog.svelte'
   import Field from '../../ui/Field.svelte'
+  import FormDialog from '../../ui/FormDialog.svelte'
   import { withoutShare, withShare } from './sharing.ts'
 
   interface Props {
@@ -28,8 +28,6 @@
   let kind = $state<'user' | 'team'>('user')
   let added = $state('')
   let level = $state<Level>(untrack(() => levels[0] ?? 'read'))
-  let busy = $state(false)
-  let problem = $state<string>()
   const seen = $derived(visibilities.filter((one) => one !== 'team' || team !== null))
 
   function add() {
@@ -37,68 +35,52 @@
     added = ''
   }
 
-  async function done() {
+  function done() {
     if (added.trim()) add()
-    busy = true
-    problem = await save({ visibility, shares: [...shares] })
-    busy = false
-    if (problem === undefined) close()
+    return save({ visibility, shares: [...shares] })
   }
 </script>
 
-<Dialog open title={t.shareOne(name)} {close}>
-  <div class="fields">
-    {#if visible}
-      <Field label={t.visibility}>
-        {#snippet children(control)}
-          <select {...control} bind:value={visibility}>
-            {#each seen as one (one)}<option value={one}>{seenBy[one]}</option>{/each}
-          </select>
-        {/snippet}
-      </Field>
-    {/if}
-    <ul aria-label={t.sharedWith}>
-      {#each shares as share (share.with)}
-        <li>
-          <span>{share.with.replace(':', ' ')}</span>
-          <span>{levelWords[share.level]}</span>
-          <Button
-            small
-            label={t.stopSharing(share.with)}
-            onclick={() => (shares = withoutShare(shares, share.with))}>{t.remove}</Button
-          >
-        </li>
-      {:else}<li>{t.noShares}</li>{/each}
-    </ul>
-    <div class="add">
-      <select aria-label={t.userOrTeam} bind:value={kind}>
-        <option value="user">{t.userOption}</option>
-        <option value="team">{t.teamOption}</option>
-      </select>
-      <input aria-label={words.name} placeholder={t.name} autocapitalize="none" bind:value={added} />
-      <select aria-label={t.accessLevel} bind:value={level}>
-        {#each levels as one (one)}<option value={one}>{levelWords[one]}</option>{/each}
-      </select>
-      <Button disabled={!added.trim()} onclick={add}>{words.add}</Button>
-    </div>
-    {#if problem}<p class="wrong" role="alert">{problem}</p>{/if}
+<FormDialog title={t.shareOne(name)} verb={t.share} {close} save={done}>
+  {#if visible}
+    <Field label={t.visibility}>
+      {#snippet children(control)}
+        <select {...control} bind:value={visibility}>
+          {#each seen as one (one)}<option value={one}>{seenBy[one]}</option>{/each}
+        </select>
+      {/snippet}
+    </Field>
+  {/if}
+  <ul aria-label={t.sharedWith}>
+    {#each shares as share (share.with)}
+      <li>
+        <span>{share.with.replace(':', ' ')}</span>
+        <span>{levelWords[share.level]}</span>
+        <Button
+          small
+          label={t.stopSharing(share.with)}
+          onclick={() => (shares = withoutShare(shares, share.with))}>{words.remove}</Button
+        >
+      </li>
+    {:else}<li>{t.noShares}</li>{/each}
+  </ul>
+  <div class="add">
+    <select aria-label={t.userOrTeam} bind:value={kind}>
+      <option value="user">{words.user}</option>
+      <option value="team">{words.team}</option>
+    </select>
+    <input aria-label={words.name} placeholder={words.name} autocapitalize="none" bind:value={added} />
+    <select aria-label={t.accessLevel} bind:value={level}>
+      {#each levels as one (one)}<option value={one}>{levelWords[one]}</option>{/each}
+    </select>
+    <Button disabled={!added.trim()} onclick={add}>{words.add}</Button>
   </div>
-  {#snippet actions()}
-    <Button onclick={close}>{words.cancel}</Button>
-    <Button kind="primary" {busy} onclick={() => void done()}>{t.share}</Button>
-  {/snippet}
-</Dialog>
+</FormDialog>
 
 <style>
-  .fields,
   ul {
     display: grid;
     gap: 0.5rem;
-  }
-  ul {
-    margin: 0;
-    padding: 0;
-    list-style: none;
   }
   li {
     display: grid;
@@ -111,9 +93,5 @@
     display: grid;
     grid-template-columns: auto minmax(4rem, 1fr) auto auto;
     gap: 0.375rem;
-  }
-  .wrong {
-    color: var(--bad);
-    font-size: var(--size-s);
   }
 </style>

@@ -45,7 +45,7 @@
       </select>
     {/if}
     {#await loading}
-      <Loading what={t.terminal} />
+      <Loading />
     {:then { default: TerminalPane }}
       {#key `${task.id} ${task.attempt}`}
         <TerminalPane

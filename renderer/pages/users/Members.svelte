@@ -64,9 +64,6 @@
   ul {
     display: grid;
     gap: 0.375rem;
-    margin: 0;
-    padding: 0;
-    list-style: none;
   }
   li {
     display: grid;

@@ -1,8 +1,8 @@
 <script lang="ts">
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
   import { scopesFrom } from './users.ts'
 
   const { made, close }: { made: (token: string) => void; close: () => void } = $props()
@@ -25,13 +25,7 @@
 </script>
 
 <FormDialog title={t.newToken} {close} {save} verb={t.createToken} lacking={!name || badDays !== undefined}>
-  <Field label={t.tokenName} at="/name" hint={t.tokenNameHint}>
-    {#snippet children(control)}<input {...control} bind:value={name} />{/snippet}
-  </Field>
-  <Field label={t.scopes} at="/scopes" hint={t.scopesHint}>
-    {#snippet children(control)}<input {...control} bind:value={scopes} autocapitalize="none" />{/snippet}
-  </Field>
-  <Field label={t.days} at="/days" error={badDays}>
-    {#snippet children(control)}<input {...control} inputmode="numeric" bind:value={days} />{/snippet}
-  </Field>
+  <TextField label={t.tokenName} at="/name" hint={t.tokenNameHint} bind:value={name} />
+  <TextField label={t.scopes} at="/scopes" hint={t.scopesHint} bind:value={scopes} />
+  <TextField label={t.days} at="/days" error={badDays} inputmode="numeric" bind:value={days} />
 </FormDialog>

@@ -2,31 +2,27 @@
   import type { User } from '../../../contract/cluster/users.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Confirm from '../../ui/Confirm.svelte'
 
   interface Props {
     user: User
-    edit: () => void
     /** A new one-time password. */
     made: (password: string) => void
     changed: () => void
   }
-  const { user, edit, made, changed }: Props = $props()
+  const { user, made, changed }: Props = $props()
   const { api, notices, login } = getConsole()
-  let asked = $state<'reset' | 'disable' | 'delete'>()
+  let asked = $state<'reset' | 'disable'>()
   const params = $derived({ user: user.name })
   const questions = {
     reset: { verb: t.resetPassword, title: t.resetTitle, text: t.resetEffect },
     disable: { verb: t.disable, title: t.disableTitle, text: t.disableEffect },
-    delete: { verb: words.delete, title: t.deleteTitle, text: t.deleteEffect },
   } as const
 
-  async function run(what: 'reset' | 'disable' | 'enable' | 'delete') {
+  async function run(what: 'reset' | 'disable' | 'enable') {
     try {
       if (what === 'reset') made((await api.call('users.reset_password', { params })).one_time_password)
-      else if (what === 'delete') await api.call('users.delete', { params })
       else await api.call('users.edit', { params, body: { disabled: what === 'disable' } })
     } catch (error) {
       notices.bad(t.notChanged(user.name), error)
@@ -35,26 +31,18 @@
   }
 </script>
 
-<div class="actions">
-  <Button small label={`${t.edit} ${user.name}`} onclick={edit}>{t.edit}</Button>
-  {#if user.name !== login.user}
-    {#if !user.source || user.source === 'local'}
-      <Button small label={t.resetOf(user.name)} onclick={() => (asked = 'reset')}>
-        {t.resetPassword}
-      </Button>
-    {/if}
-    {#if user.disabled}
-      <Button small label={`${t.enable} ${user.name}`} onclick={() => void run('enable')}>{t.enable}</Button>
-    {:else}
-      <Button small label={`${t.disable} ${user.name}`} onclick={() => (asked = 'disable')}
-        >{t.disable}</Button
-      >
-    {/if}
-    <Button small kind="danger" label={`${words.delete} ${user.name}`} onclick={() => (asked = 'delete')}
-      >{words.delete}</Button
-    >
+{#if user.name !== login.user}
+  {#if !user.source || user.source === 'local'}
+    <Button small label={t.resetOf(user.name)} onclick={() => (asked = 'reset')}>
+      {t.resetPassword}
+    </Button>
   {/if}
-</div>
+  {#if user.disabled}
+    <Button small label={`${t.enable} ${user.name}`} onclick={() => void run('enable')}>{t.enable}</Button>
+  {:else}
+    <Button small label={`${t.disable} ${user.name}`} onclick={() => (asked = 'disable')}>{t.disable}</Button>
+  {/if}
+{/if}
 {#if asked}
   {@const { verb, title, text } = questions[asked]}
   <Confirm
@@ -69,11 +57,3 @@
     {text}
   </Confirm>
 {/if}
-
-<style>
-  .actions {
-    display: flex;
-    justify-content: flex-end;
-    gap: 0.375rem;
-  }
-</style>

@@ -4,9 +4,10 @@
   import { roles } from '../../../contract/api/permission.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/users.ts'
-  import { roles as roleWords, words } from '../../messages/words.ts'
+  import { roles as roleWords } from '../../messages/words.ts'
   import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
+  import TextField from '../../ui/TextField.svelte'
 
   interface Props {
     /** undefined: a new one. */
@@ -44,24 +45,12 @@
   }
 </script>
 
-<FormDialog
-  title={before ? t.editUser(before.name) : t.newUser}
-  {close}
-  {save}
-  verb={before ? words.save : t.create}
-  lacking={!name || hasBadGid}
->
+<FormDialog title={before ? t.editUser(before.name) : t.newUser} {close} {save} lacking={!name || hasBadGid}>
   {#if !before}
-    <Field label={t.userName} at="/name" hint={t.userNameHint}>
-      {#snippet children(control)}<input {...control} bind:value={name} autocapitalize="none" />{/snippet}
-    </Field>
+    <TextField label={t.userName} at="/name" hint={t.userNameHint} bind:value={name} />
   {/if}
-  <Field label={t.displayName} at="/display_name" optional>
-    {#snippet children(control)}<input {...control} bind:value={display} />{/snippet}
-  </Field>
-  <Field label={t.email} at="/email" optional>
-    {#snippet children(control)}<input {...control} bind:value={email} type="email" />{/snippet}
-  </Field>
+  <TextField label={t.displayName} at="/display_name" optional bind:value={display} />
+  <TextField label={t.email} at="/email" optional bind:value={email} type="email" />
   <Field label={t.role} hint={t.roleHint}>
     {#snippet children(control)}
       <select {...control} bind:value={role}>
@@ -69,7 +58,12 @@
       </select>
     {/snippet}
   </Field>
-  <Field label={t.gids} at="/groups" optional hint={t.gidsHint} error={hasBadGid ? t.gidsInvalid : undefined}>
-    {#snippet children(control)}<input {...control} bind:value={gids} autocomplete="off" />{/snippet}
-  </Field>
+  <TextField
+    label={t.gids}
+    at="/groups"
+    optional
+    hint={t.gidsHint}
+    error={hasBadGid ? t.gidsInvalid : undefined}
+    bind:value={gids}
+  />
 </FormDialog>

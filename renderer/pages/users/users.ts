@@ -1,11 +1,9 @@
 import type { Team, Token, User } from '../../../contract/cluster/users.ts'
 import { t } from '../../messages/users.ts'
 
-export const isAdmin = (me: User | undefined): boolean => me?.role === 'admin'
-
 /** Returns whether the user can manage the team's members. */
 export const canManageTeam = (me: User | undefined, team: Team): boolean =>
-  isAdmin(me) || team.members.some(({ user, role }) => user === me?.name && role === 'admin')
+  me?.role === 'admin' || team.members.some(({ user, role }) => user === me?.name && role === 'admin')
 
 /** Returns the status badge of a user. */
 export function accountState({ disabled, must_change }: User): {

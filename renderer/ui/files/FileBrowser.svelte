@@ -83,7 +83,7 @@
     </ProblemView>
   {/if}
   {#if !view}
-    {#if !reading.problem}<Loading what={t.files} />{/if}
+    {#if !reading.problem}<Loading />{/if}
   {:else if view.file}
     <FilePreview file={view.file} {source} />
   {:else if hasFiles}

@@ -6,7 +6,6 @@
   import EmptyState from '../EmptyState.svelte'
   import { bytes, short } from '../format.ts'
   import Loading from '../Loading.svelte'
-  import ProblemView from '../ProblemView.svelte'
   import { Reading } from '../read.svelte.ts'
   import Time from '../Time.svelte'
   import { previewLimits, previewOf, previewOfTable } from './preview.ts'
@@ -40,8 +39,7 @@
     </span>
   {/if}
 </p>
-{#if reading.problem}<ProblemView problem={reading.problem} />
-{:else if !preview}<Loading what={t.preview} />
+{#if reading.problem || !preview}<Loading problem={reading.problem} />
 {:else if preview.kind === 'text' || preview.kind === 'table'}
   <!-- A scrolling region must be reachable with the keyboard. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->

@@ -42,7 +42,7 @@ export class Shell {
   async settled(heading?: string): Promise<void> {
     await this.page.getByRole('heading', heading ? { name: heading, exact: true } : { level: 1 }).waitFor()
     await this.page.getByRole('contentinfo').getByText('Live', { exact: true }).waitFor()
-    const reading = this.page.locator('main [role="status"]', { hasText: /^Loading / })
+    const reading = this.page.locator('main [role="status"]', { hasText: /^Loading/ })
     await reading.first().waitFor({ state: 'detached' })
   }
 

@@ -2,11 +2,11 @@
   import { onMount } from 'svelte'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/queue.ts'
-  import Field from '../../ui/Field.svelte'
   import FormDialog from '../../ui/FormDialog.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
-  import { parseLimit } from './queue.ts'
+  import TextField from '../../ui/TextField.svelte'
+  import { parseLimit } from '../queue/queue.ts'
   import { modelPrices, priceLines } from './usage.ts'
 
   const { close }: { close: () => void } = $props()
@@ -54,28 +54,16 @@
 <FormDialog title={t.hourlyPrices} {close} {save} {lacking}>
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
   <p>{t.pricesHint}</p>
-  <Field label={t.currency} at="/currency">
-    {#snippet children(control)}<input {...control} bind:value={currency} placeholder="EUR" />{/snippet}
-  </Field>
-  <Field label={t.perGpu} at="/gpu" error={wrong(gpu)} hint={t.perGpuHint}>
-    {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={gpu} />{/snippet}
-  </Field>
-  <Field
+  <TextField label={t.currency} at="/currency"  bind:value={currency} example="EUR"  />
+  <TextField label={t.perGpu} at="/gpu" error={wrong(gpu)} hint={t.perGpuHint}  inputmode="decimal" bind:value={gpu}  />
+  <TextField
     label={t.gpuModels}
     at="/gpu_models"
     optional
     hint={t.gpuModelsHint}
     error={'wrong' in byModel ? t.invalidPrice(byModel.wrong) : undefined}
-  >
-    {#snippet children(control)}
-      <textarea {...control} rows="3" bind:value={models} spellcheck="false" placeholder="A100=1.50"
-      ></textarea>
-    {/snippet}
-  </Field>
-  <Field label={t.perCpu} at="/cpu" error={wrong(cpu)}>
-    {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={cpu} />{/snippet}
-  </Field>
-  <Field label={t.perGib} at="/memory_gib" error={wrong(memory)}>
-    {#snippet children(control)}<input {...control} inputmode="decimal" bind:value={memory} />{/snippet}
-  </Field>
+    rows={3} bind:value={models}  example="A100=1.50"
+       />
+  <TextField label={t.perCpu} at="/cpu" error={wrong(cpu)}  inputmode="decimal" bind:value={cpu}  />
+  <TextField label={t.perGib} at="/memory_gib" error={wrong(memory)}  inputmode="decimal" bind:value={memory}  />
 </FormDialog>

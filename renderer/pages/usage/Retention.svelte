@@ -9,7 +9,6 @@
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
-  import Field from '../../ui/Field.svelte'
   import { bytes, timeSpan } from '../../ui/format.ts'
   import FormDialog from '../../ui/FormDialog.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
@@ -17,13 +16,14 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import { bytesText } from '../../../contract/workload/spec-to-input.ts'
+  import TextField from '../../ui/TextField.svelte'
 
   const { api, login } = getConsole()
   const reading = new Reading(() => api.call('retention.get', { query: {} }))
   void reading.refresh()
   const limits = ['max_age', 'max_size'] as const
   const columns: Column<RetentionKind>[] = [
-    { key: 'kind', title: t.category, cell: name, grow: true },
+    { key: 'kind', title: t.category, text: (kind) => dataNames[kind], grow: true },
     ...limits.map((key) => ({ key, title: t[key], cell: limit, end: true })),
     ...(login.may('retention.set') ? [{ key: 'edit', title: words.edit, cell: action, quiet: true }] : []),
   ]
@@ -54,7 +54,6 @@
   }
 </script>
 
-{#snippet name(kind: RetentionKind)}{dataNames[kind]}{/snippet}
 {#snippet limit(kind: RetentionKind, key: string)}
   {@const value = reading.value?.[kind][key as 'max_age' | 'max_size']}
   {value ? (key === 'max_age' ? timeSpan : bytes)(value) : t.unlimited}
@@ -75,9 +74,7 @@
     close={() => (editing = undefined)}
   >
     {#each limits as key (key)}
-      <Field label={t[key]} hint={t[`${key}_hint`]} at="/{editing}/{key}" optional>
-        {#snippet children(control)}<input {...control} bind:value={form[key]} autocomplete="off" />{/snippet}
-      </Field>
+      <TextField label={t[key]} hint={t[`${key}_hint`]} at="/{editing}/{key}" optional  bind:value={form[key]}   />
     {/each}
     {#if preview && isPreviewed}
       <div role="status">

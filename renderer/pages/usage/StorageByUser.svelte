@@ -61,7 +61,7 @@
       rows={reading.value}
       {columns}
       key={(row) => row.user}
-      href={({ user }) => href('queue', undefined, { tab: 'storage', user })}
+      href={({ user }) => href('usage', undefined, { tab: 'storage', user })}
     />
   </Card>
 {/if}

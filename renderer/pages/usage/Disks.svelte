@@ -6,7 +6,6 @@
   import Card from '../../ui/Card.svelte'
   import { bytes } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
@@ -36,8 +35,7 @@
 
 <p>{login.may('quotas.put') ? t.allData : t.ownData}</p>
 <div class="cards">
-  {#if reading.problem}<ProblemView problem={reading.problem} />
-  {:else if !reading.value}<Loading what={t.loading} />
+  {#if reading.problem || !reading.value}<Loading problem={reading.problem} />
   {:else}
     {#each diskGroups as group (group)}
       {@const label = t.by(titles[group])}

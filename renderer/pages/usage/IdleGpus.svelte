@@ -10,14 +10,14 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import { canStop, stopAll, stopEffect } from '../experiments/actions.ts'
-  import { type Idle, idleWork } from './queue.ts'
+  import { type Idle, idleWork } from '../queue/queue.ts'
 
   const shell = getConsole()
   const rows = $derived(idleWork(shell.cluster.experiments))
   const columns: Column<Idle>[] = [
     { key: 'name', title: words.experiment, cell: name, link: true, grow: true },
     { key: 'owner', title: words.owner, cell: owner, by: ({ experiment }) => experiment.owner },
-    { key: 'gpus', title: t.heldGpus, cell: gpus, by: (row) => row.gpus, end: true },
+    { key: 'gpus', title: t.heldGpus, text: (row) => row.gpus, by: (row) => row.gpus, end: true },
     { key: 'since', title: t.idleFor, cell: since, by: (row) => -Date.parse(row.since), end: true },
     { key: 'do', title: experiments.stop, cell: stop, quiet: true, end: true },
   ]
@@ -25,7 +25,6 @@
 
 {#snippet name({ experiment }: Idle)}{experiment.name}{/snippet}
 {#snippet owner({ experiment }: Idle)}{experiment.owner}{/snippet}
-{#snippet gpus(row: Idle)}{row.gpus}{/snippet}
 {#snippet since(row: Idle)}<Duration from={row.since} to={null} />{/snippet}
 {#snippet stop({ experiment }: Idle)}
   {#if canStop(shell.login, experiment)}

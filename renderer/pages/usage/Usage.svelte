@@ -124,7 +124,7 @@
     <p>
       {t.usageNote(reading.value.from, reading.value.to)}
     </p>
-  {:else if !reading.problem}<Loading what={t.loadingUsage} />{/if}
+  {:else if !reading.problem}<Loading />{/if}
 </Card>
 {#if pricing}
   <PricesDialog

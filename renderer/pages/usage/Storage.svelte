@@ -11,7 +11,6 @@
   import { bytes, share } from '../../ui/format.ts'
   import Loading from '../../ui/Loading.svelte'
   import Meter from '../../ui/Meter.svelte'
-  import ProblemView from '../../ui/ProblemView.svelte'
   import { Reading } from '../../ui/read.svelte.ts'
   import Status from '../../ui/Status.svelte'
   import Table from '../../ui/Table.svelte'
@@ -29,7 +28,7 @@
   })
 
   const columns: Column<Row>[] = [
-    { key: 'name', title: words.experiment, cell: name, link: true, grow: true },
+    { key: 'name', title: words.experiment, text: (row) => row.name, link: true, grow: true },
     { key: 'state', title: words.state, cell: state },
     { key: 'created', title: words.created, cell: created, by: (row) => row.created_at, wideOnly: true },
     { key: 'outputs', title: t.outputs, cell: size, by: (row) => row.outputs, end: true },
@@ -42,14 +41,12 @@
   }
 </script>
 
-{#snippet name(row: Row)}{row.name}{/snippet}
 {#snippet state(row: Row)}<Status state={row.state} />{/snippet}
 {#snippet created(row: Row)}<Time at={row.created_at} />{/snippet}
 {#snippet size(row: Row, key: string)}{bytes(row[key as 'outputs' | 'code'])}{/snippet}
 
-<div class="tab">
-  {#if reading.problem}<ProblemView problem={reading.problem} />
-  {:else if !report}<Loading what={t.loading} />
+<div class="stack">
+  {#if reading.problem || !report}<Loading problem={reading.problem} />
   {:else}
     <Card title={t.storageOf(report.user)}>
       {#snippet aside()}
@@ -63,7 +60,7 @@
           />
         {/if}
       {/snippet}
-      <div class="usage">
+      <div class="stack">
         <Meter
           scarce
           label={t.used}
@@ -96,12 +93,6 @@
 </div>
 
 <style>
-  .tab,
-  .usage {
-    display: grid;
-    grid-template-columns: minmax(0, 1fr);
-    gap: var(--gap);
-  }
   .usage {
     max-width: 40rem;
   }
