@@ -1,39 +1,38 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { gzipSync } from 'node:zlib'
 import path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Browser, CDPSession, Page } from 'playwright'
+import type { World } from '../agent/api/testing/world.ts'
+import { serve } from '../agent/http/testing/served.ts'
 import { buildConsole } from '../cli/build-console.js'
 import { launch } from '../test/e2e/browser.ts'
-import { freePorts } from '../test/cluster/lab.ts'
+import { flood, grow, heartbeat } from './console-cluster.ts'
 import { shareOurPriority } from './priority.ts'
 import { type Row, row } from './report.ts'
 import { openUnwatched } from './unwatched.ts'
 
-const double = path.join(import.meta.dirname, '../renderer/testing/agent-double.ts')
 const dist = path.join(import.meta.dirname, '../renderer/dist')
 const linesPerSecond = 5000
 
 /**
- * The console, built anew, in Chromium, against the agent double: only the page is measured. The peer's
- * column is the goal.
+ * Measures the console in Chromium, against the agent's HTTP server with an in-memory cluster. The peer's column is
+ * the goal.
  */
 export async function consoleSpeed({ quick }: { quick: boolean }): Promise<Row[]> {
   buildConsole()
-  const [port = 0] = await freePorts(1)
-  const origin = `http://127.0.0.1:${port}`
-  const agent = spawn(process.execPath, [double, String(port)], { stdio: ['ignore', 'pipe', 'inherit'] })
-  await once(agent.stdout, 'data')
+  const served = await serve({ http: { consoleFolder: dist } })
+  const { world, origin } = served
+  const cookie = { name: 'submarine_login', value: world.logIn(), url: origin }
+  const heartbeats = setInterval(heartbeat, 1000, world)
   const browser = await launch()
   try {
-    const paints = await firstPaints(browser, origin, quick ? 2 : 5)
-    await fetch(`${origin}/double?grow=1`, { method: 'POST' })
-    const page = await signedIn(browser, origin)
+    const paints = await firstPaints(browser, cookie, quick ? 2 : 5)
+    grow(world)
+    const page = await signedIn(browser, cookie)
     const busy = await shareOfMainThread(page, origin, quick ? 5 : 20)
     const longest = await longestWhileScrolling(page, origin)
-    const lost = await linesLost(page, origin, quick ? 4 : 10)
+    const lost = await linesLost(page, world, origin, quick ? 4 : 10)
     return [
       row('shell + dashboard JS, gzip', 'kB', [await firstScript()], [200], true),
       row('first useful paint, CPU throttled 4×', 'ms', paints, [1000], true),
@@ -43,16 +42,17 @@ export async function consoleSpeed({ quick }: { quick: boolean }): Promise<Row[]
     ]
   } finally {
     await browser.close()
-    agent.kill()
+    clearInterval(heartbeats)
+    await served.close()
   }
 }
 
-const sessionCookie = (url: string) => ({ name: 'submarine_login', value: 'double', url })
+type Cookie = Record<'name' | 'value' | 'url', string>
 
-async function signedIn(browser: Browser, origin: string): Promise<Page> {
+async function signedIn(browser: Browser, cookie: Cookie): Promise<Page> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: 'en-GB' })
   context.setDefaultTimeout(120_000)
-  await context.addCookies([sessionCookie(origin)])
+  await context.addCookies([cookie])
   const page = await context.newPage()
   await shareOurPriority()
   return page
@@ -85,15 +85,15 @@ const notePaint = `(function look() {
 })()`
 
 /** When the nodes stand there, by the page's own clock, ms. */
-async function firstPaints(browser: Browser, origin: string, times: number): Promise<number[]> {
+async function firstPaints(browser: Browser, cookie: Cookie, times: number): Promise<number[]> {
   const paints: number[] = []
   for (let turn = 0; turn < times; turn++) {
-    const page = await openUnwatched(browser, [sessionCookie(origin)])
+    const page = await openUnwatched(browser, [cookie])
     await shareOurPriority()
     await page.send('Emulation.setCPUThrottlingRate', { rate: 4 })
     await page.send('Page.enable')
     await page.send('Page.addScriptToEvaluateOnNewDocument', { source: notePaint })
-    await page.send('Page.navigate', { url: origin })
+    await page.send('Page.navigate', { url: cookie.url })
     let painted: number | undefined
     while (painted === undefined) {
       await pause(200)
@@ -115,7 +115,7 @@ const busySeconds = async (cdp: CDPSession) => {
 
 async function shareOfMainThread(page: Page, origin: string, seconds: number): Promise<number> {
   await page.goto(origin)
-  await page.getByRole('link', { name: 'gpu-20' }).first().waitFor()
+  await page.getByRole('link', { name: 'host-20' }).first().waitFor()
   // What is loaded ahead of time has come.
   await page.waitForTimeout(5000)
   const cdp = await page.context().newCDPSession(page)
@@ -144,12 +144,12 @@ async function longestWhileScrolling(page: Page, origin: string): Promise<number
 }
 
 /** All that were written, less those that the page counts: kept, or let go of as older. */
-async function linesLost(page: Page, origin: string, seconds: number): Promise<number> {
-  const id = 'exp-6-load'
+async function linesLost(page: Page, world: World, origin: string, seconds: number): Promise<number> {
+  const id = 'exp-1'
   await page.goto(`${origin}/experiments/${id}?tab=log`)
   const count = page.locator('[aria-label="Log"] .count')
   await count.waitFor()
-  await fetch(`${origin}/double?flood=${linesPerSecond}&seconds=${seconds}&id=${id}`, { method: 'POST' })
+  await flood(world, id, linesPerSecond, seconds)
   const written = linesPerSecond * seconds
   const counted = async () =>
     ((await count.textContent()) ?? '')

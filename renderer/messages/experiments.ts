@@ -114,7 +114,7 @@ export const t = texts({
 
   overview: ['Overview', '概览'],
   log: ['Log', '日志'],
-  artifacts: ['Artifacts', '产物'],
+  artifacts: ['Files', '文件'],
   events: ['Events', '事件'],
   spec: ['Spec', '规格'],
   tabs: ['Experiment tabs', '实验标签页'],
@@ -203,8 +203,8 @@ export const t = texts({
   ],
   onStorage: ['On external storage', '位于外部存储'],
   replicaCount: [(copies: number) => `${copies} replicas`, (copies) => `${copies} 个副本`],
-  noFiles: ['No artifacts', '没有产物'],
-  noFilesYet: ['No artifacts yet', '暂无产物'],
+  noFiles: ['No files', '没有文件'],
+  noFilesYet: ['No files yet', '暂无产物'],
   output: [
     'Every file that a task writes to `/output` or `/code` is saved. You can browse and download the files while the task runs.',
     '任务写入 `/output` 或 `/code` 的所有文件都会被保存。任务运行期间即可浏览和下载。',

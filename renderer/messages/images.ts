@@ -57,8 +57,8 @@ export const t = texts({
     '将从集群中删除该镜像的副本和名称。Docker 中已有该镜像的节点会保留它，但其他节点无法再从集群拉取。',
   ],
   keepImage: ['Keep image', '保留镜像'],
-  removePermanently: ['Remove permanently', '永久移除'],
-  removeFromCluster: ['Remove from cluster', '从集群移除'],
+  removePermanently: ['Delete permanently', '永久删除'],
+  removeFromCluster: ['Delete from cluster', '从集群删除'],
   pullToAll: ['Pull to all nodes', '拉取到所有节点'],
   done: ['Done', '完成'],
 

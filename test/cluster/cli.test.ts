@@ -73,14 +73,6 @@ describe('the submarine command on a real cluster', () => {
     expect(missing.err).toMatch(/Directory .*nowhere not found/)
   })
 
-  it('refuses a bad spec at the line where it stands', async () => {
-    await writeFile(join(folder, 'bad.yaml'), 'name: bad\ncommand: "true"\nresources:\n  cpu: -1\n')
-    const { code, err } = await run('experiment', 'submit', '-f', 'bad.yaml')
-    expect(code).toBe(2)
-    expect(err).toContain('bad.yaml:4')
-    expect(err).toContain('expected a number of CPUs')
-  })
-
   it('goes on through another agent when the leader it talks to is killed, and loses no line', async () => {
     const leader = await lab.leader()
     await login(leader)

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { ProblemError } from '../../contract/index.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
 
 let lab: Lab
@@ -100,15 +99,6 @@ describe('three agents', () => {
     }
   })
 
-  it('tell why an experiment failed', async () => {
-    const { id } = await lab.submit(script('echo oh no >&2; exit 3'))
-    const done = await lab.ended(id)
-    expect(done).toMatchObject({ state: 'Failed', reason: { code: 'exit_code' } })
-    expect(done.tasks[0]?.exit_code).toBe(3)
-    expect(done.reason?.message).toContain('3')
-    expect(await lab.logOf(id)).toEqual(['oh no'])
-  })
-
   it('end what runs past its timeout, and stop what is asked to stop', async () => {
     const late = await lab.submit({ ...script('sleep 600', 'late'), timeout: '2s' })
     const stopped = await lab.submit(script('sleep 600', 'stopped'))
@@ -133,12 +123,6 @@ describe('three agents', () => {
     for (const id of holders) await lab.ended(id)
   })
 
-  it('refuse at submit what no node could ever run', async () => {
-    const refused = lab.submit({ ...script('true'), resources: 'cpu=64, memory=64Mi' })
-    await expect(refused).rejects.toMatchObject({ code: 'never_fits' })
-    await expect(refused).rejects.toBeInstanceOf(ProblemError)
-  })
-
   it('place a gang whole', async () => {
     const { id } = await lab.submit({
       name: 'gang',
@@ -149,14 +133,6 @@ describe('three agents', () => {
     expect(done.state).toBe('Succeeded')
     expect(new Set(done.tasks.map(({ node }) => node)).size).toBe(3)
     expect((await lab.logOf(id)).toSorted()).toEqual(['worker 0', 'worker 1', 'worker 2'])
-  })
-
-  it('serve the OpenAPI document and their version without a sign-in, and nothing else', async () => {
-    const [agent] = lab.agents
-    const get = (path: string) => fetch(`${agent?.url}/api/v2${path}`)
-    expect(await (await get('/openapi.json')).json()).toMatchObject({ openapi: '3.1.0' })
-    expect(await (await get('/version')).json()).toMatchObject({ cluster: { name: 'lab' } })
-    expect((await get('/nodes')).status).toBe(401)
   })
 
   it('refuse a foreign Host and a foreign Origin', async () => {

@@ -77,7 +77,7 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     const { unix, windows } = await installCommands(new URL(opened.page.url()).origin)
     expect(unix).toContain('--pinnedpubkey')
     await dialog.getByText(unix).waitFor()
-    await dialog.getByRole('button', { name: 'Copy install command' }).waitFor()
+    await dialog.getByRole('button', { name: 'Copy' }).first().waitFor()
     await dialog.getByRole('tab', { name: 'Windows' }).click()
     await dialog.getByText(windows).waitFor()
     expect(opened.faults).toEqual([])

@@ -115,11 +115,11 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
 
     await button(`Remove from ${third}`).click()
     await button(`Pull to ${third}`).waitFor()
-    await button('Remove from cluster').click()
+    await button('Delete from cluster').click()
     await dialog().getByRole('alert').waitFor()
     await button('Keep image').click()
-    await button('Remove from cluster').click()
-    await button('Remove permanently').click()
+    await button('Delete from cluster').click()
+    await button('Delete permanently').click()
     await row.waitFor({ state: 'detached' })
     await expect(lab.client().call('images.get', { params: { image: name } })).rejects.toMatchObject({
       code: 'not_found',

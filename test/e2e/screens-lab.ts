@@ -42,7 +42,7 @@ export async function doubleGpus(folder: string): Promise<string> {
   return folder
 }
 
-/** People, teams, rules and secrets. */
+/** Creates users and teams. */
 export async function settle(lab: Lab): Promise<void> {
   const admin = lab.client()
   const people = [
@@ -55,33 +55,6 @@ export async function settle(lab: Lab): Promise<void> {
     await admin.call('teams.put', { params: { team }, body: {} })
     await admin.call('teams.set_member', { params: { team, user: name }, body: { role: 'member' } })
   }
-  await admin.call('quotas.put', {
-    params: { subject: 'team:vision' },
-    body: { limits: { gpu: 4 }, weight: 2 },
-  })
-  const environments = [
-    ['pytorch', 'pytorch/pytorch:2.6.0-cuda12.6-cudnn9-runtime', 'PyTorch with CUDA'],
-    ['python', 'python:3.12-slim', ''],
-  ] as const
-  for (const [environment, image, description] of environments)
-    await admin.call('environments.put', {
-      params: { environment },
-      body: { 'docker-image': image, description },
-    })
-  const secrets = [
-    ['wandb-key', 'generic', ''],
-    ['team-bucket', 's3', 'Data sets of the group'],
-  ] as const
-  for (const [secret, kind, description] of secrets)
-    await admin.call('secrets.put', {
-      params: { secret },
-      body: { value: 'x'.repeat(40), kind, description },
-    })
-  const mounts = [
-    { path: '/data', read_only: true, for: ['*'] },
-    { path: '/scratch', read_only: false, for: ['team:vision'] },
-  ]
-  await admin.call('policy.set', { body: { mounts, root: ['user:ana'] } })
 }
 
 /** Submits for a person. */

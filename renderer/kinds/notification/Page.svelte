@@ -75,6 +75,6 @@
 
 <style>
   .settings {
-    margin-block: 0 1rem;
+    margin-bottom: 1rem;
   }
 </style>
