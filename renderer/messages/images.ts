@@ -45,7 +45,7 @@ export const t = texts({
     (image) => `无法从该节点移除 ${image}`,
   ],
   removedFromCluster: [
-    (image: string) => `Removed ${image} from the cluster`,
+    (image: string) => `Deleted ${image} from the cluster`,
     (image) => `已从集群移除 ${image}`,
   ],
   notRemoved: [(name: string) => `Failed to remove ${name}`, (name) => `无法移除 ${name}`],

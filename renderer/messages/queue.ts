@@ -86,7 +86,7 @@ export const t = texts({
   otherUsers: ['Default per user', '每个用户的默认值'],
   otherTeams: ['Default per team', '每个团队的默认值'],
   quotaOf: [(subject: string) => `Quota: ${subject}`, (subject) => `配额：${subject}`],
-  quotaOf: [(subject: string) => `quota for ${subject}`, (subject) => `${subject} 的配额`],
+  quotaName: [(subject: string) => `quota for ${subject}`, (subject) => `${subject} 的配额`],
   newQuota: ['New quota', '新建配额'],
   quotaSaved: [(subject: string) => `Saved quota for ${subject}`, (subject) => `已保存 ${subject} 的配额`],
   removeQuotaEffect: [

@@ -60,10 +60,6 @@
   }
 </script>
 
-{#snippet cell(row: T, column: Column<T>)}
-  {#if column.cell}{@render column.cell(row, column.key)}{:else}{column.text?.(row)}{/if}
-{/snippet}
-
 <div class="sheet-scroll">
   <table class="sheet" aria-label={label}>
     <thead>
@@ -124,8 +120,10 @@
               }}
             >
               {#if column.link && href}
-                <a class="row" href={href(row)}>{@render cell(row, column)}</a>
-              {:else}{@render cell(row, column)}{/if}
+                <a class="row" href={href(row)}
+                  >{@render column.cell?.(row, column.key)}{column.text?.(row)}</a
+                >
+              {:else}{@render column.cell?.(row, column.key)}{column.text?.(row)}{/if}
             </td>
           {/each}
         </tr>

@@ -218,7 +218,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => experiment.state(), later).toBe('Succeeded')
     await expect.poll(async () => (await experiment.chart('accuracy')).last, soon).toBeGreaterThan(0.9)
 
-    const artifacts = await experiment.tab('Artifacts')
+    const artifacts = await experiment.tab('Files')
     await artifacts.getByRole('link', { name: 'model.json', exact: true }).waitFor()
     await artifacts.getByText('2 replicas').waitFor()
     const kept = await experiment.download('model.json')

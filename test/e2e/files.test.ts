@@ -67,7 +67,7 @@ describe('files in the console', needs.chromium, () => {
 
     for (const name of ['checkpoints', 'latest', 'model.txt']) await experiment.open(name)
     expect(await preview().innerText()).toContain('weights')
-    await link('Artifacts').click()
+    await link('Files').click()
     await experiment.open('outside')
     await main.getByText('No files here').waitFor()
     await visit.page.goBack()
@@ -88,7 +88,7 @@ describe('files in the console', needs.chromium, () => {
     const show = async (name: string, check: () => Promise<unknown>) => {
       await experiment.open(name)
       await check()
-      await link('Artifacts').click()
+      await link('Files').click()
     }
     await show('a #1 100%?.csv', () => preview().getByRole('cell', { name: 'good, so far' }).waitFor())
     await show('long.txt', async () => {

@@ -28,7 +28,7 @@ const holder = (name: string, team: string, resources: string) => ({
 })
 
 const script = path.join(import.meta.dirname, 'screens-notebook.py')
-const notebook = execFileSync(path.join(await mlflowBin(), 'python'), [script], { encoding: 'utf8' })
+const notebook = execFileSync(path.join(mlflowBin()!, 'python'), [script], { encoding: 'utf8' })
 const folder = await mkdtemp(path.join(tmpdir(), 'submarine-screens-'))
 const env = { PATH: `${await doubleGpus(folder)}:${process.env['PATH']}` }
 const { lab, spec } = await startDemoLab({ cpu: 4, memory: 16 * 1024 ** 3, env })

@@ -44,7 +44,7 @@
   command="submarine quota set 'user:*' --gpu 4"
   icon={Scale}
   follows="quota"
-  rowName={(quota) => t.quotaOf(subjectLabel(quota.subject))}
+  rowName={(quota) => t.quotaName(subjectLabel(quota.subject))}
   readonly={!login.may('quotas.put')}
   create={t.newQuota}
   editable

@@ -60,7 +60,7 @@
           />
         {/if}
       {/snippet}
-      <div class="stack">
+      <div class="stack usage">
         <Meter
           scarce
           label={t.used}

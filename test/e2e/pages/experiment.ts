@@ -12,7 +12,7 @@ export class ExperimentPage extends Shell {
     return (await this.main.locator('.status.large').innerText()).trim()
   }
 
-  async tab(title: 'Overview' | 'Log' | 'Artifacts' | 'Events' | 'Terminal' | 'Spec'): Promise<Locator> {
+  async tab(title: 'Overview' | 'Log' | 'Files' | 'Events' | 'Terminal' | 'Spec'): Promise<Locator> {
     await this.main.getByRole('tab', { name: title }).click()
     const panel = this.main.getByRole('tabpanel', { name: title })
     await panel.waitFor()
@@ -38,7 +38,7 @@ export class ExperimentPage extends Shell {
     return this.main.getByRole('figure', { name: /^(loss|accuracy)/ })
   }
 
-  /** Opens a file or directory in the Artifacts tab. */
+  /** Opens a file or directory in the Files tab. */
   async open(name: string): Promise<void> {
     await this.main.getByRole('link', { name, exact: true }).click()
     await this.main
@@ -48,7 +48,7 @@ export class ExperimentPage extends Shell {
       .waitFor()
   }
 
-  /** The SHA-256 of the file that is open in the Artifacts tab. */
+  /** The SHA-256 of the file that is open in the Files tab. */
   digest(): Promise<string | null> {
     return this.main.locator('.facts code').getAttribute('title')
   }
