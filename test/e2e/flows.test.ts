@@ -102,7 +102,7 @@ describe('flows in the console', allOf(needs.chromium, commands('python3')), () 
     expect((await ended()).state).toBe('Failed')
     await node('train').getByText('Failed').waitFor()
     await node('report').getByText('Not started').waitFor()
-    expect(await shell.main.getByRole('tab').allInnerTexts()).toEqual(['Overview', 'Events', 'Spec'])
+    expect(await shell.main.getByRole('tab').allInnerTexts()).toEqual(['Overview', 'Files', 'Events', 'Spec'])
 
     await writeFile(path.join(root, 'ready'), '')
     await click('Retry')
