@@ -1,20 +1,16 @@
-import { type Actor, ProblemError } from '../../contract/index.ts'
+import { ProblemError } from '../../contract/index.ts'
+import type { Log } from '../log.ts'
 import type { Cluster } from './cluster.ts'
-import type { Command } from '../state/commands.ts'
+import { type CommandOf, system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'
 import { judgement } from '../peers/liveness.ts'
 
-const system: Actor = { kind: 'system' }
 /** A leader that lasts this long is told of: a row of failed elections is not. */
 const steadyMs = 2_000
 /** A new leader has heard nobody yet and takes all for alive; by then it knows who is not. */
 const hearingMs = judgement.unreachableMs + 2_000
 /** A node that comes and goes falls silent in the log at most so often. */
 const flapMs = 60_000
-
-interface Log {
-  warn(fields: object, message: string): void
-}
 
 /** Runs on the leader, and writes changes of leadership and node reachability to the log. */
 export class LivenessLog {
@@ -59,7 +55,7 @@ export class LivenessLog {
     }
   }
 
-  #news(now: number, leadsSince: number): Extract<Command, { type: 'cluster.lead' | 'node.liveness' }>[] {
+  #news(now: number, leadsSince: number): CommandOf<'cluster.lead' | 'node.liveness'>[] {
     const { cluster, nodes } = this.#cluster.state()
     const self = this.#cluster.self.node
     const row = cluster.get(theCluster)

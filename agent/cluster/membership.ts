@@ -1,4 +1,5 @@
 import type { RaftDriver } from '../../raft/index.ts'
+import type { Log } from '../log.ts'
 import type { Cluster } from './cluster.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { LastContact } from './last-contact.ts'
@@ -10,17 +11,12 @@ import { every } from '../every.ts'
 const nearlyAll = 100
 const lookEveryMs = 500
 
-interface Log {
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-}
-
 export interface MembershipOptions {
   readonly cluster: Cluster
   readonly raft: RaftDriver
   /** Sends the cluster key to a learner, which must have it on disk before it becomes a voter. */
   readonly handOverKey: (node: string) => Promise<void>
-  readonly log: Log
+  readonly log: Log<'info' | 'warn'>
   /** How long a voter must be unreachable before it is replaced, in ms. */
   readonly replaceAfterMs?: number
   /** Returns monotonic milliseconds. */

@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import { type LogStore, type RaftDriver, splitRows } from '../../raft/index.ts'
+import type { Log } from '../log.ts'
 import { digestOf } from '../store/state-db.ts'
 import type { Cluster } from './cluster.ts'
 import { writeFileDurably } from '../store/data-directory/files.ts'
@@ -31,10 +32,6 @@ const Image = z.object({
   digest: z.number(),
 })
 type Image = z.infer<typeof Image>
-
-interface Log {
-  warn(fields: object, message: string): void
-}
 
 /** Serves a snapshot of this replica's state to other replicas. */
 export function serveImage(

@@ -1,8 +1,8 @@
-import { type Actor, limits, ProblemError } from '../../contract/index.ts'
+import { limits, ProblemError } from '../../contract/index.ts'
+import { system } from '../state/commands.ts'
 import type { Cluster } from './cluster.ts'
 import { workloadRefs } from '../state/references.ts'
 
-const system: Actor = { kind: 'system' }
 const mostTries = 5
 
 /**

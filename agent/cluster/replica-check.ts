@@ -5,20 +5,15 @@ import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
+import type { Log } from '../log.ts'
+import { system } from '../state/commands.ts'
 import type { Cluster } from './cluster.ts'
 import { period } from '../time-scale.ts'
 
-const system = { kind: 'system' } as const
 const Asked = z.object({ index: z.int().min(0) })
 const Answer = z.object({ digest: z.number().nullable() })
 const Order = z.object({ right: z.array(z.string()).min(1).max(1000) })
 const waitMs = 2_000
-
-interface Log {
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-  error(fields: object, message: string): void
-}
 
 export interface ReplicaCheckOptions {
   readonly cluster: Cluster
@@ -28,7 +23,7 @@ export interface ReplicaCheckOptions {
   readonly handOver: (nodes: readonly string[]) => Promise<boolean>
   /** Rebuilds this replica from one of these nodes. */
   readonly rebuild: (right: readonly string[]) => Promise<void>
-  readonly log: Log
+  readonly log: Log<'info' | 'warn' | 'error'>
   readonly everyMs?: number
 }
 

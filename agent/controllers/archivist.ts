@@ -1,17 +1,13 @@
-import { type Actor, isFinal, ProblemError } from '../../contract/index.ts'
+import { isFinal, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Log } from '../log.ts'
+import { system } from '../state/commands.ts'
 import { holdersIn } from '../state/rules/archive.ts'
 import { unusedUploads } from '../state/rules/blobs.ts'
 import { isNextDay } from '../state/rules/event-days.ts'
 import { bytesOfRow, keptFinished } from '../state/rules/limits.ts'
 import type { WorkloadRow, State } from '../state/state.ts'
 import { isInActiveFlow } from '../state/flows.ts'
-
-const system: Actor = { kind: 'system' }
-
-interface Log {
-  warn(fields: object, message: string): void
-}
 
 export interface ArchivistOptions {
   readonly cluster: Cluster

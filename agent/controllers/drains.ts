@@ -1,10 +1,10 @@
 import { holdsResources } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
-import type { Command } from '../state/commands.ts'
+import type { CommandOf } from '../state/commands.ts'
 import type { NodeRow, State } from '../state/state.ts'
 import type { Controller } from './controller.ts'
 
-type Evict = Extract<Command, { type: 'workload.evict' }>
+type Evict = CommandOf<'workload.evict'>
 
 /** Evicts the tasks that are still on a draining node when its deadline passes. The IDs are node IDs. */
 export const drainController: Controller = {

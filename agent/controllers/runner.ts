@@ -1,12 +1,13 @@
 import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Log } from '../log.ts'
 import type { Command } from '../state/commands.ts'
 import type { Controller } from './controller.ts'
 
 export interface RunnerOptions {
   readonly cluster: Pick<Cluster, 'state' | 'status' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'>
   readonly controllers: readonly Controller[]
-  readonly log: { warn(fields: object, message: string): void }
+  readonly log: Log
 }
 
 const firstRetryMs = 250

@@ -1,6 +1,5 @@
 import { text } from 'node:stream/consumers'
 import {
-  type Actor,
   type JoinReply,
   JoinReply as JoinReplySchema,
   JoinRequest,
@@ -9,6 +8,7 @@ import {
 import { currentOrigin, withOrigin } from '../cluster/audit/origin.ts'
 import { Origin } from '../state/audit/origin.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'
 
 /** The CA operations that admission needs. */
@@ -22,7 +22,6 @@ export interface Signer {
 
 /** Where the host that wants to join asked. */
 const originHeader = 'submarine-origin'
-const system: Actor = { kind: 'system' }
 
 /**
  * Admits hosts that have a valid join token. Any agent accepts the request. The leader, which has the cluster key,

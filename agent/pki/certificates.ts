@@ -48,11 +48,8 @@ export interface Held {
 export type Renewed = (credentials: Credentials, distrusts: boolean) => void
 
 const pem = z.string().max(20_000)
-/** `ca`: the authorities that count, the newest first; left out by agents from before there could be several. */
-const Answer = z.union([
-  z.object({ certificate: pem, ca: pem.optional() }),
-  z.object({ refused: z.string() }),
-])
+/** `ca` lists the trusted CAs, newest first. */
+const Answer = z.union([z.object({ certificate: pem, ca: pem }), z.object({ refused: z.string() })])
 const timeoutMs = 3_000
 
 /**
@@ -265,7 +262,7 @@ export class Certificates {
     try {
       const answer = Answer.parse(JSON.parse(await text(socket)))
       if ('refused' in answer) throw new Error(answer.refused)
-      const { certificate: cert, ca = this.#credentials.ca } = answer
+      const { certificate: cert, ca } = answer
       if (issuerOf(cert, certificatesIn(this.#withNewer(ca)).slice(0, 1)) === undefined)
         throw new Error('the peer does not have the current CA yet')
       return { cert, ca }

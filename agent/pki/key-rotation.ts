@@ -1,5 +1,6 @@
 import { text as textOf } from 'node:stream/consumers'
 import { type Actor, ProblemError } from '../../contract/index.ts'
+import type { Log } from '../log.ts'
 import { ask } from '../store/peer-io.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AuthorityCommand } from '../state/commands/ca.ts'
@@ -112,10 +113,6 @@ export class KeyRotation {
       throw new ProblemError('conflict', 'The cluster key was rotated by another request.')
     return { type: 'clusterKey.rotate', key: keyId(key), texts, ...(from === undefined ? {} : { from }) }
   }
-}
-
-interface Log {
-  warn(fields: object, message: string): void
 }
 
 /** Deletes retired cluster keys from disk as soon as the state marks them as retired. */

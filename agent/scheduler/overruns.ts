@@ -1,12 +1,12 @@
 import { message } from '../../contract/messages/cluster.ts'
-import type { Command } from '../state/commands.ts'
+import type { CommandOf } from '../state/commands.ts'
 import { isHolder } from '../state/rules/reserved.ts'
 import { billOf } from '../state/rules/billing.ts'
 import type { ReservationRow, State, TaskRow } from '../state/state.ts'
 import { type Workload, workloadOf } from '../state/workloads.ts'
 import type { ClusterIndex } from './cluster-index.ts'
 
-export type Eviction = Omit<Extract<Command, { type: 'workload.evict' }>, 'type'>
+export type Eviction = Omit<CommandOf<'workload.evict'>, 'type'>
 
 interface Other {
   readonly task: TaskRow

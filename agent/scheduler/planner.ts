@@ -1,6 +1,7 @@
-import { type Actor, ProblemError, type StoredReason } from '../../contract/index.ts'
+import { ProblemError, type StoredReason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Applied, Command } from '../state/commands.ts'
+import type { Log } from '../log.ts'
+import { type Applied, type Command, system } from '../state/commands.ts'
 import type { State } from '../state/state.ts'
 import type { PlannerMeter } from '../monitoring/monitor.ts'
 import { ClusterIndex } from './cluster-index.ts'
@@ -8,8 +9,6 @@ import { planSteps } from './plan.ts'
 import type { Plan } from './pass.ts'
 import { inSlices } from './slices.ts'
 import type { Surroundings } from './surroundings.ts'
-
-const system: Actor = { kind: 'system' }
 
 /** Later events are coalesced for this long, ms; the first one plans at once. */
 const coalesceMs = 50
@@ -24,10 +23,6 @@ const mostFresh = 500
 const mostInFlight = 64
 /** More shapes of tasks than this, most of them gone long ago, are forgotten with the index. */
 const mostShapes = 5_000
-
-interface Log {
-  warn(fields: object, message: string): void
-}
 
 export interface PlannerParts {
   readonly cluster: Cluster

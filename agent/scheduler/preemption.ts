@@ -17,9 +17,9 @@ import { nominationHold } from './nominations.ts'
 import { type Bounds, type PlaceContext, placeGang } from './place.ts'
 import { CapacityWatch } from './capacity-watch.ts'
 import type { Bound, NodeCapacity } from './node-capacity.ts'
-import type { Command } from '../state/commands.ts'
+import type { CommandOf } from '../state/commands.ts'
 
-export type Preemption = Omit<Extract<Command, { type: 'workload.preempt' }>, 'type'>
+export type Preemption = Omit<CommandOf<'workload.preempt'>, 'type'>
 
 export interface Victims {
   readonly preemption: Preemption

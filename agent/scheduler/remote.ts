@@ -2,7 +2,7 @@
 import { holdsResources, isFinal, type StoredReason } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import { tried } from '../state/apply.ts'
-import type { Command } from '../state/commands.ts'
+import type { CommandOf } from '../state/commands.ts'
 import { workloadRefs } from '../state/references.ts'
 import { tasksOn } from '../state/rules/allocations.ts'
 import { sharesOf } from '../state/rules/fair-share.ts'
@@ -16,7 +16,7 @@ import { verdicts } from './pending-reasons.ts'
 import type { Surroundings } from './surroundings.ts'
 
 /** The pending reason of a workload, or a command that places or adopts its tasks. */
-export type RemoteStep = Extract<Command, { type: 'workload.wait' | 'workload.place' | 'task.adopt' }>
+export type RemoteStep = CommandOf<'workload.wait' | 'workload.place' | 'task.adopt'>
 
 const tasksOf = (state: State, { tasks }: Workload) => tasks.flatMap((id) => state.tasks.get(id) ?? [])
 

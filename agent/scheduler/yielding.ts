@@ -1,5 +1,5 @@
 import { isFinal } from '../../contract/index.ts'
-import type { Command } from '../state/commands.ts'
+import type { CommandOf } from '../state/commands.ts'
 import {
   allEndpoints,
   endpointOf,
@@ -20,7 +20,7 @@ import type { Surroundings } from './surroundings.ts'
 
 /** Returns when an endpoint last needed at least this many replicas, in wall-clock ms. */
 export type NeededAt = (endpoint: string, replicas: number) => number
-type Yield = Extract<Command, { type: 'endpoints.yield' }>
+type Yield = CommandOf<'endpoints.yield'>
 
 /** Replicas that may be drained for pending work. */
 interface Offer {

@@ -82,7 +82,6 @@ const rules: Rules = {
   'user.create': users.create,
   'user.edit': users.edit,
   'user.password': users.setPassword,
-  'user.rehash': users.rehash,
   'user.delete': users.remove,
   'team.put': teams.put,
   'team.delete': teams.remove,

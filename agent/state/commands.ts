@@ -163,6 +163,11 @@ export type Command =
     }
   | HoldersCommand
 
+export type CommandOf<T extends Command['type']> = Extract<Command, { type: T }>
+
+/** The actor of the commands that the cluster proposes by itself. */
+export const system: Actor = { kind: 'system' }
+
 export interface Placement {
   readonly task: string
   /** The attempt this placement begins: the task's last attempt + 1, or the command is refused. */

@@ -4,6 +4,7 @@ import type { Logger } from 'pino'
 import { DataCategory } from '../../contract/cluster/data.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { every } from '../every.ts'
+import { system } from '../state/commands.ts'
 import type { HolderChange } from '../state/commands/holders.ts'
 import { intactHolders, targetReplicas } from '../state/replication.ts'
 import type { Archived, NodeRow } from '../state/state.ts'
@@ -35,7 +36,6 @@ interface Repair {
   readonly priority: number
 }
 
-const system = { kind: 'system' } as const
 const lostAfterMs = period(60_000)
 const rebootMs = 15 * 60_000
 const repairsPerPass = 20_000

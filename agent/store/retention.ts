@@ -4,6 +4,7 @@ import type { Logger } from 'pino'
 import { type Expiry, type Retention, retentionKinds } from '../../contract/cluster/retention.ts'
 import { recall } from '../cluster/recall.ts'
 import { every } from '../every.ts'
+import { system } from '../state/commands.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { workloadRefs } from '../state/references.ts'
 import { isProtected, isRetained, retentionOf } from '../state/rules/retention.ts'
@@ -19,7 +20,6 @@ type Candidate = Expiry & { readonly workload: string | null; readonly ended: nu
 type Planned = Candidate & { readonly lineage: readonly string[] }
 type Summary = { id: string; name: string; parent: string | undefined; ended: number; isRetained: boolean }
 
-const system = { kind: 'system' } as const
 const dayMs = 24 * 3600_000
 const categories = { logs: 'logs', outputs: 'outputs', metrics: 'usage' } as const
 /** Keeps a pass short, so that its plan stays current. */

@@ -2,13 +2,13 @@ import type { Logger } from 'pino'
 import { isFinal } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { every } from '../every.ts'
+import { system } from '../state/commands.ts'
 import { projectByNumber } from '../state/projects.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
 import { archivedTask } from '../store/archive.ts'
 import type { TrackingStore } from './store.ts'
 
-const system = { kind: 'system' } as const
 const retainedMs = 30 * 24 * 3600_000
 const trimBytes = 256 * 1024
 

@@ -125,12 +125,7 @@ export const Inventory = z
       .describe('Version of krb5-user, which is used to get Kerberos tickets for tasks.'),
     default_image: z.string().nullable(),
     agent_version: z.string(),
-    state_level: z
-      .int()
-      .optional()
-      .describe(
-        'Latest state format that the agent supports. Absent for agents that predate rolling upgrades.',
-      ),
+    state_level: z.int().optional().describe('Latest state format that the agent supports.'),
     self_upgrade: z.boolean().optional().describe('Whether the agent can upgrade itself. Default: false.'),
     node_version: z.string(),
   })

@@ -44,7 +44,6 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
   let importing = false
   const change = async (actor: Actor, command: UpgradeCommand): Promise<Upgrade> => {
     authorize(actor, 'cluster:admin')
-    checkKnown(cluster.state())
     await cluster.barrier()
     await cluster.propose(command, actor)
     return upgradeView(deps)
@@ -54,7 +53,6 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
     async import(actor, body, { bytes = 0 }) {
       authorize(actor, 'cluster:admin')
       await cluster.barrier()
-      checkKnown(cluster.state())
       if (bytes > maxUpload) throw tooLarge(maxUpload)
       if (importing) throw new ProblemError('busy', 'Another release import is already in progress.')
       space.check()
@@ -113,16 +111,6 @@ function signedText({ manifest, signature }: ReleaseRow, name: string): ReleaseF
   const open: ReleaseFileView['open'] = async ({ start, end } = { start: 0, end: bytes.length - 1 }) =>
     Readable.from([bytes.subarray(start, end + 1)])
   return { name, bytes: bytes.length, sha256, open }
-}
-
-/** An agent that does not know a command stops when it meets it: none is proposed while one runs that is too old. */
-function checkKnown({ nodes }: State): void {
-  const old = [...nodes.values()].filter(({ inventory }) => inventory && inventory.state_level === undefined)
-  if (!old.length) return
-  const names = old.map(({ name }) => name).join(', ')
-  throw new ProblemError('conflict', `The agent on ${names} is too old for rolling upgrades.`, {
-    hint: 'Install this version there manually, one node at a time. See docs/admin/upgrade.md.',
-  })
 }
 
 function needRelease(state: State, version: string): ReleaseRow {

@@ -10,6 +10,7 @@ import {
 import type { Progress } from '../../../contract/flows/children.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Controller } from '../../controllers/controller.ts'
+import { system } from '../../state/commands.ts'
 import type { FlowCommand } from '../../state/commands/flows.ts'
 import { childrenOf, childState, type FlowRow, isFlow } from '../../state/flows.ts'
 import { workloadRefs } from '../../state/references.ts'
@@ -19,8 +20,6 @@ import type { ServiceDeps } from '../context.ts'
 import { newId } from '../workloads/submit.ts'
 import type { Driver, Flow } from './driver.ts'
 import { submitPrepared } from './submit.ts'
-
-const system = { kind: 'system' } as const
 
 /** Runs pipelines and sweeps. It submits their children as their owner, with the same checks as any submission. */
 export function flowController(deps: ServiceDeps, drivers: Record<'pipeline' | 'sweep', Driver>): Controller {

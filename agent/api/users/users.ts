@@ -116,7 +116,7 @@ export function userView(state: State, row: UserRow, all: boolean): User {
     teams: teams.toSorted((a, b) => (a.team < b.team ? -1 : 1)),
     created_at,
     ...(all && email ? { email } : {}),
-    ...(all && uid !== undefined ? { uid } : {}),
+    ...(all ? { uid } : {}),
     ...(all && row.groups?.length ? { groups: [...row.groups] } : {}),
     ...(all
       ? {

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs'
 import { appendFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { message, render } from '../../../contract/messages/cluster.ts'
+import type { Log } from '../../log.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 import { hasCode } from '../../store/data-directory/files.ts'
 
@@ -16,7 +17,7 @@ interface Options {
   readonly folder: string
   readonly node: string
   readonly propose: (note: AuditNote) => Promise<unknown>
-  readonly log: { warn(fields: object, message: string): void }
+  readonly log: Log
   readonly now?: () => number
   readonly sealMs?: number
 }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DiskStore, EMPTY_CONF, levelDisk } from '../../../raft/index.ts'
-import type { Command } from '../../state/commands.ts'
+import type { CommandOf } from '../../state/commands.ts'
 import { createCa, createKeyAndRequest, signNode } from '../../pki/crypto/ca.ts'
 import { checkUnused, initFolder } from '../../store/data-directory/data-folder.ts'
 import { hasCode, writeFileDurably } from '../../store/data-directory/files.ts'
@@ -12,7 +12,7 @@ import { caKeyContext, hostsOf } from '../../pki/signer.ts'
 
 /** The command that creates the cluster. The first node stores it until it is committed. */
 export interface Founding {
-  readonly command: Extract<Command, { type: 'cluster.create' }>
+  readonly command: CommandOf<'cluster.create'>
   /** The admin password, shown once after the cluster is created. */
   readonly password: string
 }

@@ -1,11 +1,11 @@
 import type { NodeLiveness } from '../../cluster/cluster.ts'
-import type { Command } from '../../state/commands.ts'
+import type { CommandOf } from '../../state/commands.ts'
 import { allocationsOf } from '../../state/rules/allocations.ts'
 import { decidersOf } from '../../state/rules/idle.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { gangsOf, workloadOf } from '../../state/workloads.ts'
 
-type Idle = Extract<Command, { type: 'task.idle' }>
+type Idle = CommandOf<'task.idle'>
 
 /** A GPU that is used no more than this, percent, does nothing: drivers show a little for a mere context. */
 const idlePercent = 2

@@ -1,7 +1,7 @@
 import { holdsResources, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { NodeLiveness } from '../../cluster/cluster.ts'
-import type { Command } from '../../state/commands.ts'
+import type { CommandOf } from '../../state/commands.ts'
 import { hasBegun } from '../../state/rules/loss.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
@@ -12,7 +12,7 @@ import { workloadOf } from '../../state/workloads.ts'
  */
 export const leaseMarginSeconds = 30
 
-type Lost = Extract<Command, { type: 'task.lost' }>
+type Lost = CommandOf<'task.lost'>
 
 /**
  * Which tasks are given up, as the leader judges its nodes now: by their loss policies. `unrenewed`: for how long, ms,

@@ -1,15 +1,10 @@
-import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { ProblemError } from '../../../contract/index.ts'
 import type { Cluster, NodeLiveness } from '../../cluster/cluster.ts'
-import type { Command } from '../../state/commands.ts'
+import type { Log } from '../../log.ts'
+import { type Command, system } from '../../state/commands.ts'
 import type { State } from '../../state/state.ts'
 import { IdleWatch } from './idle.ts'
 import { lossesDue } from './losses.ts'
-
-const system: Actor = { kind: 'system' }
-
-interface Log {
-  warn(fields: object, message: string): void
-}
 
 export interface NodeWatchOptions {
   readonly cluster: Cluster

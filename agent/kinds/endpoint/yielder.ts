@@ -1,6 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { every } from '../../every.ts'
+import type { Log } from '../../log.ts'
 import { inSlices } from '../../scheduler/slices.ts'
 import { surroundingsOf } from '../../scheduler/surroundings.ts'
 import { findYield } from '../../scheduler/yielding.ts'
@@ -13,11 +14,7 @@ const pauseFactor = 10
  * On the leader, drains replicas whose resources pending work needs. It is not a `Controller`, because a search runs
  * the planner several times and must not block the agent. Returns a function that stops it.
  */
-export function startYielder(
-  cluster: Cluster,
-  loads: Loads,
-  log: { warn(fields: object, message: string): void },
-): () => void {
+export function startYielder(cluster: Cluster, loads: Loads, log: Log): () => void {
   let notBefore = 0
   async function search(): Promise<void> {
     const begun = performance.now()

@@ -1,11 +1,11 @@
 import { type Gpu, holdsResources, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../../state/commands.ts'
+import type { CommandOf } from '../../state/commands.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { endsTasks } from './nvidia-health.ts'
 import { nameOf } from '../../state/rules/devices.ts'
 
-type Evict = Extract<Command, { type: 'workload.evict' }>
+type Evict = CommandOf<'workload.evict'>
 
 /** Returns the devices on which tasks cannot continue: those with a fatal fault, and those that disappeared. */
 export function brokenDevices(

@@ -38,7 +38,7 @@ export function audited(before: State, index: number, entry: Entry, result: Resu
 
 function contentsOf(before: State, index: number, entry: Entry, result: Result): Content[] {
   const { command } = entry
-  // Entries of before carry no origin, so every replica leaves them out, whichever version applied them first.
+  // Only audited commands have an origin.
   const own = entry.origin ? [contentOf(before, index, entry, result)] : []
   if (command.type !== 'audit.note') return own
   return [

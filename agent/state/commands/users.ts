@@ -18,10 +18,8 @@ export type UserCommand =
       email?: string
     }
   | { type: 'user.edit'; name: string; change: UserChange; if_version?: number }
-  /** Their sign-ins end, but for the one of the digest `keep`. */
+  /** Revokes the user's logins, except the one with the digest `keep`. */
   | { type: 'user.password'; name: string; password_hash: string; must_change: boolean; keep?: string }
-  /** The same password, hashed anew at today's cost; nothing else changes. */
-  | { type: 'user.rehash'; name: string; before: string; password_hash: string }
   | { type: 'user.delete'; name: string }
   /** Made if there is none; what is left out stays as it is. */
   | { type: 'team.put'; name: string; change: TeamChange; if_version?: number }
@@ -33,7 +31,7 @@ export type UserCommand =
       sha256: string
       user: string
       expires_at: string
-      /** Absent: a sign-in. */
+      /** Absent for a login token. */
       kind?: 'api'
       id?: string
       name?: string

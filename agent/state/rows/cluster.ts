@@ -11,9 +11,9 @@ export interface ClusterRow extends Versioned {
   readonly created_at: string
   /** The cluster's CA certificate, PEM. */
   readonly ca: string
-  /** The one before, while nodes have certificates of it: trusted too. */
+  /** The previous CA. It is trusted while nodes have certificates from it. */
   readonly former_ca?: string
-  /** By which older authorities vouch for newer ones, the newest first: shown along, so that who trusts an old one follows. */
+  /** Cross-signed certificates, newest first, which let a client that trusts an old CA verify the current one. */
   readonly ca_links?: readonly string[]
   /** The CA's private key, sealed by the cluster key: only voters can open it. */
   readonly sealed_ca_key: string
@@ -87,7 +87,7 @@ export interface NodeRow extends Versioned {
   readonly certificate?: { readonly key: string; readonly ca: string }
   /** Set while the node is cordoned. */
   readonly cordon?: Cordon | null
-  /** Kernel's boot id: another one means that nothing of before still runs. */
+  /** The kernel's boot ID. If it changes, none of the node's earlier tasks is still running. */
   readonly boot_id?: string | null
   /** The status of the host paths that the policy allows or a workload mounts, by `pathKey`. */
   readonly paths?: Readonly<Record<string, PathStatus>>

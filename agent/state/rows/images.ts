@@ -62,7 +62,6 @@ export interface ImageJobRow extends Versioned {
   readonly node: string
   readonly kind: 'pull' | 'remove'
   readonly image: string
-  readonly asked_at: string
   readonly asked_by: string
   /** Why it failed; it stays to be seen until it is asked for again. */
   readonly reason: StoredReason | null

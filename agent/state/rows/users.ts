@@ -4,7 +4,7 @@ import type { Versioned } from './versioned.ts'
 export interface UserRow extends Versioned {
   readonly name: string
   readonly role: UserRole
-  /** PHC string; empty for whom an identity provider checks. */
+  /** A PHC string. Empty if an identity provider checks the password. */
   readonly password_hash: string
   readonly created_at: string
   readonly display_name?: string
@@ -14,12 +14,12 @@ export interface UserRow extends Versioned {
   readonly disabled?: boolean
   /** The password is a one-time one: nothing else is allowed before it is changed. */
   readonly must_change?: boolean
-  /** User and group id of their containers; no two people have the same. */
-  readonly uid?: number
+  /** The UID and GID of the user's containers. It is unique. */
+  readonly uid: number
   /** Supplementary GIDs of their containers. */
   readonly groups?: readonly number[]
   readonly last_login?: string
-  /** By which `source` knows them, whatever they are called. */
+  /** The user's stable ID at the identity provider. */
   readonly external_id?: string
   /** ID of the environment for the user's experiments that name no image. It may no longer exist. */
   readonly default_environment?: string | null
@@ -31,10 +31,10 @@ export interface TeamRow extends Versioned {
   readonly name: string
   readonly description: string
   readonly members: Readonly<Record<string, TeamRole>>
-  /** Groups of identity providers whose people become members when they sign in. */
+  /** Groups of identity providers whose users become members when they log in. */
   readonly groups: readonly string[]
   readonly created_at: string
-  /** Members who came by a group, and go with it. */
+  /** The members who were added through a group, and are removed when they leave it. */
   readonly synced?: readonly string[]
 }
 
@@ -43,27 +43,27 @@ export interface TeamRow extends Versioned {
  * `user:NAME` or `team:NAME`.
  */
 export interface FormerNameRow extends Versioned {
-  /** Of a user: files of that id may be left. */
+  /** A deleted user's UID, which may still own files. */
   readonly uid?: number
   readonly at: string
 }
 
 /** A login token or API token. Only its SHA-256 is stored, as the key. */
 export interface TokenRow extends Versioned {
-  /** What people call it by; absent on tokens of before: the first 12 digits of its digest. */
+  /** The ID that users see. Default: the first 12 digits of the digest. */
   readonly id?: string
-  /** Absent: a sign-in. */
+  /** Absent for a login token. */
   readonly kind?: 'api'
   readonly name?: string
-  /** Absent: all that the person may. */
+  /** Default: all of the user's permissions. */
   readonly scopes?: readonly string[]
   readonly address?: string
-  /** To about an hour. */
+  /** Accurate to about an hour. */
   readonly last_used_at?: string
   readonly user: string
   readonly created_at: string
   readonly expires_at: string
-  /** It reads the agents' metrics and nothing else; absent: it is the user. */
+  /** Restricts the token to reading the agents' metrics. */
   readonly only?: 'monitoring'
 }
 

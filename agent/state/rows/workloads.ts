@@ -232,9 +232,9 @@ export interface BlobRow extends Versioned {
   readonly bytes: number
   readonly holders: readonly string[]
   readonly created_at: string
-  /** When it was last uploaded, or named by a submit. Absent: when it was made. */
-  readonly used_at?: string
-  /** Who uploaded it, and may use it by its digest. Absent on those of before: admins may. */
+  /** When it was last uploaded, or named by a submit. */
+  readonly used_at: string
+  /** The actors who uploaded it, and may use it by its digest. */
   readonly uploaders?: readonly string[]
   /** The user who is charged for it after every uploader has released it. This grants no access. */
   readonly heir?: string

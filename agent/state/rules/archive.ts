@@ -1,13 +1,11 @@
 import { isFinal, ProblemError } from '../../../contract/index.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { Archived, ArchiveRow, State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { tasksOf } from './status.ts'
 import { storedBytesOf } from './storage.ts'
 import { isOnStorage } from '../output-storage.ts'
 import { isInActiveFlow } from '../flows.ts'
-
-type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 /** The key of the only row of `archive`. */
 export const theArchive = 'self'
@@ -17,7 +15,7 @@ export const archiveOf = (state: Pick<State, 'archive'>): Omit<ArchiveRow, 'reso
   state.archive.get(theArchive) ?? empty
 
 /** Moves finished workloads to the archive. Workloads that were deleted in the meantime are skipped. */
-export function archive(tx: Transaction, { ids }: Of<'workloads.archive'>): void {
+export function archive(tx: Transaction, { ids }: CommandOf<'workloads.archive'>): void {
   const records: Archived[] = []
   for (const id of ids) {
     const workload = tx.get('workloads', id)
@@ -37,7 +35,7 @@ export function archive(tx: Transaction, { ids }: Of<'workloads.archive'>): void
  * Moves a workload from the archive back to the in-memory tables. Throws ProblemError `busy` if the record may be
  * stale.
  */
-export function recall(tx: Transaction, { record, read_at }: Of<'workload.recall'>): void {
+export function recall(tx: Transaction, { record, read_at }: CommandOf<'workload.recall'>): void {
   const { workload, tasks } = record
   if (tx.get('workloads', workload.id)) return
   // Somebody may have brought it back since, and changed or deleted it.

@@ -1,13 +1,11 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { BackupCommand } from '../commands/backups.ts'
+import type { CommandOf } from '../commands.ts'
 import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 
-type Of<T> = Extract<BackupCommand, { type: T }>
-
-export function start(tx: Transaction, { type: _, ...job }: Of<'backup.start'>): void {
+export function start(tx: Transaction, { type: _, ...job }: CommandOf<'backup.start'>): void {
   checkKey(tx, job.sealed)
   const before = tx.get('backups', job.id)
   if (before?.id === 'manual' && before.next_run)
@@ -18,16 +16,16 @@ export function start(tx: Transaction, { type: _, ...job }: Of<'backup.start'>):
   tx.put('backups', job.id, { ...job, next_run: tx.at, copied_bytes: null, last_success, error: null })
 }
 
-export function cancel(tx: Transaction, { id }: Of<'backup.cancel'>): void {
+export function cancel(tx: Transaction, { id }: CommandOf<'backup.cancel'>): void {
   if (tx.get('backups', id)) tx.delete('backups', id)
 }
 
-export function progress(tx: Transaction, { id, due, copied_bytes }: Of<'backup.progress'>): void {
+export function progress(tx: Transaction, { id, due, copied_bytes }: CommandOf<'backup.progress'>): void {
   const row = tx.get('backups', id)
   if (row?.next_run === due) tx.put('backups', id, { ...row, copied_bytes })
 }
 
-export function end(tx: Transaction, { id, due, next_run, result }: Of<'backup.end'>): void {
+export function end(tx: Transaction, { id, due, next_run, result }: CommandOf<'backup.end'>): void {
   const row = tx.get('backups', id)
   if (row?.next_run !== due) return
   const outcome = 'error' in result ? result : { error: null, last_success: { ...result, at: tx.at } }

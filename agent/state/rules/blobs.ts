@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import { isReferenced } from '../references.ts'
 import type { BlobRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -9,7 +9,7 @@ import { manifestOf } from './upgrade.ts'
 /** Registers an upload, or adds replicas to a known one. */
 export function create(
   tx: Transaction,
-  { sha256, bytes, holders, by, tree }: Extract<Command, { type: 'blob.create' }>,
+  { sha256, bytes, holders, by, tree }: CommandOf<'blob.create'>,
 ): void {
   const expired = tree?.blobs.find((part) => !tx.get('blobs', part))
   if (expired)
@@ -23,14 +23,12 @@ export function create(
     holders: [...known, ...holders.filter((node) => !known.includes(node))],
     created_at: row?.created_at ?? tx.at,
     // A further copy alone is no use of it.
-    used_at: by === undefined && row ? usedAt(row) : tx.at,
+    used_at: by === undefined && row ? row.used_at : tx.at,
     ...uploadersOf(row, by),
     ...(by === undefined && row?.heir !== undefined && { heir: row.heir }),
     ...(tree ? { tree } : row?.tree && { tree: row.tree }),
   })
 }
-
-const usedAt = ({ used_at, created_at }: BlobRow): string => used_at ?? created_at
 
 /** Marks an upload as used. Throws ProblemError `invalid_spec` if it does not exist. */
 export function use(tx: Transaction, sha256: string): void {
@@ -48,7 +46,7 @@ export function use(tx: Transaction, sha256: string): void {
  * checked.
  */
 export function unusedUploads(state: State, since: string): string[] {
-  const old = [...state.blobs].filter(([, row]) => usedAt(row) < since)
+  const old = [...state.blobs].filter(([, row]) => row.used_at < since)
   if (!old.length) return []
   const named = new Set<string>()
   for (const { tree } of state.blobs.values()) for (const part of tree?.blobs ?? []) named.add(part)
@@ -60,10 +58,7 @@ export function unusedUploads(state: State, since: string): string[] {
 }
 
 /** Deletes the rows of unused uploads. Each agent then frees the bytes by itself. */
-export function forget(
-  tx: Transaction,
-  { sha256s, unused_since }: Extract<Command, { type: 'blobs.forget' }>,
-): void {
+export function forget(tx: Transaction, { sha256s, unused_since }: CommandOf<'blobs.forget'>): void {
   const unused = new Set(unusedUploads(tx.state, unused_since))
   for (const sha256 of sha256s) if (unused.has(sha256)) tx.delete('blobs', sha256)
 }

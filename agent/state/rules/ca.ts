@@ -1,12 +1,10 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { AuthorityCommand } from '../commands/ca.ts'
+import type { CommandOf } from '../commands.ts'
 import { fingerprint } from '../../pki/crypto/ca.ts'
 import { type ClusterRow, type State, theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
-
-type Of<T extends AuthorityCommand['type']> = Extract<AuthorityCommand, { type: T }>
 
 /** Whoever slept through more replacements than this trusts nothing that is shown, and signs in or joins anew. */
 const mostLinks = 4
@@ -21,7 +19,10 @@ export function withoutCertificate({ cluster, nodes }: Pick<State, 'cluster' | '
 }
 
 /** Installs a new CA. Both CAs are trusted while the certificates are renewed, so that no node is cut off. */
-export function rotate(tx: Transaction, { from, ca, sealed_ca_key, link }: Of<'authority.rotate'>): void {
+export function rotate(
+  tx: Transaction,
+  { from, ca, sealed_ca_key, link }: CommandOf<'authority.rotate'>,
+): void {
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (row.former_ca !== undefined) throw underWay(tx)
   if (fingerprint(row.ca) !== from)
@@ -49,7 +50,7 @@ export function finish(tx: Transaction): void {
   retire(tx, row, withoutCertificate(tx.state))
 }
 
-export function certificate(tx: Transaction, { node, key, ca }: Of<'node.certificate'>): void {
+export function certificate(tx: Transaction, { node, key, ca }: CommandOf<'node.certificate'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
   // It is by this key that a node is known when nothing else of its certificate counts any more.
   if (row.certificate && row.certificate.key !== key)

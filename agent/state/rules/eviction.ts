@@ -1,12 +1,10 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { Eviction, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { failGang } from './status.ts'
-
-type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 /** What ends a task outranks what lets it wait again: a second eviction never takes a first one back. */
 const weight: Record<Eviction['then'], number> = { queue: 0, stop: 1, fail: 2 }
@@ -39,7 +37,7 @@ function evict(tx: Transaction, id: string, eviction: Eviction): void {
   )
 }
 
-export function evictTasks(tx: Transaction, { id, tasks, eviction }: Of<'workload.evict'>): void {
+export function evictTasks(tx: Transaction, { id, tasks, eviction }: CommandOf<'workload.evict'>): void {
   let any = false
   for (const name of tasks) {
     const task = tx.getOrThrow('tasks', name, 'task')

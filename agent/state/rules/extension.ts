@@ -1,6 +1,6 @@
 import { formatDuration, isFinal, ProblemError } from '../../../contract/index.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { queueOf, type Workload, workloadOf } from '../workloads.ts'
@@ -9,10 +9,7 @@ import { reservedFor } from './reserved.ts'
 import { tasksOf, workloadEvent } from './status.ts'
 
 /** Extends the time limit of an active workload. The command has the new total, so repeating it changes nothing. */
-export function extend(
-  tx: Transaction,
-  { id, timeout_seconds }: Extract<Command, { type: 'workload.extend' }>,
-): void {
+export function extend(tx: Transaction, { id, timeout_seconds }: CommandOf<'workload.extend'>): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   const refuse = (why: string, hint?: string) =>

@@ -1,6 +1,6 @@
 import { isFinal, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { FlowCommand } from '../commands/flows.ts'
+import type { CommandOf } from '../commands.ts'
 import { childrenOf, childState, type FlowRow, isFlow, wholeFamily } from '../flows.ts'
 import { workloadRefs } from '../references.ts'
 import type { ChildOf, Ending, WorkloadRow } from '../state.ts'
@@ -9,8 +9,6 @@ import { checkActive } from './limits.ts'
 import { checkNotExpired } from './retention.ts'
 import { stateEvent, workloadEvent } from './status.ts'
 import { checkVersion } from './versions.ts'
-
-type Of<T extends FlowCommand['type']> = Extract<FlowCommand, { type: T }>
 
 function activeFlow(tx: Transaction, id: string): FlowRow {
   const row = tx.get('workloads', id)
@@ -31,7 +29,7 @@ export function addChild(tx: Transaction, parent: string, child: ChildOf, team: 
   return { parent, child, ...(row.sharing && team === row.spec.team && { sharing: row.sharing }) }
 }
 
-export function record(tx: Transaction, { id, parent, child, spec, end }: Of<'flow.record'>): void {
+export function record(tx: Transaction, { id, parent, child, spec, end }: CommandOf<'flow.record'>): void {
   const { owner, stop_requested } = activeFlow(tx, parent)
   if (stop_requested && end.state === 'Failed') return
   // Refused children take memory too.
@@ -47,7 +45,7 @@ function finish(tx: Transaction, row: Omit<WorkloadRow, 'resource_version'>, end
   stateEvent(tx, ended, end.state)
 }
 
-export function update(tx: Transaction, command: Of<'flow.update'>): void {
+export function update(tx: Transaction, command: CommandOf<'flow.update'>): void {
   const row = activeFlow(tx, command.id)
   const { id, if_version, progress = row.flow.progress, reason = row.reason, changes = [], end } = command
   checkVersion(id, row.resource_version, if_version)
@@ -62,14 +60,14 @@ export function update(tx: Transaction, command: Of<'flow.update'>): void {
   finish(tx, next, end)
 }
 
-export function suggest(tx: Transaction, { id, suggestion }: Of<'flow.suggest'>): void {
+export function suggest(tx: Transaction, { id, suggestion }: CommandOf<'flow.suggest'>): void {
   const row = activeFlow(tx, id)
   if (suggestion.number > (row.flow.suggestion?.number ?? -1))
     tx.put('workloads', id, { ...row, flow: { ...row.flow, suggestion } })
 }
 
 /** Reopens a pipeline. Only a workload without tasks can leave a final state, so no late report can interfere. */
-export function retry(tx: Transaction, { id, flow, code }: Of<'workload.retry'>): void {
+export function retry(tx: Transaction, { id, flow, code }: CommandOf<'workload.retry'>): void {
   const row = tx.getOrThrow('workloads', id, 'experiment')
   if (!isFlow(row) || (row.state !== 'Failed' && row.state !== 'Stopped'))
     throw new ProblemError('conflict', `Cannot retry ${row.name}: its state is ${row.state}.`, {

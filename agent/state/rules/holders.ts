@@ -1,5 +1,6 @@
 import { isFinal } from '../../../contract/index.ts'
-import type { HolderChange, HoldersCommand } from '../commands/holders.ts'
+import type { CommandOf } from '../commands.ts'
+import type { HolderChange } from '../commands/holders.ts'
 import { modelOf } from '../models.ts'
 import { resourceKey } from '../references.ts'
 import type { PastAttempt, StoredOutput, TaskRow } from '../state.ts'
@@ -9,22 +10,20 @@ import { rewriteArchived } from './archive.ts'
 import { setHolders } from './models.ts'
 import { withoutPrevious } from './outputs.ts'
 
-type Of<T> = Extract<HoldersCommand, { type: T }>
-
 /** Records new holders. Items that were deleted or changed in the meantime are skipped. */
-export function update(tx: Transaction, { changes }: Of<'holders.update'>): void {
+export function update(tx: Transaction, { changes }: CommandOf<'holders.update'>): void {
   for (const change of changes) updaters[change.source](tx, change)
 }
 
 export function updateArchived(
   tx: Transaction,
-  { changes, records, read_at }: Of<'holders.update_archived'>,
+  { changes, records, read_at }: CommandOf<'holders.update_archived'>,
 ): void {
   const byTask = Map.groupBy(changes, ({ id }) => id)
   rewriteArchived(tx, records, read_at, (task) => (byTask.get(task.id) ?? []).reduce(changedTask, task))
 }
 
-export function setDamaged(tx: Transaction, { node, sha256, damaged }: Of<'node.damaged'>): void {
+export function setDamaged(tx: Transaction, { node, sha256, damaged }: CommandOf<'node.damaged'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
   const others = (row.damaged ?? []).filter((one) => one !== sha256)
   tx.put('nodes', node, { ...row, damaged: damaged ? [...others, sha256] : others })

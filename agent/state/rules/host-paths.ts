@@ -1,14 +1,11 @@
 import type { StoredReason } from '../../../contract/index.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import { pathKeysOf } from '../host-paths.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { requeueUnstarted } from './end-attempt.ts'
 
-export function reportPaths(
-  tx: Transaction,
-  { node, changes }: Omit<Extract<Command, { type: 'node.paths' }>, 'type'>,
-): void {
+export function reportPaths(tx: Transaction, { node, changes }: Omit<CommandOf<'node.paths'>, 'type'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
   const paths = { ...row.paths }
   for (const [key, status] of Object.entries(changes))

@@ -1,6 +1,6 @@
 import { ProblemError, type ProviderSettings } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { IdentityCommand } from '../commands/identity.ts'
+import type { CommandOf } from '../commands.ts'
 import type { IdentityProviderRow, TeamRow, UserRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
@@ -8,12 +8,11 @@ import { endTokens } from './tokens.ts'
 import { addUser } from './users.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends IdentityCommand['type']> = Extract<IdentityCommand, { type: T }>
-type Sync = Of<'user.sync'>
+type Sync = CommandOf<'user.sync'>
 
 export function put(
   tx: Transaction,
-  { name, settings, sealed, if_version }: Of<'identityProvider.put'>,
+  { name, settings, sealed, if_version }: CommandOf<'identityProvider.put'>,
 ): void {
   checkKey(tx, sealed)
   const before = tx.get('identityProviders', name)
@@ -47,7 +46,7 @@ function checkSameUsers(tx: Transaction, { name, settings: was }: IdentityProvid
   )
 }
 
-export function remove(tx: Transaction, { name }: Of<'identityProvider.delete'>): void {
+export function remove(tx: Transaction, { name }: CommandOf<'identityProvider.delete'>): void {
   tx.getOrThrow('identityProviders', name, 'identity provider')
   tx.delete('identityProviders', name)
   for (const user of tx.rows('users')) if (user.source === name) endTokens(tx, user.name)

@@ -1,6 +1,6 @@
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { evictGang } from './eviction.ts'
@@ -10,10 +10,7 @@ import { notify } from './notifications.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 
 /** Records that a task is idle or busy again, and stops its gang if the spec has an idle limit. */
-export function idle(
-  tx: Transaction,
-  { task: id, attempt, idle_seconds }: Extract<Command, { type: 'task.idle' }>,
-): void {
+export function idle(tx: Transaction, { task: id, attempt, idle_seconds }: CommandOf<'task.idle'>): void {
   const task = tx.getOrThrow('tasks', id, 'task')
   if (task.attempt !== attempt || task.state !== 'Running')
     throw new ProblemError('stale_attempt', `Attempt ${attempt} of ${id} is not running.`)

@@ -1,17 +1,15 @@
 import { limits, normalImage, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import type { CommandOf } from '../commands.ts'
 import { idsOf, isWanted } from '../images.ts'
-import type { ImageCommand } from '../commands/image.ts'
 import type { ImageRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 
-type Of<T extends ImageCommand['type']> = Extract<ImageCommand, { type: T }>
-
 const shown = (row: Pick<ImageRow, 'digest' | 'names'>) => row.names[0] ?? row.digest.slice(0, 19)
 
 /** Registers an imported image. Importing it again adds names and replicas. */
-export function importImage(tx: Transaction, command: Of<'image.import'>): void {
+export function importImage(tx: Transaction, command: CommandOf<'image.import'>): void {
   const { digest, media_type, manifests, created_at, replaces } = command
   const names = [...new Set(command.names.map(normalImage))]
   const before = tx.get('images', digest)
@@ -65,7 +63,7 @@ function takeName(tx: Transaction, name: string, digest: string, replaces: reado
   }
 }
 
-export function remove(tx: Transaction, { digest, name }: Of<'image.remove'>): void {
+export function remove(tx: Transaction, { digest, name }: CommandOf<'image.remove'>): void {
   const row = tx.getOrThrow('images', digest, 'image')
   const normal = name === undefined ? undefined : normalImage(name)
   if (normal !== undefined && !row.names.includes(normal))
@@ -102,7 +100,7 @@ export function noteUse(tx: Transaction, id: string): void {
   if (row) tx.put('images', row.digest, { ...row, last_used_at: tx.at })
 }
 
-export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.job'>): void {
+export function ask(tx: Transaction, { kind, image: given, nodes }: CommandOf<'image.job'>): void {
   const image = normalImage(given)
   if (kind === 'pull') limitPulls(tx, image)
   for (const id of nodes) {
@@ -117,7 +115,6 @@ export function ask(tx: Transaction, { kind, image: given, nodes }: Of<'image.jo
       node: id,
       kind,
       image,
-      asked_at: tx.at,
       asked_by: tx.actor,
       reason: null,
     })
@@ -145,7 +142,7 @@ function limitPulls(tx: Transaction, image: string): void {
   for (const [key, job] of jobs) if (job.reason) tx.delete('imageJobs', key)
 }
 
-export function done(tx: Transaction, { kind, node: id, image, reason }: Of<'image.done'>): void {
+export function done(tx: Transaction, { kind, node: id, image, reason }: CommandOf<'image.done'>): void {
   const key = `${id}/${image}`
   const job = tx.get('imageJobs', key)
   // Somebody asked for something else while it was done.
@@ -163,7 +160,7 @@ export function done(tx: Transaction, { kind, node: id, image, reason }: Of<'ima
   else tx.event('image.evicted', subject, message('image.evicted', { name, image }))
 }
 
-export function setPolicy(tx: Transaction, { policy }: Of<'image.policy'>): void {
+export function setPolicy(tx: Transaction, { policy }: CommandOf<'image.policy'>): void {
   tx.put('imagePolicy', 'self', policy)
   tx.event(
     'image.policy_changed',
@@ -176,7 +173,7 @@ export function setPolicy(tx: Transaction, { policy }: Of<'image.policy'>): void
   )
 }
 
-export function report(tx: Transaction, { node, images }: Of<'node.images'>): void {
+export function report(tx: Transaction, { node, images }: CommandOf<'node.images'>): void {
   tx.getOrThrow('nodes', node, 'node')
   tx.put('engineImages', node, { images })
 }
@@ -187,7 +184,7 @@ export function forgetNode(tx: Transaction, node: string): void {
   for (const [key, job] of tx.state.imageJobs) if (job.node === node) tx.delete('imageJobs', key)
 }
 
-export function putRegistry(tx: Transaction, { type: _, ...given }: Of<'registry.put'>): void {
+export function putRegistry(tx: Transaction, { type: _, ...given }: CommandOf<'registry.put'>): void {
   checkKey(tx, given.sealed)
   const known = tx.get('registries', given.host) !== undefined
   tx.put('registries', given.host, { ...given, added_at: tx.at, added_by: tx.actor })
@@ -198,7 +195,7 @@ export function putRegistry(tx: Transaction, { type: _, ...given }: Of<'registry
   )
 }
 
-export function removeRegistry(tx: Transaction, { host }: Of<'registry.remove'>): void {
+export function removeRegistry(tx: Transaction, { host }: CommandOf<'registry.remove'>): void {
   tx.getOrThrow('registries', host, 'registry')
   tx.delete('registries', host)
   tx.event(

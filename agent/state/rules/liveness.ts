@@ -1,13 +1,14 @@
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { unfenceVolumesOn } from './volume-use.ts'
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>
-
 /** Records that the leader found a node unreachable, or reachable again. No task is restarted because of it. */
-export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'node.liveness'>): void {
+export function liveness(
+  tx: Transaction,
+  { node, unreachable, silent_ms }: CommandOf<'node.liveness'>,
+): void {
   const row = tx.getOrThrow('nodes', node, 'node')
   const since = row.unreachable_since ?? null
   if ((since !== null) === unreachable) return
@@ -23,7 +24,7 @@ export function liveness(tx: Transaction, { node, unreachable, silent_ms }: Of<'
   tx.event('node.returned', subject, message('node.returned', { name: row.name, seconds: away }))
 }
 
-export function limitVoters(tx: Transaction, { most }: Of<'cluster.voters'>): void {
+export function limitVoters(tx: Transaction, { most }: CommandOf<'cluster.voters'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, most_voters: most })
   tx.event(
@@ -34,7 +35,7 @@ export function limitVoters(tx: Transaction, { most }: Of<'cluster.voters'>): vo
 }
 
 /** Records the leader, with an event if it changed. */
-export function lead(tx: Transaction, { node }: Of<'cluster.lead'>): void {
+export function lead(tx: Transaction, { node }: CommandOf<'cluster.lead'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   if (cluster.leader === node) return
   const before = cluster.leader && (tx.get('nodes', cluster.leader)?.name ?? cluster.leader)

@@ -1,14 +1,12 @@
 import { holdsResources, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command, TaskReport } from '../commands.ts'
+import type { CommandOf, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { finish } from './attempts.ts'
 import { endAttempt, requeueGang, retryOrFail } from './end-attempt.ts'
 import { workloadFor } from './gangs.ts'
 import { fenceVolumesOf } from './volume-use.ts'
-
-type Of<T extends Command['type']> = Extract<Command, { type: T }>
 
 /** Something that takes its node down each time must not go through the whole cluster. */
 const mostLosses = 5
@@ -17,7 +15,7 @@ const withinMs = 24 * 3600_000
 const hostEnds = ['engine_stopped', 'host_restarted'] as const
 const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds])
 
-export function taskLost(tx: Transaction, command: Of<'task.lost'>): void {
+export function taskLost(tx: Transaction, command: CommandOf<'task.lost'>): void {
   const task = tx.getOrThrow('tasks', command.task, 'task')
   if (command.attempt !== task.attempt || !holdsResources(task.state))
     throw new ProblemError('stale_attempt', `Attempt ${command.attempt} of ${task.id} has already ended.`)

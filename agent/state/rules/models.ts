@@ -2,7 +2,7 @@ import { formatBytes, limits, ProblemError, type WorkloadSpec } from '../../../c
 import { message } from '../../../contract/messages/cluster.ts'
 import { jsonBytes } from '../../../contract/workload/spec.ts'
 import { checkUnused } from '../../kinds/model/state.ts'
-import type { ModelCommand } from '../commands/models.ts'
+import type { CommandOf } from '../commands.ts'
 import {
   aliasesOf,
   modelOf,
@@ -22,8 +22,6 @@ import { put, remove } from './resources.ts'
 import { recheckAccess } from './sharing.ts'
 import { checkAddedStorage, checkTeamStorage } from './storage.ts'
 
-type Of<T extends ModelCommand['type']> = Extract<ModelCommand, { type: T }>
-
 /** Throws ProblemError `invalid_spec` if a spec mounts a model that its owner cannot read. */
 export function checkModels(state: State, { models = [] }: WorkloadSpec, owner: string): void {
   for (const [at, { model }] of models.entries())
@@ -34,7 +32,7 @@ export function checkModels(state: State, { models = [] }: WorkloadSpec, owner: 
 }
 
 /** Adds a version, unless it would repeat the latest one, and applies the fields to it. */
-export function register(tx: Transaction, command: Of<'model.register'>): { version: number } {
+export function register(tx: Transaction, command: CommandOf<'model.register'>): { version: number } {
   const { id, content, fields } = command
   const { versions = [], last_version = 0 } = modelOf(tx.state, id)?.status ?? {}
   const latest = versions.slice(-1).find((last) => repeats(tx.state, last, content))?.version
@@ -53,7 +51,7 @@ export function register(tx: Transaction, command: Of<'model.register'>): { vers
 const repeats = (
   { nodes }: State,
   last: StoredVersion,
-  { digest, source }: Of<'model.register'>['content'],
+  { digest, source }: CommandOf<'model.register'>['content'],
 ) =>
   // MLflow's clients expect a new version every time.
   !('uri' in source) &&
@@ -61,7 +59,7 @@ const repeats = (
   last.tree.holders.some((node) => nodes.has(node)) &&
   (source.kind === 'upload' || JSON.stringify(source) === JSON.stringify(last.source))
 
-function ensureModel(tx: Transaction, { id, fields, readme = '' }: Of<'model.register'>): ModelRow {
+function ensureModel(tx: Transaction, { id, fields, readme = '' }: CommandOf<'model.register'>): ModelRow {
   const before = modelOf(tx.state, id)
   if (!before && !id.startsWith(`${tx.who}/`)) throw new ProblemError('not_found', `Model ${id} not found.`)
   const spec = {
@@ -78,7 +76,7 @@ function ensureModel(tx: Transaction, { id, fields, readme = '' }: Of<'model.reg
 function addVersion(
   tx: Transaction,
   row: ModelRow,
-  { content, fields, outputs }: Of<'model.register'>,
+  { content, fields, outputs }: CommandOf<'model.register'>,
 ): void {
   const { versions, last_version } = row.status
   if (versions.length >= limits.modelVersions)
@@ -101,7 +99,7 @@ function addVersion(
   tx.event('model.version_added', subjectOf(row), message('model.version_added', about(tx, row, version)))
 }
 
-export function editVersion(tx: Transaction, { id, version, patch }: Of<'model.edit_version'>): void {
+export function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'model.edit_version'>): void {
   const row = writable(tx, id)
   const before = existing(row, version)
   const { description = before.description, stage = before.stage } = patch
@@ -121,7 +119,7 @@ export function editVersion(tx: Transaction, { id, version, patch }: Of<'model.e
 
 export function deleteVersion(
   tx: Transaction,
-  { id, version, with_aliases }: Of<'model.delete_version'>,
+  { id, version, with_aliases }: CommandOf<'model.delete_version'>,
 ): void {
   const row = writable(tx, id, 'model:delete')
   const deleted = existing(row, version)
@@ -136,7 +134,7 @@ export function deleteVersion(
   tx.event('model.version_deleted', subjectOf(row), message('model.version_deleted', about(tx, row, version)))
 }
 
-export function alias(tx: Transaction, { id, alias, version }: Of<'model.alias'>): void {
+export function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>): void {
   const row = writable(tx, id)
   const aliases = new Map(Object.entries(row.status.aliases))
   if (aliases.get(alias) === version) return
@@ -153,7 +151,7 @@ export function alias(tx: Transaction, { id, alias, version }: Of<'model.alias'>
 }
 
 /** Throws ProblemError `already_exists`, or `conflict` while the model is in use under its old name. */
-export function rename(tx: Transaction, { id, to, title }: Of<'model.rename'>): void {
+export function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): void {
   const before = writable(tx, id, 'model:delete')
   if (to !== id && modelOf(tx.state, to))
     throw new ProblemError('already_exists', `Model ${to} already exists.`)

@@ -1,13 +1,11 @@
 import { message } from '../../../contract/messages/cluster.ts'
-import type { MonitoringCommand } from '../commands/monitoring.ts'
+import type { CommandOf } from '../commands.ts'
 import type { Transaction } from '../transaction.ts'
 import { theCluster } from '../state.ts'
 
-type Of<T extends MonitoringCommand['type']> = Extract<MonitoringCommand, { type: T }>
-
 export function createMonitorToken(
   tx: Transaction,
-  { sha256, user, expires_at }: Of<'monitorToken.create'>,
+  { sha256, user, expires_at }: CommandOf<'monitorToken.create'>,
 ): void {
   tx.getOrThrow('users', user, 'user')
   tx.put('tokens', sha256, { user, created_at: tx.at, expires_at, only: 'monitoring' })

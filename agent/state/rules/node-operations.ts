@@ -1,18 +1,16 @@
 import { mostLabels, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { Cordon, NodeRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { noticeDrained } from './drained.ts'
 import { loseAllOn } from './loss.ts'
 import { fenceVolumesOn } from './volume-use.ts'
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>
-
 const subject = ({ id }: NodeRow) => ({ kind: 'node', id }) as const
 
 /** Cordons a node. A drain in progress continues, because only `uncordon` cancels it. */
-export function cordon(tx: Transaction, { node: id, reason }: Of<'node.cordon'>): void {
+export function cordon(tx: Transaction, { node: id, reason }: CommandOf<'node.cordon'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (node.cordon?.drain || node.cordon?.reason === reason) return
   putCordon(tx, node, { reason, drain: null })
@@ -23,7 +21,7 @@ export function cordon(tx: Transaction, { node: id, reason }: Of<'node.cordon'>)
   )
 }
 
-export function drain(tx: Transaction, command: Of<'node.drain'>): void {
+export function drain(tx: Transaction, command: CommandOf<'node.drain'>): void {
   const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds, power_off } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, ...(power_off ? { power_off } : {}) } })
@@ -35,7 +33,7 @@ export function drain(tx: Transaction, command: Of<'node.drain'>): void {
   noticeDrained(tx, node.id)
 }
 
-export function rebootNotice(tx: Transaction, command: Of<'node.reboot_notice'>): void {
+export function rebootNotice(tx: Transaction, command: CommandOf<'node.reboot_notice'>): void {
   const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, reboot: true } })
@@ -55,7 +53,7 @@ function putCordon(
   tx.put('nodes', node.id, { ...node, cordon: { by: tx.who, at: tx.at, reason, drain } })
 }
 
-export function uncordon(tx: Transaction, { node: id }: Of<'node.uncordon'>): void {
+export function uncordon(tx: Transaction, { node: id }: CommandOf<'node.uncordon'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.cordon) return
   tx.put('nodes', id, { ...node, cordon: null })
@@ -63,7 +61,7 @@ export function uncordon(tx: Transaction, { node: id }: Of<'node.uncordon'>): vo
 }
 
 /** A merge patch (RFC 7396). */
-export function label(tx: Transaction, { node: id, labels }: Of<'node.label'>): void {
+export function label(tx: Transaction, { node: id, labels }: CommandOf<'node.label'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   const next = new Map(Object.entries(node.labels ?? {}))
   const changes: [string, string | null][] = []
@@ -88,7 +86,7 @@ export function label(tx: Transaction, { node: id, labels }: Of<'node.label'>): 
   )
 }
 
-export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): void {
+export function rename(tx: Transaction, { node: id, name }: CommandOf<'node.rename'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (node.name === name) return
   const taken = tx.state.nodes.find((other) => other.id !== id && (other.name === name || other.id === name))
@@ -103,7 +101,7 @@ export function rename(tx: Transaction, { node: id, name }: Of<'node.rename'>): 
   tx.event('node.renamed', subject(node), message('node.renamed', { who: tx.who, before: node.name, name }))
 }
 
-export function confirmDown(tx: Transaction, { node: id }: Of<'node.confirm_down'>): void {
+export function confirmDown(tx: Transaction, { node: id }: CommandOf<'node.confirm_down'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.unreachable_since)
     throw new ProblemError('conflict', `Cannot mark node ${node.name} as down: it is still responding.`, {

@@ -1,20 +1,18 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command, Results } from '../commands.ts'
+import type { CommandOf, Results } from '../commands.ts'
 import { type NodeRow, theCluster } from '../state.ts'
 import { ownedOf, recordDeviceEvents } from './devices.ts'
 import type { Transaction } from '../transaction.ts'
 import { addUser } from './users.ts'
 import { rebooted } from './node-operations.ts'
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>
-
 /** The node of a member. Member ids are never used again, so node ids are not either. */
 export const nodeIdOf = (member: number) => `node-${member}`
 export const memberIn = (node: string): number | undefined =>
   Number(/^node-(\d+)$/.exec(node)?.[1]) || undefined
 
-export function createCluster(tx: Transaction, command: Of<'cluster.create'>): void {
+export function createCluster(tx: Transaction, command: CommandOf<'cluster.create'>): void {
   if (tx.get('cluster', theCluster)) throw new ProblemError('conflict', 'The cluster already exists.')
   const { id, name, ca, sealed_ca_key, admin } = command
   tx.put('cluster', theCluster, { id, name, created_at: tx.at, ca, sealed_ca_key, next_member: 1 })
@@ -23,14 +21,17 @@ export function createCluster(tx: Transaction, command: Of<'cluster.create'>): v
   addNode(tx, command.node.name, command.node.address)
 }
 
-export function createJoinToken(tx: Transaction, { sha256, expires_at }: Of<'joinToken.create'>): void {
+export function createJoinToken(
+  tx: Transaction,
+  { sha256, expires_at }: CommandOf<'joinToken.create'>,
+): void {
   for (const [key, token] of tx.state.joinTokens) if (token.expires_at <= tx.at) tx.delete('joinTokens', key)
   tx.put('joinTokens', sha256, { expires_at })
 }
 
 export function joinNode(
   tx: Transaction,
-  { token_sha256, name, address }: Of<'node.join'>,
+  { token_sha256, name, address }: CommandOf<'node.join'>,
 ): Results['node.join'] {
   const token = tx.get('joinTokens', token_sha256)
   if (!token || token.expires_at <= tx.at)
@@ -71,7 +72,7 @@ function addNode(tx: Transaction, name: string, address: string): Results['node.
   return { member, node }
 }
 
-export function reportReplica(tx: Transaction, { node, differs, text }: Of<'node.replica'>): void {
+export function reportReplica(tx: Transaction, { node, differs, text }: CommandOf<'node.replica'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
   tx.put('nodes', node, { ...row, state_differs: differs ? text : null })
   tx.event(differs ? 'node.state_differs' : 'node.state_equal', { kind: 'node', id: node }, text)
@@ -85,7 +86,7 @@ function newBoot(tx: Transaction, row: NodeRow, boot: string): NodeRow {
 
 export function reportNode(
   tx: Transaction,
-  { node, address, gateway_port, inventory, allocatable, gpus, boot_id }: Of<'node.report'>,
+  { node, address, gateway_port, inventory, allocatable, gpus, boot_id }: CommandOf<'node.report'>,
 ): void {
   const before = tx.getOrThrow('nodes', node, 'node')
   const row = boot_id === undefined ? before : newBoot(tx, before, boot_id)

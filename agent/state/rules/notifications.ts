@@ -2,14 +2,13 @@ import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { type NotificationEvent, notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { NotificationCommand } from '../commands/notifications.ts'
+import type { CommandOf } from '../commands.ts'
 import { resourceKey, resourceOf, resourceRefs } from '../references.ts'
 import type { NotificationStatus } from '../rows/notifications.ts'
 import { type ResourceRow, type State, theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 
-type Of<T> = Extract<NotificationCommand, { type: T }>
 export type NotificationRow = ResourceRow<SpecOf<'notification'>>
 
 export const statusOf = (row: ResourceRow) => row.status as NotificationStatus
@@ -19,7 +18,7 @@ export const notificationsOf = ({ resources }: State, owner: string) =>
     .find(resources, `owner:${owner}`)
     .filter(({ kind }) => kind === 'notification') as NotificationRow[]
 
-export const settingsOf = (state: State): Omit<Of<'notificationSettings.set'>, 'type'> =>
+export const settingsOf = (state: State): Omit<CommandOf<'notificationSettings.set'>, 'type'> =>
   state.notificationSettings.get(theCluster) ?? { settings: { webhook_hosts: [], smtp: null }, sealed: null }
 
 const update = (tx: Transaction, row: ResourceRow, change: Partial<NotificationStatus>) =>
@@ -60,7 +59,10 @@ export function notify(tx: Transaction, id: string, what: string, text: Message)
 }
 
 /** Records an attempt to deliver a notice, and removes the notice if it was delivered or has failed too often. */
-export function recordAttempt(tx: Transaction, { id, notice, error }: Of<'notification.attempt'>): void {
+export function recordAttempt(
+  tx: Transaction,
+  { id, notice, error }: CommandOf<'notification.attempt'>,
+): void {
   const row = resourceOf(tx.state, 'notification', id)
   if (!row) return
   const { queue, failures, dropped } = statusOf(row)
@@ -71,7 +73,10 @@ export function recordAttempt(tx: Transaction, { id, notice, error }: Of<'notifi
   update(tx, row, { last_delivery: { at: tx.at, error }, ...(queue[0]?.id === notice && progress) })
 }
 
-export function setSettings(tx: Transaction, { settings, sealed }: Of<'notificationSettings.set'>): void {
+export function setSettings(
+  tx: Transaction,
+  { settings, sealed }: CommandOf<'notificationSettings.set'>,
+): void {
   checkKey(tx, sealed)
   tx.put('notificationSettings', theCluster, { settings, sealed })
   const { id } = tx.getOrThrow('cluster', theCluster, 'cluster')

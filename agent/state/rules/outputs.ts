@@ -1,5 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { StoredOutput, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { withFiles } from './attempts.ts'
@@ -7,7 +7,7 @@ import { withFiles } from './attempts.ts'
 /** Publishes a sync of a running attempt's outputs. */
 export function synced(
   tx: Transaction,
-  { task: id, attempt, node, outputs, replaces }: Extract<Command, { type: 'task.synced' }>,
+  { task: id, attempt, node, outputs, replaces }: CommandOf<'task.synced'>,
 ): void {
   const task = tx.getOrThrow('tasks', id, 'task')
   if (task.attempt !== attempt || task.node !== node || task.state !== 'Running')

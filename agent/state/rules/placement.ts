@@ -1,6 +1,6 @@
 import { formatConstraint, holdsResources, isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command, Placement } from '../commands.ts'
+import type { CommandOf, Placement } from '../commands.ts'
 import type { NodeRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { gangsOf, type Workload, workloadOf } from '../workloads.ts'
@@ -17,10 +17,7 @@ import { attachVolumes } from './volume-use.ts'
 import { checkRemotePlacement } from './remote.ts'
 
 /** Places whole gangs, or nothing. Throws ProblemError if any task does not fit or breaks a rule. */
-export function place(
-  tx: Transaction,
-  { id, placements }: Extract<Command, { type: 'workload.place' }>,
-): void {
+export function place(tx: Transaction, { id, placements }: CommandOf<'workload.place'>): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   const workload = workloadOf(tx.state, id)
   if (!workload || row.awaits || workload.stop_requested || isFinal(workload.state))

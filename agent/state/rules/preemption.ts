@@ -1,6 +1,6 @@
 import { holdsResources, isFinal, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { Victim } from '../commands/attempt.ts'
 import type { Nomination, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -23,11 +23,11 @@ export const preemptionBounds = {
   nominatedMs: 5 * 60_000,
 } as const
 
-type Nominees = NonNullable<Extract<Command, { type: 'workload.preempt' }>['nominate']>
+type Nominees = NonNullable<CommandOf<'workload.preempt'>['nominate']>
 
 export function preempt(
   tx: Transaction,
-  { id, victims, reason, nominate }: Extract<Command, { type: 'workload.preempt' }>,
+  { id, victims, reason, nominate }: CommandOf<'workload.preempt'>,
 ): void {
   const preemptor = workloadOf(tx.state, id)
   if (!preemptor || preemptor.stop_requested || isFinal(preemptor.state))

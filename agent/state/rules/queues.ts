@@ -2,7 +2,7 @@ import { counted } from '../../../contract/grammar/counted.ts'
 import { formatDuration, isFinal, priorityClasses, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
-import type { QueueCommand } from '../commands/queues.ts'
+import type { CommandOf } from '../commands.ts'
 import type { QueueRow, QuotaRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
@@ -10,10 +10,9 @@ import { free, thePrices } from './prices.ts'
 import { checkVersion } from './versions.ts'
 import { computeOf, isLocal } from '../computes.ts'
 
-type Of<T extends QueueCommand['type']> = Extract<QueueCommand, { type: T }>
 type Without<T> = Omit<T, 'resource_version'>
 
-export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queue.put'>): void {
+export function putQueue(tx: Transaction, { name, change, if_version }: CommandOf<'queue.put'>): void {
   const before = tx.get('queues', name)
   checkVersion(`the queue ${name}`, before?.resource_version ?? 0, if_version)
   const next: Without<QueueRow> = { ...queueOf(tx.state, name), ...given(change) }
@@ -34,7 +33,7 @@ export function putQueue(tx: Transaction, { name, change, if_version }: Of<'queu
   )
 }
 
-export function deleteQueue(tx: Transaction, { name }: Of<'queue.delete'>): void {
+export function deleteQueue(tx: Transaction, { name }: CommandOf<'queue.delete'>): void {
   if (name === defaultQueue && !tx.get('queues', name))
     throw new ProblemError('conflict', 'The default queue cannot be deleted.', {
       hint: 'To close it to new jobs, run `submarine queue set default --close`.',
@@ -72,7 +71,7 @@ const noLimits: QuotaRow['limits'] = {
   tokens_per_minute: null,
 }
 
-export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'quota.put'>): void {
+export function putQuota(tx: Transaction, { subject, change, if_version }: CommandOf<'quota.put'>): void {
   const before = tx.get('quotas', subject)
   checkVersion(`the quota of ${subject}`, before?.resource_version ?? 0, if_version)
   // A first quota of one's own begins as what bound one before: a larger share must not lift all bounds.
@@ -102,7 +101,7 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Of<'q
   )
 }
 
-export function deleteQuota(tx: Transaction, { subject }: Of<'quota.delete'>): void {
+export function deleteQuota(tx: Transaction, { subject }: CommandOf<'quota.delete'>): void {
   tx.getOrThrow('quotas', subject, 'quota of')
   tx.delete('quotas', subject)
   tx.event(
@@ -112,7 +111,7 @@ export function deleteQuota(tx: Transaction, { subject }: Of<'quota.delete'>): v
   )
 }
 
-export function putPrices(tx: Transaction, { change }: Of<'prices.put'>): void {
+export function putPrices(tx: Transaction, { change }: CommandOf<'prices.put'>): void {
   const next = { ...free, ...tx.get('prices', thePrices), ...given(change) }
   tx.put('prices', thePrices, next)
   const { currency, gpu, gpu_models, cpu, memory_gib } = next

@@ -1,12 +1,12 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { Transaction } from '../transaction.ts'
 
 /** Records whether the server of an attempt is ready. A repeated report has no effect. */
 export function serverReport(
   tx: Transaction,
-  { task: id, attempt, port, ready }: Extract<Command, { type: 'task.server' }>,
+  { task: id, attempt, port, ready }: CommandOf<'task.server'>,
 ): void {
   const task = tx.getOrThrow('tasks', id, 'task')
   if (task.attempt !== attempt || !holdsResources(task.state))

@@ -1,7 +1,7 @@
 // Tasks that run on a compute cluster. Their `node` only supervises them.
 import { holdsResources, limits, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
-import type { Command, Placement } from '../commands.ts'
+import type { CommandOf, Placement } from '../commands.ts'
 import { usableCompute } from '../computes.ts'
 import type { State, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -55,10 +55,7 @@ export const isSupervised = ({ runtime, state }: TaskRow): boolean =>
   runtime === 'remote' && holdsResources(state)
 
 /** Gives the remote tasks of a workload another supervisor. Their attempts continue. */
-export function adopt(
-  tx: Transaction,
-  { workload, from, node }: Extract<Command, { type: 'task.adopt' }>,
-): void {
+export function adopt(tx: Transaction, { workload, from, node }: CommandOf<'task.adopt'>): void {
   const { name } = supervisor(tx, node)
   const tasks = tx
     .getOrThrow('workloads', workload, 'workload')
@@ -73,9 +70,6 @@ export function adopt(
   noticeDrained(tx, from)
 }
 
-export function selectCompute(
-  tx: Transaction,
-  { name, for_user }: Extract<Command, { type: 'compute.select' }>,
-): void {
+export function selectCompute(tx: Transaction, { name, for_user }: CommandOf<'compute.select'>): void {
   tx.put('users', for_user, { ...tx.getOrThrow('users', for_user, 'user'), default_compute: name })
 }

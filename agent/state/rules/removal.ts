@@ -1,6 +1,6 @@
 import { holdsResources, ProblemError, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import { allModels, treesOfModel } from '../models.ts'
 import type { NodeRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -13,10 +13,7 @@ import { reservationsOf } from './reserved.ts'
 import { replaceVolumeNodes, volumeNeeding } from './volume-use.ts'
 
 /** Removes a node permanently. The leader then removes its member from the Raft group. */
-export function removeNode(
-  tx: Transaction,
-  { node: id, force }: Extract<Command, { type: 'node.remove' }>,
-): void {
+export function removeNode(tx: Transaction, { node: id, force }: CommandOf<'node.remove'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
   if (tx.state.nodes.size === 1)
     throw new ProblemError('conflict', `${node.name} is the only node of the cluster.`, {

@@ -1,6 +1,6 @@
 import { isFinal, permits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { EndpointCommand } from '../commands/endpoints.ts'
+import type { CommandOf } from '../commands.ts'
 import {
   type EndpointRow,
   replicaSharing,
@@ -22,8 +22,6 @@ import { getEndpoint, setStatus, withRevision } from './revisions.ts'
 import { requestStop } from './status.ts'
 import { create } from './workloads.ts'
 
-type Of<T extends EndpointCommand['type']> = Extract<EndpointCommand, { type: T }>
-
 /** A failure after this many ms without one starts the back-off again. */
 const failuresForgottenMs = 10 * 60_000
 
@@ -36,11 +34,14 @@ function getRevision(row: EndpointRow, number: number): Revision {
   return revision
 }
 
-export function scale(tx: Transaction, { id, size }: Of<'endpoint.scale'>): void {
+export function scale(tx: Transaction, { id, size }: CommandOf<'endpoint.scale'>): void {
   setStatus(tx, getEndpoint(tx, id), { size })
 }
 
-export function addReplica(tx: Transaction, { id, revision, created }: Of<'endpoint.add_replica'>): void {
+export function addReplica(
+  tx: Transaction,
+  { id, revision, created }: CommandOf<'endpoint.add_replica'>,
+): void {
   const row = getEndpoint(tx, id)
   if (created !== row.status.created || row.spec.stopped) throw outdated(id)
   const { owner } = row
@@ -59,7 +60,10 @@ export function addReplica(tx: Transaction, { id, revision, created }: Of<'endpo
   setStatus(tx, row, { created: created + 1 })
 }
 
-export function failed(tx: Transaction, { id, revision, reason, replica }: Of<'endpoint.failed'>): void {
+export function failed(
+  tx: Transaction,
+  { id, revision, reason, replica }: CommandOf<'endpoint.failed'>,
+): void {
   const row = getEndpoint(tx, id)
   const ended = replicasOf(tx.state, id).find(({ workload }) => workload.id === replica)
   if (replica !== undefined) {
@@ -77,7 +81,7 @@ export function failed(tx: Transaction, { id, revision, reason, replica }: Of<'e
   tx.event('endpoint.failed', { kind: 'endpoint', id }, text, reason)
 }
 
-export function ready(tx: Transaction, { id, revision }: Of<'endpoint.ready'>): void {
+export function ready(tx: Transaction, { id, revision }: CommandOf<'endpoint.ready'>): void {
   const row = getEndpoint(tx, id)
   const before = getRevision(row, revision)
   const isStable = row.status.stable === revision
@@ -89,7 +93,10 @@ export function ready(tx: Transaction, { id, revision }: Of<'endpoint.ready'>): 
 }
 
 /** The nomination keeps the endpoint, which may wake again at once, from taking its capacity back. */
-export function yieldTo(tx: Transaction, { waiter: id, places, replicas }: Of<'endpoints.yield'>): void {
+export function yieldTo(
+  tx: Transaction,
+  { waiter: id, places, replicas }: CommandOf<'endpoints.yield'>,
+): void {
   const waiter = workloadOf(tx.state, id)
   if (!waiter || waiter.stop_requested || !tasksFor(tx, waiter).some(waits))
     throw new ProblemError('conflict', `${id} is not pending.`)

@@ -1,21 +1,19 @@
 import { counted, formatUtc, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
-import type { QueueCommand } from '../commands/queues.ts'
+import type { CommandOf } from '../commands.ts'
 import type { NodeRow, ReservationRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadOf } from '../workloads.ts'
 import { occupantsOf } from './allocations.ts'
 import { endsBy, isHolder, overlaps, reservationsOf } from './reserved.ts'
 
-type Of<T extends QueueCommand['type']> = Extract<QueueCommand, { type: T }>
-
 /** So long after its end a reservation is still shown, ms. */
 const keepMs = 30 * 24 * 3600_000
 
 export function create(
   tx: Transaction,
-  { type: _type, over_running, ...asked }: Of<'reservation.create'>,
+  { type: _type, over_running, ...asked }: CommandOf<'reservation.create'>,
 ): void {
   const { id, name, nodes, holders } = asked
   const starts_at = instant(asked.starts_at, '/starts_at')
@@ -85,7 +83,7 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
   )
 }
 
-export function remove(tx: Transaction, { id }: Of<'reservation.delete'>): void {
+export function remove(tx: Transaction, { id }: CommandOf<'reservation.delete'>): void {
   const { name } = tx.getOrThrow('reservations', id, 'reservation')
   tx.delete('reservations', id)
   tx.event(

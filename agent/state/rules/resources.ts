@@ -3,6 +3,7 @@ import { resourcesPerUser, versionsRetained } from '../../../contract/kinds/defi
 import { kinds } from '../../../contract/kinds/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { tableOf } from '../../kinds/index.ts'
+import type { CommandOf } from '../commands.ts'
 import type { ResourceCommand } from '../commands/resources.ts'
 import { resourceKey, resourceRefs, resourceTarget } from '../references.ts'
 import type { Ref, ResourceRow, ResourceVersion } from '../state.ts'
@@ -13,17 +14,15 @@ import { checkSharing, recheckAccess } from './sharing.ts'
 import { checkTeamStorage } from './storage.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends ResourceCommand['type']> = Extract<ResourceCommand, { type: T }>
-
 /** Creates a resource or adds a version. A PUT that changes nothing adds no version. */
-export function put(tx: Transaction, command: Of<'resource.put'>): void {
+export function put(tx: Transaction, command: CommandOf<'resource.put'>): void {
   const { kind, id, data } = command
   if (replayOf(tx, command.idempotency, id) !== undefined) return
   putSpec(tx, command)
   if (data) tableOf(kind).afterPut?.(tx, tx.getOrThrow('resources', resourceKey(command), kind), data)
 }
 
-function putSpec(tx: Transaction, command: Of<'resource.put'>): void {
+function putSpec(tx: Transaction, command: CommandOf<'resource.put'>): void {
   const { kind, id, version, description, spec, sealed } = command
   checkKey(tx, sealed)
   const before = tx.get('resources', resourceKey(command))
@@ -60,7 +59,7 @@ function putSpec(tx: Transaction, command: Of<'resource.put'>): void {
 }
 
 /** Returns the fields that never change, and the initial sharing. */
-function created(tx: Transaction, { kind, id, team }: Of<'resource.put'>) {
+function created(tx: Transaction, { kind, id, team }: CommandOf<'resource.put'>) {
   const [owner = ''] = id.split('/')
   tx.getOrThrow('users', owner, 'user')
   if (team !== null) tx.getOrThrow('teams', team, 'team')
@@ -94,7 +93,7 @@ function checkExists(tx: Transaction, ref: Ref): void {
   if (!row) throw new ProblemError('not_found', `The ${kind} ${id} was not found.`)
 }
 
-export function share(tx: Transaction, command: Of<'resource.share'>): void {
+export function share(tx: Transaction, command: CommandOf<'resource.share'>): void {
   const { sharing } = command
   const row = current(tx, command)
   checkSharing(tx, sharing, row.team ?? undefined)
@@ -104,7 +103,7 @@ export function share(tx: Transaction, command: Of<'resource.share'>): void {
 }
 
 /** Throws ProblemError `conflict` while another resource refers to this one, or if its kind refuses. */
-export function remove(tx: Transaction, command: Of<'resource.delete'>): void {
+export function remove(tx: Transaction, command: CommandOf<'resource.delete'>): void {
   const row = current(tx, command)
   tableOf(row.kind).checkDelete?.(tx, row)
   const users = resourceRefs.find(tx.state.resources, resourceKey(row))

@@ -1,12 +1,10 @@
 import type { Retention, RetentionChange, RetentionKind } from '../../../contract/cluster/retention.ts'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { PolicyCommand } from '../commands/policy.ts'
+import type { CommandOf } from '../commands.ts'
 import { workloadRefs } from '../references.ts'
 import { type State, theCluster, type WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-
-type Of<T> = Extract<PolicyCommand, { type: T }>
 
 const fields = { logs: 'log', outputs: 'artifacts', metrics: 'metrics' } as const
 
@@ -20,7 +18,7 @@ export function retentionOf(state: State, change: RetentionChange = {}): Retenti
   return { logs: rule('logs'), outputs: rule('outputs'), metrics: rule('metrics') }
 }
 
-export function setRetention(tx: Transaction, { change }: Of<'retention.set'>): void {
+export function setRetention(tx: Transaction, { change }: CommandOf<'retention.set'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, retention: retentionOf(tx.state, change) })
   const code = 'cluster.retention_set'
@@ -39,7 +37,7 @@ export function isProtected({ workloads }: State, lineage: readonly string[], ki
 }
 
 /** Drops the references to a workload's data, unless it has become protected. The nodes then delete the files. */
-export function expire(tx: Transaction, { id, lineage, kind }: Of<'workload.expire'>): void {
+export function expire(tx: Transaction, { id, lineage, kind }: CommandOf<'workload.expire'>): void {
   const row = tx.get('workloads', id)
   if (!row || isProtected(tx.state, [id, ...lineage], kind)) return
   const cleared = { [fields[kind]]: null }
@@ -63,6 +61,6 @@ export function checkNotExpired(state: State, row: WorkloadRow, kind: RetentionK
     )
 }
 
-export function setTeamStorage(tx: Transaction, { usage }: Of<'teams.storage'>): void {
+export function setTeamStorage(tx: Transaction, { usage }: CommandOf<'teams.storage'>): void {
   tx.put('cluster', theCluster, { ...tx.getOrThrow('cluster', theCluster, 'cluster'), team_storage: usage })
 }

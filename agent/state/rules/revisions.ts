@@ -1,7 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { Deployment, revisionsRetained } from '../../../contract/kinds/endpoint.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { EndpointCommand } from '../commands/endpoints.ts'
+import type { CommandOf } from '../commands.ts'
 import { endpointOf, type EndpointRow, movedModel, revisionOf, servingRevision } from '../endpoints.ts'
 import { readableVersion } from '../models.ts'
 import { resourceKey, resourceTarget } from '../references.ts'
@@ -9,7 +9,6 @@ import type { EndpointStatus, Ref, Revision } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { recheckAccess } from './sharing.ts'
 
-type Of<T extends EndpointCommand['type']> = Extract<EndpointCommand, { type: T }>
 /** The part of a revision that decides what its replicas run. */
 export type Release = Pick<Revision, 'template' | 'model'>
 
@@ -75,7 +74,7 @@ function rollOut(tx: Transaction, row: EndpointRow, next: Revision): void {
   tx.event('endpoint.deployed', { kind: 'endpoint', id: row.id }, text)
 }
 
-export function follow(tx: Transaction, { id }: Of<'endpoint.follow'>): void {
+export function follow(tx: Transaction, { id }: CommandOf<'endpoint.follow'>): void {
   const row = getEndpoint(tx, id)
   const [target, model] = [revisionOf(row, row.status.target), movedModel(tx.state, row)]
   if (target && model) deploy(tx, row, { template: target.template, model })
@@ -92,7 +91,7 @@ function edited(tx: Transaction, row: EndpointRow, spec: EndpointRow['spec']): E
   return getEndpoint(tx, row.id)
 }
 
-export function edit(tx: Transaction, { id, patch }: Of<'endpoint.edit'>): void {
+export function edit(tx: Transaction, { id, patch }: CommandOf<'endpoint.edit'>): void {
   const row = getEndpoint(tx, id)
   const { stable, target } = row.status
   if ((patch.canary_percent ?? 100) < 100 && (stable === null || stable === target))
@@ -105,7 +104,7 @@ export function edit(tx: Transaction, { id, patch }: Of<'endpoint.edit'>): void 
   if (serving?.failure) setStatus(tx, next, { revisions: withRevision(next, { ...serving, failure: null }) })
 }
 
-export function restart(tx: Transaction, { id }: Of<'endpoint.restart'>): void {
+export function restart(tx: Transaction, { id }: CommandOf<'endpoint.restart'>): void {
   const row = getEndpoint(tx, id)
   const target = revisionOf(row, row.status.target)
   if (target) rollOut(tx, edited(tx, row, { ...row.spec, stopped: false }), newRevision(tx, row, target))
@@ -129,7 +128,7 @@ function checkRestorable({ state, who }: Transaction, row: EndpointRow, { templa
 }
 
 /** Restores the fields of an earlier revision. Its model version is pinned, or an alias would undo the rollback. */
-export function rollback(tx: Transaction, { id, revision }: Of<'endpoint.rollback'>): void {
+export function rollback(tx: Transaction, { id, revision }: CommandOf<'endpoint.rollback'>): void {
   const row = getEndpoint(tx, id)
   const { revisions, stable, target } = row.status
   const previous = revisions.findLast((one) => one.served && one.revision < target)?.revision ?? null

@@ -1,7 +1,8 @@
 import { holdsResources, limits, ProblemError } from '../../../contract/index.ts'
 import { resourcesPerUser } from '../../../contract/kinds/define.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Sender, SessionCommand } from '../commands/sessions.ts'
+import type { CommandOf } from '../commands.ts'
+import type { Sender } from '../commands/sessions.ts'
 import { resourceKey, resourceOf, resourceRefs } from '../references.ts'
 import { type NotebookStatus, notebooksIn, type SessionRow, sessionsOf } from '../sessions.ts'
 import { type ResourceRow, theCluster } from '../state.ts'
@@ -10,14 +11,12 @@ import { put } from './resources.ts'
 import { requestStop } from './status.ts'
 import { create } from './workloads.ts'
 
-type Of<T extends SessionCommand['type']> = Extract<SessionCommand, { type: T }>
-
 /** No session can have this name. */
 const tensorBoardOrigin = ':tensorboard'
 
 export function createSession(
   tx: Transaction,
-  { id, owner, spec, shared, tensorboard }: Of<'session.create'>,
+  { id, owner, spec, shared, tensorboard }: CommandOf<'session.create'>,
 ): void {
   const { name } = spec
   if (
@@ -55,7 +54,7 @@ function originOf(tx: Transaction, owner: string, name: string): number {
   return all.length
 }
 
-export function attach(tx: Transaction, { id, notebook }: Of<'session.attach'>): void {
+export function attach(tx: Transaction, { id, notebook }: CommandOf<'session.attach'>): void {
   const row = tx.getOrThrow('workloads', id, 'session') as SessionRow
   const document = tx.getOrThrow('resources', `notebook:${row.owner}/${notebook}`, 'notebook')
   const present = notebooksIn(tx.state, row)
@@ -65,7 +64,7 @@ export function attach(tx: Transaction, { id, notebook }: Of<'session.attach'>):
 }
 
 /** Adds a version to the notebook at a path, and creates the notebook if there is none. */
-export function save(tx: Transaction, command: Of<'workspace.save'>): void {
+export function save(tx: Transaction, command: CommandOf<'workspace.save'>): void {
   const { path, content } = command
   const row = senderOf(tx, command)
   const before = notebooksIn(tx.state, row).get(path)
@@ -89,7 +88,7 @@ export function save(tx: Transaction, command: Of<'workspace.save'>): void {
 }
 
 /** A notebook outlives the deletion of its file. It takes the file's new name, unless other users know the old one. */
-export function move(tx: Transaction, command: Of<'workspace.move'>): void {
+export function move(tx: Transaction, command: CommandOf<'workspace.move'>): void {
   const { from, to } = command
   const row = senderOf(tx, command)
   const present = notebooksIn(tx.state, row)
@@ -108,7 +107,7 @@ export function move(tx: Transaction, command: Of<'workspace.move'>): void {
   }
 }
 
-export function idle(tx: Transaction, command: Of<'workspace.idle'>): void {
+export function idle(tx: Transaction, command: CommandOf<'workspace.idle'>): void {
   const { attempt, stops_in_seconds: seconds } = command
   const row = senderOf(tx, command)
   if (row.stop_requested) return

@@ -8,7 +8,7 @@ import {
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { fieldError, type Invalid, invalid } from '../../../contract/messages/validation.ts'
-import type { UserCommand } from '../commands/users.ts'
+import type { CommandOf } from '../commands.ts'
 import type { WorkloadRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { workloadVersion, tasksOf, workloadEvent } from './status.ts'
@@ -17,13 +17,14 @@ import { sharingOf } from '../visibility.ts'
 import { checkVersion } from './versions.ts'
 import { wholeFamily } from '../flows.ts'
 
-type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
-
 /** Whether a share has ever let another user open a shell in the workload's tasks. */
 export const hasHadGuests = ({ had_guests, sharing }: WorkloadRow): boolean =>
   had_guests ?? !!sharing?.shares.some(({ level }) => level === 'write' || level === 'admin')
 
-export function shareWorkload(tx: Transaction, { id, sharing, if_version }: Of<'workload.share'>): void {
+export function shareWorkload(
+  tx: Transaction,
+  { id, sharing, if_version }: CommandOf<'workload.share'>,
+): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
   checkVersion(id, workloadVersion(row, tasksOf(tx, row)), if_version)
   recheckAccess(tx, 'experiment:share', {

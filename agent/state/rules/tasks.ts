@@ -6,7 +6,7 @@ import {
   type StoredReason,
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { Command, TaskReport } from '../commands.ts'
+import type { CommandOf, TaskReport } from '../commands.ts'
 import type { TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { endAttempt, rankExited, requeueUnstarted } from './end-attempt.ts'
@@ -89,7 +89,7 @@ function troubled(tx: Transaction, { id }: TaskRow, reason: StoredReason): void 
 /** Applies each report separately, so that a stale one does not block the others. */
 export function reports(
   tx: Transaction,
-  { reports: all }: Extract<Command, { type: 'task.reports' }>,
+  { reports: all }: CommandOf<'task.reports'>,
 ): (ProblemCode | null)[] {
   return all.map((one) => {
     const before = tx.state

@@ -1,18 +1,16 @@
 import { counted, isFinal, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { UserCommand } from '../commands/users.ts'
+import type { CommandOf } from '../commands.ts'
 import type { TeamRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
 import { releaseFromTeam } from './resources.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
-
 /** Each membership is part of the row, which is written whole. */
 const mostMembers = 5000
 
-export function put(tx: Transaction, { name, change, if_version }: Of<'team.put'>): void {
+export function put(tx: Transaction, { name, change, if_version }: CommandOf<'team.put'>): void {
   const before = tx.get('teams', name)
   checkVersion(`the team ${name}`, before?.resource_version ?? 0, if_version)
   if (!before) {
@@ -36,7 +34,7 @@ export function put(tx: Transaction, { name, change, if_version }: Of<'team.put'
 }
 
 /** Deletes a team. Throws ProblemError `conflict` if it has active workloads. */
-export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
+export function remove(tx: Transaction, { name }: CommandOf<'team.delete'>): void {
   const { members } = tx.getOrThrow('teams', name, 'team')
   const open = [...tx.state.workloads.values()].filter(
     ({ spec, state }) => spec.team === name && !isFinal(state),
@@ -62,7 +60,7 @@ export function remove(tx: Transaction, { name }: Of<'team.delete'>): void {
   )
 }
 
-export function setMember(tx: Transaction, { team, user, role }: Of<'team.member'>): void {
+export function setMember(tx: Transaction, { team, user, role }: CommandOf<'team.member'>): void {
   const row = tx.getOrThrow('teams', team, 'team')
   if (role !== null) tx.getOrThrow('users', user, 'user')
   const before = Object.hasOwn(row.members, user) ? row.members[user] : undefined

@@ -1,11 +1,9 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { UserCommand } from '../commands/users.ts'
+import type { CommandOf } from '../commands.ts'
 import type { TokenRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { ensureUid } from './uids.ts'
 
-type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
 type Entry = readonly [sha256: string, token: TokenRow]
 
 /** The state is kept in memory: a script that signs in again and again must not fill it. */
@@ -15,7 +13,7 @@ const mostApiTokens = 200
 /** Returns the ID under which a token is shown. */
 export const tokenId = (sha256: string, { id }: Pick<TokenRow, 'id'>): string => id ?? sha256.slice(0, 12)
 
-export function create(tx: Transaction, command: Of<'token.create'>): void {
+export function create(tx: Transaction, command: CommandOf<'token.create'>): void {
   const { type: _, sha256, ...token } = command
   const user = tx.getOrThrow('users', token.user, 'user')
   if (user.disabled) throw new ProblemError('forbidden', `User ${user.name} is disabled.`)
@@ -27,15 +25,14 @@ export function create(tx: Transaction, command: Of<'token.create'>): void {
   const oldest = same.toSorted(([, a], [, b]) => a.resource_version - b.resource_version)
   for (const [key] of oldest.slice(0, Math.max(0, same.length + 1 - maxLogins))) tx.delete('tokens', key)
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
-  ensureUid(tx, user.name)
-  tx.put('users', user.name, { ...tx.getOrThrow('users', user.name, 'user'), last_login: tx.at })
+  tx.put('users', user.name, { ...user, last_login: tx.at })
   tx.event('user.signed_in', { kind: 'user', id: user.name }, message('user.signed_in', { name: user.name }))
 }
 
 function createApi(
   tx: Transaction,
   sha256: string,
-  token: Omit<Of<'token.create'>, 'type' | 'sha256'>,
+  token: Omit<CommandOf<'token.create'>, 'type' | 'sha256'>,
   same: readonly Entry[],
 ): void {
   if (same.length >= mostApiTokens)
@@ -57,12 +54,12 @@ function createApi(
 
 const kindOf = ({ kind, only }: Pick<TokenRow, 'kind' | 'only'>) => only ?? kind ?? 'login'
 
-export function remove(tx: Transaction, { sha256 }: Of<'token.delete'>): void {
+export function remove(tx: Transaction, { sha256 }: CommandOf<'token.delete'>): void {
   const token = tx.get('tokens', sha256)
   if (!token) return
   tx.delete('tokens', sha256)
   const own = tx.actor === `user:${token.user}`
-  // Signing out is no news, but for somebody else's doing.
+  // A user's own logout is not an event.
   if (own && kindOf(token) === 'login') return
   const { user, name = tokenId(sha256, token) } = token
   const text =
@@ -73,7 +70,7 @@ export function remove(tx: Transaction, { sha256 }: Of<'token.delete'>): void {
 }
 
 /** Records when tokens were last used. Tokens that were deleted in the meantime are skipped. */
-export function used(tx: Transaction, { used: all }: Of<'tokens.used'>): void {
+export function used(tx: Transaction, { used: all }: CommandOf<'tokens.used'>): void {
   for (const { sha256, at } of all) {
     const token = tx.get('tokens', sha256)
     if (token && (token.last_used_at ?? '') < at) tx.put('tokens', sha256, { ...token, last_used_at: at })

@@ -1,9 +1,7 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
-import type { TrackingCommand } from '../commands/tracking.ts'
+import type { CommandOf } from '../commands.ts'
 import type { State, TrackingBatchRow, TrackingRow, TrackingWrite } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-
-type Of<T extends TrackingCommand['type']> = Extract<TrackingCommand, { type: T }>
 
 /** Writers must wait while the retained batches take more than this many bytes. */
 export const maxBacklog = 48 << 20
@@ -19,7 +17,7 @@ export function batchesAfter(state: State, index: number): TrackingBatchRow[] {
   return batches.reverse()
 }
 
-export function append(tx: Transaction, { writes, bytes }: Of<'tracking.append'>): { index: number } {
+export function append(tx: Transaction, { writes, bytes }: CommandOf<'tracking.append'>): { index: number } {
   const head = trackingOf(tx.state)
   if (head.bytes > maxBacklog)
     throw new ProblemError('busy', 'Metrics arrive faster than the nodes can store them.')
@@ -35,7 +33,7 @@ function fenced(tx: Transaction, { sender, ...write }: TrackingWrite): TrackingW
   return task?.attempt === sender.attempt && holdsResources(task.state) ? write : { type: 'stale' }
 }
 
-export function trim(tx: Transaction, { index }: Of<'tracking.trim'>): void {
+export function trim(tx: Transaction, { index }: CommandOf<'tracking.trim'>): void {
   const head = { ...trackingOf(tx.state) }
   for (const batch of batchesAfter(tx.state, 0)) {
     if (batch.resource_version > index) break
@@ -46,6 +44,6 @@ export function trim(tx: Transaction, { index }: Of<'tracking.trim'>): void {
   tx.put('tracking', 'self', head)
 }
 
-export function setUsage(tx: Transaction, { usage }: Of<'tracking.usage'>): void {
+export function setUsage(tx: Transaction, { usage }: CommandOf<'tracking.usage'>): void {
   tx.put('tracking', 'self', { ...trackingOf(tx.state), usage })
 }

@@ -1,15 +1,8 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { State } from '../state.ts'
-import type { Transaction } from '../transaction.ts'
 
 /** User ids from here on are far above those that hosts give to their own people. */
 const firstUid = 20_000
-
-/** Gives a UID to a user who has none yet. */
-export function ensureUid(tx: Transaction, name: string): void {
-  const row = tx.get('users', name)
-  if (row && row.uid === undefined) tx.put('users', name, { ...row, uid: nextUid(tx.state) })
-}
 
 /** Returns a UID above those of all current and deleted users. */
 export function nextUid({ users, formerNames }: State): number {

@@ -1,11 +1,10 @@
 import { compareVersions, ProblemError, ReleaseManifest } from '../../../contract/index.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
-import type { UpgradeCommand } from '../commands/upgrade.ts'
+import type { CommandOf } from '../commands.ts'
 import type { NodeRow, ReleaseRow, State, UpgradeRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 
-type Of<T extends UpgradeCommand['type']> = Extract<UpgradeCommand, { type: T }>
 const key = 'self'
 const cluster = { kind: 'cluster', id: key } as const
 
@@ -29,7 +28,7 @@ export function waitingOf(state: Pick<State, 'nodes'>, row: UpgradeRow): NodeRow
 
 export function importRelease(
   tx: Transaction,
-  { id, manifest, signature, holders }: Of<'release.import'>,
+  { id, manifest, signature, holders }: CommandOf<'release.import'>,
 ): void {
   const before = tx.get('releases', id)
   if (before && before.manifest !== manifest)
@@ -44,7 +43,7 @@ export function importRelease(
     tx.event('release.imported', cluster, message('release.imported', { who: tx.who, version: id }))
 }
 
-export function start(tx: Transaction, { version }: Of<'upgrade.start'>): void {
+export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>): void {
   const release = tx.getOrThrow('releases', version, 'imported version')
   const before = tx.get('upgrade', key)
   if (before?.state === 'running' || before?.state === 'paused')
@@ -116,7 +115,7 @@ function checkAll(state: State, manifest: ReleaseManifest, level: number): void 
   }
 }
 
-export function turn(tx: Transaction, { node: id }: Of<'upgrade.turn'>): void {
+export function turn(tx: Transaction, { node: id }: CommandOf<'upgrade.turn'>): void {
   const row = running(tx)
   const node = tx.getOrThrow('nodes', id, 'node')
   if (row.turn !== null || row.done.includes(id))
@@ -131,7 +130,7 @@ export function turn(tx: Transaction, { node: id }: Of<'upgrade.turn'>): void {
   )
 }
 
-export function done(tx: Transaction, { node: id, version }: Of<'upgrade.done'>): void {
+export function done(tx: Transaction, { node: id, version }: CommandOf<'upgrade.done'>): void {
   const row = tx.get('upgrade', key)
   const node = tx.getOrThrow('nodes', id, 'node')
   // Told twice, or of an upgrade that is over.
@@ -144,7 +143,10 @@ export function done(tx: Transaction, { node: id, version }: Of<'upgrade.done'>)
   )
 }
 
-export function failed(tx: Transaction, { node: id, version, message: cause }: Of<'upgrade.failed'>): void {
+export function failed(
+  tx: Transaction,
+  { node: id, version, message: cause }: CommandOf<'upgrade.failed'>,
+): void {
   const row = tx.get('upgrade', key)
   if (!row || row.turn !== id) return
   const name = tx.get('nodes', id)?.name ?? id

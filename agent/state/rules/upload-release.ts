@@ -1,4 +1,4 @@
-import type { Command } from '../commands.ts'
+import type { CommandOf } from '../commands.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { forget } from './blobs.ts'
@@ -43,10 +43,7 @@ export function usersOfUploads(
  * Stops charging a user for uploads that they do not use. If no other user has uploaded the same bytes, an upload is
  * charged to a user who still uses it, or else deleted.
  */
-export function release(
-  tx: Transaction,
-  { user, uploads }: Extract<Command, { type: 'blobs.release' }>,
-): void {
+export function release(tx: Transaction, { user, uploads }: CommandOf<'blobs.release'>): void {
   const users = usersOfUploads(tx.state)
   const orphans: string[] = []
   for (const { sha256, heir: archivedUser } of uploads) {

@@ -162,13 +162,6 @@ describe('users', () => {
     refused({ type: 'user.edit', name: 'ana', change: {}, if_version: version }, 'precondition_failed')
     refused({ type: 'user.edit', name: 'nobody', change: {} }, 'not_found')
   })
-
-  it('of an earlier version get a user id when they sign in or submit', () => {
-    const { uid: _, ...old } = state.users.get('root') ?? { name: 'root' }
-    state = { ...state, users: state.users.set('root', old as never) }
-    signIn('root', 'r1')
-    expect(state.users.get('root')?.uid).toBe(20_000)
-  })
 })
 
 describe('tokens', () => {

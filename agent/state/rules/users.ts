@@ -1,6 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { UserCommand, UserChange } from '../commands/users.ts'
+import type { CommandOf } from '../commands.ts'
+import type { UserChange } from '../commands/users.ts'
 import type { State, UserRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkNew, retire } from './names.ts'
@@ -10,10 +11,9 @@ import { endTokens } from './tokens.ts'
 import { checkUid, nextUid } from './uids.ts'
 import { checkVersion } from './versions.ts'
 
-type Of<T extends UserCommand['type']> = Extract<UserCommand, { type: T }>
-export type NewUser = Omit<Of<'user.create'>, 'type'>
+export type NewUser = Omit<CommandOf<'user.create'>, 'type'>
 
-export function create(tx: Transaction, { type: _, ...user }: Of<'user.create'>): void {
+export function create(tx: Transaction, { type: _, ...user }: CommandOf<'user.create'>): void {
   addUser(tx, user)
   tx.event(
     'user.created',
@@ -31,7 +31,7 @@ export function addUser(tx: Transaction, { uid, ...user }: NewUser): UserRow {
   return tx.getOrThrow('users', user.name, 'user')
 }
 
-export function edit(tx: Transaction, { name, change, if_version }: Of<'user.edit'>): void {
+export function edit(tx: Transaction, { name, change, if_version }: CommandOf<'user.edit'>): void {
   const before = tx.getOrThrow('users', name, 'user')
   checkVersion(`the user ${name}`, before.resource_version, if_version)
   if (change.uid !== undefined) checkUid(tx.state, change.uid, name)
@@ -60,7 +60,7 @@ function recordDisabled(tx: Transaction, { name, disabled }: UserRow): void {
 
 export function setPassword(
   tx: Transaction,
-  { name, password_hash, must_change, keep }: Of<'user.password'>,
+  { name, password_hash, must_change, keep }: CommandOf<'user.password'>,
 ): void {
   const before = tx.getOrThrow('users', name, 'user')
   if (before.source !== undefined)
@@ -73,14 +73,8 @@ export function setPassword(
   tx.event(code, subject(name), message(code, { who: tx.who, name }))
 }
 
-export function rehash(tx: Transaction, { name, before, password_hash }: Of<'user.rehash'>): void {
-  const row = tx.get('users', name)
-  // The password was changed meanwhile: the new one stays.
-  if (row?.password_hash === before) tx.put('users', name, { ...row, password_hash })
-}
-
 /** Deletes a user. Their workloads remain under their name, which is never reused. */
-export function remove(tx: Transaction, { name }: Of<'user.delete'>): void {
+export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): void {
   const row = tx.getOrThrow('users', name, 'user')
   if (isLocalAdmin(row)) checkOtherAdmin(tx.state, name)
   endTokens(tx, name)

@@ -1,6 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import type { VolumeCommand, VolumeReport } from '../commands/volumes.ts'
+import type { CommandOf } from '../commands.ts'
+import type { VolumeReport } from '../commands/volumes.ts'
 import { resourceTarget } from '../references.ts'
 import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -8,8 +9,6 @@ import { isDirty, volumeKey, volumeOf, type VolumeRow } from '../volumes.ts'
 import { noticeDrained } from './drained.ts'
 import { recheckAccess } from './sharing.ts'
 import { fenceVolumesOn, setStatus, subjectOf } from './volume-use.ts'
-
-type Of<T extends VolumeCommand['type']> = Extract<VolumeCommand, { type: T }>
 
 const stale = (id: string) =>
   new ProblemError('stale_attempt', `The volume ${id} has moved, changed or been deleted since this report.`)
@@ -28,12 +27,12 @@ function current(tx: Transaction, report: VolumeReport): VolumeRow {
   return row
 }
 
-export function usage(tx: Transaction, command: Of<'volume.usage'>): void {
+export function usage(tx: Transaction, command: CommandOf<'volume.usage'>): void {
   setStatus(tx, current(tx, command), { bytes: command.bytes })
 }
 
 /** Publishes a sync. The volume may move once a complete one began after its last writer had ended. */
-export function sync(tx: Transaction, command: Of<'volume.sync'>): void {
+export function sync(tx: Transaction, command: CommandOf<'volume.sync'>): void {
   const row = current(tx, command)
   const { status, id: name } = row
   if (command.syncs !== status.syncs) throw stale(name)
@@ -58,7 +57,7 @@ export function sync(tx: Transaction, command: Of<'volume.sync'>): void {
 }
 
 /** Records what a lost node had when it returned. */
-export function conflict(tx: Transaction, command: Of<'volume.conflict'>): void {
+export function conflict(tx: Transaction, command: CommandOf<'volume.conflict'>): void {
   const row = reportedOn(tx, command)
   const { conflicts } = row.status
   const { generation, tree, warning } = command
@@ -70,7 +69,10 @@ export function conflict(tx: Transaction, command: Of<'volume.conflict'>): void 
   if (tree) tx.event('volume.conflict_saved', subjectOf(row), text)
 }
 
-export function deleteConflict(tx: Transaction, { id, generation }: Of<'volume.delete_conflict'>): void {
+export function deleteConflict(
+  tx: Transaction,
+  { id, generation }: CommandOf<'volume.delete_conflict'>,
+): void {
   const row = volumeOf(tx.state, id)
   if (!row?.status.conflicts.some((one) => one.generation === generation))
     throw new ProblemError('conflict', `Volume ${id} has no conflict copy ${generation}.`)
@@ -80,18 +82,18 @@ export function deleteConflict(tx: Transaction, { id, generation }: Of<'volume.d
   tx.event('volume.conflict_deleted', subjectOf(row), text)
 }
 
-export function fence(tx: Transaction, { node, since }: Of<'volumes.fence'>): void {
+export function fence(tx: Transaction, { node, since }: CommandOf<'volumes.fence'>): void {
   if (tx.get('nodes', node)?.unreachable_since === since) fenceVolumesOn(tx, node)
 }
 
-export function setStorage(tx: Transaction, { shared_path: path }: Of<'volumes.storage'>): void {
+export function setStorage(tx: Transaction, { shared_path: path }: CommandOf<'volumes.storage'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, volume_path: path })
   const text = message('volume.storage_set', { who: tx.who, path })
   tx.event('cluster.volume_storage_set', { kind: 'cluster', id: cluster.id }, text)
 }
 
-export function purged(tx: Transaction, { directories }: Of<'volumes.purged'>): void {
+export function purged(tx: Transaction, { directories }: CommandOf<'volumes.purged'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   const volume_trash = (cluster.volume_trash ?? []).filter((one) => !directories.includes(one))
   tx.put('cluster', theCluster, { ...cluster, volume_trash })

@@ -7,7 +7,7 @@ import {
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { sameMessage } from '../../../contract/messages/catalog.ts'
-import type { Command, Results } from '../commands.ts'
+import type { CommandOf, Results } from '../commands.ts'
 import { isBuildInUse } from '../kernels.ts'
 import { tasksOfSpec } from '../spec-tasks.ts'
 import { descendantsOf } from '../references.ts'
@@ -26,7 +26,6 @@ import { defaultQueue, queueOf } from '../workloads.ts'
 import { checkContainer } from './policy.ts'
 import { checkSubmission } from './storage.ts'
 import { checkOwnTeam } from './teams.ts'
-import { ensureUid } from './uids.ts'
 import { workloadVersion, updateStatus, requestStop, tasksOf, workloadEvent } from './status.ts'
 import { checkVersion } from './versions.ts'
 import { checkVolumes, ensureHome } from './volume-use.ts'
@@ -34,11 +33,9 @@ import { dataUploadsOf } from '../datasets.ts'
 import { wholeFamily } from '../flows.ts'
 import { addChild } from './flows.ts'
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>
-
 export function create(
   tx: Transaction,
-  { id, kind, parent, child, flow, spec, owner, idempotency }: Of<'workload.create'>,
+  { id, kind, parent, child, flow, spec, owner, idempotency }: CommandOf<'workload.create'>,
 ): Results['workload.create'] {
   const earlier = replayOf(tx, idempotency, id)
   if (earlier !== undefined) return { id: earlier, made: false }
@@ -58,7 +55,6 @@ export function create(
   checkModels(tx.state, spec, owner)
   useKernels(tx, spec)
   ensureHome(tx, spec, owner)
-  ensureUid(tx, owner)
   const tasks = tasksOfSpec(spec).map((task) => addTask(tx, id, task))
   const usual = queueOf(tx.state, spec.queue ?? defaultQueue).default_runtime_seconds
   tx.put('workloads', id, {
@@ -119,7 +115,7 @@ function addTask(tx: Transaction, workload: string, task: ReturnType<typeof task
 }
 
 /** A merge patch (RFC 7396). One that changes nothing leaves the version as it is. */
-export function edit(tx: Transaction, { id, patch, if_version }: Of<'workload.edit'>): void {
+export function edit(tx: Transaction, { id, patch, if_version }: CommandOf<'workload.edit'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   checkVersion(id, workloadVersion(workload, tasksOf(tx, workload)), if_version)
   const { pinned = !!workload.pinned } = patch
@@ -177,7 +173,7 @@ function sameTags(a: Tags, b: Tags): boolean {
   )
 }
 
-export function stop(tx: Transaction, { id, force, reason }: Of<'workload.stop'>): void {
+export function stop(tx: Transaction, { id, force, reason }: CommandOf<'workload.stop'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   if (isFinal(workload.state))
     throw new ProblemError('conflict', `${workload.name} has already finished (${workload.state}).`, {
@@ -201,7 +197,7 @@ function stopOne(tx: Transaction, workload: WorkloadRow, force = false, reason?:
 }
 
 /** Deletes a finished workload with its descendants. Throws ProblemError `conflict` if one of them is active. */
-export function remove(tx: Transaction, { id, if_version }: Of<'workload.delete'>): void {
+export function remove(tx: Transaction, { id, if_version }: CommandOf<'workload.delete'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   checkVersion(id, workload.resource_version, if_version)
   if (workload.build && isBuildInUse(tx.state, id))
@@ -226,7 +222,7 @@ export function remove(tx: Transaction, { id, if_version }: Of<'workload.delete'
 }
 
 /** Records the pending reason on the pending tasks of a workload. */
-export function queue(tx: Transaction, { id, reason }: Of<'workload.wait'>): void {
+export function queue(tx: Transaction, { id, reason }: CommandOf<'workload.wait'>): void {
   const workload = tx.getOrThrow('workloads', id, 'workload')
   const waiting = tasksOf(tx, workload).filter(waits)
   const unchanged = waiting.every((task) => task.state === 'Queued' && sameReason(task.reason, reason))
