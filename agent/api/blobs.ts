@@ -22,21 +22,14 @@ export interface Upload {
   readonly bytes?: number | undefined
 }
 
-export interface BlobService {
-  /** Stores an upload. Resolves when it is registered and durable on two nodes (one in a single-node cluster). */
-  create(actor: Actor, body: Readable, upload: Upload): Promise<Blob>
-  /** Returns the digests that the actor has not uploaded. It reveals nothing about other users' blobs. */
-  missing(actor: Actor, sha256s: readonly string[]): Promise<string[]>
-  /** Stores a manifest. Throws ProblemError `invalid_request`, or `not_found` for a blob that the actor has not uploaded. */
-  createTree(actor: Actor, manifest: Readable): Promise<Tree>
-}
+export type BlobService = ReturnType<typeof createBlobs>
 
 /** An upload that sends nothing for this long is ended, so that a lost connection frees its slot. */
 const idleMs = 5 * 60_000
 /** Time for the second copy: a minute, and more for large files, at 4 MB/s. */
 const copyMs = (bytes: number) => 60_000 + Math.ceil(bytes / 4000)
 
-export function createBlobs(deps: ServiceDeps): BlobService {
+export function createBlobs(deps: ServiceDeps) {
   const { cluster, blobs, space, maxUpload = 64 * 1024 ** 3 } = deps
   const slots = new UserSlots(limits.uploadsPerUser, 'uploads in progress on one agent')
 
@@ -51,7 +44,8 @@ export function createBlobs(deps: ServiceDeps): BlobService {
   }
 
   return {
-    async create(actor, body, upload) {
+    /** Stores an upload. Resolves when it is registered and durable on two nodes (one in a single-node cluster). */
+    async create(actor: Actor, body: Readable, upload: Upload): Promise<Blob> {
       authorize(actor, 'blob:create')
       if ((upload.bytes ?? 0) > maxUpload) throw tooLarge(maxUpload)
       checkDailyUploads(deps, actor)
@@ -61,12 +55,14 @@ export function createBlobs(deps: ServiceDeps): BlobService {
         return store(actor, body, upload)
       })
     },
-    async missing(actor, sha256s) {
+    /** Returns the digests that the actor has not uploaded. It reveals nothing about other users' blobs. */
+    async missing(actor: Actor, sha256s: readonly string[]): Promise<string[]> {
       authorize(actor, 'blob:create')
       await cluster.barrier()
       return sha256s.filter((sha256) => !hasUploaded(cluster.state(), actor, sha256))
     },
-    async createTree(actor, manifest) {
+    /** Stores a manifest. Throws ProblemError `invalid_request`, or `not_found` for a blob that the actor has not uploaded. */
+    async createTree(actor: Actor, manifest: Readable): Promise<Tree> {
       authorize(actor, 'blob:create')
       checkDailyUploads(deps, actor)
       return slots.run(actor, async () => {

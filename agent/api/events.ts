@@ -14,15 +14,10 @@ import { eventView } from './views.ts'
 type Query = PageQuery & { consistency: Consistency }
 type SearchQuery = Query & { readonly search?: string | undefined }
 
-export interface EventService {
-  list(actor: Actor, query: SearchQuery): Promise<Page<Event>>
-  ofExperiment(actor: Actor, ref: string, query: Query): Promise<Page<Event>>
-}
-
 const mostLooks = 50
 const Position = z.strictObject({ version: z.int().min(0), after: z.string().max(100) })
 
-export function createEvents({ cluster }: ServiceDeps): EventService {
+export function createEvents({ cluster }: ServiceDeps) {
   /**
    * What they look for and may see, of so many looks at the log: where that is little, a page is short, and is gone on
    * with all the same.
@@ -73,12 +68,12 @@ export function createEvents({ cluster }: ServiceDeps): EventService {
     return { items: items.map(eventView), next_page_token, resource_version: version }
   }
   return {
-    async list(actor, query) {
+    async list(actor: Actor, query: SearchQuery): Promise<Page<Event>> {
       authorizeOwn(actor, 'event:read')
       await awaitConsistency(cluster, query.consistency)
       return seenBy(actor, query)
     },
-    async ofExperiment(actor, ref, query) {
+    async ofExperiment(actor: Actor, ref: string, query: Query): Promise<Page<Event>> {
       await awaitConsistency(cluster, query.consistency)
       const row = await experimentFor(cluster, actor, 'event:read', ref, query.consistency)
       return page(query, { order: 'oldest', subject: { kind: 'experiment', id: row.id } })

@@ -1,5 +1,4 @@
 import { BuildService } from '../kinds/environment/builds.ts'
-import type { MlflowServices } from '../compat/mlflow/route.ts'
 import { NotebookService } from '../kinds/notebook/api.ts'
 import { SessionService } from './sessions/sessions.ts'
 import { EventFileService } from './sessions/event-files.ts'
@@ -9,31 +8,31 @@ import { recordFailedTasks } from './tracking/failed-tasks.ts'
 import { RunFiles } from './tracking/files.ts'
 import { RunQueries } from './tracking/queries.ts'
 import { RunService } from './tracking/runs.ts'
-import { type ArtifactService, createArtifacts } from './workloads/artifacts.ts'
-import { type AuditService, createAudit } from './cluster/audit.ts'
-import { type BrowserLoginService, createBrowserLogin } from './users/browser-login.ts'
-import { type BlobService, createBlobs } from './blobs.ts'
-import { type CliInstallerService, createCliInstaller } from './cluster/cli-installer.ts'
-import { type ClusterService, createClusterService } from './cluster/cluster.ts'
+import { createArtifacts } from './workloads/artifacts.ts'
+import { createAudit } from './cluster/audit.ts'
+import { createBrowserLogin } from './users/browser-login.ts'
+import { createBlobs } from './blobs.ts'
+import { createCliInstaller } from './cluster/cli-installer.ts'
+import { createClusterService } from './cluster/cluster.ts'
 import type { ServiceDeps } from './context.ts'
-import { createExplanations, type ExplanationService } from './workloads/explanations.ts'
-import { createEvents, type EventService } from './events.ts'
-import { createExperiments, type ExperimentService } from './workloads/experiments.ts'
-import { createDemo, type DemoService } from './workloads/demo.ts'
+import { createExplanations } from './workloads/explanations.ts'
+import { createEvents } from './events.ts'
+import { createExperiments } from './workloads/experiments.ts'
+import { createDemo } from './workloads/demo.ts'
 import { createDirectories } from './users/directories.ts'
 import { OidcClients } from './identity/oidc.ts'
 import { ProviderSecrets } from './identity/secrets.ts'
-import { createIdentityProviders, type IdentityProviderService } from './users/identity-providers.ts'
+import { createIdentityProviders } from './users/identity-providers.ts'
 import { createPublicAccess } from './cluster/public-access.ts'
 import { createGateways } from './cluster/gateways.ts'
-import { createImages, type ImageService } from './images/images.ts'
-import { createLogs, type LogService } from './workloads/logs.ts'
-import { createMetrics, type MetricService } from './workloads/metrics.ts'
-import { createMonitoring, type MonitoringService } from './cluster/monitoring.ts'
-import { createNodes, type NodeService } from './cluster/nodes.ts'
-import { createQueues, type QueueService } from './cluster/queues.ts'
-import { createAccount, type AccountService } from './users/account.ts'
-import { createEnvironmentDefaults, type EnvironmentDefaultService } from '../kinds/environment/api.ts'
+import { createImages } from './images/images.ts'
+import { createLogs } from './workloads/logs.ts'
+import { createMetrics } from './workloads/metrics.ts'
+import { createMonitoring } from './cluster/monitoring.ts'
+import { createNodes } from './cluster/nodes.ts'
+import { createQueues } from './cluster/queues.ts'
+import { createAccount } from './users/account.ts'
+import { createEnvironmentDefaults } from '../kinds/environment/api.ts'
 import { BackupService } from './cluster/backups.ts'
 import { EndpointService } from '../kinds/endpoint/api.ts'
 import { ModelService } from '../kinds/model/api.ts'
@@ -41,26 +40,25 @@ import { HubImports } from '../kinds/model/hub/imports.ts'
 import { VolumeService } from '../kinds/volume/api.ts'
 import { ResourceService } from './resources.ts'
 import type { KindName } from '../../contract/kinds/index.ts'
-import { createKerberos, type KerberosService } from './cluster/kerberos.ts'
-import { createServingRuntimes, type ServingRuntimeService } from './cluster/serving-runtimes.ts'
-import { createPolicy, type PolicyService } from './cluster/policy.ts'
+import { createKerberos } from './cluster/kerberos.ts'
+import { createServingRuntimes } from './cluster/serving-runtimes.ts'
+import { createPolicy } from './cluster/policy.ts'
 import { ImageUploads } from './images/uploads.ts'
-import { createRegistries, type RegistryService } from './images/registries.ts'
-import { createShells, type ShellService } from './shells/shells.ts'
-import { createSharing, type SharingService } from './workloads/sharing.ts'
-import { createStorage, type StorageService } from './storage.ts'
-import { createTeams, type TeamService } from './users/teams.ts'
+import { createRegistries } from './images/registries.ts'
+import { createShells } from './shells/shells.ts'
+import { createSharing } from './workloads/sharing.ts'
+import { createStorage } from './storage.ts'
+import { createTeams } from './users/teams.ts'
 import { TokenUse } from './access/token-use.ts'
-import { createTokens, type TokenService } from './users/tokens.ts'
-import { createUpgrade, type UpgradeService } from './cluster/upgrade.ts'
-import { createUsage, type UsageService } from './cluster/usage.ts'
-import { createUsers, type UserService } from './users/users.ts'
-import { Watch, type WatchService } from './watch.ts'
+import { createTokens } from './users/tokens.ts'
+import { createUpgrade } from './cluster/upgrade.ts'
+import { createUsage } from './cluster/usage.ts'
+import { createUsers } from './users/users.ts'
+import { Watch } from './watch.ts'
 import { DatasetService } from '../kinds/dataset/api.ts'
 import { StorageLogins } from '../kinds/storage/api.ts'
 import { DownloadService } from './data/downloads.ts'
 import { OutputLocationService } from '../kinds/storage/outputs.ts'
-import type { Controller } from '../controllers/controller.ts'
 import { TemplateService } from '../kinds/template/api.ts'
 import { flowController } from './flows/controller.ts'
 import { PipelineDriver } from './flows/pipeline.ts'
@@ -72,72 +70,10 @@ import { ScheduleService } from '../kinds/schedule/api.ts'
 
 export type { Consistency, ServiceDeps } from './context.ts'
 
-/** The API's services, independent of the protocol. Every method takes the calling actor. */
-export interface Services {
-  readonly account: AccountService
-  readonly users: UserService
-  readonly teams: TeamService
-  readonly tokens: TokenService
-  readonly sharing: SharingService
-  readonly identityProviders: IdentityProviderService
-  readonly browserLogin: BrowserLoginService
-  readonly cluster: ClusterService
-  readonly cliInstaller: CliInstallerService
-  readonly nodes: NodeService
-  readonly publicAccess: ReturnType<typeof createPublicAccess>
-  readonly gateways: ReturnType<typeof createGateways>
-  readonly experiments: ExperimentService
-  readonly flows: FlowService
-  readonly flowController: Controller
-  readonly templates: TemplateService
-  readonly demo: DemoService
-  readonly explanations: ExplanationService
-  readonly events: EventService
-  readonly logs: LogService
-  readonly metrics: MetricService
-  readonly runs: RunService
-  readonly runQueries: RunQueries
-  readonly runFiles: RunFiles
-  readonly mlflow: MlflowServices
-  readonly artifacts: ArtifactService
-  readonly audit: AuditService
-  readonly monitoring: MonitoringService
-  readonly blobs: BlobService
-  readonly images: ImageService
-  readonly imageUploads: ImageUploads
-  readonly registries: RegistryService
-  readonly servingRuntimes: ServingRuntimeService
-  readonly policy: PolicyService
-  readonly kerberos: KerberosService
-  readonly environmentDefaults: EnvironmentDefaultService
-  readonly builds: BuildService
-  readonly notebooks: NotebookService
-  readonly sessions: SessionService
-  readonly tensorBoards: TensorBoardService
-  readonly eventFiles: EventFileService
-  readonly workspace: ReturnType<typeof createWorkspace>
-  readonly models: ModelService
-  readonly hubImports: HubImports
-  readonly computes: ComputeService
-  readonly notifications: NotificationService
-  readonly volumes: VolumeService
-  readonly datasets: DatasetService
-  readonly storageLogins: StorageLogins
-  readonly backups: BackupService
-  readonly outputLocation: OutputLocationService
-  readonly downloads: DownloadService
-  readonly endpoints: EndpointService
-  resources<K extends KindName>(kind: K): ResourceService<K>
-  readonly shells: ShellService
-  readonly queues: QueueService
-  readonly usage: UsageService
-  readonly storage: StorageService
-  readonly upgrade: UpgradeService
-  readonly watch: WatchService
-  close(): Promise<void>
-}
+export type Services = ReturnType<typeof createServices>
 
-export function createServices(deps: ServiceDeps): Services {
+/** The API's services, independent of the protocol. Every method takes the calling actor. */
+export function createServices(deps: ServiceDeps) {
   const watch = new Watch(deps)
   const audit = createAudit(deps)
   const cluster = createClusterService(deps)
@@ -225,7 +161,7 @@ export function createServices(deps: ServiceDeps): Services {
     outputLocation: new OutputLocationService(deps),
     downloads,
     endpoints,
-    resources: <K extends KindName>(kind: K) =>
+    resources: <K extends KindName>(kind: K): ResourceService<K> =>
       (specialized[kind] ?? new ResourceService(deps, kind)) as ResourceService<K>,
     shells,
     queues: createQueues(deps),
@@ -233,7 +169,7 @@ export function createServices(deps: ServiceDeps): Services {
     usage: createUsage(deps),
     storage: createStorage(deps),
     watch,
-    close: async () => {
+    close: async (): Promise<void> => {
       await shells.stop()
       stopRecording()
       watch.close()

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { parseJson } from '../../contract/grammar/json.ts'
 import { ProblemError } from '../../contract/index.ts'
 
 export interface PageQuery {
@@ -66,12 +67,4 @@ function firstAfter<R>(
     else high = middle
   }
   return low
-}
-
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown
-  } catch {
-    return undefined
-  }
 }

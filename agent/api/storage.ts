@@ -15,23 +15,12 @@ import { UserSlots } from './access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 
-/** Reports and frees the storage of users. Only admins have access to that of other users. */
-export interface StorageService {
-  list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<StorageUsage>>
-  report(actor: Actor, user: string): Promise<StorageReport>
-  /** Releases the uploads that none of the user's workloads and resources uses. */
-  prune(actor: Actor, user: string): Promise<PruneResult>
-  disks(actor: Actor): Promise<DiskUsage>
-  retention(actor: Actor, consistency: Consistency): Promise<Retention>
-  setRetention(actor: Actor, change: RetentionChange): Promise<Retention>
-  previewRetention(actor: Actor, change: RetentionChange): Promise<RetentionPreview>
-}
-
 const mostLargest = 20
 const mostPreviewed = 1000
 const uploadsPerCommand = 2000
 
-export function createStorage(deps: ServiceDeps): StorageService {
+/** Reports and frees the storage of users. Only admins have access to that of other users. */
+export function createStorage(deps: ServiceDeps) {
   const { cluster, now = Date.now } = deps
   // A report or a prune reads the whole archive.
   const scans = new UserSlots(1, 'storage requests in progress on one agent', limits.requestsPerUser)
@@ -42,7 +31,7 @@ export function createStorage(deps: ServiceDeps): StorageService {
     return scans.run(actor, work)
   }
   return {
-    async list(actor, query) {
+    async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<StorageUsage>> {
       authorize(actor, 'usage:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
@@ -52,16 +41,17 @@ export function createStorage(deps: ServiceDeps): StorageService {
       const view = (user: string) => usageOf(state, user)
       return pageOf(users.sort(), query, 'ascending', String, view, cluster.status().applied)
     },
-    async report(actor, user) {
+    async report(actor: Actor, user: string): Promise<StorageReport> {
       authorize(actor, 'usage:read')
       const largest = await scan(actor, user, () => largestOf(cluster, user))
       return { ...usageOf(cluster.state(), user), largest }
     },
-    async prune(actor, user) {
+    /** Releases the uploads that none of the user's workloads and resources uses. */
+    async prune(actor: Actor, user: string): Promise<PruneResult> {
       authorize(actor, 'blob:create')
       return scan(actor, user, () => prune(cluster, actor, user))
     },
-    async disks(actor) {
+    async disks(actor: Actor): Promise<DiskUsage> {
       authorize(actor, 'usage:read')
       const isAdmin = permits(actor, 'quota:admin')
       const teams = actor.kind === 'user' ? teamsOf(cluster.state(), actor.name) : []
@@ -72,17 +62,17 @@ export function createStorage(deps: ServiceDeps): StorageService {
         ),
       )
     },
-    async retention(actor, consistency) {
+    async retention(actor: Actor, consistency: Consistency): Promise<Retention> {
       authorize(actor, 'policy:read')
       await awaitConsistency(cluster, consistency)
       return retentionOf(cluster.state())
     },
-    async setRetention(actor, change) {
+    async setRetention(actor: Actor, change: RetentionChange): Promise<Retention> {
       authorize(actor, 'policy:admin')
       await cluster.propose({ type: 'retention.set', change }, actor)
       return retentionOf(cluster.state())
     },
-    async previewRetention(actor, change) {
+    async previewRetention(actor: Actor, change: RetentionChange): Promise<RetentionPreview> {
       authorize(actor, 'policy:admin')
       const all = await scans.run(actor, () =>
         planRetention(deps, retentionOf(cluster.state(), change), now()),

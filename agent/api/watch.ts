@@ -36,15 +36,6 @@ export interface WatchQuery {
   readonly after?: number | undefined
 }
 
-export interface WatchService {
-  /**
-   * Opens a watch and validates the request at once. The stream ends when `signal` aborts, or when the reader falls
-   * behind and must resume.
-   */
-  open(actor: Actor, query: WatchQuery, signal: AbortSignal): AsyncIterable<WatchItem>
-  close(): void
-}
-
 /** Changes kept to resume after, about. Each keeps the state that it led to: 10,000 would take 25 MiB of every agent. */
 const mostKept = 2_000
 const bytesPerChange = 32 * 1024
@@ -59,12 +50,12 @@ interface Kept {
   readonly applied: Applied
   readonly before: State
   readonly after: State
-  /** Of changes, as far as that can be told at a glance. */
+  /** An estimate of the number of changes. */
   readonly count: number
 }
 
 /** Turns applied entries into events for everyone who watches this agent. */
-export class Watch implements WatchService {
+export class Watch {
   readonly #cluster: Cluster
   readonly #limits: { readonly kept: number; readonly waiting: number }
   readonly #subscriptions = new Set<Subscription>()
@@ -107,6 +98,10 @@ export class Watch implements WatchService {
     ]
   }
 
+  /**
+   * Opens a watch and validates the request at once. The stream ends when `signal` aborts, or when the reader falls
+   * behind and must resume.
+   */
   open(actor: Actor, query: WatchQuery, signal: AbortSignal): AsyncIterable<WatchItem> {
     authorize(actor, 'self:read')
     const wanted = readKinds(query.kinds)

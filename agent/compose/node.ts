@@ -106,12 +106,12 @@ export async function openHost(
   }
   const gpuUse = (uuid: string) => measured?.gpus.find((gpu) => gpu.uuid === uuid)
   // The reconciler, which can end attempts, comes later.
-  const host: { reconciler?: NodeReconciler } = {}
+  const late: { reconciler?: NodeReconciler } = {}
   const leases = new LeaseGuard({
     cluster,
     dataDir,
     dockerSocket: docker ? (dockerSocket ?? defaultDockerSocket) : null,
-    expire: (task, attempt, graceSeconds) => host.reconciler?.expire(task, attempt, graceSeconds),
+    expire: (task, attempt, graceSeconds) => late.reconciler?.expire(task, attempt, graceSeconds),
     log,
   })
   const renewals = started.add(new Renewals({ cluster, clock: sinceBoot }), (it) => it.stop())
@@ -199,7 +199,7 @@ export async function openHost(
     leases,
     renewals,
     confirm,
-    host,
+    late,
     uses,
     syncRequests,
     liveEventFiles: new LiveEventFiles(cluster),

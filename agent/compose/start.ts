@@ -50,26 +50,12 @@ export async function start(
   { peers }: Wire,
   core: Core,
   kept: BlobStores,
-  {
-    reporter,
-    heartbeat,
-    runtimes,
-    images,
-    sandbox,
-    leases,
-    renewals,
-    confirm,
-    host,
-    uses,
-    syncRequests,
-    ports,
-    gpuUse,
-    liveEventFiles,
-  }: Host,
+  host: Host,
   monitor: Monitor,
   { services, loopback }: { services: Services; loopback: string | undefined },
 ) {
   const { folder, options, log, onFatal, started, address } = context
+  const { reporter, heartbeat, images, leases, renewals, confirm } = host
   const { cluster, raft, roster, handover, voters, sealer, loads, tracking } = core
   started.add(heartbeat, (it) => it.stop()).start()
   started.add(
@@ -118,29 +104,22 @@ export async function start(
   const reconciler = new NodeReconciler({
     cluster,
     ...kept,
+    ...host,
     space,
     diskFloor: options.diskFloor,
-    runtimes,
     dataDir: folder.path,
     api: { url: (runtime) => apiFor(runtime, address, loopback), caFile: join(folder.path, 'tls', 'ca.pem') },
-    clusterId: folder.identity.cluster,
     nodeId: cluster.self.node,
-    leases,
     tracking: {
-      live: liveEventFiles,
+      live: host.liveEventFiles,
       log: (...args) => services.runs.logForTask(...args),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
     },
-    sandbox,
     secretFor: (asked) => sealer.forTask(asked),
     resultsOf: (task) => tracking.resultsOf(task),
-    uses,
-    syncRequests,
-    ports,
-    gpuUse,
     log,
   })
-  host.reconciler = reconciler
+  host.late.reconciler = reconciler
   started.add(reconciler, (it) => it.stop())
   started.add(leases, (it) => it.stop()).start()
   await reconciler.start()

@@ -2,6 +2,7 @@ import type { Http2ServerResponse } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { parse as parseRange } from 'range-parser'
+import type { Download } from '../api/tree-files.ts'
 
 /** A handler result that is sent as a file. */
 export interface FileReply {
@@ -95,3 +96,8 @@ export function disposition(name: string): string {
   )
   return `attachment; filename="${plain}"; filename*=UTF-8''${encoded}`
 }
+
+/** Files from tasks are always attachments, so that they cannot run in the console's origin. */
+export const inert = { type: 'application/octet-stream', attachment: true }
+
+export const attachment = (download: Download): FileReply => ({ ...download, ...inert })

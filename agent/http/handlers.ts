@@ -1,22 +1,15 @@
 import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
-import type { LogLine, queueRoutes, shellRoutes, upgradeRoutes } from '../../contract/index.ts'
+import type { LogLine } from '../../contract/index.ts'
 import { logText } from '../api/workloads/logs.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
-import type { FileReply } from './files.ts'
-import { fileHandlers } from './file-handlers.ts'
-import { endpointHandlers } from './endpoint-handlers.ts'
-import { modelHandlers } from './model-handlers.ts'
+import { attachment, type FileReply, inert } from './files.ts'
+import { entryOf } from './guard.ts'
 import { notebookHandlers } from './notebook-handlers.ts'
-import { runHandlers } from './run-handlers.ts'
-import { volumeHandlers } from './volume-handlers.ts'
 import { resourceHandlers } from './resource-handlers.ts'
-import { backupHandlers } from './backup-handlers.ts'
-import { servingRuntimeHandlers } from './serving-runtime-handlers.ts'
 import { auditHandlers } from './audit.ts'
-import { cliHandlers } from './cli-handlers.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
 import { gatewayHandlers } from './gateway-handlers.ts'
 import { identityHandlers } from './identity-handlers.ts'
@@ -24,17 +17,23 @@ import { ifMatch, lastEventId } from './headers.ts'
 import { originOf, userHandlers } from './user-handlers.ts'
 import { endedCookie, loginCookie } from './login-cookie.ts'
 import type { Handlers } from './call.ts'
-import { flowHandlers } from './flow-handlers.ts'
-import { dataHandlers } from './data-handlers.ts'
-import { notificationHandlers } from './notification-handlers.ts'
 
 /** Returns a handler for every route. Each one calls a service. */
 export function createHandlers(services: Services, gateway: GatewayListener): Handlers {
   const { account, cluster, nodes, experiments, events, logs, metrics, watch, monitoring } = services
-  const { images, registries } = services
+  const { images, registries, artifacts, blobs, backups, datasets, volumes, flows, shells, upgrade } =
+    services
+  const { models, endpoints, servingRuntimes, runs, runQueries, runFiles, queues, usage, storage } = services
   // Password checks share a few slots, and no single address may take them all.
   const passwordChecks = new UserSlots(4, 'logins in progress from one address', 64)
   return {
+    ...resourceHandlers(services),
+    ...notebookHandlers(services, gateway.sessions),
+    ...auditHandlers(services),
+    ...userHandlers(services, passwordChecks),
+    ...identityHandlers(services),
+    ...gatewayHandlers(services, gateway),
+
     'version.get': () => cluster.version(),
     'openapi.get': () => cluster.openApi(),
     'ca.get': () => pemFile(cluster.ca()),
@@ -60,16 +59,19 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     'cluster.rotate_ca': ({ actor }) => cluster.rotateCa(actor),
     'cluster.set_voters': ({ actor, body }) => cluster.limitVoters(actor, body),
     'cluster.finish_ca': ({ actor }) => cluster.finishCa(actor),
-    ...backupHandlers(services),
+
+    'backups.get': ({ actor, query }) => backups.get(actor, query.consistency),
+    'backups.start': ({ actor, body }) => backups.start(actor, body),
+    'backups.cancel': ({ actor, query }) => backups.cancel(actor, query.id),
+    'backups.file': async ({ actor, body }) => {
+      const file = await backups.file(actor, body)
+      return { ...inert, name: body.sha256, open: async () => file }
+    },
+
     'cluster.backup': async ({ actor, body }) => {
       const bytes = await cluster.backup(actor, body)
       await services.audit.note(actor, backupTaken)
-      return {
-        name: 'cluster.backup',
-        type: 'application/octet-stream',
-        attachment: true,
-        open: async () => Readable.from(bytes),
-      }
+      return { ...inert, name: 'cluster.backup', open: async () => Readable.from(bytes) }
     },
 
     'nodes.list': ({ actor, query }) => nodes.list(actor, query),
@@ -119,7 +121,22 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     }),
     'experiments.metrics': ({ actor, params, query }) => metrics.read(actor, params.experiment, query),
     'experiments.log_metrics': ({ actor, params, body }) => metrics.log(actor, params.experiment, body),
-    ...fileHandlers(services),
+
+    'experiments.artifacts': ({ actor, params, query }) => artifacts.list(actor, params.experiment, query),
+    'experiments.artifact': async ({ actor, params, query }) =>
+      attachment(await artifacts.file(actor, params.experiment, params.task, params.path, query.sha256)),
+    'experiments.artifact_batch': async ({ actor, params, body }) => {
+      const files = await artifacts.batch(actor, params.experiment, body.task, body.files)
+      return { ...inert, name: 'batch', open: async () => files }
+    },
+    'experiments.archive': async ({ actor, params, query }) =>
+      attachment(await artifacts.archive(actor, params.experiment, query)),
+    'experiments.code_diff': async ({ actor, params }) =>
+      attachment(await artifacts.codeDiff(actor, params.experiment)),
+    'blobs.create': ({ actor, query, request }) =>
+      blobs.create(actor, request.raw, { ...query, bytes: Number(request.headers['content-length'] ?? 0) }),
+    'blobs.missing': async ({ actor, body }) => ({ sha256s: await blobs.missing(actor, body.sha256s) }),
+    'trees.create': ({ actor, request }) => blobs.createTree(actor, request.raw),
 
     'monitorTokens.create': ({ actor, query }) => monitoring.createToken(actor, query),
     'monitorTokens.revoke': ({ actor }) => monitoring.revokeTokens(actor),
@@ -144,18 +161,88 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
 
     'mounts.list': ({ actor, query }) => services.policy.mounts(actor, query),
     'policy.get': ({ actor, query }) => services.policy.get(actor, query),
-    ...resourceHandlers(services),
-    ...modelHandlers(services),
-    ...runHandlers(services),
-    ...notebookHandlers(services, gateway.sessions),
-    ...volumeHandlers(services),
-    ...flowHandlers(services),
+
+    'models.versions': ({ actor, params, query }) => models.versions(actor, params.model, query.consistency),
+    'models.register': ({ actor, params, body, idempotencyKey }) =>
+      models.register(actor, params.model, body, idempotencyKey),
+    'models.import': ({ actor, params, body }) => services.hubImports.import(actor, params.model, body),
+    'models.version': ({ actor, params, query }) => models.version(actor, params, query.consistency),
+    'models.edit_version': ({ actor, params, body }) => models.edit(actor, params, body),
+    'models.delete_version': ({ actor, params }) => models.delete(actor, params),
+    'models.files': ({ actor, params, query }) => models.files(actor, params, query),
+    'models.download': async ({ actor, params, query }) =>
+      attachment(await models.download(actor, params, query.path)),
+    'models.set_alias': ({ actor, params, body }) =>
+      models.setAlias(actor, params.model, params.alias, body.version),
+    'models.delete_alias': async ({ actor, params }) =>
+      void (await models.alias(actor, params.model, params.alias, null)),
+
+    'projects.keys': ({ actor, params }) => runQueries.keys(actor, params.project),
+    'runs.counts': ({ actor }) => runQueries.counts(actor),
+    'runs.search': ({ actor, body }) => runQueries.search(actor, body),
+    'runs.series': ({ actor, body }) => runQueries.series(actor, body),
+    'runs.create': ({ actor, body, idempotencyKey }) => runs.create(actor, body, idempotencyKey),
+    'runs.get': ({ actor, params }) => runs.get(actor, params.run),
+    'runs.edit': ({ actor, params, body }) => runs.edit(actor, params.run, body),
+    'runs.purge': ({ actor, params }) => runs.purge(actor, params.run),
+    'runs.log': ({ actor, params, body }) => runs.log(actor, params.run, body),
+    'runs.export': async ({ actor, params, query }) => {
+      const lines = await runQueries.csv(actor, params.run, query.key)
+      const open = async () => Readable.from(lines, { objectMode: false })
+      return { name: 'metrics.csv', type: 'text/csv', attachment: true, open }
+    },
+    'runs.files': ({ actor, params, query }) => runFiles.browse(actor, params.run, query),
+    'runs.download': async ({ actor, params, query }) =>
+      attachment(await runFiles.download(actor, params.run, query.path)),
+    'runs.upload': ({ actor, params, query, request }) =>
+      runFiles.upload(actor, params.run, query.path, request.raw),
+
+    'volumes.files': ({ actor, params, query }) => volumes.files(actor, params.volume, query),
+    'volumes.download': async ({ actor, params, query }) =>
+      attachment(await volumes.download(actor, params.volume, query)),
+    'volumes.delete_conflict': ({ actor, params }) =>
+      volumes.deleteConflict(actor, params.volume, params.conflict),
+    'volumeStorage.get': ({ actor, query }) => volumes.storage(actor, query),
+    'volumeStorage.set': ({ actor, body }) => volumes.setStorage(actor, body),
+
+    'experiments.children': ({ actor, params, query }) =>
+      flows.children(actor, params.experiment, query.consistency),
+    'experiments.document': ({ actor, params, query }) =>
+      flows.document(actor, params.experiment, query.consistency),
+    'experiments.retry': ({ actor, params, body }) => flows.retry(actor, params.experiment, body.document),
+    'sweeps.sample': ({ actor, body }) => flows.sample(actor, body.trial),
+    'templates.builtin': async ({ actor }) => services.templates.builtin(actor),
+    'templates.expand': ({ actor, params, body }) => flows.expand(actor, params.template, body),
+
     'computeDefault.get': ({ actor }) => services.computes.getDefault(actor),
     'computeDefault.set': ({ actor, body }) => services.computes.setDefault(actor, body.cluster),
     'computes.check': ({ actor, params }) => services.computes.check(actor, params.compute),
-    ...notificationHandlers(services),
-    ...dataHandlers(services),
-    ...endpointHandlers(services),
+
+    'notifications.test': ({ actor, params }) => services.notifications.test(actor, params.notification),
+    'notificationSettings.get': ({ actor, query }) =>
+      services.notifications.settings(actor, query.consistency),
+    'notificationSettings.set': ({ actor, body }) => services.notifications.setSettings(actor, body),
+
+    'downloads.create': ({ actor, body }) => services.downloads.fetch(actor, body),
+    'storages.login': ({ actor, params, body }) => services.storageLogins.login(actor, params.storage, body),
+    'outputStorage.get': ({ actor, query }) => services.outputLocation.get(actor, query.consistency),
+    'outputStorage.set': ({ actor, body }) => services.outputLocation.set(actor, body),
+    'storages.check': ({ actor, params }) => services.storageLogins.check(actor, params.storage),
+    'datasets.files': ({ actor, params, query }) => datasets.files(actor, params.dataset, query.path),
+    'datasets.preview': ({ actor, params, query }) => datasets.preview(actor, params.dataset, query.path),
+    'datasets.download': async ({ actor, params, query }) =>
+      attachment(await datasets.download(actor, params.dataset, query.path)),
+    'datasets.lineage': ({ actor, params, query }) =>
+      datasets.lineage(actor, params.dataset, query.consistency),
+
+    'endpoints.stats': ({ actor, params }) => usage.stats(actor, params.endpoint),
+    'endpoints.edit': ({ actor, params, body }) =>
+      endpoints.change(actor, params.endpoint, { type: 'endpoint.edit', patch: body }),
+    'endpoints.rollback': ({ actor, params, body }) =>
+      endpoints.change(actor, params.endpoint, { type: 'endpoint.rollback', ...body }),
+    'endpoints.restart': ({ actor, params }) =>
+      endpoints.change(actor, params.endpoint, { type: 'endpoint.restart' }),
+
     'environmentSettings.get': ({ actor, query }) => services.builds.settings(actor, query.consistency),
     'environmentSettings.set': ({ actor, body }) => services.builds.setSettings(actor, body),
     'environments.build': ({ actor, params }) => services.builds.build(actor, params.environment),
@@ -166,33 +253,13 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     'environmentDefaults.set_cluster': ({ actor, body }) =>
       services.environmentDefaults.set(actor, 'cluster', body.environment),
 
-    'retention.get': ({ actor, query }) => services.storage.retention(actor, query.consistency),
-    'retention.set': ({ actor, body }) => services.storage.setRetention(actor, body),
-    'retention.preview': ({ actor, body }) => services.storage.previewRetention(actor, body),
+    'retention.get': ({ actor, query }) => storage.retention(actor, query.consistency),
+    'retention.set': ({ actor, body }) => storage.setRetention(actor, body),
+    'retention.preview': ({ actor, body }) => storage.previewRetention(actor, body),
     'policy.set': ({ actor, body }) => services.policy.set(actor, body),
     'kerberos.get': ({ actor, query }) => services.kerberos.get(actor, query),
     'kerberos.set': ({ actor, body }) => services.kerberos.set(actor, body),
 
-    ...shellHandlers(services),
-    ...queueHandlers(services),
-    ...servingRuntimeHandlers(services),
-    ...upgradeHandlers(services),
-    ...auditHandlers(services),
-    ...userHandlers(services, passwordChecks),
-    ...identityHandlers(services),
-    ...cliHandlers(services),
-    ...gatewayHandlers(services, gateway),
-
-    watch: ({ actor, query, request, signal }) => {
-      const resume = Number(lastEventId(request))
-      const after = Number.isSafeInteger(resume) && resume >= 0 ? resume : query.resource_version
-      return { events: watch.open(actor, { kinds: query.kinds, after }, signal), waitForFirst: false }
-    },
-  }
-}
-
-function shellHandlers({ shells }: Services): Pick<Handlers, keyof typeof shellRoutes> {
-  return {
     'shells.open': ({ actor, params, body }) => shells.open(actor, params, body),
     'shells.output': async ({ actor, params, query, signal }) => ({
       events: await shells.output(actor, params, query.from, signal),
@@ -201,12 +268,7 @@ function shellHandlers({ shells }: Services): Pick<Handlers, keyof typeof shellR
     'shells.input': ({ actor, params, body }) => shells.input(actor, params, body),
     'shells.close': ({ actor, params }) => shells.close(actor, params),
     'shells.keep_alive': ({ actor, params }) => shells.keepAlive(actor, params.experiment),
-  }
-}
 
-type QueueRoute = keyof typeof queueRoutes
-function queueHandlers({ queues, usage, storage }: Services): Pick<Handlers, QueueRoute> {
-  return {
     'queues.list': ({ actor, query }) => queues.queues(actor, query),
     'queues.put': ({ actor, params, body, request }) =>
       queues.putQueue(actor, params.queue, body, ifMatch(request)),
@@ -229,26 +291,38 @@ function queueHandlers({ queues, usage, storage }: Services): Pick<Handlers, Que
       const { name, text } = await usage.csv(actor, query)
       return textFile(name, 'text/csv; charset=utf-8', text)
     },
-  }
-}
 
-type UpgradeRoute = keyof typeof upgradeRoutes
-function upgradeHandlers({ upgrade }: Services): Pick<Handlers, UpgradeRoute> {
-  return {
+    'servingRuntimes.list': ({ actor, query }) => servingRuntimes.list(actor, query),
+    'servingRuntimes.get': ({ actor, params, query }) => servingRuntimes.get(actor, params.runtime, query),
+    'servingRuntimes.put': ({ actor, params, body }) => servingRuntimes.put(actor, params.runtime, body),
+    'servingRuntimes.delete': ({ actor, params }) => servingRuntimes.delete(actor, params.runtime),
+
     'releases.import': ({ actor, request }) =>
       upgrade.import(actor, request.raw, { bytes: Number(request.headers['content-length'] ?? 0) }),
     'releases.list': ({ actor, query }) => upgrade.releases(actor, query),
     'releases.file': async ({ actor, params }) => {
-      const file = await upgrade.file(actor, params.release, params.file)
-      const { name, bytes, sha256: etag } = file
-      const open: FileReply['open'] = (range) => file.open(range)
-      return { name, bytes, etag, type: 'application/octet-stream', attachment: true, open }
+      const { sha256, ...file } = await upgrade.file(actor, params.release, params.file)
+      return { ...file, ...inert, etag: sha256 }
     },
     'upgrade.get': ({ actor, query }) => upgrade.get(actor, query),
     'upgrade.start': ({ actor, body }) => upgrade.start(actor, body),
     'upgrade.pause': ({ actor }) => upgrade.pause(actor),
     'upgrade.resume': ({ actor }) => upgrade.resume(actor),
     'upgrade.rollback': ({ actor }) => upgrade.rollback(actor),
+
+    'cli.commands': ({ request }) => services.cliInstaller.commands(entryOf(request, services)),
+    'cli.file': async ({ request, params }) => ({
+      ...(await services.cliInstaller.file(entryOf(request, services), params.asset)),
+      name: params.asset,
+      type: params.asset.endsWith('.html') ? 'text/html' : 'application/octet-stream',
+      attachment: true,
+    }),
+
+    watch: ({ actor, query, request, signal }) => {
+      const resume = Number(lastEventId(request))
+      const after = Number.isSafeInteger(resume) && resume >= 0 ? resume : query.resource_version
+      return { events: watch.open(actor, { kinds: query.kinds, after }, signal), waitForFirst: false }
+    },
   }
 }
 

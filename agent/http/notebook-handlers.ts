@@ -2,7 +2,7 @@ import type { notebookRoutes } from '../../contract/api/routes/notebooks.ts'
 import type { Services } from '../api/index.ts'
 import type { SessionGateway } from '../gateway/sessions/gateway.ts'
 import type { Handlers } from './call.ts'
-import { attachment, inert } from './file-handlers.ts'
+import { attachment, inert } from './files.ts'
 import { entryOf } from './guard.ts'
 
 export const notebookHandlers = (

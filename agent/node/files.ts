@@ -1,16 +1,11 @@
-import { open, readFile, rename, rm } from 'node:fs/promises'
+import { readFile, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { syncFolder } from '../store/disk.ts'
 
 /** Writes a small JSON file atomically and durably. */
 export async function writeJson(file: string, value: unknown): Promise<void> {
   const draft = `${file}.draft`
-  const handle = await open(draft, 'w', 0o600)
-  try {
-    await handle.writeFile(JSON.stringify(value))
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
+  await writeFile(draft, JSON.stringify(value), { mode: 0o600, flush: true })
   await rename(draft, file)
   await syncFolder(path.dirname(file))
 }
@@ -27,15 +22,6 @@ export async function removeFile(file: string): Promise<void> {
 }
 
 export { removeTree } from '../store/disk.ts'
-
-async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
-}
 
 /** A `.catch` handler that turns a missing file into undefined and rethrows other errors. */
 export function absent(error: NodeJS.ErrnoException): undefined {

@@ -56,7 +56,6 @@ async function agent(): Promise<NodeReconciler> {
     runtimes: [runtime],
     dataDir,
     api: { url: (name) => `http://agent.example/${name}` },
-    clusterId: 'cluster-1',
     nodeId: 'node-1',
     log: pino({ level: process.env['LOG_LEVEL'] ?? 'silent' }),
     periodMs: 20,

@@ -1,7 +1,6 @@
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { setImmediate as immediate } from 'node:timers/promises'
-import type { Logger } from 'pino'
 import { holdsResources, type RuntimeName } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Applied } from '../state/commands.ts'
@@ -9,7 +8,6 @@ import { tasksOn } from '../state/rules/allocations.ts'
 import type { WorkloadRow, TaskRow } from '../state/state.ts'
 import { limitOf } from '../state/workloads.ts'
 import { archivedTask } from '../store/archive.ts'
-import type { Blobs, Space, Streams } from '../store/store.ts'
 import { Caches } from './cache/caches.ts'
 import { within } from './deadline.ts'
 import { DiskGuard } from './disk/guard.ts'
@@ -27,7 +25,7 @@ import type { Found, Observed, Runtime } from './runtime.ts'
 import { Sweeper } from './sweep.ts'
 import { TaskRunner } from './task-runner.ts'
 import type { Taken } from './task/attempt.ts'
-import { defaultTiming, type Leases, type RunnerTiming } from './task/context.ts'
+import { defaultTiming, type NodeServices, type RunnerTiming } from './task/context.ts'
 import { graceOf, type StopOrder } from './task/stopper.ts'
 import type { RunnerContext } from './task/context.ts'
 import { AttemptFolders } from './task/folders.ts'
@@ -36,12 +34,9 @@ import { TreeCache } from './task/tree-cache.ts'
 import { Reports } from './task/reports.ts'
 import { Volumes } from './volumes/volumes.ts'
 
-export interface ReconcilerOptions {
+export interface ReconcilerOptions extends NodeServices {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'> &
     RunnerContext['cluster']
-  readonly blobs: Blobs
-  readonly streams: Streams
-  readonly space: Space
   /** Overrides the free bytes below which a disk takes no new work. */
   readonly diskFloor?: number | undefined
   /** Reads the free disk space; a test may pretend. */
@@ -50,18 +45,7 @@ export interface ReconcilerOptions {
   readonly dataDir: string
   /** How the tasks of a runtime reach this agent (docs/decisions/0003), and the CA to trust when that is HTTPS. */
   readonly api: { readonly url: (runtime: RuntimeName) => string; readonly caFile?: string }
-  readonly clusterId: string
   readonly nodeId: string
-  readonly log: Logger
-  readonly leases?: Leases
-  readonly secretFor?: RunnerContext['secretFor']
-  readonly sandbox?: RunnerContext['sandbox']
-  readonly syncRequests?: RunnerContext['syncRequests']
-  readonly tracking?: RunnerContext['tracking']
-  readonly ports?: RunnerContext['ports']
-  readonly uses?: RunnerContext['uses']
-  readonly gpuUse?: RunnerContext['gpuUse']
-  readonly resultsOf?: RunnerContext['resultsOf']
   readonly timing?: Partial<RunnerTiming>
   /** Between passes that nothing asked for, ms. */
   readonly periodMs?: number

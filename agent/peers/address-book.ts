@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
 import { formatAddress, parseAddress } from '../host-port.ts'
-import { hasCode, writeFileDurably } from '../store/data-directory/files.ts'
+import { writeFileDurably } from '../store/data-directory/files.ts'
+import { hasCode, whenAbsent } from '../store/disk.ts'
 import type { Log } from './tls.ts'
 
 const overridesFile = 'peers.json'
@@ -178,11 +179,6 @@ const byMember = <T>(record: Record<string, T> | undefined | void): Map<number, 
 
 /** Changes with every rename over the file, even within the clock's grain. */
 async function stampOf(path: string): Promise<string> {
-  try {
-    const { ino, mtimeMs, size } = await stat(path)
-    return `${ino}:${mtimeMs}:${size}`
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return ''
-    throw error
-  }
+  const found = await stat(path).catch(whenAbsent)
+  return found ? `${found.ino}:${found.mtimeMs}:${found.size}` : ''
 }

@@ -16,8 +16,6 @@ export interface PeerWireOptions {
   /** Whether the member still belongs to the cluster. A removed member gets only a `removed` error. */
   readonly admits?: (member: number) => boolean
   readonly log: Log
-  /** The connection timeout for each address, in ms. */
-  readonly connectMs?: number
 }
 
 /** Each request tells where its sender is reached now, so that a host that moved is found again. */
@@ -115,8 +113,8 @@ export class PeerWire implements Peers {
     let agent = this.#agents.get(member)
     if (!agent) {
       agent = new DialAgent(async () => {
-        const { self, addresses, connectMs = 2_000 } = this.#options
-        const target = { member, protocol: alpn.peer, timeoutMs: connectMs, signal: this.#closing.signal }
+        const { self, addresses } = this.#options
+        const target = { member, protocol: alpn.peer, timeoutMs: 2_000, signal: this.#closing.signal }
         return dial(self, await addresses.of(member), target)
       })
       this.#agents.set(member, agent)

@@ -2,6 +2,7 @@ import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } f
 import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { z } from 'zod'
+import { parseJson } from '../../contract/grammar/json.ts'
 import { ProblemError } from '../../contract/index.ts'
 
 /** The key derivation parameters. They are stored in the backup, so that later versions can raise the cost. */
@@ -178,12 +179,8 @@ async function readHead(reader: FileReader): Promise<{ header: BackupHeader; hea
   const length = (await reader.take(4)).readUInt32LE(0)
   if (length > mostHeader) throw damaged(path)
   const head = await reader.take(length)
-  let value: unknown
-  try {
-    value = JSON.parse(head.toString())
-  } catch {
-    throw damaged(path)
-  }
+  const value = parseJson(head.toString())
+  if (value === undefined) throw damaged(path)
   const format = z.object({ format: z.int() }).safeParse(value).data?.format
   if (format !== undefined && format > 1)
     throw new ProblemError(

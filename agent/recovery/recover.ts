@@ -1,4 +1,4 @@
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ProblemError, holdsResources } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
@@ -102,7 +102,7 @@ interface Survivor {
  * recovery is finished first. Throws ProblemError if the agent is running or the data is corrupt.
  */
 export async function openRecovery(data: string): Promise<Recovery | { readonly finished: string }> {
-  const finished = await resumeSwap(data, (ready) => readFile(ready, 'utf8'))
+  const finished = await resumeSwap(data)
   if (finished) return { finished }
   const folder = await openFolder(data)
   try {

@@ -61,14 +61,14 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
     for (const [from, to] of moves.slice(0, steps)) await rename(from, to)
     // Until then the agent does not start, and nobody is told to delete anything.
     await expect(openFolder(data)).rejects.toMatchObject({ hint: expect.stringContaining('cluster recover') })
-    expect(await resumeSwap(data, (ready) => readFile(ready, 'utf8'))).toBe(join(data, 'aside'))
+    expect(await resumeSwap(data)).toBe(join(data, 'aside'))
     await expectSwapped()
   },
 )
 
 it('is thrown away when it was cut off before it counted', async () => {
   await make()
-  expect(await resumeSwap(data, (ready) => readFile(ready, 'utf8'))).toBeUndefined()
+  expect(await resumeSwap(data)).toBeUndefined()
   expect([await read('log', 'what'), await read('identity.json')]).toEqual(['old', 'old'])
   expect(await readdir(data)).not.toContain('recovery')
 })

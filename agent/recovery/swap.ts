@@ -1,7 +1,9 @@
-import { mkdir, rename, rm, stat } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { lockData, recoveryFolder } from '../store/data-directory/data-folder.ts'
-import { hasCode, syncFolder, writeFileDurably } from '../store/data-directory/files.ts'
+import { writeFileDurably } from '../store/data-directory/files.ts'
+import { syncFolder, whenAbsent } from '../store/disk.ts'
 
 /** Written last: from then on the recovery counts, and only has to be put in place. */
 const readyFile = 'ready'
@@ -27,16 +29,13 @@ export async function commitSwap(data: string, name: string): Promise<string> {
 }
 
 /** Completes an interrupted recovery if it was committed, and discards it otherwise. */
-export async function resumeSwap(
-  data: string,
-  nameOf: (ready: string) => Promise<string>,
-): Promise<string | undefined> {
+export async function resumeSwap(data: string): Promise<string | undefined> {
   const made = join(data, recoveryFolder)
-  if (!(await exists(made))) return undefined
+  if (!existsSync(made)) return undefined
   const unlock = await lockData(data)
   try {
-    if (await exists(join(made, readyFile)))
-      return await putInPlace(data, await nameOf(join(made, readyFile)))
+    if (existsSync(join(made, readyFile)))
+      return await putInPlace(data, await readFile(join(made, readyFile), 'utf8'))
     await rm(made, { recursive: true, force: true })
     return undefined
   } finally {
@@ -52,8 +51,8 @@ async function putInPlace(data: string, name: string): Promise<string> {
   for (const part of dropped) await move(join(data, part), join(aside, part))
   for (const part of replaced) {
     // What is not here any more stands in its place already, and is not the old one.
-    if (!(await exists(join(made, part)))) continue
-    if (!(await exists(join(aside, part)))) await move(join(data, part), join(aside, part))
+    if (!existsSync(join(made, part))) continue
+    if (!existsSync(join(aside, part))) await move(join(data, part), join(aside, part))
     await rename(join(made, part), join(data, part))
   }
   await syncFolder(aside)
@@ -64,14 +63,4 @@ async function putInPlace(data: string, name: string): Promise<string> {
   return aside
 }
 
-async function move(from: string, to: string): Promise<void> {
-  await rename(from, to).catch((error: unknown) => {
-    if (!hasCode(error, 'ENOENT')) throw error
-  })
-}
-
-const exists = (path: string) =>
-  stat(path).then(
-    () => true,
-    () => false,
-  )
+const move = (from: string, to: string) => rename(from, to).catch(whenAbsent)

@@ -18,17 +18,13 @@ export async function copyForPreview(
   const head = Math.min(bytes, (isParquet ? 192 : 4) * MiB)
   const ranges = [{ start: 0, end: head - 1 }]
   if (isParquet) ranges.push({ start: Math.max(head, bytes - 32 * MiB), end: bytes - 1 })
-  const file = await open(destination, 'wx')
-  try {
-    await file.chmod(0o644)
-    for (const range of ranges.filter(({ start, end }) => start <= end)) {
-      let at = range.start
-      for await (const chunk of await read(range)) {
-        at += (await file.write(chunk, 0, Math.min(chunk.length, range.end + 1 - at), at)).bytesWritten
-        if (at > range.end) break
-      }
+  await using file = await open(destination, 'wx')
+  await file.chmod(0o644)
+  for (const range of ranges.filter(({ start, end }) => start <= end)) {
+    let at = range.start
+    for await (const chunk of await read(range)) {
+      at += (await file.write(chunk, 0, Math.min(chunk.length, range.end + 1 - at), at)).bytesWritten
+      if (at > range.end) break
     }
-  } finally {
-    await file.close()
   }
 }

@@ -4,7 +4,7 @@ import { mkdir, open, readdir, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
 import { ProblemError } from '../../contract/index.ts'
-import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder } from './disk.ts'
+import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder, whenAbsent } from './disk.ts'
 import { streamOf } from './peer-io.ts'
 import type { Space, Stored } from './store.ts'
 
@@ -109,25 +109,21 @@ export class LocalBlobs {
     const hash = createHash('sha256')
     let bytes = 0
     let unsynced = 0
-    const handle = await open(tmp, 'wx', 0o600)
+    await using handle = await open(tmp, 'wx', 0o600)
     const writer = new SparseWriter(handle)
-    try {
-      for await (const chunk of source.iterator({ destroyOnReturn: false })) {
-        const data = typeof chunk === 'string' ? Buffer.from(chunk) : (chunk as Buffer)
-        hash.update(data)
-        await writer.write(data)
-        bytes += data.length
-        unsynced += data.length
-        if (unsynced < syncEvery) continue
-        unsynced = 0
-        await handle.datasync()
-        this.#space.check()
-      }
-      await writer.end()
-      await handle.sync()
-    } finally {
-      await handle.close()
+    for await (const chunk of source.iterator({ destroyOnReturn: false })) {
+      const data = typeof chunk === 'string' ? Buffer.from(chunk) : (chunk as Buffer)
+      hash.update(data)
+      await writer.write(data)
+      bytes += data.length
+      unsynced += data.length
+      if (unsynced < syncEvery) continue
+      unsynced = 0
+      await handle.datasync()
+      this.#space.check()
     }
+    await writer.end()
+    await handle.sync()
     return { sha256: hash.digest('hex'), bytes }
   }
 
@@ -164,12 +160,7 @@ export class LocalBlobs {
   }
 
   async size(sha256: string): Promise<number | undefined> {
-    try {
-      return (await stat(this.#path(sha256))).size
-    } catch (error) {
-      if (hasCode(error, 'ENOENT')) return undefined
-      throw error
-    }
+    return (await stat(this.#path(sha256)).catch(whenAbsent))?.size
   }
 
   /** Returns a file's size and marks it as recently used, which protects it from collection. */
@@ -195,18 +186,11 @@ export class LocalBlobs {
 
   /** Yields a file or a range of it. For a whole file, the last chunk is withheld until the digest is verified. */
   async *chunks(sha256: string, range: Range = { start: 0, end: Infinity }): AsyncGenerator<Buffer> {
-    const handle = await open(this.#path(sha256), 'r').catch((error: unknown) => {
-      if (hasCode(error, 'ENOENT'))
-        throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
-      throw error
-    })
-    try {
-      const blocks = readBlocks(handle, range.start, range.end + 1)
-      const isWhole = range.start === 0 && range.end >= (await handle.stat()).size - 1
-      yield* isWhole ? proven(sha256, blocks, () => this.onDamaged(sha256)) : blocks
-    } finally {
-      await handle.close()
-    }
+    await using handle = await open(this.#path(sha256), 'r').catch(whenAbsent)
+    if (!handle) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
+    const blocks = readBlocks(handle, range.start, range.end + 1)
+    const isWhole = range.start === 0 && range.end >= (await handle.stat()).size - 1
+    yield* isWhole ? proven(sha256, blocks, () => this.onDamaged(sha256)) : blocks
   }
 
   async delete(sha256: string): Promise<void> {

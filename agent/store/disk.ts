@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { type FileHandle, open, rename, unlink } from 'node:fs/promises'
+import { type FileHandle, open, rename, unlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { ProblemError } from '../../contract/index.ts'
@@ -21,12 +21,8 @@ export function diskProblem(error: unknown): unknown {
 
 /** Syncs a directory, which makes new names in it durable. */
 export async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
+  await using handle = await open(folder, 'r')
+  await handle.sync()
 }
 
 /** Writes all of `data`, repeating partial writes. If `at` is null, it writes at the current position. */
@@ -104,16 +100,10 @@ export async function* readBlocks(handle: FileHandle, start: number, end: number
   }
 }
 
-/** Writes a small file atomically. */
+/** Writes a small file atomically and durably. Calls for the same file must not overlap. */
 export async function writeWhole(file: string, content: string): Promise<void> {
   try {
-    const handle = await open(`${file}.tmp`, 'w', 0o600)
-    try {
-      await writeAll(handle, Buffer.from(content), 0)
-      await handle.sync()
-    } finally {
-      await handle.close()
-    }
+    await writeFile(`${file}.tmp`, content, { mode: 0o600, flush: true })
     await rename(`${file}.tmp`, file)
     await syncFolder(path.dirname(file))
   } catch (error) {

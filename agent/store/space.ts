@@ -160,15 +160,11 @@ export async function waitForSpace(
 
 /** Random bytes, because a compressing file system would store nothing for zeros. */
 async function writeRandom(file: string, bytes: number): Promise<void> {
-  const handle = await open(file, 'w', 0o600)
-  try {
-    const block = Buffer.allocUnsafe(Math.min(bytes, mebi))
-    for (let left = bytes; left > 0; left -= block.length)
-      await writeAll(handle, randomFillSync(block).subarray(0, left), null)
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
+  await using handle = await open(file, 'w', 0o600)
+  const block = Buffer.allocUnsafe(Math.min(bytes, mebi))
+  for (let left = bytes; left > 0; left -= block.length)
+    await writeAll(handle, randomFillSync(block).subarray(0, left), null)
+  await handle.sync()
 }
 
 /**

@@ -3,6 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import type { StoredAuditRecord } from '../../contract/index.ts'
 import { findLevelDamage } from '../../raft/index.ts'
+import { whenAbsent } from './disk.ts'
 import { Tables } from './snapshot.ts'
 import type { AuditRead } from './audit-read.ts'
 import type { State } from '../state/state.ts'
@@ -205,10 +206,7 @@ export class StateDb {
 
 /** A database whose creation was cut off has neither tables nor a log yet, and is made anew. */
 async function hasData(dir: string): Promise<boolean> {
-  const names = await readdir(dir).catch((e: unknown) => {
-    if ((e as { code?: unknown }).code === 'ENOENT') return []
-    throw e
-  })
+  const names = (await readdir(dir).catch(whenAbsent)) ?? []
   return names.some((name) => name === 'CURRENT' || name.endsWith('.log') || name.endsWith('.ldb'))
 }
 

@@ -101,16 +101,12 @@ export class StreamFile {
   }
 
   async #cutTornTail(): Promise<void> {
-    const handle = await open(this.#path, 'r+')
-    try {
-      const whole = await newlineBefore(handle, this.#size, 1)
-      if (whole === this.#size) return
-      await handle.truncate(whole)
-      await handle.sync()
-      this.#size = whole
-    } finally {
-      await handle.close()
-    }
+    await using handle = await open(this.#path, 'r+')
+    const whole = await newlineBefore(handle, this.#size, 1)
+    if (whole === this.#size) return
+    await handle.truncate(whole)
+    await handle.sync()
+    this.#size = whole
   }
 
   /** Appends complete records and returns the new size. */
@@ -159,7 +155,7 @@ export class StreamFile {
 
   async #write(bytes: Buffer, sync: boolean): Promise<void> {
     if (this.#gone) throw new ProblemError('not_found', 'The stream was deleted.')
-    const handle = await this.#openForWriting()
+    await using handle = await this.#openForWriting()
     try {
       if (this.#dirtyTail) await handle.truncate(this.#size)
       this.#dirtyTail = true
@@ -171,8 +167,6 @@ export class StreamFile {
       // If this fails too, the next write does it first.
       await handle.truncate(this.#size).catch(() => undefined)
       throw diskProblem(error)
-    } finally {
-      await handle.close()
     }
     this.#changedNow()
   }
@@ -197,13 +191,9 @@ export class StreamFile {
     return this.#lane.run(async () => {
       if (offset >= this.#size) return
       if (this.#sealed) throw new ProblemError('conflict', 'Cannot truncate a sealed stream.')
-      const handle = await this.#openForWriting()
-      try {
-        await handle.truncate(offset)
-        this.#size = offset
-      } finally {
-        await handle.close()
-      }
+      await using handle = await this.#openForWriting()
+      await handle.truncate(offset)
+      this.#size = offset
       this.#changedNow()
     })
   }
@@ -215,13 +205,11 @@ export class StreamFile {
 
   async #sync(): Promise<void> {
     if (this.#gone) throw new ProblemError('not_found', 'The stream was deleted.')
-    const handle = await this.#openForWriting()
+    await using handle = await this.#openForWriting()
     try {
       await handle.sync()
     } catch (error) {
       throw diskProblem(error)
-    } finally {
-      await handle.close()
     }
   }
 
@@ -257,12 +245,8 @@ export class StreamFile {
   /** Yields the bytes from `start` up to but excluding `end`, limited to the current size. */
   async *bytes(start: number, end: number): AsyncGenerator<Buffer> {
     if (!this.#exists || start >= Math.min(end, this.#size)) return
-    const handle = await open(this.#path, 'r')
-    try {
-      yield* readBlocks(handle, start, Math.min(end, this.#size))
-    } finally {
-      await handle.close()
-    }
+    await using handle = await open(this.#path, 'r')
+    yield* readBlocks(handle, start, Math.min(end, this.#size))
   }
 
   /** Throws if the offset is known not to be the start of a record. */
@@ -277,14 +261,10 @@ export class StreamFile {
    */
   async tailStart(count: number, before?: number): Promise<number> {
     if (!this.#exists) return 0
-    const handle = await open(this.#path, 'r')
-    try {
-      return before === undefined
-        ? await newlineBefore(handle, this.#size, count + 1)
-        : await newlineBefore(handle, Math.min(before, this.#size), count + 2)
-    } finally {
-      await handle.close()
-    }
+    await using handle = await open(this.#path, 'r')
+    return before === undefined
+      ? await newlineBefore(handle, this.#size, count + 1)
+      : await newlineBefore(handle, Math.min(before, this.#size), count + 2)
   }
 
   /** Resolves at the next change, when the signal aborts, or after `atMostMs`. */

@@ -1,3 +1,4 @@
+import { parseJson } from '../../contract/grammar/json.ts'
 import { ProblemError } from '../../contract/index.ts'
 import { newline } from './disk.ts'
 import { ask, chunksOf, type Group, living, pause } from './peer-io.ts'
@@ -183,17 +184,9 @@ export async function* recordsOf(
       rest = []
       // An empty line is a sign of life between agents, never a record.
       if (line.length === 0) continue
-      if (live && line[0] === openingBracket) yield { next: at, value: parse(line), live }
-      else yield { next: (at += line.length + 1), value: parse(line) }
+      if (live && line[0] === openingBracket) yield { next: at, value: parseJson(line.toString()), live }
+      else yield { next: (at += line.length + 1), value: parseJson(line.toString()) }
     }
     if (start < block.length) rest.push(block.subarray(start))
-  }
-}
-
-function parse(line: Buffer): unknown {
-  try {
-    return JSON.parse(line.toString())
-  } catch {
-    return undefined
   }
 }

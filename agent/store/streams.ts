@@ -165,7 +165,7 @@ export class LocalStreams {
 
 async function written(file: string, body: AsyncIterable<Buffer>): Promise<Sealed> {
   const hash = createHash('sha256')
-  const handle = await open(file, 'w', 0o600)
+  await using handle = await open(file, 'w', 0o600)
   try {
     let bytes = 0
     for await (const block of body) {
@@ -177,7 +177,5 @@ async function written(file: string, body: AsyncIterable<Buffer>): Promise<Seale
     return { sha256: hash.digest('hex'), bytes }
   } catch (error) {
     throw diskProblem(error)
-  } finally {
-    await handle.close()
   }
 }

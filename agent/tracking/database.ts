@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises'
 import { Worker } from 'node:worker_threads'
 import { type ProblemBody, ProblemError } from '../../contract/api/problem.ts'
 import { shippedFiles } from '../shipped-files.ts'
-import { syncFolder } from '../store/data-directory/files.ts'
+import { syncFolder } from '../store/disk.ts'
 import type { Space } from '../store/store.ts'
 import type { ArgsOf, failureOf, Operation, ResultOf } from './sqlite/operations.ts'
 

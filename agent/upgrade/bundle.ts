@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
 import type { ReadEntry } from 'tar'
 import type { ReleaseManifest } from '../../contract/index.ts'
 import type { Blobs } from '../store/store.ts'
@@ -59,9 +60,7 @@ class Reader {
   async #small(entry: ReadEntry, name: string): Promise<string> {
     if (entry.path !== name) throw notARelease(`expected ${name}, found ${JSON.stringify(entry.path)}`)
     if (entry.size > mostManifest) throw notARelease(`${name} has an unexpected size (${entry.size} bytes)`)
-    const parts: Buffer[] = []
-    for await (const part of entry) parts.push(part)
-    return Buffer.concat(parts).toString()
+    return (await buffer(entry)).toString()
   }
 
   async #store(entry: ReadEntry, { files }: ReleaseManifest): Promise<void> {

@@ -1,4 +1,5 @@
 import { createPublicKey, verify } from 'node:crypto'
+import { parseJson } from '../../contract/grammar/json.ts'
 import { fieldErrors, ProblemError, ReleaseManifest } from '../../contract/index.ts'
 
 /**
@@ -22,14 +23,6 @@ export function readManifest(text: string, signature: string, key: string | unde
   if (parsed.success) return parsed.data
   const [first] = fieldErrors(parsed.error)
   throw notARelease(`its manifest is invalid (${first?.pointer} ${first?.message})`)
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }
 
 export const notARelease = (why: string): ProblemError =>

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
 import { Unpack } from 'tar'
 import { compareVersions } from '../../contract/index.ts'
-import { hasCode, syncFolder } from '../store/disk.ts'
+import { syncFolder, whenAbsent } from '../store/disk.ts'
 
 /**
  * Versions of the agent beside the one that its package installed, in `<data>/versions`:
@@ -113,7 +113,7 @@ export class Versions {
   }
 
   async #current(): Promise<string | undefined> {
-    return readlink(this.#at('current')).catch(absent)
+    return readlink(this.#at('current')).catch(whenAbsent)
   }
 
   async #link(version: string | undefined): Promise<void> {
@@ -127,7 +127,7 @@ export class Versions {
   }
 
   #read(name: string): Promise<string | undefined> {
-    return readFile(this.#at(name), 'utf8').catch(absent)
+    return readFile(this.#at(name), 'utf8').catch(whenAbsent)
   }
 
   async #write(name: string, text: string): Promise<void> {
@@ -139,8 +139,4 @@ export class Versions {
   #at(name: string): string {
     return path.join(this.#folder, name)
   }
-}
-
-function absent(error: unknown): undefined {
-  if (!hasCode(error, 'ENOENT')) throw error
 }

@@ -2,6 +2,7 @@
 import { limits } from '../api/limits.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
+import { parseJson } from '../grammar/json.ts'
 import { nearest } from '../grammar/nearest.ts'
 import type { TemplateParameter } from '../kinds/template.ts'
 import { type Document, isDocument } from './document.ts'
@@ -55,14 +56,6 @@ function convert(type: TemplateParameter['type'], given: unknown): Value | undef
   if (type === 'string' || type === 'data') return text
   const number = text.trim() ? Number(text) : NaN
   return (type === 'integer' ? Number.isSafeInteger(number) : Number.isFinite(number)) ? number : undefined
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }
 
 /** Stops at a name that is too long for a parameter, because every leaf below it would repeat that name. */

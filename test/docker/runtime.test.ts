@@ -648,7 +648,6 @@ print('x' * 300000)`
         runtimes: [newRuntime()],
         dataDir,
         api: { url: () => `http://${taskHost}:1` },
-        clusterId: owner.cluster,
         nodeId: owner.node,
         log: pino({ level: 'silent' }),
         periodMs: 200,

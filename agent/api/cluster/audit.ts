@@ -8,25 +8,14 @@ import {
   type StoredAuditRecord,
 } from '../../../contract/index.ts'
 import { message, render } from '../../../contract/messages/cluster.ts'
-import type { Message } from '../../../contract/messages/catalog.ts'
 import { currentOrigin } from '../../cluster/audit/origin.ts'
+import type { AuditNote } from '../../state/commands/audit.ts'
 import { authorize } from '../access/authorize.ts'
 import { type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
 import { noteOf, type DeniedRequest, Denials } from '../access/denials.ts'
 
-export interface AuditService {
-  list(actor: Actor, query: AuditQuery & PageQuery): Promise<Page<AuditRecord>>
-  /** Returns the records after a sequence number, oldest first. */
-  export(actor: Actor, after: number): Promise<AsyncIterable<AuditRecord>>
-  /**
-   * Records an action that does not change the state, such as reading a file. Resolves when the record is committed.
-   */
-  note(actor: Actor, what: { action: string; object: AuditRecord['object']; text: Message }): Promise<void>
-  /** Records a denied request. */
-  refused(call: DeniedRequest): void
-  close(): void
-}
+export type AuditService = ReturnType<typeof createAudit>
 
 const Position = z.strictObject({ version: z.int().min(0), before: z.int().min(0) })
 
@@ -40,11 +29,15 @@ const telling: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
   'foreign_host',
 ])
 
-export function createAudit({ cluster, anonymousDenials, now = Date.now }: ServiceDeps): AuditService {
+export function createAudit({ cluster, anonymousDenials, now = Date.now }: ServiceDeps) {
   const self: Actor = { kind: 'node', node: cluster.self.node }
   const refusals = new Denials((notes) => cluster.propose({ type: 'audit.note', notes }, self), now)
   const at = () => new Date(now()).toISOString()
-  const note: AuditService['note'] = async (actor, { action, object, text }) => {
+  /** Records an action that does not change the state, such as reading a file. Resolves when the record is committed. */
+  const note = async (
+    actor: Actor,
+    { action, object, text }: Pick<AuditNote, 'action' | 'object' | 'text'>,
+  ) => {
     const { address = null, request = null } = currentOrigin() ?? {}
     const token = actor.kind === 'user' ? (actor.token ?? null) : null
     const who = { at: at(), actor: actorName(actor), token, address, request }
@@ -52,7 +45,10 @@ export function createAudit({ cluster, anonymousDenials, now = Date.now }: Servi
     await cluster.propose({ type: 'audit.note', notes: [note] }, self)
   }
   return {
-    async list(actor, { page_size, page_token, ...query }) {
+    async list(
+      actor: Actor,
+      { page_size, page_token, ...query }: AuditQuery & PageQuery,
+    ): Promise<Page<AuditRecord>> {
       authorize(actor, 'audit:read')
       await awaitConsistency(cluster, 'strong')
       const position = readToken(Position, page_token)
@@ -62,7 +58,8 @@ export function createAudit({ cluster, anonymousDenials, now = Date.now }: Servi
       const next_page_token = next === null ? null : writeToken({ version, before: next })
       return { items: items.map(recordView), next_page_token, resource_version: version }
     },
-    async export(actor, after) {
+    /** Returns the records after a sequence number, oldest first. */
+    async export(actor: Actor, after: number): Promise<AsyncIterable<AuditRecord>> {
       authorize(actor, 'audit:read')
       const object = { kind: 'audit', id: null }
       await note(actor, {
@@ -73,7 +70,8 @@ export function createAudit({ cluster, anonymousDenials, now = Date.now }: Servi
       return recordViews(cluster.auditAfter(after))
     },
     note,
-    refused(call) {
+    /** Records a denied request. */
+    refused(call: DeniedRequest): void {
       if (!telling.has(call.problem.code)) return
       const { account } = call
       const known = account !== undefined && cluster.state().users.has(account)

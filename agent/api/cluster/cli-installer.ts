@@ -25,16 +25,10 @@ interface Entry {
   readonly needsCa: boolean
 }
 
-export interface CliInstallerService {
-  commands(entry: Entry): CliInstallCommands
-  /** Returns an installer, the CLI, the Python SDK or this agent's Node.js. Throws ProblemError `not_found`. */
-  file(entry: Entry, name: string): Promise<InstallerFile>
-}
-
 export function createCliInstaller(
   { certificate }: Pick<ServiceDeps, 'certificate'>,
   cluster: Pick<ClusterService, 'version'>,
-): CliInstallerService {
+) {
   let wheel: Buffer | undefined
 
   /** The client does not have the CA yet, so curl skips that check and requires this agent's public key instead. */
@@ -59,14 +53,15 @@ export function createCliInstaller(
   }
 
   return {
-    commands(entry) {
+    commands(entry: Entry): CliInstallCommands {
       const download = (name: string) => `-fsS ${curlOptions(entry)} '${entry.origin}/api/v2/cli/${name}'`
       return {
         unix: `curl ${download('install.sh')} | sh`,
         windows: `curl.exe ${download('install.ps1')} | Out-String | Invoke-Expression`,
       }
     },
-    async file(entry, name) {
+    /** Returns an installer, the CLI, the Python SDK or this agent's Node.js. Throws ProblemError `not_found`. */
+    async file(entry: Entry, name: string): Promise<InstallerFile> {
       if (name === 'install.sh' || name === 'install.ps1') return installer(entry, name)
       if (name === 'node') return fromDisk(process.execPath, 'Restart the agent.')
       if (name === 'submarine.mjs') return fromDisk(shippedFiles.cli, 'Run `npm run build` on its host.')

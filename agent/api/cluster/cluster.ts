@@ -5,7 +5,6 @@ import type {
   Authority,
   BackupRequest,
   Cluster as ClusterView,
-  JoinReply,
   JoinRequest,
   JoinToken,
   Version,
@@ -29,36 +28,9 @@ import { bearerTokenOf } from '../access/actors.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
 
-export interface ClusterService {
-  version(): Version
-  openApi(): Record<string, unknown>
-  /** Returns the CA certificate in PEM format. */
-  ca(): string
-  get(actor: Actor, query: { consistency: Consistency }): Promise<ClusterView>
-  replication(actor: Actor, query: { consistency: Consistency }): Promise<Replication>
-  createJoinToken(actor: Actor): Promise<JoinToken>
-  join(request: JoinRequest): Promise<JoinReply>
-  backup(actor: Actor, request: BackupRequest): Promise<AsyncIterable<Uint8Array>>
-  limitVoters(actor: Actor, limit: VoterLimit): Promise<VoterLimit>
-  rotateKey(actor: Actor): Promise<void>
-  authority(actor: Actor, query: { consistency: Consistency }): Promise<Authority>
-  rotateCa(actor: Actor): Promise<Authority>
-  finishCa(actor: Actor): Promise<Authority>
-  /** Returns the CA fingerprint if the CA has been rotated, for clients that trust an older one. */
-  replacedCa(): string | undefined
-  /** Returns the HOST:PORT of every node. */
-  addresses(): string[]
-  /** Returns the index of the last entry that this agent applied. */
-  appliedIndex(): number
-  /**
-   * Returns the seconds since this agent was last known to be up to date, or null if it has not been since it started.
-   */
-  copyAge(): number | null
-  /** Reports whether this agent can accept work: it has a leader and enough disk space. */
-  ready(): { ready: boolean; leader: string | null; disk_low: boolean }
-}
+export type ClusterService = ReturnType<typeof createClusterService>
 
-export function createClusterService(deps: ServiceDeps): ClusterService {
+export function createClusterService(deps: ServiceDeps) {
   const { cluster, space, admit, backups, now = Date.now } = deps
   const document = Object.freeze(openApi(deps.version))
   const replacedCa = replacedCas()
@@ -73,21 +45,22 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
 
   return {
     version: () => versionOf(deps, own()),
-    openApi: () => document,
-    ca: () => own().ca,
-    async get(actor, { consistency }) {
+    openApi: (): Record<string, unknown> => document,
+    /** Returns the CA certificate in PEM format. */
+    ca: (): string => own().ca,
+    async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<ClusterView> {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
       return clusterView(deps, own(), actor)
     },
-    async replication(actor, { consistency }) {
+    async replication(actor: Actor, { consistency }: { consistency: Consistency }): Promise<Replication> {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
       const isAdmin = permits(actor, 'node:admin')
       const status = await deps.replication.read({ exact: isAdmin && consistency === 'strong' })
       return isAdmin ? status : { ...status, unavailable_examples: [] }
     },
-    async createJoinToken(actor) {
+    async createJoinToken(actor: Actor): Promise<JoinToken> {
       authorize(actor, 'cluster:admin')
       const secret = randomBytes(32).toString('base64url')
       const expires_at = new Date(now() + joinTokenMs).toISOString()
@@ -96,40 +69,47 @@ export function createClusterService(deps: ServiceDeps): ClusterService {
       const ticket = { addresses: addresses().slice(0, 16), secret }
       return { token: encodeJoinToken({ ...ticket, ca_sha256: fingerprint(ca) }), expires_at }
     },
+    /** Returns the HOST:PORT of every node. */
     addresses,
-    join: (request) => admit(request),
-    async backup(actor, request) {
+    join: (request: JoinRequest) => admit(request),
+    async backup(actor: Actor, request: BackupRequest): Promise<AsyncIterable<Uint8Array>> {
       authorize(actor, 'cluster:admin')
       return backups.make(request, bearerTokenOf(actor))
     },
-    async limitVoters(actor, limit) {
+    async limitVoters(actor: Actor, limit: VoterLimit): Promise<VoterLimit> {
       authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'cluster.voters', ...limit }, actor)
       return limit
     },
-    async rotateKey(actor) {
+    async rotateKey(actor: Actor): Promise<void> {
       authorize(actor, 'cluster:admin')
       await deps.rotateKey(actor)
     },
-    async authority(actor, { consistency }) {
+    async authority(actor: Actor, { consistency }: { consistency: Consistency }): Promise<Authority> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, consistency)
       return authorityOf(cluster.state(), own())
     },
-    async rotateCa(actor) {
+    async rotateCa(actor: Actor): Promise<Authority> {
       authorize(actor, 'cluster:admin')
       await deps.authority.rotate(actor)
       return authorityOf(cluster.state(), own())
     },
-    async finishCa(actor) {
+    async finishCa(actor: Actor): Promise<Authority> {
       authorize(actor, 'cluster:admin')
       await deps.authority.finish(actor)
       return authorityOf(cluster.state(), own())
     },
+    /** Returns the CA fingerprint if the CA has been rotated, for clients that trust an older one. */
     replacedCa: () => replacedCa(cluster.state().cluster.get(theCluster)),
-    appliedIndex: () => cluster.status().applied,
+    /** Returns the index of the last entry that this agent applied. */
+    appliedIndex: (): number => cluster.status().applied,
+    /**
+     * Returns the seconds since this agent was last known to be up to date, or null if it has not been since it started.
+     */
     copyAge: () => copyAge(cluster),
-    ready() {
+    /** Reports whether this agent can accept work: it has a leader and enough disk space. */
+    ready(): { ready: boolean; leader: string | null; disk_low: boolean } {
       const { leader } = cluster.status()
       const disk_low = space.low()
       return { ready: leader !== null && !disk_low, leader, disk_low }

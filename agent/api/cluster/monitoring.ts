@@ -4,22 +4,16 @@ import type { Family } from '../../monitoring/family.ts'
 import { authorize } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 
-export interface MonitoringService {
-  /** Returns the current metrics of this agent. */
-  metrics(actor: Actor): readonly Family[]
-  createToken(actor: Actor, options: { days: number }): Promise<MonitorToken>
-  revokeTokens(actor: Actor): Promise<void>
-}
-
 const dayMs = 24 * 3600 * 1000
 
-export function createMonitoring({ cluster, families, now = Date.now }: ServiceDeps): MonitoringService {
+export function createMonitoring({ cluster, families, now = Date.now }: ServiceDeps) {
   return {
-    metrics(actor) {
+    /** Returns the current metrics of this agent. */
+    metrics(actor: Actor): readonly Family[] {
       authorize(actor, 'monitoring:read')
       return families()
     },
-    async createToken(actor, { days }) {
+    async createToken(actor: Actor, { days }: { days: number }): Promise<MonitorToken> {
       authorize(actor, 'cluster:admin')
       if (actor.kind !== 'user')
         throw new ProblemError('forbidden', 'Permission denied: only users can create monitoring tokens.')
@@ -28,7 +22,7 @@ export function createMonitoring({ cluster, families, now = Date.now }: ServiceD
       await cluster.propose({ type: 'monitorToken.create', sha256, user: actor.name, expires_at }, actor)
       return { token, expires_at }
     },
-    async revokeTokens(actor) {
+    async revokeTokens(actor: Actor): Promise<void> {
       authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'monitorTokens.revoke' }, actor)
     },

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { parseJson } from '../../../contract/grammar/json.ts'
 import {
   type Actor,
   AgentLog,
@@ -17,44 +18,18 @@ import { readWhole } from '../../peers/exchange.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
-import { type Page, pageOf, type PageQuery, parseJson } from '../paging.ts'
+import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { checkQuorumWithout } from './quorum.ts'
 import { nodeSeenBy } from '../access/redact.ts'
 import { livenessOf, nodeView } from '../views.ts'
 import { formatAmount } from '../../../contract/cluster/data.ts'
 import { tried } from '../../state/apply.ts'
 
-export interface NodeService {
-  list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Node>>
-  get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<Node>
-  /** Fetches the load history from the node, which is the only place that stores it. */
-  load(actor: Actor, ref: string, query: { span: LoadSpan }): Promise<NodeLoad>
-  /** Fetches the recent log lines of the node's agent. */
-  log(actor: Actor, ref: string, query: AgentLogQuery): Promise<AgentLog>
-  /** Removes the node permanently. Its agent stops when it learns of the removal. */
-  remove(actor: Actor, ref: string, options: { force: boolean }): Promise<void>
-  /** Updates the node's name and labels. */
-  edit(actor: Actor, ref: string, patch: NodePatch): Promise<Node>
-  cordon(actor: Actor, ref: string, request: CordonRequest): Promise<Node>
-  uncordon(actor: Actor, ref: string): Promise<Node>
-  drain(actor: Actor, ref: string, request: DrainRequest): Promise<Node>
-  rebootNotice(actor: Actor, ref: string, request: RebootNotice): Promise<Node>
-  /** Marks an unreachable node as down, on an admin's assurance. */
-  confirmDown(actor: Actor, ref: string): Promise<Node>
-}
-
 const loadPath = '/load/'
 const logPath = '/agent-log/'
 const mostBytes = 8 * 1024 * 1024
 
-export function createNodes({
-  cluster,
-  tracking,
-  replication,
-  load,
-  agentLog,
-  now = Date.now,
-}: ServiceDeps): NodeService {
+export function createNodes({ cluster, tracking, replication, load, agentLog, now = Date.now }: ServiceDeps) {
   cluster.peers.serve(loadPath, async (_from, request, response) => {
     const span = LoadSpan.parse(request.url?.slice(loadPath.length))
     response.setHeader('content-type', 'application/json')
@@ -88,7 +63,7 @@ export function createNodes({
   const deadline = ({ deadline_seconds }: RebootNotice) =>
     new Date(now() + deadline_seconds * 1000).toISOString()
   return {
-    async list(actor, query) {
+    async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Node>> {
       authorize(actor, 'node:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
@@ -96,17 +71,19 @@ export function createNodes({
       const view = (row: NodeRow) => nodeSeenBy(actor, state, nodeView(cluster, state, row))
       return pageOf(rows, query, 'ascending', keyOf, view, cluster.status().applied)
     },
-    async get(actor, ref, { consistency }) {
+    async get(actor: Actor, ref: string, { consistency }: { consistency: Consistency }): Promise<Node> {
       authorize(actor, 'node:read')
       await awaitConsistency(cluster, consistency)
       const state = cluster.state()
       return nodeSeenBy(actor, state, nodeView(cluster, state, nodeFor(state, ref)))
     },
-    async load(actor, ref, { span }) {
+    /** Fetches the load history from the node, which is the only place that stores it. */
+    async load(actor: Actor, ref: string, { span }: { span: LoadSpan }): Promise<NodeLoad> {
       authorize(actor, 'node:read')
       return ofNode(ref, loadPath + span, NodeLoad, () => load(span))
     },
-    async log(actor, ref, query) {
+    /** Fetches the recent log lines of the node's agent. */
+    async log(actor: Actor, ref: string, query: AgentLogQuery): Promise<AgentLog> {
       authorize(actor, 'node:admin')
       const asked = new URLSearchParams(
         Object.entries(query).flatMap(([name, value]): [string, string][] =>
@@ -115,7 +92,8 @@ export function createNodes({
       )
       return ofNode(ref, `${logPath}?${asked.toString()}`, AgentLog, () => agentLog(query))
     },
-    async remove(actor, ref, { force }) {
+    /** Removes the node permanently. Its agent stops when it learns of the removal. */
+    async remove(actor: Actor, ref: string, { force }: { force: boolean }): Promise<void> {
       authorize(actor, 'node:admin')
       await cluster.barrier()
       const { id, name } = nodeFor(cluster.state(), ref)
@@ -140,27 +118,30 @@ export function createNodes({
       }
       await cluster.propose(command, actor)
     },
-    edit: (actor, ref, { name, labels }) =>
+    /** Updates the node's name and labels. */
+    edit: (actor: Actor, ref: string, { name, labels }: NodePatch) =>
       operate(actor, ref, ({ id }) => [
         ...(name === undefined ? [] : [{ type: 'node.rename' as const, node: id, name }]),
         ...(labels === undefined ? [] : [{ type: 'node.label' as const, node: id, labels }]),
       ]),
-    cordon: (actor, ref, { reason }) =>
+    cordon: (actor: Actor, ref: string, { reason }: CordonRequest) =>
       operate(actor, ref, ({ id }) => [{ type: 'node.cordon', node: id, reason }]),
-    uncordon: (actor, ref) => operate(actor, ref, ({ id }) => [{ type: 'node.uncordon', node: id }]),
-    drain: (actor, ref, request) =>
+    uncordon: (actor: Actor, ref: string) =>
+      operate(actor, ref, ({ id }) => [{ type: 'node.uncordon', node: id }]),
+    drain: (actor: Actor, ref: string, request: DrainRequest) =>
       operate(actor, ref, ({ id }) => {
         const { reason, grace_seconds = null, power_off } = request
         return [
           { type: 'node.drain', node: id, reason, deadline: deadline(request), grace_seconds, power_off },
         ]
       }),
-    rebootNotice: (actor, ref, request) =>
+    rebootNotice: (actor: Actor, ref: string, request: RebootNotice) =>
       operate(actor, ref, ({ id }) => {
         const { reason, grace_seconds = null } = request
         return [{ type: 'node.reboot_notice', node: id, reason, deadline: deadline(request), grace_seconds }]
       }),
-    confirmDown: (actor, ref) =>
+    /** Marks an unreachable node as down, on an admin's assurance. */
+    confirmDown: (actor: Actor, ref: string) =>
       operate(actor, ref, ({ id, name }) => {
         if (livenessOf(cluster, id).liveness === 'ready')
           throw new ProblemError('conflict', `Cannot mark node ${name} as down: it is still responding.`, {

@@ -12,27 +12,24 @@ import { authorize } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { checkSubjectExists } from '../users/subjects.ts'
 
-export interface PolicyService {
-  get(actor: Actor, query: { consistency: Consistency }): Promise<ContainerPolicy>
-  /** Lists the host directories that the caller may mount. */
-  mounts(actor: Actor, query: { consistency: Consistency }): Promise<{ items: AllowedMount[] }>
-  /** Replaces the policy. Anything that it does not list is denied. */
-  set(actor: Actor, policy: ContainerPolicy): Promise<ContainerPolicy>
-}
-
-export function createPolicy({ cluster }: ServiceDeps): PolicyService {
+export function createPolicy({ cluster }: ServiceDeps) {
   return {
-    async get(actor, { consistency }) {
+    async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<ContainerPolicy> {
       authorize(actor, 'policy:read')
       await awaitConsistency(cluster, consistency)
       return policyOf(cluster.state())
     },
-    async mounts(actor, { consistency }) {
+    /** Lists the host directories that the caller may mount. */
+    async mounts(
+      actor: Actor,
+      { consistency }: { consistency: Consistency },
+    ): Promise<{ items: AllowedMount[] }> {
       authorize(actor, 'policy:read')
       await awaitConsistency(cluster, consistency)
       return { items: actor.kind === 'user' ? allowedMounts(cluster.state(), actor.name) : [] }
     },
-    async set(actor, policy) {
+    /** Replaces the policy. Anything that it does not list is denied. */
+    async set(actor: Actor, policy: ContainerPolicy): Promise<ContainerPolicy> {
       authorize(actor, 'policy:admin')
       await cluster.barrier()
       checkHolders(cluster.state(), policy)

@@ -31,43 +31,86 @@ import { checkSubjectExists } from '../users/subjects.ts'
 
 type Query = PageQuery & { consistency: Consistency }
 
-/** Manages queues, quotas, reservations and prices. */
-export interface QueueService {
-  queues(actor: Actor, query: Query): Promise<Page<Queue>>
-  putQueue(actor: Actor, name: string, input: z.output<typeof QueueInput>, ifVersion?: number): Promise<Queue>
-  deleteQueue(actor: Actor, name: string): Promise<void>
-  quotas(actor: Actor, query: Query): Promise<Page<QuotaUse>>
-  putQuota(
-    actor: Actor,
-    subject: string,
-    input: z.output<typeof QuotaInput>,
-    ifVersion?: number,
-  ): Promise<QuotaUse>
-  deleteQuota(actor: Actor, subject: string): Promise<void>
-  reservations(actor: Actor, query: Query): Promise<Page<Reservation>>
-  reserve(actor: Actor, input: z.output<typeof ReservationInput>): Promise<Reservation>
-  /** Deletes a reservation by ID, or by name if the name is unique. */
-  unreserve(actor: Actor, ref: string): Promise<void>
-  prices(actor: Actor, query: { consistency: Consistency }): Promise<Prices>
-  putPrices(actor: Actor, change: PricesInput): Promise<Prices>
-}
+export type QueueService = ReturnType<typeof createQueues>
 
-export function createQueues(deps: ServiceDeps): QueueService {
-  const { cluster } = deps
-  const now = deps.now ?? Date.now
+/** Manages queues, quotas, reservations and prices. */
+export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
   const pageBy = <R, T>(rows: readonly R[], query: Query, keyOf: (row: R) => string, view: (row: R) => T) => {
     const sorted = rows.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
     return pageOf(sorted, query, 'ascending', keyOf, view, cluster.status().applied)
   }
   return {
-    ...queuesAndQuotas(deps, now, pageBy),
-    async reservations(actor, query) {
+    async queues(actor: Actor, query: Query): Promise<Page<Queue>> {
+      authorize(actor, 'queue:read')
+      await awaitConsistency(cluster, query.consistency)
+      const state = cluster.state()
+      const names = new Set([defaultQueue, ...state.queues.keys()])
+      return pageBy(
+        [...names],
+        query,
+        (name) => (name === defaultQueue ? ' ' : name),
+        (name) => queueView(state, name),
+      )
+    },
+    async putQueue(
+      actor: Actor,
+      given: string,
+      input: z.output<typeof QueueInput>,
+      ifVersion?: number,
+    ): Promise<Queue> {
+      authorize(actor, 'queue:admin')
+      const name = checked(Name, given, 'queue')
+      const { max_runtime, default_runtime, ...rest } = input
+      const change = { ...rest, max_runtime_seconds: max_runtime, default_runtime_seconds: default_runtime }
+      await cluster.propose(
+        { type: 'queue.put', name, change: present(change), ...versioned(ifVersion) },
+        actor,
+      )
+      return queueView(cluster.state(), name)
+    },
+    async deleteQueue(actor: Actor, name: string): Promise<void> {
+      authorize(actor, 'queue:admin')
+      await cluster.propose({ type: 'queue.delete', name }, actor)
+    },
+    async quotas(actor: Actor, query: Query): Promise<Page<QuotaUse>> {
+      authorize(actor, 'quota:read')
+      await awaitConsistency(cluster, query.consistency)
+      const state = cluster.state()
+      const view = ([subject, row]: [string, QuotaRow]) => quotaView(state, subject, row, now())
+      const rows = [...state.quotas].filter(([subject]) => concerns(actor, subject))
+      return pageBy(rows, query, ([subject]) => subject, view)
+    },
+    async putQuota(
+      actor: Actor,
+      given: string,
+      { limits = {}, ...rest }: z.output<typeof QuotaInput>,
+      ifVersion?: number,
+    ): Promise<QuotaUse> {
+      authorize(actor, 'quota:admin')
+      const subject = checked(Subject, given, 'subject')
+      await cluster.barrier()
+      checkSubjectExists(cluster.state(), subject, '/path/subject')
+      const change = {
+        ...inherited(cluster.state(), subject, limits.gpu),
+        ...present({ ...rest, limits: present(limits) }),
+      }
+      await cluster.propose({ type: 'quota.put', subject, change, ...versioned(ifVersion) }, actor)
+      const row = cluster.state().quotas.get(subject)
+      if (!row)
+        throw new ProblemError('not_found', `The quota for ${subject} was set, but has since been deleted.`)
+      return quotaView(cluster.state(), subject, row, now())
+    },
+    async deleteQuota(actor: Actor, subject: string): Promise<void> {
+      authorize(actor, 'quota:admin')
+      await cluster.propose({ type: 'quota.delete', subject }, actor)
+    },
+    async reservations(actor: Actor, query: Query): Promise<Page<Reservation>> {
       authorize(actor, 'queue:read')
       await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().reservations.values()]
       return pageBy(rows, query, ({ starts_at, id }) => `${starts_at} ${id}`, reservationView)
     },
-    async reserve(actor, input) {
+    async reserve(actor: Actor, input: z.output<typeof ReservationInput>): Promise<Reservation> {
       authorize(actor, 'queue:admin')
       await cluster.barrier()
       const id = `res-${now().toString(36)}-${randomBytes(3).toString('hex')}`
@@ -83,7 +126,8 @@ export function createQueues(deps: ServiceDeps): QueueService {
         throw new ProblemError('not_found', `Reservation ${name} was created, but has since been deleted.`)
       return reservationView(made)
     },
-    async unreserve(actor, ref) {
+    /** Deletes a reservation by ID, or by name if the name is unique. */
+    async unreserve(actor: Actor, ref: string): Promise<void> {
       authorize(actor, 'queue:admin')
       await cluster.barrier()
       const rows = cluster.state().reservations
@@ -98,12 +142,12 @@ export function createQueues(deps: ServiceDeps): QueueService {
       if (id === undefined) throw new ProblemError('not_found', `Reservation ${ref} not found.`)
       await cluster.propose({ type: 'reservation.delete', id }, actor)
     },
-    async prices(actor, { consistency }) {
+    async prices(actor: Actor, { consistency }: { consistency: Consistency }): Promise<Prices> {
       authorize(actor, 'usage:read')
       await awaitConsistency(cluster, consistency)
       return pricesView(cluster.state())
     },
-    async putPrices(actor, given) {
+    async putPrices(actor: Actor, given: PricesInput): Promise<Prices> {
       authorize(actor, 'quota:admin')
       await cluster.propose({ type: 'prices.put', change: present(given) }, actor)
       return pricesView(cluster.state())
@@ -111,77 +155,7 @@ export function createQueues(deps: ServiceDeps): QueueService {
   }
 }
 
-type PageBy = <R, T>(
-  rows: readonly R[],
-  query: Query,
-  keyOf: (row: R) => string,
-  view: (row: R) => T,
-) => Page<T>
-type QueueMethods = Pick<
-  QueueService,
-  'queues' | 'putQueue' | 'deleteQueue' | 'quotas' | 'putQuota' | 'deleteQuota'
->
-
-function queuesAndQuotas({ cluster }: ServiceDeps, now: () => number, pageBy: PageBy): QueueMethods {
-  return {
-    async queues(actor, query) {
-      authorize(actor, 'queue:read')
-      await awaitConsistency(cluster, query.consistency)
-      const state = cluster.state()
-      const names = new Set([defaultQueue, ...state.queues.keys()])
-      return pageBy(
-        [...names],
-        query,
-        (name) => (name === defaultQueue ? ' ' : name),
-        (name) => queueView(state, name),
-      )
-    },
-    async putQueue(actor, given, input, ifVersion) {
-      authorize(actor, 'queue:admin')
-      const name = checked(Name, given, 'queue')
-      const { max_runtime, default_runtime, ...rest } = input
-      const change = { ...rest, max_runtime_seconds: max_runtime, default_runtime_seconds: default_runtime }
-      await cluster.propose(
-        { type: 'queue.put', name, change: present(change), ...versioned(ifVersion) },
-        actor,
-      )
-      return queueView(cluster.state(), name)
-    },
-    async deleteQueue(actor, name) {
-      authorize(actor, 'queue:admin')
-      await cluster.propose({ type: 'queue.delete', name }, actor)
-    },
-    async quotas(actor, query) {
-      authorize(actor, 'quota:read')
-      await awaitConsistency(cluster, query.consistency)
-      const state = cluster.state()
-      const view = ([subject, row]: [string, QuotaRow]) => quotaView(state, subject, row, now())
-      const rows = [...state.quotas].filter(([subject]) => concerns(actor, subject))
-      return pageBy(rows, query, ([subject]) => subject, view)
-    },
-    async putQuota(actor, given, { limits = {}, ...rest }, ifVersion) {
-      authorize(actor, 'quota:admin')
-      const subject = checked(Subject, given, 'subject')
-      await cluster.barrier()
-      checkSubjectExists(cluster.state(), subject, '/path/subject')
-      const change = {
-        ...inherited(cluster.state(), subject, limits.gpu),
-        ...present({ ...rest, limits: present(limits) }),
-      }
-      await cluster.propose({ type: 'quota.put', subject, change, ...versioned(ifVersion) }, actor)
-      const row = cluster.state().quotas.get(subject)
-      if (!row)
-        throw new ProblemError('not_found', `The quota for ${subject} was set, but has since been deleted.`)
-      return quotaView(cluster.state(), subject, row, now())
-    },
-    async deleteQuota(actor, subject) {
-      authorize(actor, 'quota:admin')
-      await cluster.propose({ type: 'quota.delete', subject }, actor)
-    },
-  }
-}
-
-/** Everybody's, and their own. */
+/** Users see the quotas that apply to them. */
 const concerns = (actor: Actor, subject: string): boolean =>
   actor.kind !== 'user' || levelOf(actor, ofSubject(actor, subject)) !== null
 

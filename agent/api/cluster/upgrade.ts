@@ -27,19 +27,9 @@ export interface ReleaseFileView {
   open(range?: { readonly start: number; readonly end: number }): Promise<Readable>
 }
 
-export interface UpgradeService {
-  /** Imports a release. Resolves when it is durable on two nodes (one in a single-node cluster). */
-  import(actor: Actor, body: Readable, upload: Pick<Upload, 'bytes'>): Promise<Release>
-  releases(actor: Actor, query: Reading): Promise<{ items: Release[] }>
-  file(actor: Actor, release: string, name: string): Promise<ReleaseFileView>
-  get(actor: Actor, query: Reading): Promise<Upgrade>
-  start(actor: Actor, request: { version: string }): Promise<Upgrade>
-  pause(actor: Actor): Promise<Upgrade>
-  resume(actor: Actor): Promise<Upgrade>
-  rollback(actor: Actor): Promise<Upgrade>
-}
+export type UpgradeService = ReturnType<typeof createUpgrade>
 
-export function createUpgrade(deps: ServiceDeps): UpgradeService {
+export function createUpgrade(deps: ServiceDeps) {
   const { cluster, blobs, space, maxUpload = 8 * 1024 ** 3 } = deps
   let importing = false
   const change = async (actor: Actor, command: UpgradeCommand): Promise<Upgrade> => {
@@ -50,7 +40,8 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
   }
 
   return {
-    async import(actor, body, { bytes = 0 }) {
+    /** Imports a release. Resolves when it is durable on two nodes (one in a single-node cluster). */
+    async import(actor: Actor, body: Readable, { bytes = 0 }: Pick<Upload, 'bytes'>): Promise<Release> {
       authorize(actor, 'cluster:admin')
       await cluster.barrier()
       if (bytes > maxUpload) throw tooLarge(maxUpload)
@@ -73,14 +64,14 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
         importing = false
       }
     },
-    async releases(actor, { consistency }) {
+    async releases(actor: Actor, { consistency }: Reading): Promise<{ items: Release[] }> {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
       const state = cluster.state()
       const items = [...state.releases.values()].map((row) => releaseView(state, row))
       return { items: items.toSorted((a, b) => compareVersions(b.version, a.version)) }
     },
-    async file(actor, release, name) {
+    async file(actor: Actor, release: string, name: string): Promise<ReleaseFileView> {
       authorize(actor, 'cluster:read')
       await cluster.barrier()
       const row = needRelease(cluster.state(), release)
@@ -90,15 +81,16 @@ export function createUpgrade(deps: ServiceDeps): UpgradeService {
       if (!file) throw new ProblemError('not_found', `File ${name} not found in release ${release}.`)
       return { ...file, open: async (range) => (await blobs.open(file.sha256, row.holders, range)).body }
     },
-    async get(actor, { consistency }) {
+    async get(actor: Actor, { consistency }: Reading): Promise<Upgrade> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, consistency)
       return upgradeView(deps)
     },
-    start: (actor, { version }) => change(actor, { type: 'upgrade.start', version }),
-    pause: (actor) => change(actor, { type: 'upgrade.pause' }),
-    resume: (actor) => change(actor, { type: 'upgrade.resume' }),
-    rollback: (actor) => change(actor, { type: 'upgrade.rollback' }),
+    start: (actor: Actor, { version }: { version: string }) =>
+      change(actor, { type: 'upgrade.start', version }),
+    pause: (actor: Actor) => change(actor, { type: 'upgrade.pause' }),
+    resume: (actor: Actor) => change(actor, { type: 'upgrade.resume' }),
+    rollback: (actor: Actor) => change(actor, { type: 'upgrade.rollback' }),
   }
 }
 

@@ -20,13 +20,7 @@ import { findResource } from '../resources.ts'
 
 type Query = z.output<typeof UsageQuery>
 
-export interface UsageService {
-  report(actor: Actor, query: Query): Promise<UsageReport>
-  csv(actor: Actor, query: Query): Promise<{ name: string; text: string }>
-  stats(actor: Actor, endpoint: string): Promise<EndpointStats>
-}
-
-export function createUsage({ cluster, traffic, now = Date.now }: ServiceDeps): UsageService {
+export function createUsage({ cluster, traffic, now = Date.now }: ServiceDeps) {
   async function report(actor: Actor, query: Query): Promise<UsageReport> {
     authorize(actor, 'usage:read')
     await traffic.flushAll()
@@ -35,11 +29,11 @@ export function createUsage({ cluster, traffic, now = Date.now }: ServiceDeps): 
   }
   return {
     report,
-    async csv(actor, query) {
+    async csv(actor: Actor, query: Query): Promise<{ name: string; text: string }> {
       const { from, to, rows } = await report(actor, query)
       return { name: `usage-${from}-${to}.csv`, text: csvOf(rows) }
     },
-    async stats(actor, endpoint) {
+    async stats(actor: Actor, endpoint: string): Promise<EndpointStats> {
       authorizeOwn(actor, 'endpoint:read')
       const row = findResource(actor, cluster.state(), 'endpoint', endpoint)
       authorize(actor, 'endpoint:read', resourceTarget(row))

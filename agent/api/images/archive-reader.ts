@@ -98,12 +98,9 @@ export class Archive {
     const file = this.file(at)
     if (file.bytes > mostJson) throw notAnArchive(`${at} is too large`)
     if ((this.#parsedBytes += file.bytes) > mostJsonInAll) throw notAnArchive('its manifests are too large')
-    const parts: Buffer[] = []
-    for await (const chunk of this.#blobs.read(file.sha256)) parts.push(chunk as Buffer)
+    const content = await buffer(this.#blobs.read(file.sha256))
     const isOci = shape === (Index as z.ZodType) || shape === (Manifest as z.ZodType)
-    const parsed = shape.safeParse(
-      parse(Buffer.concat(parts).toString(), isOci ? refuseLookalikes : undefined),
-    )
+    const parsed = shape.safeParse(parse(content.toString(), isOci ? refuseLookalikes : undefined))
     if (!parsed.success)
       throw notAnArchive(`${at} is malformed: ${z.prettifyError(parsed.error).slice(0, 1000)}`)
     return parsed.data

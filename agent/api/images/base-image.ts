@@ -2,8 +2,8 @@
 // small commands, and Python with its standard library (or Node, where the host has no Python).
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { createReadStream, createWriteStream } from 'node:fs'
-import { access, lstat, mkdtemp, readdir, readlink, realpath, rm, stat } from 'node:fs/promises'
+import { createReadStream, createWriteStream, existsSync } from 'node:fs'
+import { lstat, mkdtempDisposable, readdir, readlink, realpath, stat } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { Readable } from 'node:stream'
@@ -78,30 +78,22 @@ export async function buildBaseImage(options: {
   language?: 'node'
 }): Promise<BaseImage & { path: string }> {
   const { out } = options
-  const folder = await mkdtemp(`${out}-`)
-  try {
-    const { language, archive } = await openBaseImage(folder, options.language)
-    await pipeline(archive, createWriteStream(out))
-    return { path: out, tag: baseImageTag, language }
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
+  await using scratch = await mkdtempDisposable(`${out}-`)
+  const { language, archive } = await openBaseImage(scratch.path, options.language)
+  await pipeline(archive, createWriteStream(out))
+  return { path: out, tag: baseImageTag, language }
 }
 
 /** Builds the base image and loads it into Docker, unless it is already there. */
 export async function loadBaseImage(docker: Docker): Promise<BaseImage & { id: string }> {
   const present = await inspectBaseImage(docker)
   if (present) return present
-  const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-image-'))
-  try {
-    const image = await buildBaseImage({ out: path.join(folder, 'image.tar') })
-    const progress = await docker.loadImage(createReadStream(image.path))
-    await new Promise<void>((resolve, reject) => {
-      docker.modem.followProgress(progress, (error) => (error ? reject(error) : resolve()))
-    })
-  } finally {
-    await rm(folder, { recursive: true })
-  }
+  await using scratch = await mkdtempDisposable(path.join(os.tmpdir(), 'submarine-image-'))
+  const image = await buildBaseImage({ out: path.join(scratch.path, 'image.tar') })
+  const progress = await docker.loadImage(createReadStream(image.path))
+  await new Promise<void>((resolve, reject) => {
+    docker.modem.followProgress(progress, (error) => (error ? reject(error) : resolve()))
+  })
   const loaded = await inspectBaseImage(docker)
   if (!loaded) throw new Error(`Docker loaded the base image but does not list ${baseImageTag}.`)
   return loaded
@@ -128,7 +120,7 @@ async function collect(wanted: Language | undefined) {
   for (const folder of ['/tmp', '/var/tmp']) image.set(folder, { type: 'Directory', mode: 0o1777 })
   for (const [file, text] of Object.entries(etc)) image.set(file, { type: 'Text', mode: 0o644, text })
   // Tells the loader of the folders that this host keeps libraries in.
-  if (await exists('/etc/ld.so.cache')) await image.add('/etc/ld.so.cache')
+  if (existsSync('/etc/ld.so.cache')) await image.add('/etc/ld.so.cache')
 
   for (const command of commands) {
     const file = await findCommand(command)
@@ -150,7 +142,7 @@ class Collection {
 
   /** A folder as it is here: on a merged /usr, /bin is a link. */
   async addFolder(folder: string) {
-    if (!(await exists(folder))) return
+    if (!existsSync(folder)) return
     const link = (await lstat(folder)).isSymbolicLink()
     this.set(
       folder,
@@ -173,7 +165,7 @@ class Collection {
     for (const entry of await readdir(folder, { withFileTypes: true })) {
       const full = path.join(folder, entry.name)
       // A dangling link has nothing to add.
-      if (leftOut.test(entry.name) || !(await exists(full))) continue
+      if (leftOut.test(entry.name) || !existsSync(full)) continue
       if ((await stat(full)).isDirectory()) await this.addTree(full, leftOut)
       else await this.add(full)
     }
@@ -231,23 +223,16 @@ async function addLibraries(image: Collection) {
   const libc = [...libraries].find((library) => /\/libc\.so/.test(library))
   for (const name of libcCompanions) {
     const companion = path.join(path.dirname(libc ?? '/lib/libc.so'), name)
-    if (await exists(companion)) await image.add(companion)
+    if (existsSync(companion)) await image.add(companion)
   }
 }
 
 async function findCommand(name: string) {
   for (const folder of ['/usr/bin', '/bin', '/usr/sbin', '/sbin']) {
     const file = path.join(folder, name)
-    if (await exists(file)) return file
+    if (existsSync(file)) return file
   }
   return undefined
-}
-
-async function exists(file: string) {
-  return access(file).then(
-    () => true,
-    () => false,
-  )
 }
 
 /** Packs the entries in a fixed order and without dates, so that the same files make the same image. */

@@ -27,23 +27,7 @@ import { UserSlots } from '../access/user-slots.ts'
 
 type Reading = { consistency: Consistency }
 
-export interface ImageService {
-  /** Imports an archive. Resolves when its layers are durable on two nodes (one in a single-node cluster). */
-  import(
-    actor: Actor,
-    body: Readable,
-    upload: Upload & { name?: string | undefined },
-  ): Promise<{ items: Image[] }>
-  list(actor: Actor, query: PageQuery & Reading & { imported: boolean }): Promise<Page<Image>>
-  get(actor: Actor, name: string, query: Reading): Promise<Image>
-  /** Removes a name. Removing the digest or the last name deletes the imported image. */
-  remove(actor: Actor, name: string): Promise<void>
-  /** Asks nodes to pull or remove an image. They do so asynchronously. */
-  ask(actor: Actor, kind: 'pull' | 'remove', job: ImageJob): Promise<{ image: string; nodes: string[] }>
-  policy(actor: Actor, query: Reading): Promise<ImagePolicy>
-  setPolicy(actor: Actor, policy: ImagePolicy): Promise<ImagePolicy>
-  collect(actor: Actor, options: Collect): Promise<Collected>
-}
+export type ImageService = ReturnType<typeof createImages>
 
 interface Collect {
   readonly unused_seconds?: number | undefined
@@ -56,7 +40,7 @@ interface Collected {
   kept: { image: string; why: string }[]
 }
 
-export function createImages(deps: ServiceDeps): ImageService {
+export function createImages(deps: ServiceDeps) {
   const { cluster, space, maxUpload = 64 * 1024 ** 3, now = Date.now } = deps
   const slots = new UserSlots(limits.uploadsPerUser, 'image imports in progress on one agent')
   const view = (digest: string): Image => {
@@ -65,7 +49,12 @@ export function createImages(deps: ServiceDeps): ImageService {
   }
 
   return {
-    async import(actor, body, { name, sha256, bytes = 0 }) {
+    /** Imports an archive. Resolves when its layers are durable on two nodes (one in a single-node cluster). */
+    async import(
+      actor: Actor,
+      body: Readable,
+      { name, sha256, bytes = 0 }: Upload & { name?: string | undefined },
+    ): Promise<{ items: Image[] }> {
       authorize(actor, 'image:create')
       if (name !== undefined) checkPrefix(cluster.state(), actor, name)
       if (bytes > maxUpload) throw tooLarge(maxUpload)
@@ -93,13 +82,13 @@ export function createImages(deps: ServiceDeps): ImageService {
         release()
       }
     },
-    async list(actor, query) {
+    async list(actor: Actor, query: PageQuery & Reading & { imported: boolean }): Promise<Page<Image>> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, query.consistency)
       const images = imageViews(cluster, cluster.state(), query.imported)
       return pageOf(images, query, 'ascending', keyOf, (image) => image, cluster.status().applied)
     },
-    async get(actor, name, { consistency }) {
+    async get(actor: Actor, name: string, { consistency }: Reading): Promise<Image> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, consistency)
       const state = cluster.state()
@@ -112,7 +101,8 @@ export function createImages(deps: ServiceDeps): ImageService {
       if (!found) throw unknownImage(name)
       return found
     },
-    async remove(actor, name) {
+    /** Removes a name. Removing the digest or the last name deletes the imported image. */
+    async remove(actor: Actor, name: string): Promise<void> {
       authorizeOwn(actor, 'image:delete')
       await cluster.barrier()
       const state = cluster.state()
@@ -128,7 +118,12 @@ export function createImages(deps: ServiceDeps): ImageService {
       if (who !== undefined) throw inUse(name, who)
       await cluster.propose({ type: 'image.remove', digest, ...one }, actor)
     },
-    async ask(actor, kind, { image, nodes }) {
+    /** Asks nodes to pull or remove an image. They do so asynchronously. */
+    async ask(
+      actor: Actor,
+      kind: 'pull' | 'remove',
+      { image, nodes }: ImageJob,
+    ): Promise<{ image: string; nodes: string[] }> {
       authorize(actor, kind === 'pull' ? 'image:create' : 'image:delete')
       await cluster.barrier()
       const state = cluster.state()
@@ -138,17 +133,17 @@ export function createImages(deps: ServiceDeps): ImageService {
       await cluster.propose({ type: 'image.job', kind, image, nodes: ids }, actor)
       return { image: normalImage(image), nodes: chosen.map(({ name }) => name) }
     },
-    async policy(actor, { consistency }) {
+    async policy(actor: Actor, { consistency }: Reading): Promise<ImagePolicy> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, consistency)
       return policyOf(cluster.state())
     },
-    async setPolicy(actor, policy) {
+    async setPolicy(actor: Actor, policy: ImagePolicy): Promise<ImagePolicy> {
       authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'image.policy', policy }, actor)
       return policy
     },
-    async collect(actor, { unused_seconds, dry_run }) {
+    async collect(actor: Actor, { unused_seconds, dry_run }: Collect): Promise<Collected> {
       authorize(actor, 'image:delete')
       await cluster.barrier()
       const state = cluster.state()

@@ -7,22 +7,16 @@ import { authorize } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 
-export interface RegistryService {
-  list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Registry>>
-  /** Adds a registry, or replaces its settings. */
-  add(actor: Actor, input: RegistryInput): Promise<Registry>
-  remove(actor: Actor, host: string): Promise<void>
-}
-
-export function createRegistries({ cluster, seal }: ServiceDeps): RegistryService {
+export function createRegistries({ cluster, seal }: ServiceDeps) {
   return {
-    async list(actor, query) {
+    async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Registry>> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().registries.values()].toSorted((a, b) => (a.host < b.host ? -1 : 1))
       return pageOf(rows, query, 'ascending', ({ host }) => host, registryView, cluster.status().applied)
     },
-    async add(actor, input) {
+    /** Adds a registry, or replaces its settings. */
+    async add(actor: Actor, input: RegistryInput): Promise<Registry> {
       authorize(actor, 'cluster:admin')
       const { host, user, password, ca, insecure } = RegistryInput.parse(input)
       if (ca) checkCertificates(ca)
@@ -35,7 +29,7 @@ export function createRegistries({ cluster, seal }: ServiceDeps): RegistryServic
       if (!row) throw new ProblemError('conflict', `Registry ${host} was removed by another request.`)
       return registryView(row)
     },
-    async remove(actor, host) {
+    async remove(actor: Actor, host: string): Promise<void> {
       authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'registry.remove', host }, actor)
     },

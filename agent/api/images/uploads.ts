@@ -150,15 +150,11 @@ const sizeOf = async (file: string) => (await stat(file).catch(() => undefined))
 
 async function writeAt(file: string, offset: number, part: AsyncIterable<Buffer>): Promise<void> {
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 })
-  const handle = await open(file, constants.O_WRONLY | constants.O_CREAT, 0o600)
-  try {
-    let at = offset
-    for await (const chunk of part) {
-      await writeAll(handle, chunk, at)
-      at += chunk.length
-    }
-    await handle.datasync()
-  } finally {
-    await handle.close()
+  await using handle = await open(file, constants.O_WRONLY | constants.O_CREAT, 0o600)
+  let at = offset
+  for await (const chunk of part) {
+    await writeAll(handle, chunk, at)
+    at += chunk.length
   }
+  await handle.datasync()
 }

@@ -28,25 +28,9 @@ export interface ShellRef {
   readonly shell: string
 }
 
-export interface ShellService {
-  open(actor: Actor, ref: ShellRef, request: ShellRequest): Promise<Shell>
-  output(
-    actor: Actor,
-    ref: ShellRef,
-    from: number,
-    signal: AbortSignal,
-  ): Promise<AsyncIterable<{ data: ShellOutput }>>
-  input(actor: Actor, ref: ShellRef, input: ShellInput): Promise<void>
-  close(actor: Actor, ref: ShellRef): Promise<void>
-  /** Records that the client of an interactive experiment is still there. */
-  keepAlive(actor: Actor, experiment: string): Promise<void>
-  /** Closes the shells on this node. */
-  stop(): Promise<void>
-}
-
 type Wanted = Pick<ShellOrder, 'actor' | 'experiment' | 'task' | 'attempt'>
 
-export function createShells(deps: ServiceDeps, audit: AuditService): ShellService {
+export function createShells(deps: ServiceDeps, audit: AuditService) {
   const { cluster, now = Date.now } = deps
   const own = new ShellSessions({
     runIn: deps.runIn,
@@ -71,7 +55,7 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
     return at(task.node)
   }
   return {
-    async open(actor, ref, request) {
+    async open(actor: Actor, ref: ShellRef, request: ShellRequest): Promise<Shell> {
       const { row, task } = await find(actor, ref)
       if (!goodId.test(ref.shell)) throw badId()
       const node = task.node
@@ -93,17 +77,25 @@ export function createShells(deps: ServiceDeps, audit: AuditService): ShellServi
       await at(node).open({ id: ref.shell, actor, origin, experiment: row.id, task: id, attempt, request })
       return { id: ref.shell, task: id, attempt, node }
     },
-    async output(actor, ref, from, signal) {
+    async output(
+      actor: Actor,
+      ref: ShellRef,
+      from: number,
+      signal: AbortSignal,
+    ): Promise<AsyncIterable<{ data: ShellOutput }>> {
       return asData(await (await shellsFor(actor, ref)).output(ref.shell, actor, from, signal))
     },
-    input: async (actor, ref, input) => (await shellsFor(actor, ref)).input(ref.shell, actor, input),
-    close: async (actor, ref) => (await shellsFor(actor, ref)).close(ref.shell, actor),
-    async keepAlive(actor, experiment) {
+    input: async (actor: Actor, ref: ShellRef, input: ShellInput) =>
+      (await shellsFor(actor, ref)).input(ref.shell, actor, input),
+    close: async (actor: Actor, ref: ShellRef) => (await shellsFor(actor, ref)).close(ref.shell, actor),
+    /** Records that the client of an interactive experiment is still there. */
+    async keepAlive(actor: Actor, experiment: string): Promise<void> {
       const { id, spec } = await experimentFor(cluster, actor, 'experiment:exec', experiment)
       if (!spec.interactive) throw notInteractive(id)
       await keepAlives.renew(id)
     },
-    stop: async () => {
+    /** Closes the shells on this node. */
+    stop: async (): Promise<void> => {
       off()
       keepAlives.stop()
       await own.stop()

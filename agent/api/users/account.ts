@@ -23,37 +23,15 @@ import { userView } from './users.ts'
 /** Each password check takes tens of MiB and milliseconds, so a flood of logins could exhaust the agent. */
 const mostChecks = 8
 
-export interface AccountService {
-  logIn(credentials: { user: string; password: string }, origin: Origin): Promise<LoginReply>
-  logOut(actor: Actor, token: string): Promise<void>
-  /** Changes the actor's own password. `token` is the token of this request, which stays valid. */
-  changePassword(
-    actor: Actor,
-    change: { old: string; new: string },
-    token: string,
-    origin: Origin,
-  ): Promise<void>
-  me(actor: Actor): User
-  mayI(actor: Actor, action: Action, object?: ObjectRef): Promise<{ allowed: boolean }>
-  /**
-   * Returns the actor for a bearer token or cookie. Throws ProblemError `unauthenticated`, or `no_leader` if it cannot
-   * be checked.
-   */
-  actorOf(token: string): Promise<Actor>
-  /**
-   * Returns the token's actor from the local state, or undefined if it is no longer valid. Long streams call this
-   * periodically.
-   */
-  stillThere(token: string): Actor | undefined
-}
+export type AccountService = ReturnType<typeof createAccount>
 
-export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Directories): AccountService {
+export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Directories) {
   const { cluster, now = Date.now } = deps
   const backOff = new BackOff(now)
   const passwords = checker(deps, backOff)
   const tokens = new TokenReader(now, (sha256) => use.used(sha256))
   return {
-    async logIn({ user, password }, origin) {
+    async logIn({ user, password }: { user: string; password: string }, origin: Origin): Promise<LoginReply> {
       backOff.check(user, origin.address, () => hasComeFrom(cluster.state(), user, origin.address))
       await cluster.barrier()
       const vouched = await directories.check(user, password).catch((error: unknown) => {
@@ -68,13 +46,19 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       await passwords.check(user, password, origin.address)
       return logInAs(cluster, user, origin, now())
     },
-    async logOut(actor, token) {
+    async logOut(actor: Actor, token: string): Promise<void> {
       authorize(actor, 'self:read')
       if (actor.kind !== 'user')
         throw new ProblemError('forbidden', 'Permission denied: only users can log out.')
       await cluster.propose({ type: 'token.delete', sha256: sha256Of(token) }, actor)
     },
-    async changePassword(actor, change, token, { address }) {
+    /** Changes the actor's own password. `token` is the token of this request, which stays valid. */
+    async changePassword(
+      actor: Actor,
+      change: { old: string; new: string },
+      token: string,
+      { address }: Origin,
+    ): Promise<void> {
       const name = userWithPassword(actor)
       backOff.check(name, address)
       await cluster.barrier()
@@ -86,14 +70,14 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       const keep = sha256Of(token)
       await cluster.propose({ type: 'user.password', name, password_hash, must_change: false, keep }, actor)
     },
-    me(actor) {
+    me(actor: Actor): User {
       authorize(actor, 'self:read')
       const state = cluster.state()
       const row = actor.kind === 'user' ? state.users.get(actor.name) : undefined
       if (!row) throw new ProblemError('forbidden', 'Permission denied: only users have an account.')
       return userView(state, row, true)
     },
-    async mayI(actor, action, object) {
+    async mayI(actor: Actor, action: Action, object?: ObjectRef): Promise<{ allowed: boolean }> {
       authorize(actor, 'self:read')
       if (object) {
         const asked = targetOf(await stateWith(cluster, [object.id]), object, actor)
@@ -108,8 +92,16 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       const own = actor.kind === 'task' ? { workload: actor.workload } : {}
       return { allowed: permits(actor, action, own) }
     },
-    actorOf: (token) => actorOf(cluster, tokens, token),
-    stillThere: (token) => tokens.read(cluster.state(), token),
+    /**
+     * Returns the actor for a bearer token or cookie. Throws ProblemError `unauthenticated`, or `no_leader` if it cannot
+     * be checked.
+     */
+    actorOf: (token: string) => actorOf(cluster, tokens, token),
+    /**
+     * Returns the token's actor from the local state, or undefined if it is no longer valid. Long streams call this
+     * periodically.
+     */
+    stillThere: (token: string) => tokens.read(cluster.state(), token),
   }
 }
 

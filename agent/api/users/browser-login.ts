@@ -20,26 +20,6 @@ export interface Begun {
   readonly kept: string
 }
 
-/** Logs users in through an OpenID Connect provider, with a browser redirect or the device flow. */
-export interface BrowserLoginService {
-  /** Starts a browser login. `at` is the console's origin. */
-  begin(provider: string, at: string, origin: Origin): Promise<Begun>
-  /** Completes a browser login. `kept` is the state from `begin`, and `returned` is the callback's query string. */
-  finish(
-    provider: string,
-    back: { kept: string; returned: string },
-    origin: Origin,
-  ): Promise<LoginReply | Begun>
-  /** Returns the provider's logout URL, or null if there is none. */
-  end(provider: string, at: string, origin: Origin): Promise<string | null>
-  beginDevice(provider: string, origin: Origin): Promise<DeviceLogin>
-  poll(
-    provider: string,
-    handle: string,
-    origin: Origin,
-  ): Promise<{ login: LoginReply | null; interval: number }>
-}
-
 /** How long a user has to log in on the provider's site. */
 const minutes = 10
 /** Of one address in a minute. An office has one, too: hundreds may come at nine, and each program asks twelve times. */
@@ -62,11 +42,12 @@ interface Known {
   readonly access: OidcAccess
 }
 
+/** Logs users in through an OpenID Connect provider, with a browser redirect or the device flow. */
 export function createBrowserLogin(
   { cluster, seal, open, now = Date.now }: ServiceDeps,
   secrets: ProviderSecrets,
   clients: OidcClients,
-): BrowserLoginService {
+) {
   const rate = new Rate(now, mostPerMinute)
 
   async function known(name: string, { address }: Origin): Promise<Known> {
@@ -92,10 +73,16 @@ export function createBrowserLogin(
   }
 
   return {
-    async begin(provider, at, origin) {
+    /** Starts a browser login. `at` is the console's origin. */
+    async begin(provider: string, at: string, origin: Origin): Promise<Begun> {
       return send(await known(provider, origin), `${at}/api/v2/login/${provider}/callback`, false)
     },
-    async finish(provider, { kept, returned }, origin) {
+    /** Completes a browser login. `kept` is the state from `begin`, and `returned` is the callback's query string. */
+    async finish(
+      provider: string,
+      { kept, returned }: { kept: string; returned: string },
+      origin: Origin,
+    ): Promise<LoginReply | Begun> {
       const found = await known(provider, origin)
       const checks = await opened(open(kept, loginContext(provider, 'browser')), Kept)
       if (!checks || checks.until < now()) throw tooLate
@@ -107,12 +94,13 @@ export function createBrowserLogin(
         return send(found, checks.redirect, true)
       }
     },
-    async end(provider, at, origin) {
+    /** Returns the provider's logout URL, or null if there is none. */
+    async end(provider: string, at: string, origin: Origin): Promise<string | null> {
       const { settings, access } = await known(provider, origin)
       if (!settings.end_session) return null
       return (await clients.end(access, `${at}/`))?.href ?? null
     },
-    async beginDevice(provider, origin) {
+    async beginDevice(provider: string, origin: Origin): Promise<DeviceLogin> {
       const { access } = await known(provider, origin)
       const begun = await clients.beginDevice(access)
       const until = now() + begun.expires_in * 1000
@@ -127,7 +115,11 @@ export function createBrowserLogin(
         handle: await seal(JSON.stringify(handle), loginContext(provider, 'device')),
       }
     },
-    async poll(provider, handle, origin) {
+    async poll(
+      provider: string,
+      handle: string,
+      origin: Origin,
+    ): Promise<{ login: LoginReply | null; interval: number }> {
       const { access, row } = await known(provider, origin)
       const asked = await opened(open(handle, loginContext(provider, 'device')), Handle)
       if (!asked || asked.until < now()) throw tooLate

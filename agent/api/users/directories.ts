@@ -14,18 +14,16 @@ export interface Vouched {
   readonly externalUser: ExternalUser
 }
 
-export interface Directories {
-  /**
-   * Returns the LDAP user with this name and password. Throws if none was found and a directory could not be checked.
-   */
-  check(user: string, password: string): Promise<Vouched | undefined>
-}
+export type Directories = ReturnType<typeof createDirectories>
 
 /** Creates the password check against the configured LDAP directories. */
-export function createDirectories({ cluster }: ServiceDeps, secrets: ProviderSecrets): Directories {
+export function createDirectories({ cluster }: ServiceDeps, secrets: ProviderSecrets) {
   let working = 0
   return {
-    async check(user, password) {
+    /**
+     * Returns the LDAP user with this name and password. Throws if none was found and a directory could not be checked.
+     */
+    async check(user: string, password: string): Promise<Vouched | undefined> {
       const asked = toAsk(cluster.state(), user)
       if (asked.length === 0 || password === '') return undefined
       if (working >= mostAtOnce) throw new RateLimited('Too many logins are in progress.', 1)

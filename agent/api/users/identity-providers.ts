@@ -23,27 +23,11 @@ import { type Page, pageOf, type PageQuery } from '../paging.ts'
 
 type Reading = { consistency: Consistency }
 
-export interface IdentityProviderService {
-  /** Lists the identity providers that the login page offers. */
-  loginMethods(): { items: LoginMethod[] }
-  list(actor: Actor, query: PageQuery & Reading): Promise<Page<IdentityProvider>>
-  get(actor: Actor, name: string, query: Reading): Promise<IdentityProvider>
-  put(actor: Actor, name: string, input: ProviderInput, ifVersion?: number): Promise<IdentityProvider>
-  delete(actor: Actor, name: string): Promise<void>
-  /** Tests a provider. `origins` are the console addresses, from which the redirect URIs are built. */
-  check(
-    actor: Actor,
-    name: string,
-    input: ProviderCheckInput,
-    origins: readonly string[],
-  ): Promise<ProviderCheck>
-}
-
 export function createIdentityProviders(
   { cluster, seal }: ServiceDeps,
   secrets: ProviderSecrets,
   clients: OidcClients,
-): IdentityProviderService {
+) {
   const sorted = () =>
     [...cluster.state().identityProviders.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const need = (name: string): IdentityProviderRow => {
@@ -54,22 +38,28 @@ export function createIdentityProviders(
     })
   }
   return {
-    loginMethods: () => ({
+    /** Lists the identity providers that the login page offers. */
+    loginMethods: (): { items: LoginMethod[] } => ({
       items: sorted()
         .filter(({ settings }) => settings.enabled)
         .map(({ name, settings: { kind, title } }) => ({ name, kind, title: title ?? name })),
     }),
-    async list(actor, query) {
+    async list(actor: Actor, query: PageQuery & Reading): Promise<Page<IdentityProvider>> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, query.consistency)
       return pageOf(sorted(), query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
-    async get(actor, name, { consistency }) {
+    async get(actor: Actor, name: string, { consistency }: Reading): Promise<IdentityProvider> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, consistency)
       return view(need(name))
     },
-    async put(actor, name, { settings, secret }, ifVersion) {
+    async put(
+      actor: Actor,
+      name: string,
+      { settings, secret }: ProviderInput,
+      ifVersion?: number,
+    ): Promise<IdentityProvider> {
       authorize(actor, 'cluster:admin')
       checkInput(name, settings)
       await cluster.barrier()
@@ -79,11 +69,17 @@ export function createIdentityProviders(
       await cluster.propose({ type: 'identityProvider.put', name, settings, ...kept, ...if_version }, actor)
       return view(need(name))
     },
-    async delete(actor, name) {
+    async delete(actor: Actor, name: string): Promise<void> {
       authorize(actor, 'cluster:admin')
       await cluster.propose({ type: 'identityProvider.delete', name }, actor)
     },
-    async check(actor, name, input, origins) {
+    /** Tests a provider. `origins` are the console addresses, from which the redirect URIs are built. */
+    async check(
+      actor: Actor,
+      name: string,
+      input: ProviderCheckInput,
+      origins: readonly string[],
+    ): Promise<ProviderCheck> {
       authorize(actor, 'cluster:admin')
       await cluster.barrier()
       const row = need(name)

@@ -17,16 +17,7 @@ import { deleteSubject } from './subjects.ts'
 
 type Reading = { consistency: Consistency }
 
-export interface TeamService {
-  list(actor: Actor, query: PageQuery & Reading): Promise<Page<Team>>
-  get(actor: Actor, name: string, query: Reading): Promise<Team>
-  put(actor: Actor, name: string, input: TeamInput, ifVersion?: number): Promise<Team>
-  delete(actor: Actor, name: string): Promise<void>
-  setMember(actor: Actor, team: string, user: string, input: MembershipInput): Promise<Team>
-  removeMember(actor: Actor, team: string, user: string): Promise<void>
-}
-
-export function createTeams({ cluster, now = Date.now }: ServiceDeps): TeamService {
+export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
   const need = (name: string): TeamRow => {
     const row = cluster.state().teams.get(name)
     if (!row)
@@ -36,19 +27,19 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps): TeamServi
     return row
   }
   return {
-    async list(actor, query) {
+    async list(actor: Actor, query: PageQuery & Reading): Promise<Page<Team>> {
       authorize(actor, 'team:read')
       await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().teams.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
       const view = (row: TeamRow) => teamView(row, actor)
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
-    async get(actor, name, { consistency }) {
+    async get(actor: Actor, name: string, { consistency }: Reading): Promise<Team> {
       authorize(actor, 'team:read')
       await awaitConsistency(cluster, consistency)
       return teamView(need(name), actor)
     },
-    async put(actor, name, input, ifVersion) {
+    async put(actor: Actor, name: string, input: TeamInput, ifVersion?: number): Promise<Team> {
       authorize(actor, 'team:edit', { team: name })
       await cluster.barrier()
       const row = cluster.state().teams.get(name)
@@ -59,16 +50,16 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps): TeamServi
       await cluster.propose({ type: 'team.put', name, change: present(input), ...if_version }, actor)
       return teamView(need(name), actor)
     },
-    async delete(actor, name) {
+    async delete(actor: Actor, name: string): Promise<void> {
       authorize(actor, 'team:admin', { team: name })
       await deleteSubject(cluster, actor, 'team', name, now())
     },
-    async setMember(actor, team, user, { role }) {
+    async setMember(actor: Actor, team: string, user: string, { role }: MembershipInput): Promise<Team> {
       authorize(actor, 'team:edit', { team })
       await cluster.propose({ type: 'team.member', team, user, role }, actor)
       return teamView(need(team), actor)
     },
-    async removeMember(actor, team, user) {
+    async removeMember(actor: Actor, team: string, user: string): Promise<void> {
       const leaves = actor.kind === 'user' && actor.name === user
       authorize(actor, leaves ? 'team:leave' : 'team:edit', { team })
       await cluster.propose({ type: 'team.member', team, user, role: null }, actor)

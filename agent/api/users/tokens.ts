@@ -17,23 +17,20 @@ import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { newTokenId } from './login.ts'
 import type { TokenUse } from '../access/token-use.ts'
 
-export interface TokenService {
-  list(actor: Actor, query: PageQuery & { user?: string | undefined }): Promise<Page<Token>>
-  create(actor: Actor, input: TokenInput, address: string): Promise<MadeToken>
-  delete(actor: Actor, id: string): Promise<void>
-}
-
 type Entry = readonly [sha256: string, row: TokenRow]
 const dayMs = 24 * 3600 * 1000
 
-export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: TokenUse): TokenService {
+export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: TokenUse) {
   const viewFor =
     (actor: UserActor) =>
     ([sha256, row]: Entry): Token =>
       tokenView(sha256, row, { current: actor.token, used: use.lastUsed(sha256) })
   const good = ([, row]: Entry) => Date.parse(row.expires_at) > now()
   return {
-    async list(actor, { user, ...query }) {
+    async list(
+      actor: Actor,
+      { user, ...query }: PageQuery & { user?: string | undefined },
+    ): Promise<Page<Token>> {
       authorize(actor, 'token:read')
       const caller = onlyUsers(actor)
       const whose = user ?? caller.name
@@ -48,7 +45,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       const sorted = rows.toSorted((a, b) => (keyOf(a) > keyOf(b) ? -1 : 1))
       return pageOf(sorted, query, 'descending', keyOf, viewFor(caller), cluster.status().applied)
     },
-    async create(actor, { name, scopes, days }, address) {
+    async create(actor: Actor, { name, scopes, days }: TokenInput, address: string): Promise<MadeToken> {
       authorize(actor, 'token:create')
       const caller = onlyUsers(actor)
       await cluster.barrier()
@@ -64,7 +61,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       if (!row) throw new ProblemError('not_found', 'The token was created, but has since been revoked.')
       return { ...viewFor(caller)([sha256, row]), token }
     },
-    async delete(actor, id) {
+    async delete(actor: Actor, id: string): Promise<void> {
       authorize(actor, 'token:delete')
       const caller = onlyUsers(actor)
       await cluster.barrier()

@@ -19,17 +19,7 @@ import { deleteSubject } from './subjects.ts'
 
 type Reading = { consistency: Consistency }
 
-export interface UserService {
-  list(actor: Actor, query: PageQuery & Reading): Promise<Page<User>>
-  get(actor: Actor, name: string, query: Reading): Promise<User>
-  create(actor: Actor, input: UserInput): Promise<MadeUser>
-  edit(actor: Actor, name: string, patch: UserPatch, ifVersion?: number): Promise<User>
-  delete(actor: Actor, name: string): Promise<void>
-  /** Resets the password and returns the new one-time password. */
-  resetPassword(actor: Actor, name: string): Promise<{ one_time_password: string }>
-}
-
-export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDeps): UserService {
+export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDeps) {
   const need = (name: string): UserRow => {
     const row = cluster.state().users.get(name)
     if (!row)
@@ -39,7 +29,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
     return row
   }
   return {
-    async list(actor, query) {
+    async list(actor: Actor, query: PageQuery & Reading): Promise<Page<User>> {
       authorize(actor, 'user:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
@@ -47,13 +37,13 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       const view = (row: UserRow) => userView(state, row, seesAll(actor, row))
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
-    async get(actor, name, { consistency }) {
+    async get(actor: Actor, name: string, { consistency }: Reading): Promise<User> {
       authorize(actor, 'user:read')
       await awaitConsistency(cluster, consistency)
       const row = need(name)
       return userView(cluster.state(), row, seesAll(actor, row))
     },
-    async create(actor, { name, role, password, source, ...rest }) {
+    async create(actor: Actor, { name, role, password, source, ...rest }: UserInput): Promise<MadeUser> {
       authorize(actor, 'user:admin')
       const isLocal = source === 'local'
       if (!isLocal && password !== undefined) throw passwordElsewhere(source)
@@ -69,7 +59,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       )
       return { ...userView(cluster.state(), need(name), true), one_time_password }
     },
-    async edit(actor, name, patch, ifVersion) {
+    async edit(actor: Actor, name: string, patch: UserPatch, ifVersion?: number): Promise<User> {
       authorize(actor, 'user:admin')
       await cluster.barrier()
       need(name)
@@ -78,11 +68,12 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       await cluster.propose({ type: 'user.edit', name, change, ...if_version }, actor)
       return userView(cluster.state(), need(name), true)
     },
-    async delete(actor, name) {
+    async delete(actor: Actor, name: string): Promise<void> {
       authorize(actor, 'user:admin')
       await deleteSubject(cluster, actor, 'user', name, now())
     },
-    async resetPassword(actor, name) {
+    /** Resets the password and returns the new one-time password. */
+    async resetPassword(actor: Actor, name: string): Promise<{ one_time_password: string }> {
       authorize(actor, 'user:admin')
       await cluster.barrier()
       need(name)

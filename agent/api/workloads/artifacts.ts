@@ -36,16 +36,6 @@ interface Version {
   readonly sha256?: string | undefined
 }
 
-export interface ArtifactService {
-  /** Lists outputs. The first page of a running task is preceded by a sync, if that is quick. */
-  list(actor: Actor, ref: string, query: PageQuery & Selection): Promise<Page<Artifact>>
-  file(actor: Actor, ref: string, task: string, path: string, sha256?: string): Promise<Download>
-  /** Returns the contents of several files, concatenated. */
-  batch(actor: Actor, ref: string, task: string, files: readonly Version[]): Promise<Readable>
-  archive(actor: Actor, ref: string, query: Selection): Promise<Download>
-  codeDiff(actor: Actor, ref: string): Promise<Download>
-}
-
 const Count = z.int().min(0)
 /** Where the next page begins: the index of a task, and a position in one of its trees. */
 const Cursor = z.strictObject({
@@ -57,7 +47,7 @@ const Cursor = z.strictObject({
 /** A listing asks for a fresh sync only if it covers no more running tasks than this. */
 const mostSynced = 16
 
-export function createArtifacts(deps: ServiceDeps): ArtifactService {
+export function createArtifacts(deps: ServiceDeps) {
   const { cluster, blobs } = deps
   const select = async (actor: Actor, ref: string, task: string | undefined, sync = false) => {
     const row = await experimentFor(cluster, actor, 'artifact:read', ref)
@@ -69,10 +59,11 @@ export function createArtifacts(deps: ServiceDeps): ArtifactService {
     return { row, tasks: tasks() }
   }
   return {
-    async list(actor, ref, query) {
+    /** Lists outputs. The first page of a running task is preceded by a sync, if that is quick. */
+    async list(actor: Actor, ref: string, query: PageQuery & Selection): Promise<Page<Artifact>> {
       return page(deps, (await select(actor, ref, query.task, query.page_token === undefined)).tasks, query)
     },
-    async file(actor, ref, task, path, sha256) {
+    async file(actor: Actor, ref: string, task: string, path: string, sha256?: string): Promise<Download> {
       const checked = ArtifactPath.safeParse(path)
       if (!checked.success)
         throw new ProblemError('invalid_request', undefined, {
@@ -82,20 +73,21 @@ export function createArtifacts(deps: ServiceDeps): ArtifactService {
       const { view, entry } = await finderOf(deps, tasks[0])({ path, sha256 })
       return fileDownload(view, entry)
     },
-    async batch(actor, ref, task, files) {
+    /** Returns the contents of several files, concatenated. */
+    async batch(actor: Actor, ref: string, task: string, files: readonly Version[]): Promise<Readable> {
       const find = finderOf(deps, (await select(actor, ref, task)).tasks[0])
       const found: Awaited<ReturnType<typeof find>>[] = []
       for (const file of files) found.push(await find(file))
       return started(concatenated(found))
     },
-    async archive(actor, ref, { task, path = '' }) {
+    async archive(actor: Actor, ref: string, { task, path = '' }: Selection): Promise<Download> {
       const { row, tasks } = await select(actor, ref, task)
       const tree = tasks[0] && withFiles(tasks[0]).artifacts
       const view = tree && (await TreeView.ofOutputs(blobs, tree))
       if (!view || (path && !(await view.find(path)))) throw notFound(path || 'Outputs', tasks[0])
       return archiveDownload(view, path, nameOf(path) || row.name)
     },
-    async codeDiff(actor, ref) {
+    async codeDiff(actor: Actor, ref: string): Promise<Download> {
       const row = await experimentFor(cluster, actor, 'experiment:read', ref)
       if (!mayRunCodeOf(actor, row))
         throw new ProblemError('forbidden', `Permission denied: you may not read the code of ${row.name}.`, {

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Readable } from 'node:stream'
@@ -12,11 +12,6 @@ import type { ServiceDeps } from '../context.ts'
 import type { ExperimentService } from './experiments.ts'
 import type { ImageService } from '../images/images.ts'
 
-export interface DemoService {
-  /** Submits a demo experiment that needs no network. The first run imports its image. */
-  run(actor: Actor, idempotencyKey?: string): Promise<Experiment>
-}
-
 interface Parts {
   readonly images: Pick<ImageService, 'import'>
   readonly blobs: Pick<BlobService, 'create'>
@@ -29,20 +24,16 @@ type Language = keyof typeof scripts
 const imageOf = (language: Language) => `submarine-demo:${language}`
 export const demoFiles = [...Object.values(scripts), 'penguins.csv']
 
-export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Parts): DemoService {
+export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Parts) {
   const { cluster, openBaseImage } = deps
   /** Two who ask at once wait for the same image. */
   let making: Promise<Language> | undefined
 
   async function makeImage(): Promise<Language> {
-    const folder = await mkdtemp(path.join(tmpdir(), 'submarine-image-'))
-    try {
-      const { language, archive } = await openBaseImage(folder)
-      await images.import({ kind: 'system' }, archive, { name: imageOf(language) })
-      return language
-    } finally {
-      await rm(folder, { recursive: true, force: true })
-    }
+    await using scratch = await mkdtempDisposable(path.join(tmpdir(), 'submarine-image-'))
+    const { language, archive } = await openBaseImage(scratch.path)
+    await images.import({ kind: 'system' }, archive, { name: imageOf(language) })
+    return language
   }
 
   async function findImage(): Promise<Language> {
@@ -53,7 +44,8 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
   }
 
   return {
-    async run(actor, idempotencyKey) {
+    /** Submits a demo experiment that needs no network. The first run imports its image. */
+    async run(actor: Actor, idempotencyKey?: string): Promise<Experiment> {
       for (const action of ['experiment:create', 'image:create', 'blob:create'] as const)
         authorize(actor, action)
       await cluster.barrier()

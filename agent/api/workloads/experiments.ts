@@ -36,26 +36,9 @@ export interface ExperimentFilter {
   readonly search?: string | undefined
 }
 
-export interface ExperimentService {
-  /** Submits a spec, a pipeline, a sweep or the call of a template. `input` is the raw request body. */
-  create(
-    actor: Actor,
-    input: unknown,
-    options: { dryRun: boolean; idempotencyKey?: string | undefined },
-  ): Promise<Experiment>
-  list(
-    actor: Actor,
-    query: PageQuery & ExperimentFilter & { consistency: Consistency },
-  ): Promise<Page<ExperimentSummary>>
-  get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<Experiment>
-  edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment>
-  /** Adds `seconds` to the time limit. */
-  extend(actor: Actor, ref: string, seconds: number): Promise<Experiment>
-  stop(actor: Actor, ref: string, options?: { force: boolean }): Promise<Experiment>
-  delete(actor: Actor, ref: string, ifVersion?: number): Promise<void>
-}
+export type ExperimentService = ReturnType<typeof createExperiments>
 
-export function createExperiments(deps: ServiceDeps): ExperimentService {
+export function createExperiments(deps: ServiceDeps) {
   const { cluster } = deps
   const costly = new UserSlots(
     1,
@@ -63,7 +46,12 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
     limits.requestsPerUser,
   )
   return {
-    async create(actor, input, options) {
+    /** Submits a spec, a pipeline, a sweep or the call of a template. `input` is the raw request body. */
+    async create(
+      actor: Actor,
+      input: unknown,
+      options: { dryRun: boolean; idempotencyKey?: string | undefined },
+    ): Promise<Experiment> {
       authorize(actor, 'experiment:create')
       if (formOf(input) !== 'spec')
         return costly.run(actor, () => submitDocument(deps, actor, input, options))
@@ -73,7 +61,10 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
       // These take long to plan, apply or copy. One at a time, they leave time for heartbeats and for other users.
       return options.dryRun || tasks > 16 || bytes > 16 * 1024 ? costly.run(actor, submit) : submit()
     },
-    async list(actor, query) {
+    async list(
+      actor: Actor,
+      query: PageQuery & ExperimentFilter & { consistency: Consistency },
+    ): Promise<Page<ExperimentSummary>> {
       authorizeOwn(actor, 'experiment:read')
       await awaitConsistency(cluster, query.consistency)
       const found = experimentSearch(query.search ?? '')
@@ -83,32 +74,37 @@ export function createExperiments(deps: ServiceDeps): ExperimentService {
         (row) => mayRead(actor, row) && matches(row, query) && found(row),
       )
     },
-    async get(actor, ref, { consistency }) {
+    async get(actor: Actor, ref: string, { consistency }: { consistency: Consistency }): Promise<Experiment> {
       await awaitConsistency(cluster, consistency)
       const { row, state } = await findExperiment(cluster, actor, 'experiment:read', ref, consistency)
       return experimentView(state, row)
     },
-    async edit(actor, ref, patch, ifVersion) {
+    async edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment> {
       const { id } = await experimentFor(cluster, actor, 'experiment:edit', ref)
       const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
       await cluster.propose({ type: 'workload.edit', id, patch, ...if_version }, actor)
       return viewOf(cluster.state(), id)
     },
-    async extend(actor, ref, seconds) {
+    /** Adds `seconds` to the time limit. */
+    async extend(actor: Actor, ref: string, seconds: number): Promise<Experiment> {
       // An old copy would name a time that it has already, which changes nothing.
       await cluster.barrier()
       const row = await experimentFor(cluster, actor, 'experiment:edit', ref)
       await extend(deps, actor, row, seconds)
       return viewOf(cluster.state(), row.id)
     },
-    async stop(actor, ref, { force } = { force: false }) {
+    async stop(
+      actor: Actor,
+      ref: string,
+      { force }: { force: boolean } = { force: false },
+    ): Promise<Experiment> {
       const { id, state, stop_requested } = await experimentFor(cluster, actor, 'experiment:stop', ref)
       // A repeat of a stop that was acknowledged to nobody, perhaps: it is stopping, or has.
       if (!stop_requested || (force && !isFinal(state)))
         await cluster.propose({ type: 'workload.stop', id, ...(force ? { force } : {}) }, actor)
       return viewOf(cluster.state(), id)
     },
-    async delete(actor, ref, ifVersion) {
+    async delete(actor: Actor, ref: string, ifVersion?: number): Promise<void> {
       // The version may come from an agent that is ahead of this one; an old copy would refuse it for no reason.
       if (ifVersion !== undefined) await cluster.barrier()
       const row = await experimentFor(cluster, actor, 'experiment:delete', ref)

@@ -10,14 +10,14 @@ import { experimentFor } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { explanationFor } from '../access/redact.ts'
 
-export interface ExplanationService {
-  /** Why it waits, when it will start, and what would help. Any agent knows. */
-  get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<Explanation>
-}
-
-export function createExplanations(deps: ServiceDeps): ExplanationService {
+export function createExplanations(deps: ServiceDeps) {
   return {
-    async get(actor, ref, { consistency }) {
+    /** Why it waits, when it will start, and what would help. Any agent knows. */
+    async get(
+      actor: Actor,
+      ref: string,
+      { consistency }: { consistency: Consistency },
+    ): Promise<Explanation> {
       await awaitConsistency(deps.cluster, consistency)
       const row = await experimentFor(deps.cluster, actor, 'experiment:read', ref)
       const state = deps.cluster.state()

@@ -30,20 +30,21 @@ export interface LogEvent {
   readonly data: LogLine
 }
 
-export interface LogService {
-  /** Opens a log stream and validates the request at once. The stream ends when `signal` aborts. */
-  open(actor: Actor, ref: string, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>>
-}
-
 /** Streams open at once when a whole log is merged; a gang of a thousand is read in parts of this many. */
 const together = 64
 /** With more tasks an id that says where to resume each would outgrow the line. */
 const mostResumable = 16
 
-export function createLogs({ cluster, streams }: ServiceDeps): LogService {
+export function createLogs({ cluster, streams }: ServiceDeps) {
   const readers = new UserSlots(limits.taskLogsPerUser, 'task logs open on one agent')
   return {
-    async open(actor, ref, query, signal) {
+    /** Opens a log stream and validates the request at once. The stream ends when `signal` aborts. */
+    async open(
+      actor: Actor,
+      ref: string,
+      query: LogQuery,
+      signal: AbortSignal,
+    ): Promise<AsyncIterable<LogEvent>> {
       const row = await experimentFor(cluster, actor, 'log:read', ref)
       const state = cluster.state()
       checkNotExpired(state, row, 'logs')

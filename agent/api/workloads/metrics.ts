@@ -10,25 +10,11 @@ import type { RunQueries } from '../tracking/queries.ts'
 import type { RunService } from '../tracking/runs.ts'
 import { UserSlots } from '../access/user-slots.ts'
 
-export interface MetricService {
-  log(
-    actor: Actor,
-    ref: string,
-    batch: MetricBatch,
-    params?: Record<string, string>,
-  ): Promise<{ accepted: number }>
-  read(
-    actor: Actor,
-    ref: string,
-    query: SeriesQuery & { source?: MetricSource },
-  ): Promise<{ series: MetricSeries[] }>
-}
-
 /** RFC 3339 has only the years up to 9999, but a client can send any time. */
 const timeText = (ms: number) => new Date(Math.min(Math.max(ms, 0), 253_402_300_799_999)).toISOString()
 
 /** The metrics of an experiment: those of its tasks' runs, and the resource usage that their nodes measure. */
-export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQueries): MetricService {
+export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQueries) {
   const { cluster, now = Date.now } = deps
   const reader = new SeriesReader(deps.streams)
   const reading = new UserSlots(2, 'metric queries in progress on one agent', limits.requestsPerUser)
@@ -66,7 +52,12 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
   }
 
   return {
-    async log(actor, ref, { task: asked, points }, params) {
+    async log(
+      actor: Actor,
+      ref: string,
+      { task: asked, points }: MetricBatch,
+      params?: Record<string, string>,
+    ): Promise<{ accepted: number }> {
       const row = await experimentFor(cluster, actor, 'metric:write', ref)
       const task = fenced(actor, taskToWrite(cluster, actor, row, asked))
       await runs.logForTask(
@@ -77,7 +68,11 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
       )
       return { accepted: points.length }
     },
-    async read(actor, ref, { source = 'command', ...query }) {
+    async read(
+      actor: Actor,
+      ref: string,
+      { source = 'command', ...query }: SeriesQuery & { source?: MetricSource },
+    ): Promise<{ series: MetricSeries[] }> {
       const row = await experimentFor(cluster, actor, 'metric:read', ref)
       const parts = await Promise.all([
         source === 'node' ? [] : logged(actor, row, query),

@@ -3,14 +3,10 @@ import { sharingOf } from '../../state/visibility.ts'
 import { experimentFor } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 
-export interface SharingService {
-  /** Sets who besides its owner sees an experiment. */
-  shareExperiment(actor: Actor, ref: string, sharing: Sharing, ifVersion?: number): Promise<Sharing>
-}
-
-export function createSharing({ cluster }: ServiceDeps): SharingService {
+export function createSharing({ cluster }: ServiceDeps) {
   return {
-    async shareExperiment(actor, ref, sharing, ifVersion) {
+    /** Sets who besides its owner sees an experiment. */
+    async shareExperiment(actor: Actor, ref: string, sharing: Sharing, ifVersion?: number): Promise<Sharing> {
       const row = await experimentFor(cluster, actor, 'experiment:share', ref)
       const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
       await cluster.propose({ type: 'workload.share', id: row.id, sharing, ...if_version }, actor)

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { message, render } from '../../../contract/messages/cluster.ts'
 import type { Log } from '../../log.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
-import { hasCode } from '../../store/data-directory/files.ts'
+import { whenAbsent } from '../../store/disk.ts'
 
 /** Lines that may come at once, and how many more each second. */
 const burst = 200
@@ -19,7 +19,6 @@ interface Options {
   readonly propose: (note: AuditNote) => Promise<unknown>
   readonly log: Log
   readonly now?: () => number
-  readonly sealMs?: number
 }
 
 /**
@@ -42,7 +41,7 @@ export class AnonymousDenials {
     this.#now = options.now ?? Date.now
     this.#refilled = this.#now()
     this.#file = join(options.folder, 'refused.jsonl')
-    this.#timer = setInterval(() => void this.seal(), options.sealMs ?? 3_600_000).unref()
+    this.#timer = setInterval(() => void this.seal(), 3_600_000).unref()
   }
 
   add(note: AuditNote): void {
@@ -68,7 +67,7 @@ export class AnonymousDenials {
     return this.#then(async () => {
       await this.#write()
       const { folder, node, propose } = this.#options
-      const found = await stat(this.#file).catch(noneIfMissing)
+      const found = await stat(this.#file).catch(whenAbsent)
       if (!found?.size) return
       const { sha256, lines } = await digestOf(this.#file)
       const at = new Date(this.#now()).toISOString()
@@ -134,8 +133,4 @@ async function digestOf(path: string): Promise<{ sha256: string; lines: number }
     for (const byte of chunk) if (byte === 0x0a) lines++
   }
   return { sha256: hash.digest('hex'), lines }
-}
-
-function noneIfMissing(error: unknown): undefined {
-  if (!hasCode(error, 'ENOENT')) throw error
 }

@@ -5,10 +5,11 @@ import { DiskStore, EMPTY_CONF, levelDisk } from '../../../raft/index.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import { createCa, createKeyAndRequest, signNode } from '../../pki/crypto/ca.ts'
 import { checkUnused, initFolder } from '../../store/data-directory/data-folder.ts'
-import { hasCode, writeFileDurably } from '../../store/data-directory/files.ts'
+import { writeFileDurably } from '../../store/data-directory/files.ts'
 import { hashPassword, newClusterKey, newPassword, seal } from '../../pki/crypto/seal.ts'
 import { nodeIdOf } from '../../state/rules/nodes.ts'
 import { caKeyContext, hostsOf } from '../../pki/signer.ts'
+import { whenAbsent } from '../../store/disk.ts'
 
 /** The command that creates the cluster. The first node stores it until it is committed. */
 export interface Founding {
@@ -78,12 +79,8 @@ export async function foundCluster({
 }
 
 export async function readFounding(data: string): Promise<Founding | undefined> {
-  try {
-    return JSON.parse(await readFile(join(data, foundingFile), 'utf8')) as Founding
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined
-    throw error
-  }
+  const text = await readFile(join(data, foundingFile), 'utf8').catch(whenAbsent)
+  return text === undefined ? undefined : (JSON.parse(text) as Founding)
 }
 
 export const forgetFounding = (data: string): Promise<void> => rm(join(data, foundingFile), { force: true })

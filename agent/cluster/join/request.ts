@@ -4,6 +4,7 @@ import { type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect, type TLSSocket } from 'node:tls'
+import { parseJson } from '../../../contract/grammar/json.ts'
 import {
   type JoinRequest,
   JoinReply,
@@ -167,12 +168,7 @@ async function postOn(
   })
   sent.end(body)
   const [response] = (await once(sent, 'response', { signal })) as [IncomingMessage]
-  const answer = await text(response)
-  try {
-    return [response.statusCode ?? 0, JSON.parse(answer) as unknown]
-  } catch {
-    return [response.statusCode ?? 0, undefined]
-  }
+  return [response.statusCode ?? 0, parseJson(await text(response))]
 }
 
 /** What came must be what was asked for: this cluster's CA, and a certificate by it for the member it names. */

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { parseJson } from '../../../contract/grammar/json.ts'
 import { ProblemError, Sha256 } from '../../../contract/index.ts'
 import { parseAddress } from '../../host-port.ts'
 
@@ -35,12 +36,8 @@ export function parseJoinToken(token: string): JoinTicket {
   }
   const body = text.slice(prefix.length)
   if (body.length > 16_384 || !/^[A-Za-z0-9_-]+$/.test(body)) throw wrong('contains invalid characters')
-  let value: unknown
-  try {
-    value = JSON.parse(Buffer.from(body, 'base64url').toString('utf8'))
-  } catch {
-    throw wrong('is truncated or corrupt')
-  }
+  const value = parseJson(Buffer.from(body, 'base64url').toString('utf8'))
+  if (value === undefined) throw wrong('is truncated or corrupt')
   const parsed = Ticket.safeParse(value)
   if (parsed.success) return parsed.data
   const fields = parsed.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`)

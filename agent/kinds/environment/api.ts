@@ -15,20 +15,19 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { type State, theCluster } from '../../state/state.ts'
 import { computeOf } from '../../state/computes.ts'
 
-export interface EnvironmentDefaultService {
-  get(actor: Actor, query: { consistency: Consistency }): Promise<EnvironmentDefaults>
-  /** `ref` is `NAME` or `OWNER/NAME`, or null to remove the default. Throws ProblemError `not_found`. */
-  set(actor: Actor, scope: keyof EnvironmentDefaults, ref: string | null): Promise<EnvironmentDefaults>
-}
-
-export function createEnvironmentDefaults({ cluster }: ServiceDeps): EnvironmentDefaultService {
+export function createEnvironmentDefaults({ cluster }: ServiceDeps) {
   return {
-    async get(actor, { consistency }) {
+    async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<EnvironmentDefaults> {
       authorizeOwn(actor, 'environment:read')
       await awaitConsistency(cluster, consistency)
       return defaultsOf(cluster.state(), actor)
     },
-    async set(actor, scope, ref) {
+    /** `ref` is `NAME` or `OWNER/NAME`, or null to remove the default. Throws ProblemError `not_found`. */
+    async set(
+      actor: Actor,
+      scope: keyof EnvironmentDefaults,
+      ref: string | null,
+    ): Promise<EnvironmentDefaults> {
       authorize(actor, scope === 'cluster' ? 'cluster:admin' : 'environment:create')
       // Choosing the default decides what the user's jobs run, like editing an environment does.
       if (scope === 'user') authorizeOwn(actor, 'environment:edit')

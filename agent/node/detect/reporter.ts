@@ -19,7 +19,6 @@ export interface ReporterOptions {
   /** Whether the driver of a vendor told its devices at the last detection; default: nobody knows. */
   readonly answered?: (vendor: Gpu['vendor']) => boolean
   readonly log: Pick<Logger, 'info' | 'warn'>
-  readonly intervalMs?: number
 }
 
 const retryMs = 2_000
@@ -30,20 +29,14 @@ export class NodeReporter {
   #timer: NodeJS.Timeout | undefined
   #retry: NodeJS.Timeout | undefined
   #checking: Promise<void> = Promise.resolve()
-  #inventory: Inventory | undefined
 
   constructor(options: ReporterOptions) {
     this.#options = options
   }
 
-  /** The last inventory found, undefined before the first. */
-  get inventory(): Inventory | undefined {
-    return this.#inventory
-  }
-
   /** Resolves after the first check, whether or not it could be reported. */
   async start(): Promise<void> {
-    this.#timer = setInterval(() => void this.check(), this.#options.intervalMs ?? 60_000)
+    this.#timer = setInterval(() => void this.check(), 60_000)
     await this.check()
   }
 
@@ -62,7 +55,7 @@ export class NodeReporter {
   async #check(): Promise<void> {
     const { cluster, detect, address, share, answered = () => false, log } = this.#options
     try {
-      const inventory = (this.#inventory = await detect())
+      const inventory = await detect()
       const { resources, gpus } = allocatable(inventory, share)
       const now = {
         address: address(),

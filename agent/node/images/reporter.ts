@@ -14,7 +14,6 @@ export interface ImageReporterOptions {
   readonly engine: DockerEngine
   readonly brought: PulledImages
   readonly log: Pick<Logger, 'debug'>
-  readonly intervalMs?: number
   readonly now?: () => number
 }
 
@@ -38,7 +37,7 @@ export class ImageReporter {
   }
 
   start(): void {
-    this.#timer = setInterval(() => void this.check(), this.#options.intervalMs ?? period(15_000))
+    this.#timer = setInterval(() => void this.check(), period(15_000))
     void this.check()
   }
 

@@ -2,13 +2,13 @@ import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
+import { sha256Of } from '../../pki/crypto/seal.ts'
 import { computeOf } from '../../state/computes.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { Space } from '../../store/store.ts'
 import { within } from '../deadline.ts'
 import type { LogBatch } from '../log/spool.ts'
 import type { Exit, Found, Launch, Runtime, TaskCounters, TaskNetwork } from '../runtime.ts'
-import { tokenDigest } from '../task/environment.ts'
 import type { AttemptFolders } from '../task/folders.ts'
 import { quotaOverdraft } from '../task/outputs.ts'
 import { Engines, type EnginesOptions } from './engines.ts'
@@ -55,7 +55,7 @@ export class RemoteRuntime implements Runtime {
     socket.on('error', () => undefined)
     const token = /^Bearer (task-[\w-]{43})$/.exec(headers.authorization ?? '')?.[1]
     if (!token) return refuse('401 Unauthorized')
-    const digest = tokenDigest(token)
+    const digest = sha256Of(token)
     const find = () => cluster.state().tasks.find((one) => one.token_sha256 === digest && runsRemotely(one))
     const row = find()
     const task = row?.node === cluster.self.node && this.#engines.find(row.id, row.attempt)

@@ -18,7 +18,7 @@ import type { Sandbox } from '../../sandbox/sandbox.ts'
 
 /** The current resource usage of a task. */
 export interface TaskUse {
-  /** Cores that were busy for it since the look before. */
+  /** The average number of busy CPUs since the previous measurement. */
   readonly cpu: number
   readonly memory: number
   readonly results?: Record<string, number> | undefined
@@ -48,12 +48,30 @@ export interface GpuUse {
   readonly memory_used: number | null
 }
 
-/** The dependencies of a task runner. */
-export interface RunnerContext {
-  readonly cluster: Pick<Cluster, 'state' | 'propose'> & Partial<Pick<Cluster, 'archive'>>
+/** The parts of the agent that the reconciler passes on to every task runner. */
+export interface NodeServices {
   readonly blobs: Blobs
   readonly streams: Streams
   readonly space: Space
+  readonly log: Logger
+  readonly sandbox?: Sandbox | undefined
+  readonly syncRequests?: SyncRequests | undefined
+  readonly tracking?: TaskTracking | undefined
+  readonly ports?: TaskPorts | undefined
+  /** Opens a secret of a task of this node: base64. */
+  readonly secretFor?: ((asked: TaskSecret) => Promise<string>) | undefined
+  readonly uses?: TaskUses | undefined
+  /** Returns the last values of a task's metrics. Never rejects. */
+  readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined
+  /** Returns a GPU's latest measurement. */
+  readonly gpuUse?: ((uuid: string) => GpuUse | undefined) | undefined
+  /** Keeps the leases of this node; absent where there are none to keep. */
+  readonly leases?: Leases | undefined
+}
+
+/** The dependencies of a task runner. */
+export interface RunnerContext extends NodeServices {
+  readonly cluster: Pick<Cluster, 'state' | 'propose'> & Partial<Pick<Cluster, 'archive'>>
   readonly diskGuard: DiskGuard
   readonly caches: Caches
   readonly paths: Pick<PathResolver, 'resolve'>
@@ -65,24 +83,9 @@ export interface RunnerContext {
   readonly folders: AttemptFolders
   readonly reports: Reports
   readonly trees: TreeCache
-  readonly sandbox?: Sandbox | undefined
-  readonly syncRequests?: SyncRequests | undefined
-  readonly tracking?: TaskTracking | undefined
-  readonly ports?: TaskPorts | undefined
   readonly node: string
-  /** Opens a secret of a task of this node: base64. */
-  readonly secretFor?: ((asked: TaskSecret) => Promise<string>) | undefined
-  /** What tasks use now, for those who look at this node. */
-  readonly uses?: TaskUses | undefined
-  /** Returns the last values of a task's metrics. Never rejects. */
-  readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined
-  /** As last read. */
-  readonly gpuUse?: ((uuid: string) => GpuUse | undefined) | undefined
-  /** Keeps the leases of this node; absent where there are none to keep. */
-  readonly leases?: Leases | undefined
   /** Folder for files that exist for a moment. */
   readonly scratch: string
-  readonly log: Logger
   readonly timing: RunnerTiming
 }
 
@@ -126,9 +129,9 @@ export interface RunnerTiming {
   readonly keepPatience: number
   /** How long reading the log of an ended attempt may make no progress. */
   readonly drain: number
-  /** Between looks at the devices that a task with GPUs sees. */
+  /** Between checks of the devices that a task with GPUs sees. */
   readonly devices: number
-  /** Between looks at how much disk a task holds. */
+  /** Between measurements of a task's disk usage. */
   readonly disk: number
   /** The shortest time between two readings of the host's free disk space. */
   readonly room: number

@@ -1,13 +1,9 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 
 /** Returns a new API token for an attempt. */
 export function newToken(): string {
   return `task-${randomBytes(32).toString('base64url')}`
-}
-
-export function tokenDigest(token: string): string {
-  return createHash('sha256').update(token).digest('hex')
 }
 
 /** Returns the environment variables that every task gets in addition to those of its spec. */

@@ -8,6 +8,7 @@ import {
   type RoleSpec,
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { sha256Of } from '../../pki/crypto/seal.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { waitForSpace } from '../../store/space.ts'
@@ -22,7 +23,7 @@ import { type Found, type Launch, type Runtime, StartFailure } from '../runtime.
 import { withVolumes } from '../volumes/volumes.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
-import { taskEnvironment, tokenDigest } from './environment.ts'
+import { taskEnvironment } from './environment.ts'
 import { prepareFiles } from './files.ts'
 import { inputsDirectory, modelEnvironment } from './inputs.ts'
 import { withKernels } from './kernels.ts'
@@ -117,7 +118,7 @@ async function checkSpace({ space, timing }: RunnerContext, signal: AbortSignal)
 /** Nothing is started before the cluster has agreed, through its log, that this attempt is still the one. */
 async function announce(attempt: Attempt, { reports }: RunnerContext, signal: AbortSignal): Promise<void> {
   const { id, attempt: number } = attempt.task
-  const token_sha256 = tokenDigest(attempt.record.token)
+  const token_sha256 = sha256Of(attempt.record.token)
   const before = reports.current(id, number)?.token_sha256
   if (before && before !== token_sha256) throw new StartFailure('state_lost', message('lost.records'))
   const boot_id = bootId()

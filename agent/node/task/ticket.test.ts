@@ -84,7 +84,6 @@ async function agent(): Promise<void> {
     runtimes: [runtime],
     dataDir: path.join(root, 'data'),
     api: { url: (name) => `http://agent.example/${name}` },
-    clusterId: 'cluster-1',
     nodeId: 'node-1',
     log: pino({ level: process.env['LOG_LEVEL'] ?? 'silent' }),
     periodMs: 20,

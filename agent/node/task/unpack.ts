@@ -95,16 +95,12 @@ async function writeFile(
   space: Pick<Space, 'check'>,
 ): Promise<void> {
   // No set-user-id programs; everything readable by whatever user the image runs as; no owner but the agent's.
-  const file = await open(at, 'wx', ((entry.mode ?? 0) & 0o777) | 0o644)
-  try {
-    for await (const chunk of content) {
-      space.check()
-      await writeAll(file, chunk, null)
-    }
-    if (entry.mtime) await file.utimes(entry.mtime, entry.mtime)
-  } finally {
-    await file.close()
+  await using file = await open(at, 'wx', ((entry.mode ?? 0) & 0o777) | 0o644)
+  for await (const chunk of content) {
+    space.check()
+    await writeAll(file, chunk, null)
   }
+  if (entry.mtime) await file.utimes(entry.mtime, entry.mtime)
 }
 
 export interface ArchiveEntry {

@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { ProblemError } from '../../../contract/index.ts'
 import { belongTogether, type Credentials, memberOf } from '../../pki/crypto/ca.ts'
-import { hasCode, makeFolder, syncFolder, writeFileDurably } from './files.ts'
+import { hasCode, syncFolder, whenAbsent } from '../disk.ts'
+import { makeFolder, writeFileDurably } from './files.ts'
 import { lockFolder } from './lock.ts'
 
 /** Raised when an older agent could not understand the folder any more. */
@@ -233,7 +234,7 @@ async function readCredentials(data: string): Promise<Credentials> {
 
 async function readClusterKeys(data: string): Promise<Buffer[]> {
   const path = join(data, clusterKeyFile)
-  const text = await readFile(path, 'utf8').catch(undefinedIfMissing)
+  const text = await readFile(path, 'utf8').catch(whenAbsent)
   if (text === undefined) return []
   await checkAccess(path, 0o077, '600')
   const keys = text
@@ -322,8 +323,4 @@ function noneIfMissing(error: unknown): string[] {
       },
     )
   throw error
-}
-
-function undefinedIfMissing(error: unknown): undefined {
-  if (!hasCode(error, 'ENOENT')) throw error
 }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, open, rename, rm } from 'node:fs/promises'
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { hasCode, syncFolder } from '../disk.ts'
 
 /** Replaces a file atomically and durably. The directory is synced too, so that the rename survives a crash. */
 export async function writeFileDurably(
@@ -10,28 +11,13 @@ export async function writeFileDurably(
 ): Promise<void> {
   const draft = `${path}.${randomBytes(6).toString('hex')}.tmp`
   try {
-    const file = await open(draft, 'wx', mode)
-    try {
-      await file.writeFile(content)
-      await file.sync()
-    } finally {
-      await file.close()
-    }
+    await writeFile(draft, content, { flag: 'wx', mode, flush: true })
     await rename(draft, path)
   } catch (error) {
     await rm(draft, { force: true })
     throw error
   }
   await syncFolder(dirname(path))
-}
-
-export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r')
-  try {
-    await folder.sync()
-  } finally {
-    await folder.close()
-  }
 }
 
 /** Creates a directory and its parents. Node's recursive mkdir hangs in directories such as /proc. */
@@ -45,6 +31,3 @@ export async function makeFolder(path: string, mode: number): Promise<void> {
     await mkdir(path, mode)
   }
 }
-
-export const hasCode = (error: unknown, code: string): boolean =>
-  error instanceof Error && 'code' in error && error.code === code

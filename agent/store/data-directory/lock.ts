@@ -2,8 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { link, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
+import { parseJson } from '../../../contract/grammar/json.ts'
 import { ProblemError } from '../../../contract/index.ts'
-import { hasCode } from './files.ts'
+import { hasCode, whenAbsent } from '../disk.ts'
 
 /** Who holds a folder. A pid alone comes round again; with the boot and the process's start time it is one process. */
 interface Holder {
@@ -56,9 +57,7 @@ async function release(path: string, generation: number): Promise<void> {
 }
 
 async function checkGone(path: string, generation: number): Promise<void> {
-  const text = await readFile(`${path}.${generation}`, 'utf8').catch((error: unknown) => {
-    if (!hasCode(error, 'ENOENT')) throw error
-  })
+  const text = await readFile(`${path}.${generation}`, 'utf8').catch(whenAbsent)
   const holder = parse(text ?? '')
   if (holder && startOf(holder.pid) === holder.started) throw new FolderInUse(path, holder.pid)
 }
@@ -86,12 +85,8 @@ export class FolderInUse extends ProblemError {
 
 /** Undefined for a released lock, and for one that a crash of the whole machine left unwritten. */
 function parse(text: string): Holder | undefined {
-  try {
-    const { pid, started } = JSON.parse(text) as Partial<Holder>
-    return typeof pid === 'number' && typeof started === 'string' ? { pid, started } : undefined
-  } catch {
-    return undefined
-  }
+  const { pid, started } = (parseJson(text) ?? {}) as Partial<Holder>
+  return typeof pid === 'number' && typeof started === 'string' ? { pid, started } : undefined
 }
 
 /** Boot id and start time (field 22 of /proc/PID/stat; the name before it may hold spaces); empty when there is no such process. */

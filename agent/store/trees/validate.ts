@@ -1,4 +1,5 @@
 import { setImmediate as immediate } from 'node:timers/promises'
+import { parseJson } from '../../../contract/grammar/json.ts'
 import { fieldErrors, formatBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { partsOf, UploadedEntry } from '../../../contract/trees/entry.ts'
 import { comparePaths, decodeName, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
@@ -48,12 +49,8 @@ const invalid = (line: number, fault: string) =>
   })
 
 function parseLine(line: string, number: number): Entry {
-  let value: unknown
-  try {
-    value = JSON.parse(line)
-  } catch {
-    throw invalid(number, 'expected a JSON object')
-  }
+  const value = parseJson(line)
+  if (value === undefined) throw invalid(number, 'expected a JSON object')
   const parsed = UploadedEntry.safeParse(value)
   if (parsed.success) return parsed.data
   const [error] = fieldErrors(parsed.error, [])
