@@ -1,5 +1,12 @@
 import { hash } from 'node:crypto'
-import { type Actor, isFinal, permits, ProblemError, type Sharing } from '../../contract/index.ts'
+import {
+  type Actor,
+  invalidField,
+  isFinal,
+  permits,
+  ProblemError,
+  type Sharing,
+} from '../../contract/index.ts'
 import {
   type MetadataInput,
   refPattern,
@@ -245,7 +252,7 @@ function idOf(actor: Actor, state: State, kind: KindName, ref: string): string {
   if (compute) return compute.id
   if (refPattern.test(ref)) return resourceId(userOf(actor), ref)
   const message = 'expected NAME or OWNER/NAME, with at most 63 letters, digits, ".", "_" or "-" in each part'
-  throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/path/${kind}`, message }] })
+  throw invalidField(`/path/${kind}`, message)
 }
 
 /** Returns a row as the API shows it to an actor. Only listed fields are copied, so sealed content cannot leak. */

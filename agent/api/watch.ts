@@ -1,12 +1,13 @@
 import {
   type Actor,
-  type ExperimentSummary,
+  invalidField,
   permits,
   ProblemError,
   summaryOf,
   type WatchEvent,
 } from '../../contract/index.ts'
 import { kindNames } from '../../contract/kinds/index.ts'
+import { memoize } from '../state/memoize.ts'
 import { resourceTarget } from '../state/references.ts'
 import { resourceView } from './resources.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -347,9 +348,7 @@ function readKinds(text: string): Set<ChangeKind | 'usage'> {
   const names = text.split(',').map((name) => name.trim())
   const unknown = names.find((name) => !(kinds as readonly string[]).includes(name))
   if (unknown === undefined) return new Set(names as WatchKind[])
-  throw new ProblemError('invalid_request', undefined, {
-    errors: [{ pointer: '/query/kinds', message: `expected one or more of: ${kinds.join(', ')}` }],
-  })
+  throw invalidField('/query/kinds', `expected one or more of: ${kinds.join(', ')}`)
 }
 
 /** A change as this actor sees it: what they may know of no longer is gone for them, and what they now may is new. */
@@ -384,7 +383,7 @@ function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
   if (change.kind === 'event') return { kind: 'event', type: 'ADDED', object: eventView(change.event) }
   const { type, state, index } = change
   if (change.kind === 'experiment')
-    return { kind: 'experiment', type, object: withVersion(sharedSummary(state, change.row), type, index) }
+    return { kind: 'experiment', type, object: withVersion(summariesIn(state)(change.row), type, index) }
   if (change.kind !== 'node')
     return {
       kind: change.kind,
@@ -397,13 +396,9 @@ function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
 }
 
 /** Summarising reads every task, so all readers of one change share the result. */
-const summaries = new WeakMap<State, Map<WorkloadRow, ExperimentSummary>>()
-function sharedSummary(state: State, row: WorkloadRow): ExperimentSummary {
-  const known = summaries.get(state) ?? new Map<WorkloadRow, ExperimentSummary>()
-  const summary = known.get(row) ?? summaryOf(experimentView(state, row))
-  summaries.set(state, known.set(row, summary))
-  return summary
-}
+const summariesIn = memoize((state: State) =>
+  memoize((row: WorkloadRow) => summaryOf(experimentView(state, row))),
+)
 
 /** What is gone is shown as it last was; that it went is newer than that. */
 function withVersion<T extends object>(object: T, type: Change['type'], index: number): T {

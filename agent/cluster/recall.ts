@@ -1,4 +1,4 @@
-import { limits, ProblemError } from '../../contract/index.ts'
+import { failedWith, limits } from '../../contract/index.ts'
 import { system } from '../state/commands.ts'
 import type { Cluster } from './cluster.ts'
 import { workloadRefs } from '../state/references.ts'
@@ -17,7 +17,7 @@ export async function recall(cluster: Cluster, id: string): Promise<void> {
       await cluster.propose({ type: 'workload.recall', record, read_at: archive.applied }, system)
     } catch (error) {
       // Another one came back meanwhile, so this one has to be read again.
-      const again = error instanceof ProblemError && error.code === 'busy' && tries < mostTries
+      const again = failedWith(error, 'busy') && tries < mostTries
       if (!again) throw error
     }
   }

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify'
-import { ProblemError } from '../../contract/index.ts'
+import { invalidField } from '../../contract/index.ts'
 
 /** Returns the resource version in the If-Match header, or undefined if it is absent or `*`. */
 export function ifMatch({ headers }: FastifyRequest): number | undefined {
@@ -23,5 +23,4 @@ export function lastEventId({ headers }: FastifyRequest): string | undefined {
   return typeof header === 'string' && header !== '' ? header : undefined
 }
 
-const wrong = (name: string, message: string) =>
-  new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/header/${name}`, message }] })
+const wrong = (name: string, message: string) => invalidField(`/header/${name}`, message)

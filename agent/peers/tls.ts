@@ -1,8 +1,9 @@
 import type { X509Certificate } from 'node:crypto'
-import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
+import { connect, createSecureContext, type TLSSocket } from 'node:tls'
 import type { Logger } from 'pino'
 import { tlsEndpoint } from '../host-port.ts'
 import { certificatesIn, type Credentials, issuerOf, memberOf } from '../pki/crypto/ca.ts'
+import { memoize } from '../state/memoize.ts'
 
 export type Log = Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>
 
@@ -84,16 +85,10 @@ export async function dial(self: Self, addresses: readonly string[], target: Tar
   throw new Error(reasons.join('; ') || 'no known address')
 }
 
-const contexts = new WeakMap<Credentials, SecureContext>()
 /** Reading keys and certificates takes longer than all else that this side does for a connection. */
-function contextOf(credentials: Credentials): SecureContext {
-  let context = contexts.get(credentials)
-  if (!context) {
-    context = createSecureContext({ ...credentials, minVersion: 'TLSv1.3' })
-    contexts.set(credentials, context)
-  }
-  return context
-}
+const contextOf = memoize((credentials: Credentials) =>
+  createSecureContext({ ...credentials, minVersion: 'TLSv1.3' }),
+)
 
 async function dialOne(self: Self, address: string, target: Target): Promise<TLSSocket> {
   const socket = connect({

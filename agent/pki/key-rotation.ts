@@ -1,5 +1,5 @@
 import { text as textOf } from 'node:stream/consumers'
-import { type Actor, ProblemError } from '../../contract/index.ts'
+import { type Actor, failedWith, ProblemError } from '../../contract/index.ts'
 import type { Log } from '../log.ts'
 import { ask } from '../store/peer-io.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -50,7 +50,7 @@ export class KeyRotation {
         return
       } catch (error) {
         // A secret was changed concurrently.
-        const again = error instanceof ProblemError && error.code === 'conflict' && attempt < attempts
+        const again = failedWith(error, 'conflict') && attempt < attempts
         if (!again) throw error
       }
     }

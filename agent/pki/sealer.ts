@@ -1,6 +1,6 @@
 import { text as textOf } from 'node:stream/consumers'
 import { z } from 'zod'
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { ask } from '../store/peer-io.ts'
 import { sealEnvelope } from './crypto/envelope.ts'
@@ -96,7 +96,7 @@ export class Sealer {
         last = error
       }
     }
-    if (last instanceof ProblemError && last.code === 'forbidden') throw last
+    if (failedWith(last, 'forbidden')) throw last
     throw new ProblemError('node_unreachable', 'No voter with the cluster key is reachable.', {
       cause: last,
     })

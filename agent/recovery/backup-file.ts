@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import { parseJson } from '../../contract/grammar/json.ts'
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 
 /** The key derivation parameters. They are stored in the backup, so that later versions can raise the cost. */
 export const Kdf = z.strictObject({
@@ -173,7 +173,7 @@ export async function* readBackup(backup: CheckedBackup, key: Uint8Array): Async
 async function readHead(reader: FileReader): Promise<{ header: BackupHeader; head: Buffer }> {
   const { path } = reader
   const start = await reader.take(magic.length).catch((error: unknown) => {
-    throw error instanceof ProblemError && error.code === 'invalid_request' ? noBackup(path) : error
+    throw failedWith(error, 'invalid_request') ? noBackup(path) : error
   })
   if (!start.equals(magic)) throw noBackup(path)
   const length = (await reader.take(4)).readUInt32LE(0)

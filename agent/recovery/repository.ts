@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { createGzip, gunzip } from 'node:zlib'
 import pMap from 'p-map'
 import { z } from 'zod'
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 import type { Remote } from '../storages/remote.ts'
 import { proven } from '../store/blobs.ts'
 import { type BackupInput, Kdf } from './backup-file.ts'
@@ -26,7 +26,7 @@ const ivBytes = 16
 /** A backup that has not finished after this time is taken to have crashed. */
 const abandonedMs = 7 * 86_400_000
 
-export const isNotFound = (error: unknown) => error instanceof ProblemError && error.code === 'not_found'
+export const isNotFound = (error: unknown) => failedWith(error, 'not_found')
 const timeStamp = (ms: number) => new Date(ms).toISOString().replace(/[-:.]/g, '')
 
 /** Stores encrypted backups, and one copy of each file that they list. */

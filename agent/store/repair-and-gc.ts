@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith } from '../../contract/index.ts'
 import type { TrackingStore } from '../tracking/store.ts'
 import { archivedTask } from './archive.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -185,7 +185,7 @@ export class RepairAndGc {
         } catch (error) {
           this.#stopped.signal.throwIfAborted()
           // Every node was asked and has lost it: it keeps nothing any more.
-          const isLost = error instanceof ProblemError && error.code === 'not_found'
+          const isLost = failedWith(error, 'not_found')
           if (isOurs && !isLost) throw error
         }
       }

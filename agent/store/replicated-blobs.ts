@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream'
 import pLimit from 'p-limit'
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 import { blobHandler } from './blob-handler.ts'
 import { Damaged, type LocalBlobs, proven, type Range } from './blobs.ts'
 import { missingData } from '../../contract/cluster/backup.ts'
@@ -289,7 +289,7 @@ export class ReplicatedBlobs implements Blobs {
   }
 }
 
-const isAbsent = (error: unknown) => error instanceof ProblemError && error.code === 'not_found'
+const isAbsent = (error: unknown) => failedWith(error, 'not_found')
 
 function absent(error: unknown): undefined {
   if (!isAbsent(error)) throw error

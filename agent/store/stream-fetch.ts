@@ -1,4 +1,4 @@
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 import { ask, chunksOf, discard, type Group, living, othersOf } from './peer-io.ts'
 import type { StreamKey } from './store.ts'
 import { type LocalStreams, streamName } from './streams.ts'
@@ -29,7 +29,7 @@ export async function fetchStream(
       discard(response)
     } catch (error) {
       signal.throwIfAborted()
-      if (!(error instanceof ProblemError && error.code === 'not_found')) problem = error
+      if (!failedWith(error, 'not_found')) problem = error
     }
   throw problem
 }

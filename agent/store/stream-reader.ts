@@ -1,5 +1,5 @@
 import { parseJson } from '../../contract/grammar/json.ts'
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 import { newline } from './disk.ts'
 import { ask, chunksOf, type Group, living, pause } from './peer-io.ts'
 import type { StreamFile } from './stream-file.ts'
@@ -116,8 +116,8 @@ export class StreamReader {
         if (source.sealed || node === nodes[0] || source.size > this.#at) return source
       } catch (error) {
         if (this.#signal.aborted) return undefined
-        if (error instanceof ProblemError && error.code === 'invalid_request') throw error
-        if (!(error instanceof ProblemError && error.code === 'not_found')) unreachable += 1
+        if (failedWith(error, 'invalid_request')) throw error
+        if (!failedWith(error, 'not_found')) unreachable += 1
       }
     }
     if (here && (here.size > this.#at || this.#tail !== undefined)) return this.#here(here, false)

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import { z } from 'zod'
-import { ProblemError } from '../../contract/index.ts'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 import { Lane } from './disk.ts'
 import {
   ask,
@@ -215,7 +215,7 @@ export class StreamWriter {
   async #head(node: string) {
     const request = { method: 'HEAD', path: `/streams/${this.#name}`, signal: this.#closed.signal } as const
     const response = await ask(this.#group.peers, node, request).catch((error: unknown) => {
-      if (error instanceof ProblemError && error.code === 'not_found') return undefined
+      if (failedWith(error, 'not_found')) return undefined
       throw error
     })
     if (!response) return undefined

@@ -169,6 +169,18 @@ export class ProblemError extends Error {
   }
 }
 
+/** Whether the error is a ProblemError with one of these codes. */
+export const failedWith = (error: unknown, ...codes: ProblemCode[]): error is ProblemError =>
+  error instanceof ProblemError && codes.includes(error.code)
+
+/** Returns the error for one invalid field of a request. */
+export const invalidField = (pointer: string, message: string): ProblemError =>
+  new ProblemError('invalid_request', undefined, { errors: [{ pointer, message }] })
+
+/** Returns the error for one invalid field of an experiment spec. */
+export const invalidSpecField = (pointer: string, message: string, hint?: string): ProblemError =>
+  new ProblemError('invalid_spec', undefined, { errors: [{ pointer, message }], hint })
+
 /** RFC 6901 pointer of a path; `['roles', 'worker', 'cpu']` → `/roles/worker/cpu`. */
 export function pointer(path: readonly PropertyKey[]): string {
   return path.map((part) => '/' + String(part).replaceAll('~', '~0').replaceAll('/', '~1')).join('')
@@ -191,4 +203,4 @@ export function isProblem(body: unknown): body is ProblemBody {
 
 /** Whether the error is transient. An election takes about a second, and an agent restart a few seconds. */
 export const passesByItself = (error: unknown): error is ProblemError =>
-  error instanceof ProblemError && ['no_leader', 'busy', 'outcome_unknown'].includes(error.code)
+  failedWith(error, 'no_leader', 'busy', 'outcome_unknown')

@@ -2,7 +2,7 @@
 import pMap from 'p-map'
 import type { Client } from '../api/client.ts'
 import { limits } from '../api/limits.ts'
-import { type ProblemCode, ProblemError } from '../api/problem.ts'
+import { failedWith, type ProblemCode, ProblemError } from '../api/problem.ts'
 import { formatBytes } from '../grammar/bytes.ts'
 import type { Tree, TreeEntry } from './entry.ts'
 import { type BlobContent, type ContentSource, Packer, smallestBlob } from './packer.ts'
@@ -47,7 +47,7 @@ export async function uploadTree<Entry extends TreeEntry>(
       return { ...((await response.json()) as Tree), sentBytes }
     } catch (error) {
       // A blob has expired since it was checked.
-      if (!(error instanceof ProblemError && error.code === 'not_found') || round === 3) throw error
+      if (!failedWith(error, 'not_found') || round === 3) throw error
       upload.onRetry?.(error)
     }
   }

@@ -1,19 +1,17 @@
 import { type Actor, holdsResources, type TeamRole, type UserActor } from '../../../contract/index.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
+import { memoize } from '../../state/memoize.ts'
 import { tokenId } from '../../state/rules/tokens.ts'
 import type { State, TaskRow, TokenRow, UserRow } from '../../state/state.ts'
 
 type Teams = Readonly<Record<string, TeamRole>>
 
-const byUser = new WeakMap<State['teams'], ReadonlyMap<string, Teams>>()
 /** Returns the user's role in each team. Every request needs this, so it is cached per version of the teams table. */
 export function teamsOf({ teams }: Pick<State, 'teams'>, user: string): Teams | undefined {
-  let known = byUser.get(teams)
-  if (!known) byUser.set(teams, (known = membershipsOf(teams)))
-  return known.get(user)
+  return membershipsOf(teams).get(user)
 }
 
-function membershipsOf(teams: State['teams']): ReadonlyMap<string, Teams> {
+const membershipsOf = memoize((teams: State['teams']): ReadonlyMap<string, Teams> => {
   const made = new Map<string, Record<string, TeamRole>>()
   for (const { name, members } of teams.values())
     for (const [user, role] of Object.entries(members)) {
@@ -22,7 +20,7 @@ function membershipsOf(teams: State['teams']): ReadonlyMap<string, Teams> {
       else made.set(user, { [name]: role })
     }
   return made
-}
+})
 
 /** Returns the actor for a user's token. */
 export function userActorOf(state: State, user: UserRow, token: TokenRow, sha256: string): UserActor {

@@ -1,5 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import type { QueueInput, QuotaInput, ReservationInput } from '../../../contract/index.ts'
+import {
+  invalidField,
+  type QueueInput,
+  type QuotaInput,
+  type ReservationInput,
+} from '../../../contract/index.ts'
 import {
   type Actor,
   isFinal,
@@ -14,6 +19,7 @@ import {
   Subject,
 } from '../../../contract/index.ts'
 import type { z } from 'zod'
+import { memoize } from '../../state/memoize.ts'
 import { free, thePrices } from '../../state/rules/prices.ts'
 import { monthUseOf } from '../../state/rules/budget.ts'
 import { heldBy } from '../../state/rules/allocations.ts'
@@ -63,7 +69,7 @@ export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
       const { max_runtime, default_runtime, ...rest } = input
       const change = { ...rest, max_runtime_seconds: max_runtime, default_runtime_seconds: default_runtime }
       await cluster.propose(
-        { type: 'queue.put', name, change: present(change), ...versioned(ifVersion) },
+        { type: 'queue.put', name, change: present(change), if_version: ifVersion },
         actor,
       )
       return queueView(cluster.state(), name)
@@ -94,7 +100,7 @@ export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
         ...inherited(cluster.state(), subject, limits.gpu),
         ...present({ ...rest, limits: present(limits) }),
       }
-      await cluster.propose({ type: 'quota.put', subject, change, ...versioned(ifVersion) }, actor)
+      await cluster.propose({ type: 'quota.put', subject, change, if_version: ifVersion }, actor)
       const row = cluster.state().quotas.get(subject)
       if (!row)
         throw new ProblemError('not_found', `The quota for ${subject} was set, but has since been deleted.`)
@@ -166,25 +172,20 @@ function checked<T extends z.ZodType>(type: T, given: string, name: string): z.o
     name === 'subject'
       ? 'expected cluster, user:NAME, team:NAME, user:* or team:*'
       : (parsed.error.issues[0]?.message ?? 'expected a name')
-  throw new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/path/${name}`, message }] })
+  throw invalidField(`/path/${name}`, message)
 }
-
-const versioned = (version: number | undefined) => (version === undefined ? {} : { if_version: version })
 
 function queueView(state: State, name: string): Queue {
   const row: Omit<QueueRow, 'resource_version'> = queueOf(state, name)
   const resource_version = state.queues.get(name)?.resource_version ?? 0
-  const { waiting = 0, running = 0 } = countsOf(state).get(name) ?? {}
+  const { waiting = 0, running = 0 } = countsOf(state.workloads).get(name) ?? {}
   return { ...row, constraints: [...row.constraints], waiting, running, resource_version }
 }
 
 type Counts = Record<'waiting' | 'running', number>
-const known = new WeakMap<State['workloads'], ReadonlyMap<string, Counts>>()
 
-/** What is in each queue, in numbers: whose it is need not be known. */
-function countsOf({ workloads }: State): ReadonlyMap<string, Counts> {
-  const before = known.get(workloads)
-  if (before) return before
+/** Counts the pending and running workloads of each queue. */
+const countsOf = memoize((workloads: State['workloads']) => {
   const counts = new Map<string, Counts>()
   for (const { state, spec } of workloads.values()) {
     if (isFinal(state)) continue
@@ -193,9 +194,8 @@ function countsOf({ workloads }: State): ReadonlyMap<string, Counts> {
     const waits = state === 'Accepted' || state === 'Queued'
     counts.set(name, { waiting: waiting + Number(waits), running: running + Number(!waits) })
   }
-  known.set(workloads, counts)
   return counts
-}
+})
 
 const reservationView = (
   row: Omit<Reservation, 'holders' | 'nodes'> & {

@@ -1,8 +1,9 @@
-import { type Actor, fieldErrors, Name, ProblemError } from '../../../contract/index.ts'
+import { type Actor, Name, ProblemError } from '../../../contract/index.ts'
 import type { ServingRuntime, ServingRuntimeInput } from '../../../contract/serving/runtimes.ts'
 import { servingRuntimeOf, servingRuntimes } from '../../state/serving-runtimes.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../context.ts'
+import { checkPathParameter } from '../path-parameter.ts'
 import { present } from '../present.ts'
 
 export type ServingRuntimeService = ReturnType<typeof createServingRuntimes>
@@ -29,11 +30,7 @@ export function createServingRuntimes({ cluster }: ServiceDeps) {
     /** Deployed endpoints are not affected until they are deployed again. */
     async put(actor: Actor, name: string, input: ServingRuntimeInput) {
       authorize(actor, 'runtime:admin')
-      const { error } = Name.safeParse(name)
-      if (error)
-        throw new ProblemError('invalid_request', undefined, {
-          errors: fieldErrors(error, ['path', 'runtime']),
-        })
+      checkPathParameter(Name, name, 'runtime')
       await cluster.propose({ type: 'runtime.put', name, change: present(input) }, actor)
       return find(name)
     },

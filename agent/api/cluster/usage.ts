@@ -1,10 +1,10 @@
 import {
   type Actor,
   holdsResources,
+  invalidField,
   permits,
-  ProblemError,
-  type UsageReport,
   type UsageQuery,
+  type UsageReport,
   type UsageRow,
 } from '../../../contract/index.ts'
 import type { z } from 'zod'
@@ -59,10 +59,7 @@ export function usageReport(
 ): UsageReport {
   const today = new Date(now).toISOString().slice(0, 10)
   const { from = `${today.slice(0, 7)}-01`, to = today } = query
-  if (from > to)
-    throw new ProblemError('invalid_request', undefined, {
-      errors: [{ pointer: '/query/from', message: `expected a date no later than ${to}` }],
-    })
+  if (from > to) throw invalidField('/query/from', `expected a date no later than ${to}`)
   const workloads = query.by === 'endpoint' ? [] : [...state.ledger.values(), ...runningEntries(state, now)]
   const calls = query.by === 'workload' ? [] : [...state.calls.values()].map(callsEntry)
   const entries = [...workloads, ...calls].filter(

@@ -1,7 +1,14 @@
 // Fetches code and `localize_artifacts` into trees, so that all tasks and attempts get the same files.
 import { hash } from 'node:crypto'
 import { lstat } from 'node:fs/promises'
-import { type Actor, actorName, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import {
+  type Actor,
+  actorName,
+  invalidSpecField,
+  limits,
+  ProblemError,
+  type WorkloadSpec,
+} from '../../../contract/index.ts'
 import { Code, type FetchProgress, type FetchRequest } from '../../../contract/data/sources.ts'
 import { isBelowUrl, locationOf } from '../../../contract/data/url.ts'
 import { loginOf, sourceOf } from '../../sandbox/sources.ts'
@@ -75,9 +82,7 @@ export async function withDownloads(
   const localized = []
   for (const [at, { upload, ...artifact }] of (spec.localize_artifacts ?? []).entries()) {
     if (upload && !(await isOwnTree(deps, actor, upload)))
-      throw new ProblemError('invalid_spec', undefined, {
-        errors: [{ pointer: `/localize_artifacts/${at}/upload`, message: 'not found among your uploads' }],
-      })
+      throw invalidSpecField(`/localize_artifacts/${at}/upload`, 'not found among your uploads')
     localized.push({ ...artifact, upload: upload ?? (await localize(download, artifact.url)) })
   }
   return { ...spec, ...(code && { code }), ...(localized.length && { localize_artifacts: localized }) }

@@ -1,5 +1,13 @@
 // Resolves the datasets and storages of a spec at submission.
-import { type Actor, isWithin, type Mount, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import {
+  type Actor,
+  failedWith,
+  invalidSpecField,
+  isWithin,
+  type Mount,
+  ProblemError,
+  type WorkloadSpec,
+} from '../../../contract/index.ts'
 import type { StorageUse } from '../../../contract/data/spec-fields.ts'
 import { parseDataUrl } from '../../../contract/data/url.ts'
 import { type DatasetMount, datasetName } from '../../../contract/kinds/dataset.ts'
@@ -62,7 +70,7 @@ function inField<T>(pointer: string, find: () => T): T {
   try {
     return find()
   } catch (error) {
-    if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error
+    if (!failedWith(error, 'not_found')) throw error
     const message = error.message.replace(/^./, (first) => first.toLowerCase()).replace(/\.$/, '')
     throw new ProblemError('invalid_spec', error.message, {
       errors: [{ pointer, message }],
@@ -149,7 +157,5 @@ function checkTables(datasets: readonly DatasetMount[]): void {
   const names = datasets.map(({ dataset }) => datasetName(dataset))
   const twice = names.findIndex((name, at) => names.indexOf(name) !== at)
   if (twice >= 0)
-    throw new ProblemError('invalid_spec', undefined, {
-      errors: [{ pointer: `/datasets/${twice}`, message: `two datasets would be the table ${names[twice]}` }],
-    })
+    throw invalidSpecField(`/datasets/${twice}`, `two datasets would be the table ${names[twice]}`)
 }

@@ -7,20 +7,15 @@ import { type Sweep, SweepFields, SweepInput, type TrialValues } from '../../../
 import { Kernel, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
 import { invalidSpec } from '../../kinds/template/expand.ts'
 import { shippedFiles } from '../../shipped-files.ts'
+import { memoize } from '../../state/memoize.ts'
 import type { State } from '../../state/state.ts'
 import { extremesOf } from './search.ts'
 
 /** The fields of a step that only its pipeline reads. */
 export const graphFields = ['needs', 'outputs']
 
-const parsed = new WeakMap<Document, Step[]>()
-
 /** Returns the steps of a pipeline that has been checked. */
-export function stepsOf(pipeline: Document): Step[] {
-  const steps = parsed.get(pipeline) ?? (parseSteps(pipeline) as { steps: Step[] }).steps
-  parsed.set(pipeline, steps)
-  return steps
-}
+export const stepsOf = memoize((pipeline: Document) => (parseSteps(pipeline) as { steps: Step[] }).steps)
 
 export const inheritedBy = ({ type }: Step, pipeline: Document): Document =>
   omitFields(pipeline, [

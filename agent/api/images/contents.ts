@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { limits, normalImage, ProblemError } from '../../../contract/index.ts'
+import { failedWith, limits, normalImage, ProblemError } from '../../../contract/index.ts'
 import type { ImageManifest } from '../../state/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import type { Stored } from './archive.ts'
@@ -42,7 +42,7 @@ async function ofManifests(archive: Archive): Promise<Contained[]> {
   const saved = archive.files.get('manifest.json') ? await archive.json('manifest.json', Saved) : []
   const inLayout = archive.files.get('index.json')
     ? await ofLayout(archive, 'index.json').catch((error: unknown) => {
-        if (saved.length && error instanceof ProblemError && error.code === 'invalid_request') return []
+        if (saved.length && failedWith(error, 'invalid_request')) return []
         throw error
       })
     : []

@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream'
 import {
   type Actor,
+  failedWith,
   type Image,
   type ImageJob,
   type ImagePolicy,
@@ -232,7 +233,7 @@ async function drop({ cluster }: ServiceDeps, actor: Actor, found: Garbage): Pro
   for (const { digest } of found.cluster)
     await cluster.propose({ type: 'image.remove', digest }, actor).catch((error: unknown) => {
       // Wanted since it was looked at: it stays.
-      if (!(error instanceof ProblemError && ['conflict', 'not_found'].includes(error.code))) throw error
+      if (!failedWith(error, 'conflict', 'not_found')) throw error
     })
 }
 

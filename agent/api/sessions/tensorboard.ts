@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { type Actor, failedWith, ProblemError } from '../../../contract/index.ts'
 import { toolsPath } from '../../../contract/kernels/kernel.ts'
 import { presets } from '../../../contract/kernels/presets.ts'
 import type { Session } from '../../../contract/notebooks/session.ts'
@@ -103,7 +103,7 @@ export class TensorBoardService {
 }
 
 function withSharingHint(error: unknown): never {
-  if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error
+  if (!failedWith(error, 'not_found')) throw error
   throw new ProblemError('not_found', error.message, {
     hint: 'TensorBoard reads the outputs of experiments, which a shared project does not include. If the experiment still exists, ask its owner to share it.',
   })

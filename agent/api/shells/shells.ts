@@ -1,6 +1,7 @@
 import {
   type Actor,
   actorName,
+  invalidField,
   permits,
   ProblemError,
   type Reason,
@@ -111,10 +112,7 @@ const nameOf = ({ role, index }: Pick<TaskRow, 'role' | 'index'>) => `${role}-${
 
 /** By it a command is found among all that run in the container. */
 const goodId = /^[A-Za-z0-9-]{32,64}$/
-const badId = () =>
-  new ProblemError('invalid_request', undefined, {
-    errors: [{ pointer: '/path/shell', message: 'expected a new random ID, such as a UUID' }],
-  })
+const badId = () => invalidField('/path/shell', 'expected a new random ID, such as a UUID')
 
 const notRunning = (task: TaskRow) =>
   new ProblemError('conflict', `Task ${nameOf(task)} is not running (state: ${task.state}).`, {

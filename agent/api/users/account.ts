@@ -1,10 +1,11 @@
 import {
   type Action,
   type Actor,
+  failedWith,
   levelOf,
+  type LoginReply,
   permits,
   ProblemError,
-  type LoginReply,
   type User,
 } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -35,8 +36,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
       backOff.check(user, origin.address, () => hasComeFrom(cluster.state(), user, origin.address))
       await cluster.barrier()
       const vouched = await directories.check(user, password).catch((error: unknown) => {
-        if (error instanceof ProblemError && error.code === 'bad_credentials')
-          backOff.failed(user, origin.address)
+        if (failedWith(error, 'bad_credentials')) backOff.failed(user, origin.address)
         throw error
       })
       if (vouched) {

@@ -2,7 +2,6 @@ import { X509Certificate } from 'node:crypto'
 import {
   type Actor,
   type IdentityProvider,
-  fieldErrors,
   ProblemError,
   type ProviderCheck,
   type ProviderCheckInput,
@@ -20,6 +19,7 @@ import { checkProvider } from '../identity/check.ts'
 import type { OidcClients } from '../identity/oidc.ts'
 import type { ProviderSecrets } from '../identity/secrets.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
+import { checkPathParameter } from '../path-parameter.ts'
 
 type Reading = { consistency: Consistency }
 
@@ -65,8 +65,10 @@ export function createIdentityProviders(
       await cluster.barrier()
       const sealed = typeof secret === 'string' ? await seal(secret, providerContext(name)) : secret
       const kept = sealed === undefined ? {} : { sealed }
-      const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
-      await cluster.propose({ type: 'identityProvider.put', name, settings, ...kept, ...if_version }, actor)
+      await cluster.propose(
+        { type: 'identityProvider.put', name, settings, ...kept, if_version: ifVersion },
+        actor,
+      )
       return view(need(name))
     },
     async delete(actor: Actor, name: string): Promise<void> {
@@ -100,11 +102,7 @@ const view = ({ sealed, ...row }: IdentityProviderRow): IdentityProvider => ({
 })
 
 function checkInput(name: string, { ca }: ProviderSettings): void {
-  const named = ProviderName.safeParse(name)
-  if (!named.success)
-    throw new ProblemError('invalid_request', undefined, {
-      errors: fieldErrors(named.error, ['path', 'provider']).slice(0, 1),
-    })
+  checkPathParameter(ProviderName, name, 'provider')
   try {
     if (ca !== undefined) new X509Certificate(ca)
   } catch (cause) {

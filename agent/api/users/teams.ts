@@ -3,7 +3,6 @@ import {
   type MembershipInput,
   Name,
   permits,
-  fieldErrors,
   ProblemError,
   type Team,
   type TeamInput,
@@ -12,6 +11,7 @@ import type { TeamRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
+import { checkPathParameter } from '../path-parameter.ts'
 import { present } from '../present.ts'
 import { deleteSubject } from './subjects.ts'
 
@@ -43,11 +43,10 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
       authorize(actor, 'team:edit', { team: name })
       await cluster.barrier()
       const row = cluster.state().teams.get(name)
-      // Whoever says which groups of a directory come in, says who comes in without being asked.
+      // Groups add members automatically, so only an admin may set them.
       if (!row || input.groups !== undefined) authorize(actor, 'team:admin', { team: name })
-      if (!row) checkName(name)
-      const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
-      await cluster.propose({ type: 'team.put', name, change: present(input), ...if_version }, actor)
+      if (!row) checkPathParameter(Name, name, 'team')
+      await cluster.propose({ type: 'team.put', name, change: present(input), if_version: ifVersion }, actor)
       return teamView(need(name), actor)
     },
     async delete(actor: Actor, name: string): Promise<void> {
@@ -65,14 +64,6 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
       await cluster.propose({ type: 'team.member', team, user, role: null }, actor)
     },
   }
-}
-
-function checkName(name: string): void {
-  const { error } = Name.safeParse(name)
-  if (error)
-    throw new ProblemError('invalid_request', undefined, {
-      errors: fieldErrors(error, ['path', 'team']).slice(0, 1),
-    })
 }
 
 /** Groups of a directory may tell how an organisation is made up: they are for admins. */

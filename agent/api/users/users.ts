@@ -1,5 +1,6 @@
 import {
   type Actor,
+  invalidField,
   type MadeUser,
   permits,
   ProblemError,
@@ -64,8 +65,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       await cluster.barrier()
       need(name)
       const change: UserChange = present(patch)
-      const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
-      await cluster.propose({ type: 'user.edit', name, change, ...if_version }, actor)
+      await cluster.propose({ type: 'user.edit', name, change, if_version: ifVersion }, actor)
       return userView(cluster.state(), need(name), true)
     },
     async delete(actor: Actor, name: string): Promise<void> {
@@ -86,11 +86,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
 }
 
 const passwordElsewhere = (source: string) =>
-  new ProblemError('invalid_request', undefined, {
-    errors: [
-      { pointer: '/password', message: `not allowed, because ${source} manages this user’s password` },
-    ],
-  })
+  invalidField('/password', `not allowed, because ${source} manages this user’s password`)
 
 const seesAll = (actor: Actor, { name }: UserRow): boolean =>
   permits(actor, 'user:admin') || (actor.kind === 'user' && actor.name === name)

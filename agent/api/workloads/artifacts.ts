@@ -4,7 +4,6 @@ import {
   type Actor,
   type Artifact,
   ArtifactPath,
-  fieldErrors,
   gitDiffPath,
   ProblemError,
   Sha256,
@@ -18,6 +17,7 @@ import { TreeView } from '../../store/trees/view.ts'
 import { experimentFor, mayRunCodeOf, taskOf, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
+import { checkPathParameter } from '../path-parameter.ts'
 import {
   archiveDownload,
   type Download,
@@ -64,11 +64,7 @@ export function createArtifacts(deps: ServiceDeps) {
       return page(deps, (await select(actor, ref, query.task, query.page_token === undefined)).tasks, query)
     },
     async file(actor: Actor, ref: string, task: string, path: string, sha256?: string): Promise<Download> {
-      const checked = ArtifactPath.safeParse(path)
-      if (!checked.success)
-        throw new ProblemError('invalid_request', undefined, {
-          errors: fieldErrors(checked.error, ['path', 'path']),
-        })
+      checkPathParameter(ArtifactPath, path, 'path')
       const { tasks } = await select(actor, ref, task)
       const { view, entry } = await finderOf(deps, tasks[0])({ path, sha256 })
       return fileDownload(view, entry)

@@ -1,6 +1,7 @@
 // Chooses the compute cluster of a submission, and refuses what cannot run there.
 import {
   type Actor,
+  invalidSpecField,
   limits,
   ProblemError,
   type RoleSpec,
@@ -34,12 +35,11 @@ export function chooseCluster(
   if (!name || isLocal(name)) return undefined
   if (usableCompute(state, actor, name)) return name
   const origin = cluster ? '' : bound ? ` (set by queue ${queue})` : ' (your default)'
-  throw new ProblemError('invalid_spec', undefined, {
-    errors: [
-      { pointer: '/cluster', message: `compute cluster ${name}${origin} not found, or not shared with you` },
-    ],
-    hint: 'See `submarine compute list`. Submit with another --cluster, or reset your default with `submarine compute use local`.',
-  })
+  throw invalidSpecField(
+    '/cluster',
+    `compute cluster ${name}${origin} not found, or not shared with you`,
+    'See `submarine compute list`. Submit with another --cluster, or reset your default with `submarine compute use local`.',
+  )
 }
 
 /** Sets `cluster` in a spec, or removes it for the built-in cluster. SQL queries ignore the defaults. */

@@ -81,8 +81,7 @@ export function createExperiments(deps: ServiceDeps) {
     },
     async edit(actor: Actor, ref: string, patch: ExperimentPatch, ifVersion?: number): Promise<Experiment> {
       const { id } = await experimentFor(cluster, actor, 'experiment:edit', ref)
-      const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
-      await cluster.propose({ type: 'workload.edit', id, patch, ...if_version }, actor)
+      await cluster.propose({ type: 'workload.edit', id, patch, if_version: ifVersion }, actor)
       return viewOf(cluster.state(), id)
     },
     /** Adds `seconds` to the time limit. */
@@ -114,8 +113,7 @@ export function createExperiments(deps: ServiceDeps) {
           'precondition_failed',
           `Experiment ${row.id} has changed and is now at version ${shown}.`,
         )
-      const if_version = ifVersion === undefined ? {} : { if_version: row.resource_version }
-      await cluster.propose({ type: 'workload.delete', id: row.id, ...if_version }, actor)
+      await cluster.propose({ type: 'workload.delete', id: row.id, if_version: ifVersion }, actor)
     },
   }
 }

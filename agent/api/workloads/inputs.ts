@@ -1,4 +1,10 @@
-import { type Actor, type ExperimentSpec, isFinal, ProblemError } from '../../../contract/index.ts'
+import {
+  type Actor,
+  type ExperimentSpec,
+  failedWith,
+  invalidSpecField,
+  isFinal,
+} from '../../../contract/index.ts'
 import type { Input } from '../../../contract/workload/inputs.ts'
 import { expiredOf } from '../../state/rules/retention.ts'
 import type { State, WorkloadRow } from '../../state/state.ts'
@@ -16,11 +22,7 @@ export async function withInputs(
   await deps.cluster.barrier()
   const inputs: Input[] = []
   for (const [at, input] of spec.inputs.entries()) {
-    const refuse = (message: string) =>
-      new ProblemError('invalid_spec', undefined, {
-        errors: [{ pointer: `/inputs/${at}`, message }],
-        hint: outputsHint,
-      })
+    const refuse = (message: string) => invalidSpecField(`/inputs/${at}`, message, outputsHint)
     const { row } = await findOutput(deps, actor, input, refuse)
     inputs.push({ ...input, experiment: row.id })
   }
@@ -46,7 +48,7 @@ export async function findOutput(
     input.experiment,
     'local',
   ).catch((error: unknown) => {
-    const isMissing = error instanceof ProblemError && error.code === 'not_found'
+    const isMissing = failedWith(error, 'not_found')
     throw isMissing ? refuse(`experiment ${input.experiment} not found`) : error
   })
   // The outputs of a sweep are those of its best trial, and a pipeline's are those of its last step.

@@ -1,6 +1,7 @@
 import { setImmediate as othersFirst } from 'node:timers/promises'
 import { type ExperimentSummary, jsonBytes, limits, summaryOf } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { memoize } from '../../state/memoize.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
 import { archiveOrder } from '../../store/archive-table.ts'
 import { withArchived } from './archive.ts'
@@ -53,7 +54,7 @@ export async function listExperiments(
 async function* allRows(cluster: Cluster, after: string | undefined, skipArchive = false) {
   const state = cluster.state()
   const old = skipArchive ? [] : cluster.archive().newestFirst(after)
-  const live = newestFirst(state)
+  const live = newestFirst(state.workloads)
     .filter((row) => after === undefined || archiveOrder(row) < after)
     .values()
   const ofLive = (row: WorkloadRow) => ({ row, state: () => state, isArchived: false })
@@ -66,13 +67,8 @@ async function* allRows(cluster: Cluster, after: string | undefined, skipArchive
   for (; next; next = live.next().value) yield ofLive(next)
 }
 
-const sorted = new WeakMap<State['workloads'], WorkloadRow[]>()
-function newestFirst({ workloads }: State): WorkloadRow[] {
-  const known = sorted.get(workloads)
-  if (known) return known
-  const rows = Array.from(workloads.values(), (row) => ({ row, order: archiveOrder(row) }))
+const newestFirst = memoize((workloads: State['workloads']) =>
+  Array.from(workloads.values(), (row) => ({ row, order: archiveOrder(row) }))
     .sort((a, b) => (a.order > b.order ? -1 : 1))
-    .map(({ row }) => row)
-  sorted.set(workloads, rows)
-  return rows
-}
+    .map(({ row }) => row),
+)

@@ -1,7 +1,14 @@
 import { stripVTControlCharacters } from 'node:util'
 import { z } from 'zod'
 import { parseSince } from '../../../contract/grammar/since.ts'
-import { type Actor, limits, type LogLine, permits, ProblemError } from '../../../contract/index.ts'
+import {
+  type Actor,
+  invalidField,
+  limits,
+  type LogLine,
+  permits,
+  ProblemError,
+} from '../../../contract/index.ts'
 import { checkNotExpired } from '../../state/rules/retention.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadTarget, experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
@@ -79,18 +86,9 @@ function startsOf(tasks: readonly TaskRow[], query: LogQuery): Start[] {
   const { before } = query
   for (const name of ['offset', 'before'] as const)
     if (query[name] !== undefined && tasks.length > 1)
-      throw new ProblemError('invalid_request', undefined, {
-        errors: [
-          {
-            pointer: `/query/${name}`,
-            message: 'requires task, because an offset refers to the log of one task',
-          },
-        ],
-      })
+      throw invalidField(`/query/${name}`, 'requires task, because an offset refers to the log of one task')
   if (before !== undefined && query.follow)
-    throw new ProblemError('invalid_request', undefined, {
-      errors: [{ pointer: '/query/before', message: 'cannot be combined with follow' }],
-    })
+    throw invalidField('/query/before', 'cannot be combined with follow')
   const resumed = readId(query.lastEventId, tasks.length)
   if (resumed) return tasks.map((_, at) => ({ ...resumed.get(at), before }))
   return tasks.map((task) => {

@@ -8,8 +8,7 @@ export function createSharing({ cluster }: ServiceDeps) {
     /** Sets who besides its owner sees an experiment. */
     async shareExperiment(actor: Actor, ref: string, sharing: Sharing, ifVersion?: number): Promise<Sharing> {
       const row = await experimentFor(cluster, actor, 'experiment:share', ref)
-      const if_version = ifVersion === undefined ? {} : { if_version: ifVersion }
-      await cluster.propose({ type: 'workload.share', id: row.id, sharing, ...if_version }, actor)
+      await cluster.propose({ type: 'workload.share', id: row.id, sharing, if_version: ifVersion }, actor)
       return sharingOf(cluster.state().workloads.get(row.id) ?? row)
     },
   }

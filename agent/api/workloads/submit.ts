@@ -1,5 +1,11 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { parseSpec, permits, ProblemError, summarizeTasks } from '../../../contract/index.ts'
+import {
+  invalidSpecField,
+  parseSpec,
+  permits,
+  ProblemError,
+  summarizeTasks,
+} from '../../../contract/index.ts'
 import type { Actor, Experiment, ExperimentSpec } from '../../../contract/index.ts'
 import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -138,15 +144,10 @@ export async function checkCode(cluster: Cluster, actor: Actor, { code }: Experi
   // It may have been uploaded to another agent a moment ago.
   if (!(await known())) await cluster.barrier()
   if (!(await known()))
-    throw new ProblemError('invalid_spec', undefined, {
-      errors: [
-        {
-          pointer: '/code/upload',
-          message:
-            'this code does not exist, or you may not run it. Upload your own code, or ask its owner to share the experiment with the level "run"',
-        },
-      ],
-    })
+    throw invalidSpecField(
+      '/code/upload',
+      'this code does not exist, or you may not run it. Upload your own code, or ask its owner to share the experiment with the level "run"',
+    )
 }
 
 /** The token may allow less than its user. The user's permissions are checked again when the entry is applied. */

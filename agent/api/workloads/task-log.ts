@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { isFinal, type LogLine, ProblemError } from '../../../contract/index.ts'
+import { failedWith, isFinal, type LogLine, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
@@ -93,7 +93,7 @@ export class TaskLog {
       } catch (error) {
         if (idle.signal.aborted) return
         if (!this.#mayRetry(error, attempt, follow)) {
-          if (error instanceof ProblemError && error.code === 'not_found') return
+          if (failedWith(error, 'not_found')) return
           throw error
         }
       } finally {

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream'
 import { z } from 'zod'
-import { type Action, type Actor, fieldErrors, ProblemError } from '../../../contract/index.ts'
+import { type Action, type Actor, failedWith, fieldErrors, ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { type Caller, callerOf } from '../../api/tracking/caller.ts'
 import type { RunFiles } from '../../api/tracking/files.ts'
@@ -63,7 +63,7 @@ export async function retrying<T>(code: ProblemError['code'], work: () => Promis
     try {
       return await work()
     } catch (error) {
-      if (!(error instanceof ProblemError) || error.code !== code) throw error
+      if (!failedWith(error, code)) throw error
     }
   throw new ProblemError('busy')
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { parseJson } from '../../../contract/grammar/json.ts'
-import { line, MetricValue, ProblemError } from '../../../contract/index.ts'
+import { failedWith, line, MetricValue } from '../../../contract/index.ts'
 import { runStatuses } from '../../../contract/tracking/run.ts'
 import { readToken, writeToken } from '../../api/paging.ts'
 import type { Field } from '../../state/state.ts'
@@ -94,8 +94,7 @@ async function log({ runs, caller }: Context, run_id: string, metrics: Metric[],
     ])
     await runs.append(caller, model, linked.map(pointOf), origins).catch((error: unknown) => {
       // A run can evaluate a model that its user cannot change, or that has been deleted.
-      if (!(error instanceof ProblemError) || !['not_found', 'forbidden', 'conflict'].includes(error.code))
-        throw error
+      if (!failedWith(error, 'not_found', 'forbidden', 'conflict')) throw error
     })
   }
 }

@@ -1,7 +1,7 @@
 // The model registry and serving. Apache Submarine's tags are our tag keys.
 import { Readable } from 'node:stream'
 import { z } from 'zod'
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { refPattern } from '../../../contract/kinds/define.ts'
 import {
   type Model,
@@ -91,7 +91,7 @@ const editVersion = async (context: Context, ref: VersionRef, patch: object) =>
 /** Read access is enough to serve a model. Its stage then stays as it is. */
 const markStage = (context: Context, { model: name, version }: ModelVersion, stage: string) =>
   editVersion(context, { name, version }, { stage }).catch((error: unknown) => {
-    if (!(error instanceof ProblemError) || error.code !== 'forbidden') throw error
+    if (!failedWith(error, 'forbidden')) throw error
   })
 
 const endpointOf = ({ actor }: Context, { model, version }: ModelVersion) =>

@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http'
 import { z } from 'zod'
-import { type Action, type Actor, limits, line, ProblemError } from '../../../contract/index.ts'
+import { type Action, type Actor, failedWith, limits, line, ProblemError } from '../../../contract/index.ts'
 import { type InputOf, type KindName, kinds } from '../../../contract/kinds/index.ts'
 import type { Services } from '../../api/index.ts'
 import { userOf } from '../../api/sessions/sessions.ts'
@@ -74,7 +74,7 @@ export async function put<K extends KindName>(
   try {
     return await services.resources(kind).put(actor, ref, input, { ifVersion })
   } catch (error) {
-    const exists = !ifVersion && error instanceof ProblemError && error.code === 'precondition_failed'
+    const exists = !ifVersion && failedWith(error, 'precondition_failed')
     throw exists ? new ProblemError('already_exists', `The ${kind} ${ref} already exists.`) : error
   }
 }

@@ -1,4 +1,4 @@
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
 import type { Cluster, NodeLiveness } from '../../cluster/cluster.ts'
 import type { Log } from '../../log.ts'
 import { type Command, system } from '../../state/commands.ts'
@@ -77,8 +77,7 @@ export class NodeWatch {
     try {
       await this.#options.cluster.propose(command, system)
     } catch (error) {
-      const late =
-        error instanceof ProblemError && ['stale_attempt', 'conflict', 'not_found'].includes(error.code)
+      const late = failedWith(error, 'stale_attempt', 'conflict', 'not_found')
       if (!late) throw error
     }
   }

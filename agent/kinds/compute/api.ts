@@ -1,4 +1,4 @@
-import type { Actor } from '../../../contract/index.ts'
+import { type Actor, invalidField } from '../../../contract/index.ts'
 import type { ComputeCheck, ComputeDefault } from '../../../contract/kinds/compute.ts'
 import { bearerTokenOf } from '../../api/access/actors.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
@@ -10,7 +10,6 @@ import { orphansAmong } from '../../node/remote/jobs.ts'
 import { computeName, type ComputeRow, isLocal } from '../../state/computes.ts'
 import type { Finding } from '../../submitters/interface.ts'
 import { credentialsOf } from '../../submitters/processes.ts'
-import { invalidField } from '../invalid-field.ts'
 import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import { userOf } from '../../api/data/sandboxes.ts'
 

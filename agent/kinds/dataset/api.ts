@@ -1,6 +1,13 @@
 import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import { type Actor, limits, permits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import {
+  type Actor,
+  invalidField,
+  limits,
+  permits,
+  ProblemError,
+  type TreeEntry,
+} from '../../../contract/index.ts'
 import { locationOf } from '../../../contract/data/url.ts'
 import {
   type DatasetFiles,
@@ -140,9 +147,7 @@ export class DatasetService extends ResourceService<'dataset'> {
     const { url, upload, from, storage, tags = before?.spec.tags ?? [] } = fields
     const given = [url, upload, from].filter(Boolean).length
     if (given > 1 || (!given && !before) || (storage && !url))
-      throw new ProblemError('invalid_request', undefined, {
-        errors: [{ pointer: '/url', message: 'expected one of url, upload and from' }],
-      })
+      throw invalidField('/url', 'expected one of url, upload and from')
     const location = url
       ? this.#onStorage(actor, url, storage)
       : from

@@ -1,7 +1,7 @@
 import {
   type Actor,
   type ExperimentSpec,
-  fieldErrors,
+  failedWith,
   permits,
   ProblemError,
 } from '../../../contract/index.ts'
@@ -18,6 +18,7 @@ import { authorize, authorizeOwn, ownTarget } from '../../api/access/authorize.t
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import type { PageQuery } from '../../api/paging.ts'
+import { checkPathParameter } from '../../api/path-parameter.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
 import { callerOf, confinedError, reaches } from '../../api/tracking/caller.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
@@ -118,9 +119,7 @@ export class ModelService {
   /** Points an alias to a version, or removes it if that is null. Returns the model's ID. */
   async alias(actor: Actor, model: string, alias: string, version: number | null): Promise<string> {
     const { id } = await findModel(this.#deps.cluster, actor, model, 'edit')
-    const { error } = ModelAlias.safeParse(alias)
-    if (error)
-      throw new ProblemError('invalid_request', undefined, { errors: fieldErrors(error, ['path', 'alias']) })
+    checkPathParameter(ModelAlias, alias, 'alias')
     await this.#deps.cluster.propose({ type: 'model.alias', id, alias, version }, actor)
     return id
   }
@@ -184,7 +183,7 @@ export async function withModels(
         throw missingData(`Model ${mount.model}`, 'Register its files again.')
       models.push({ ...mount, model: `${row.id}@${existing(row, version).version}` })
     } catch (error) {
-      if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error
+      if (!failedWith(error, 'not_found')) throw error
       const errors = [{ pointer: `/models/${at}`, message: `model ${mount.model} not found` }]
       throw new ProblemError('invalid_spec', error.message, { errors, hint: error.hint })
     }

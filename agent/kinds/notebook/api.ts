@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import { type Actor, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import { type Actor, failedWith, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { emptyNotebook } from '../../../contract/kinds/notebook.ts'
 import { isNotebookFile, notebookCommand, notebookFileOf } from '../../../contract/workload/notebook-job.ts'
@@ -72,7 +72,7 @@ export async function withNotebook(
     version,
     spec: stored,
   } = await readable(cluster, actor, spec.notebook).catch((error: unknown) => {
-    const isMissing = error instanceof ProblemError && error.code === 'not_found'
+    const isMissing = failedWith(error, 'not_found')
     throw isMissing ? new ProblemError('invalid_spec', error.message, { hint: error.hint }) : error
   })
   if (!stored.content) throw new ProblemError('invalid_spec', `Notebook ${id} is empty.`)

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { type Actor, invalidField, ProblemError } from '../../../contract/index.ts'
 import type {
   Delivery,
   NotificationSettings,
@@ -15,7 +15,6 @@ import type { Notice } from '../../state/rows/notifications.ts'
 import { settingsOf } from '../../state/rules/notifications.ts'
 import { resourceContext, smtpContext } from '../../state/sealed.ts'
 import type { ResourceRow } from '../../state/state.ts'
-import { invalidField } from '../invalid-field.ts'
 import { checkHost, sendEmail, sendWebhook, type Webhook } from './send.ts'
 
 export class NotificationService extends ResourceService<'notification'> {

@@ -1,11 +1,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Document } from '../../../contract/flows/document.ts'
-import { type Actor, ProblemError } from '../../../contract/index.ts'
+import { type Actor, invalidField, ProblemError } from '../../../contract/index.ts'
 import { scheduleLimits } from '../../../contract/kinds/schedule.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { ExperimentService } from '../../api/workloads/experiments.ts'
-import { invalidField } from '../invalid-field.ts'
 import { nextRun } from './cron.ts'
 import type { ScheduleStatus } from './state.ts'
 

@@ -1,6 +1,6 @@
 import { Cron } from 'croner'
+import { invalidField } from '../../../contract/index.ts'
 import type { Schedule } from '../../../contract/kinds/schedule.ts'
-import { invalidField } from '../invalid-field.ts'
 
 /** Returns the first tick after `now` (ms), or null if there is none. Throws ProblemError `invalid_request`. */
 export function nextRun(

@@ -1,4 +1,4 @@
-import { ProblemError, readMount } from '../../../contract/index.ts'
+import { invalidField, readMount } from '../../../contract/index.ts'
 import { faultOfServerUrl } from '../../../contract/data/url.ts'
 import { type StorageSpec, storageUrlExamples } from '../../../contract/kinds/storage.ts'
 import type { KindTable } from '../table.ts'
@@ -37,5 +37,4 @@ function faultOfUrl({ type, url }: StorageSpec): string | undefined {
   return path.test(new URL(url).pathname) && !/[?#;]/.test(url) ? undefined : expected
 }
 
-const invalid = (field: string, message: string) =>
-  new ProblemError('invalid_request', undefined, { errors: [{ pointer: `/${field}`, message }] })
+const invalid = (field: string, message: string) => invalidField(`/${field}`, message)

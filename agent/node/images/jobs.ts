@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import { ProblemError, type StoredReason } from '../../../contract/index.ts'
+import { failedWith, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { garbage, policyOf } from '../../state/images.ts'
@@ -130,7 +130,7 @@ export class ImageJobs {
       await this.#options.cluster.propose({ type: 'image.remove', digest }, { kind: 'system' })
     } catch (error) {
       // Wanted since it was looked at: it stays.
-      if (!(error instanceof ProblemError && ['conflict', 'not_found'].includes(error.code))) throw error
+      if (!failedWith(error, 'conflict', 'not_found')) throw error
     }
   }
 }

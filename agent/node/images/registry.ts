@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import type { Readable } from 'node:stream'
 import type { Logger } from 'pino'
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
 
 /** Serves the repositories under one name prefix. */
 export interface ImageSource {
@@ -177,7 +177,7 @@ export class LoopbackRegistry {
 
   #refuse(error: unknown, request: IncomingMessage, response: ServerResponse): void {
     const message = error instanceof Error ? error.message : String(error)
-    const isFirst = error instanceof ProblemError && error.code === 'unauthenticated'
+    const isFirst = failedWith(error, 'unauthenticated')
     if (!isFirst) this.#problem = { at: performance.now(), message }
     if (response.headersSent) return void response.destroy()
     const known = error instanceof ProblemError ? problemOf[error.code] : undefined

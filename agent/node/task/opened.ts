@@ -1,4 +1,4 @@
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith } from '../../../contract/index.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { StartFailure } from '../runtime.ts'
@@ -25,7 +25,7 @@ export const secretReader = (attempt: Attempt, context: RunnerContext): SecretRe
 })
 
 function refused(error: unknown): never {
-  if (error instanceof ProblemError && error.code === 'forbidden')
+  if (failedWith(error, 'forbidden'))
     throw new StartFailure('secret_refused', message('verbatim', { text: error.message }), error)
   throw error
 }

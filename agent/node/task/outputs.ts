@@ -1,7 +1,7 @@
 import { chmod, lchown, mkdir, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith } from '../../../contract/index.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import type { StoredTree } from '../../state/state.ts'
@@ -67,7 +67,7 @@ export async function collectOutputs(
   }
   return replicated(saved, attempt, context, signal).catch(async (error: unknown) => {
     // A blob was collected meanwhile. The files are still in the attempt's directory.
-    if (error instanceof ProblemError && error.code === 'not_found') await removeTree(staging)
+    if (failedWith(error, 'not_found')) await removeTree(staging)
     throw error
   })
 }

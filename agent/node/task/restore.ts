@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import { failedWith, ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { continuedFrom } from '../../state/rules/attempts.ts'
 import { withoutPrevious } from '../../state/rules/outputs.ts'
@@ -56,11 +56,9 @@ export async function fetchTree(
 }
 
 /** Whether waiting cannot help: the disk is full, or every node has answered that it lacks a blob. */
-export const isHopeless = (error: unknown): boolean =>
-  error instanceof ProblemError && ['disk_low', 'not_found'].includes(error.code)
+export const isHopeless = (error: unknown): boolean => failedWith(error, 'disk_low', 'not_found')
 
-export const isDiskLow = (error: unknown): error is ProblemError =>
-  error instanceof ProblemError && error.code === 'disk_low'
+export const isDiskLow = (error: unknown): error is ProblemError => failedWith(error, 'disk_low')
 
 /** Returns the failure for a disk that is too full for the outputs of an earlier `attempt`, or for the code if it is null. */
 export const noRoom = (attempt: number | null, cause: ProblemError): StartFailure =>

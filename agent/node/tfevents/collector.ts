@@ -1,4 +1,4 @@
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
 import { pause, unlessAborted } from '../../store/peer-io.ts'
 import { timeLimited } from '../../time-limit.ts'
@@ -64,7 +64,7 @@ export class ScalarCollector {
       } catch (err) {
         log.warn({ err }, 'failed to store the scalars of event files')
         // The disk may stay full until this attempt's directory is deleted.
-        if (err instanceof ProblemError && err.code === 'disk_low') break
+        if (failedWith(err, 'disk_low')) break
       }
     while (await pause(timing.retry, limited))
     await this.#note(

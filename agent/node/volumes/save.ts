@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith } from '../../../contract/index.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { storageOf } from '../../state/rules/storage.ts'
@@ -70,8 +70,7 @@ export async function saveVolume(
   return { tree: { ...saved.tree, holders }, warning }
 }
 
-const isUnavailable = (error: unknown) =>
-  error instanceof ProblemError && ['not_found', 'node_unreachable'].includes(error.code)
+const isUnavailable = (error: unknown) => failedWith(error, 'not_found', 'node_unreachable')
 
 /** Returns whether two trees are known to have the same names, modes and content. null is an empty tree. */
 export async function haveSameFiles(blobs: Blobs, a: StoredTree, b: StoredTree | null): Promise<boolean> {

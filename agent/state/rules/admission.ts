@@ -1,4 +1,4 @@
-import { formatDuration, priorityClasses, ProblemError } from '../../../contract/index.ts'
+import { formatDuration, invalidSpecField, priorityClasses, ProblemError } from '../../../contract/index.ts'
 import type { WorkloadSpec } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import type { NodeRow, State, TaskRow } from '../state.ts'
@@ -28,8 +28,7 @@ export function checkQueue(state: Pick<State, 'queues'>, spec: WorkloadSpec): vo
   )
 }
 
-const refusal = (pointer: string, message: string) =>
-  new ProblemError('invalid_spec', undefined, { errors: [{ pointer, message }] })
+const refusal = (pointer: string, message: string) => invalidSpecField(pointer, message)
 
 /** Throws ProblemError `conflict` if placing the tasks would exceed a quota. */
 export function checkQuota(tx: Transaction, workload: Workload, tasks: readonly TaskRow[]): void {

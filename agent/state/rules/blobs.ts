@@ -1,4 +1,4 @@
-import { ProblemError } from '../../../contract/index.ts'
+import { invalidSpecField, ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
 import { isReferenced } from '../references.ts'
 import type { BlobRow, State } from '../state.ts'
@@ -34,10 +34,11 @@ export function create(
 export function use(tx: Transaction, sha256: string): void {
   const row = tx.get('blobs', sha256)
   if (!row)
-    throw new ProblemError('invalid_spec', undefined, {
-      errors: [{ pointer: '/code/upload', message: 'no upload with this SHA-256 was found' }],
-      hint: 'Unused uploads are deleted after a day. Upload the code again.',
-    })
+    throw invalidSpecField(
+      '/code/upload',
+      'no upload with this SHA-256 was found',
+      'Unused uploads are deleted after a day. Upload the code again.',
+    )
   tx.put('blobs', sha256, { ...row, used_at: tx.at })
 }
 

@@ -1,5 +1,6 @@
 import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { memoize } from '../memoize.ts'
 import type { QuotaRow, State, TaskRow } from '../state.ts'
 import type { Workload } from '../workloads.ts'
 import { allocationsOf } from './allocations.ts'
@@ -14,11 +15,8 @@ export interface MonthUse {
 
 const monthOf = (now: number) => new Date(now).toISOString().slice(0, 7)
 
-const ledgers = new WeakMap<State['ledger'], Map<string, MonthUse>>()
-/** Of what ended, by month and subject. */
-function ledgerByMonth({ ledger }: Pick<State, 'ledger'>): Map<string, MonthUse> {
-  const known = ledgers.get(ledger)
-  if (known) return known
+/** Sums the usage of ended attempts by month and subject. */
+const ledgerByMonth = memoize((ledger: State['ledger']) => {
   const made = new Map<string, MonthUse>()
   for (const { day, owner, team, gpu_seconds, money } of ledger.values())
     for (const subject of subjectsOf({ owner, team })) {
@@ -26,13 +24,12 @@ function ledgerByMonth({ ledger }: Pick<State, 'ledger'>): Map<string, MonthUse>
       const before = made.get(key) ?? { gpu_hours: 0, money: 0 }
       made.set(key, { gpu_hours: before.gpu_hours + gpu_seconds / 3600, money: before.money + money })
     }
-  ledgers.set(ledger, made)
   return made
-}
+})
 
 /** Returns the usage of a subject in the calendar month (UTC) of `now`, including running tasks. */
 export function monthUseOf(state: State, subject: string, now: number): MonthUse {
-  const past = ledgerByMonth(state).get(`${monthOf(now)} ${subject}`) ?? noUse
+  const past = ledgerByMonth(state.ledger).get(`${monthOf(now)} ${subject}`) ?? noUse
   const running = runningThisMonth(state, subject, now)
   return { gpu_hours: past.gpu_hours + running.gpu_hours, money: past.money + running.money }
 }

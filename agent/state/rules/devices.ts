@@ -1,6 +1,7 @@
 import type { Gpu, Inventory } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
+import { memoize } from '../memoize.ts'
 import type { NodeRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { occupantsOf } from './allocations.ts'
@@ -43,18 +44,13 @@ function heldElsewhere(state: Tables, node: string, uuid: string): Refused | und
   return undefined
 }
 
-const owners = new WeakMap<State['nodes'], Map<string, NodeRow[]>>()
-
-/** Who has which device; asked for each node of one state when they are listed. */
-function ownersIn(nodes: State['nodes']): Map<string, NodeRow[]> {
-  const known = owners.get(nodes)
-  if (known) return known
+/** Maps each GPU's UUID to the nodes that own it. */
+const ownersIn = memoize((nodes: State['nodes']) => {
   const made = new Map<string, NodeRow[]>()
   for (const row of nodes.values())
     for (const uuid of row.gpus) made.set(uuid, [...(made.get(uuid) ?? []), row])
-  owners.set(nodes, made)
   return made
-}
+})
 
 /** Records an event for each device that became refused, faulty or healthy. */
 export function recordDeviceEvents(

@@ -7,6 +7,7 @@ import {
   limits,
   ProblemError,
 } from '../../../contract/index.ts'
+import { memoize } from '../memoize.ts'
 import { tasksOfSpec } from '../spec-tasks.ts'
 import type { WorkloadRow, State } from '../state.ts'
 
@@ -20,13 +21,8 @@ export interface Size {
 /** The archivist keeps this much of finished workloads in memory, over all users. */
 export const keptFinished = { tasks: 5000, bytes: 32 * 1024 ** 2 } as const
 
-const sizes = new WeakMap<object, number>()
-function bytesOf(value: object | undefined): number {
-  if (!value) return 0
-  const bytes = sizes.get(value) ?? jsonBytes(value)
-  sizes.set(value, bytes)
-  return bytes
-}
+const cachedBytes = memoize<object, number>(jsonBytes)
+const bytesOf = (value: object | undefined) => (value ? cachedBytes(value) : 0)
 
 /** Bytes of the parts of a workload that its user wrote. */
 export const bytesOfRow = ({

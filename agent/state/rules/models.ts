@@ -1,4 +1,10 @@
-import { formatBytes, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
+import {
+  formatBytes,
+  invalidField,
+  limits,
+  ProblemError,
+  type WorkloadSpec,
+} from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { jsonBytes } from '../../../contract/workload/spec.ts'
 import { checkUnused } from '../../kinds/model/state.ts'
@@ -107,9 +113,7 @@ export function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'
     (tag): tag is [string, string] => tag[1] !== null,
   )
   if (tags.length > limits.modelTags)
-    throw new ProblemError('invalid_request', undefined, {
-      errors: [{ pointer: '/tags', message: `expected at most ${limits.modelTags} tags in total` }],
-    })
+    throw invalidField('/tags', `expected at most ${limits.modelTags} tags in total`)
   const after = { ...before, description, stage, tags: Object.fromEntries(tags) }
   if (JSON.stringify(after) === JSON.stringify(before)) return
   save(tx, row, { versions: row.status.versions.map((one) => (one === before ? after : one)) })

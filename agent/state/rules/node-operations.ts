@@ -1,4 +1,4 @@
-import { mostLabels, ProblemError } from '../../../contract/index.ts'
+import { invalidField, mostLabels, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { Cordon, NodeRow } from '../state.ts'
@@ -73,11 +73,7 @@ export function label(tx: Transaction, { node: id, labels }: CommandOf<'node.lab
   }
   if (!changes.length) return
   if (next.size > mostLabels)
-    throw new ProblemError('invalid_request', undefined, {
-      errors: [
-        { pointer: '/labels', message: `expected at most ${mostLabels} labels in total, got ${next.size}` },
-      ],
-    })
+    throw invalidField('/labels', `expected at most ${mostLabels} labels in total, got ${next.size}`)
   tx.put('nodes', id, { ...node, labels: Object.fromEntries(next) })
   tx.event(
     'node.labelled',

@@ -1,5 +1,6 @@
 import {
   type ExperimentPatch,
+  invalidField,
   isFinal,
   mostTags,
   ProblemError,
@@ -158,11 +159,7 @@ function mergedTags(tags: Tags, patch: ExperimentPatch['tags']): Tags {
     if (value === null) merged.delete(key)
     else merged.set(key, value)
   if (merged.size > mostTags)
-    throw new ProblemError('invalid_request', undefined, {
-      errors: [
-        { pointer: '/tags', message: `expected at most ${mostTags} tags in total, got ${merged.size}` },
-      ],
-    })
+    throw invalidField('/tags', `expected at most ${mostTags} tags in total, got ${merged.size}`)
   return Object.fromEntries(merged)
 }
 

@@ -3,7 +3,7 @@ import { type BigIntStats, constants } from 'node:fs'
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
-import { ProblemError } from '../../../contract/index.ts'
+import { failedWith } from '../../../contract/index.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import { hasCode, readBlocks } from '../disk.ts'
 import type { Blobs, Space } from '../store.ts'
@@ -47,7 +47,7 @@ async function storeLarge(file: FileHandle, found: Found, options: CaptureOption
   const copy = async () => (await options.blobs.put(Readable.from(copyOf(file, found, options)))).sha256
   if (!options.mayBeOpen) return (await linkLarge(file, found, options)) ?? copy()
   return copy().catch(async (error: unknown) => {
-    const isDiskLow = error instanceof ProblemError && error.code === 'disk_low'
+    const isDiskLow = failedWith(error, 'disk_low')
     const linked = isDiskLow ? await linkLarge(file, found, options) : undefined
     if (linked === undefined) throw error
     return linked

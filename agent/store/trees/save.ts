@@ -1,4 +1,4 @@
-import { formatBytes, ProblemError } from '../../../contract/index.ts'
+import { failedWith, formatBytes } from '../../../contract/index.ts'
 import { largestPackedFile, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
@@ -191,8 +191,7 @@ class Pass {
     const step = this.#read(found).catch((error: unknown) => {
       this.#options.signal.throwIfAborted()
       this.#total -= growth
-      if (error instanceof ProblemError && error.code === 'disk_low')
-        return omit({ problem: `${size}, not enough disk space` })
+      if (failedWith(error, 'disk_low')) return omit({ problem: `${size}, not enough disk space` })
       return omit(error instanceof Changed ? 'changed' : reasonOf(error))
     })
     this.#queue(step)
