@@ -66,7 +66,7 @@ class Site {
   }
 
   download(id: string, directory: string): Promise<string> {
-    return this.cli(this.root, 'experiment', 'artifacts', id, '--download', directory)
+    return this.cli(this.root, 'experiment', 'download', id, '--to', directory)
   }
 }
 

@@ -165,7 +165,8 @@ describe('exit codes and output', () => {
     [['agent', 'set-peer', '--data', 'd', 'node-1'], 2],
     [['--help'], 0],
     [['help'], 0],
-    [['help', 'experiment', 'submit'], 0],
+    [['help', 'experiment', 'rm'], 0],
+    [['nodes', 'ls'], 0],
     [['help', 'nothing'], 2],
     [['--version'], 0],
   ])('%j exits with %i', async (args, code) => {
@@ -183,11 +184,8 @@ describe('exit codes and output', () => {
     [['can-i', 'experiment:creat'], "error: action 'experiment:creat': did you mean experiment:create?"],
     [['why', 'x'], '(Did you mean experiment why?)'],
     [['exp', 'list'], '(Did you mean experiment?)'],
-    [['squeue'], '(Did you mean experiment list?)'],
+    [['sbatch'], '(Did you mean experiment submit?)'],
     [['help', 'exp'], "error: unknown command 'exp'\n(Did you mean experiment?)"],
-    [['help', 'experiment', 'rm'], '(Did you mean experiment delete?)'],
-    [['node', 'ls'], '(Did you mean node list?)'],
-    [['team', 'create', 'vision'], '(Did you mean team set?)'],
     [['node', 'list', '-o', 'xml'], "error: --output 'xml': expected one of table"],
     [['run', '--mount', '/data:rw', '--', 'true'], 'such as /data:/data:rw'],
     [['can-i', 'secret:borrow'], 'expected one of secret:use, secret:read'],
@@ -264,18 +262,18 @@ describe('exit codes and output', () => {
 
   it('says that there are no files, and where they would come from', async () => {
     at.cluster.add(spec)
-    const waiting = await cli('experiment', 'artifacts', 'exp-1')
+    const waiting = await cli('experiment', 'files', 'exp-1')
     expect(waiting).toMatchObject({ code: 0, stdout: '' })
     expect(waiting.stderr).toContain('no artifacts yet')
     at.cluster.finish('exp-1', 'Succeeded')
-    expect((await cli('experiment', 'artifacts', 'exp-1')).stderr).toContain('$SUBMARINE_OUTPUT')
+    expect((await cli('experiment', 'files', 'exp-1')).stderr).toContain('$SUBMARINE_OUTPUT')
   })
 
   it('warns that the outputs of a running task may be incomplete', async () => {
     at.cluster.add(spec)
-    expect((await cli('experiment', 'artifacts', 'exp-1')).stderr).toContain('may be missing or out of date')
+    expect((await cli('experiment', 'files', 'exp-1')).stderr).toContain('may be missing or out of date')
     at.cluster.finish('exp-1', 'Succeeded')
-    expect((await cli('experiment', 'artifacts', 'exp-1')).stderr).not.toContain('may be missing')
+    expect((await cli('experiment', 'files', 'exp-1')).stderr).not.toContain('may be missing')
   })
 
   it('does not copy to or from a directory named ~', async () => {

@@ -5,26 +5,27 @@ import { fieldName, optionForField } from './field.ts'
 import { loadAgent } from './load-agent.ts'
 import { createProgram } from './program.ts'
 import type { Terminal } from './terminal.ts'
+import { withoutSynonyms } from './synonyms.ts'
 
 /** Runs one command, prints any error to the terminal, and returns the exit code. */
 export async function runCommand(terminal: Terminal, args: readonly string[]): Promise<number> {
   let verb: Command | undefined
   try {
-    await createProgram({ terminal, loadAgent }, manifest.version)
-      .hook('preAction', (_, called) => void (verb = called))
-      .parseAsync(args, { from: 'user' })
+    const program = createProgram({ terminal, loadAgent }, manifest.version)
+    program.hook('preAction', (_, called) => void (verb = called))
+    await program.parseAsync(withoutSynonyms(program, args), { from: 'user' })
     return exitCode.ok
   } catch (error) {
     // Commander has already printed its message. Help and version are not errors.
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.ok : exitCode.usage
     const nameOf = (field: string) => (verb ? optionForField(verb, field) : fieldName(field))
-    terminal.err(describeFailure(error, nameOf, verb && listerOf(verb)))
+    terminal.err(describeFailure(error, nameOf, verb && listCommandOf(verb)))
     return exitCodeOf(error)
   }
 }
 
-/** `experiment list` beside `experiment stop`. */
-function listerOf({ parent: group }: Command): string | undefined {
+/** Returns the `list` command of a command's group, if it has one. */
+function listCommandOf({ parent: group }: Command): string | undefined {
   const lists = group?.commands.some((command) => command.name() === 'list')
   return lists ? `submarine ${group?.name()} list` : undefined
 }

@@ -11,6 +11,7 @@ const otherNames: Readonly<Record<string, string>> = {
   'docker-image': 'image',
   starts_at: 'from',
   ends_at: 'to',
+  gpus: 'gpu',
   holders: 'for',
   secrets: 'secret',
   mounts: 'mount',

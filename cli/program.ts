@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { agentVerbs } from './verbs/agent.ts'
 import { apiKeyVerbs } from './verbs/api-key.ts'
 import { auditVerbs } from './verbs/audit.ts'
@@ -37,6 +37,8 @@ import { userVerbs } from './verbs/user.ts'
 import { demoVerb, runVerb } from './verbs/run.ts'
 import { usageVerbs } from './verbs/usage.ts'
 import type { Tool } from './tool.ts'
+import { findSubcommand } from './synonyms.ts'
+import type { KindName } from '../contract/kinds/index.ts'
 
 const help = `
 Examples:
@@ -68,6 +70,24 @@ Exit codes:
   130  Interrupted
   \`run\` and \`experiment submit --wait\` exit with the task's exit code.`
 
+type AddCommands = (program: Command, tool: Tool) => void
+
+/** The sections of the top-level help. A string stands for the command of that kind of resource. */
+const sections: Record<string, (AddCommands | KindName)[]> = {
+  'Get started': [loginVerbs, demoVerb],
+  'Run jobs': [runVerb, shortcutVerbs, cpVerb, sshVerb, portForwardVerb, experimentVerbs, 'notebook'],
+  Automate: [sweepVerb, 'template', 'schedule', 'notification'],
+  'Track results': [runsVerbs, 'project', tensorBoardVerb, envVerb],
+  'Serve models': [serveVerb, 'model', 'endpoint', apiKeyVerbs, runtimeVerbs],
+  Data: ['dataset', 'volume', 'storage', 'secret', mountVerbs, sqlVerb],
+  Software: ['environment', kernelVerbs, imageVerbs, registryVerbs],
+  'Your account': [accountVerbs, tokenVerbs],
+  Scheduling: [queueVerbs, quotaVerbs, reservationVerbs, usageVerbs, 'compute'],
+  'Users and security': [userVerbs, teamVerbs, identityProviderVerbs, kerberosVerbs, policyVerbs, auditVerbs],
+  Cluster: [nodeVerbs, clusterVerbs, upgradeVerbs, eventVerbs, agentVerbs, bundleVerbs],
+  Other: [completionVerb, helpVerb],
+}
+
 /** Builds the command tree, from which help and shell completion are generated. */
 export function createProgram(tool: Tool, version: string): Command {
   const program = new Command('submarine')
@@ -84,54 +104,13 @@ export function createProgram(tool: Tool, version: string): Command {
       outputError: (text, write) => write(rewordError(program, text)),
     })
     .addHelpText('after', help)
-  program.commandsGroup('Login commands:')
-  loginVerbs(program, tool)
-  accountVerbs(program, tool)
-  envVerb(program, tool)
-  program.commandsGroup('Workload commands:')
-  runVerb(program, tool)
-  sweepVerb(program, tool)
-  serveVerb(program, tool)
-  sqlVerb(program, tool)
-  shortcutVerbs(program, tool)
-  cpVerb(program, tool)
-  portForwardVerb(program, tool)
-  sshVerb(program, tool)
-  tensorBoardVerb(program, tool)
-  demoVerb(program, tool)
-  experimentVerbs(program, tool)
-  runsVerbs(program, tool)
-  imageVerbs(program, tool)
-  registryVerbs(program, tool)
-  runtimeVerbs(program, tool)
-  kernelVerbs(program, tool)
-  policyVerbs(program, tool)
-  mountVerbs(program, tool)
-  kerberosVerbs(program, tool)
-  resourceVerbs(program, tool)
-  program.commandsGroup('Scheduling commands:')
-  queueVerbs(program, tool)
-  quotaVerbs(program, tool)
-  reservationVerbs(program, tool)
-  usageVerbs(program, tool)
-  program.commandsGroup('Access commands:')
-  userVerbs(program, tool)
-  teamVerbs(program, tool)
-  tokenVerbs(program, tool)
-  apiKeyVerbs(program, tool)
-  identityProviderVerbs(program, tool)
-  program.commandsGroup('Cluster commands:')
-  nodeVerbs(program, tool)
-  clusterVerbs(program, tool)
-  upgradeVerbs(program, tool)
-  eventVerbs(program, tool)
-  auditVerbs(program, tool)
-  agentVerbs(program, tool)
-  bundleVerbs(program, tool)
-  program.commandsGroup('Other commands:')
-  completionVerb(program, tool)
-  helpVerb(program)
-  addHelpHints(program, program.name())
+  for (const [title, entries] of Object.entries(sections)) {
+    program.commandsGroup(`${title}:`)
+    for (const entry of entries)
+      if (typeof entry === 'string') resourceVerbs(program, tool, entry)
+      else entry(program, tool)
+  }
+  applyConventions(program, program.name())
   return program
 }
 
@@ -139,41 +118,14 @@ export function createProgram(tool: Tool, version: string): Command {
 function rewordError(program: Command, text: string): string {
   const [, word] = /^error: unknown command '(.*?)'/.exec(text) ?? []
   const [first, second] = program.args
-  const group = program.commands.find((command) => command.name() === (first === 'help' ? second : first))
-  const meant = word && (group ? findSubcommand(group, word) : suggestCommand(program, word))
+  const isFirstWord = word === (first === 'help' ? second : first)
+  const meant = word && isFirstWord && suggestCommand(program, word)
   if (meant) return `error: unknown command '${word}'\n(Did you mean ${meant}?)\n`
   return text
     .replace(/^(error: unknown option '--json')\n/, '$1\n(Did you mean -o json?)\n')
     .replace(/^error: command-argument value '(.*)' is invalid for argument '(.*?)'\./s, "error: $2 '$1':")
     .replace(/^error: option '(?:-\w, )?(--[\w-]+).*?' argument '(.*)' is invalid\./s, "error: $1 '$2':")
     .replace("': Allowed choices are ", "': expected one of ")
-}
-
-/** Maps command names from Docker, Slurm and other tools to ours. */
-const synonyms: Readonly<Record<string, readonly string[]>> = {
-  ls: ['list'],
-  ps: ['list'],
-  squeue: ['list'],
-  show: ['get'],
-  inspect: ['get'],
-  describe: ['get'],
-  rm: ['delete', 'remove', 'revoke'],
-  remove: ['delete'],
-  delete: ['remove', 'revoke'],
-  kill: ['stop'],
-  cancel: ['stop'],
-  scancel: ['stop'],
-  sbatch: ['submit'],
-  create: ['set'],
-  add: ['create', 'set'],
-  update: ['edit', 'set'],
-}
-
-/** Finds the subcommand that a word stands for: `team create` means `team set`. */
-function findSubcommand(group: Command, word: string): string | undefined {
-  const names = group.commands.map((command) => command.name())
-  const verb = [word, ...(synonyms[word] ?? [])].find((name) => names.includes(name))
-  return verb && `${group.name()} ${verb}`
 }
 
 /**
@@ -183,13 +135,20 @@ function findSubcommand(group: Command, word: string): string | undefined {
 function suggestCommand({ commands }: Command, word: string): string | undefined {
   const begun = commands.filter((command) => word.length > 2 && command.name().startsWith(word))
   if (begun.length === 1) return begun[0]?.name()
-  const verbs = commands.flatMap((command) => findSubcommand(command, word) ?? [])
+  const verbs = commands.flatMap((group) => {
+    const verb = findSubcommand(group, word)
+    return verb ? `${group.name()} ${verb.name()}` : []
+  })
   return verbs.find((verb) => verb.startsWith('experiment ')) ?? verbs[0]
 }
 
 /** Marks required options in the help, and makes every usage error point to the command's help page. */
-function addHelpHints(command: Command, name: string): void {
+function applyConventions(command: Command, name: string): void {
   command.showHelpAfterError(`hint: See \`${name} --help\`.`)
   for (const option of command.options) if (option.mandatory) option.description += ' (required)'
-  for (const below of command.commands) addHelpHints(below, `${name} ${below.name()}`)
+  const has = (flag: string) => command.options.some(({ long }) => long === flag)
+  // Accept the flag that names the default, so that users need not remember which commands wait.
+  if (has('--detach')) command.addOption(new Option('--wait').conflicts('detach').hideHelp())
+  else if (has('--wait')) command.addOption(new Option('-d, --detach').conflicts('wait').hideHelp())
+  for (const below of command.commands) applyConventions(below, `${name} ${below.name()}`)
 }

@@ -4,6 +4,8 @@ import { Exit, exitCode, UsageError } from './failure.ts'
 import { sanitize } from './output/sanitize.ts'
 import type { Terminal } from './terminal.ts'
 
+export const yesOption = ['-y, --yes', 'Do not ask for confirmation'] as const
+
 /** Reads the first line of stdin. Throws UsageError if stdin is empty. */
 export const readLine = async (terminal: Terminal): Promise<string> => (await readLines(terminal, 1))[0]
 

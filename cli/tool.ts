@@ -48,7 +48,6 @@ interface Following {
   readonly wait?: boolean
   readonly waitTimeout?: number
   readonly follow?: boolean
-  readonly watch?: boolean
 }
 const followPatienceMs = 5 * 60_000
 
@@ -58,7 +57,7 @@ export async function connected<T>(
   options: Pick<CommonOptions, 'context' | 'local'> & Following,
   job: (connection: Connection) => Promise<T>,
 ): Promise<T> {
-  const follows = options.wait || options.waitTimeout !== undefined || options.follow || options.watch
+  const follows = options.wait || options.waitTimeout !== undefined || options.follow
   const connection = await openConnection(
     tool.terminal,
     options.context,

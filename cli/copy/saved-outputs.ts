@@ -31,7 +31,7 @@ export async function copySavedOutputs(
       'not_found',
       `${source.path} not found in the saved outputs of ${experiment.id}.`,
       {
-        hint: `Only files that a task writes to /output or /code are saved. See \`submarine experiment artifacts ${experiment.id}\`. For an earlier run with the same name, use its ID from \`submarine ps -a\`.`,
+        hint: `Only files that a task writes to /output or /code are saved. See \`submarine experiment files ${experiment.id}\`. For an earlier run with the same name, use its ID from \`submarine ps -a\`.`,
       },
     )
   await downloadOutputs(terminal, connection, {

@@ -51,7 +51,7 @@ export const computeCommand: KindCommand<'compute'> = {
     setOptions(
       verb(
         group,
-        'update',
+        'edit',
         'Update a compute cluster (admins only)\n\nOptions that you omit stay as they are.',
       ),
     ).action((compute: string, options: SetOptions) =>
@@ -66,7 +66,6 @@ export const computeCommand: KindCommand<'compute'> = {
       }),
     )
     readVerb(group, 'get', 'Show a compute cluster')
-      .alias('show')
       .argument(...nameArgument)
       .action((compute: string, options: CommonOptions) =>
         connected(tool, options, async ({ client }) => {
@@ -78,7 +77,7 @@ export const computeCommand: KindCommand<'compute'> = {
         }),
       )
     checkVerb(group, tool)
-    useVerb(group, tool)
+    defaultVerb(group, tool)
   },
 }
 
@@ -176,8 +175,8 @@ function checkVerb(group: Command, tool: Tool): void {
     )
 }
 
-function useVerb(group: Command, tool: Tool): void {
-  verb(group, 'use', 'Show or set your default compute cluster')
+function defaultVerb(group: Command, tool: Tool): void {
+  verb(group, 'default', 'Show or set your default compute cluster')
     .argument('[name]', 'Name of the compute cluster, or "local"')
     .action((cluster: string | undefined, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {

@@ -67,7 +67,7 @@ export const datasetCommand: KindCommand<'dataset'> = {
       .addOption(location('--from <experiment[/path]>', "Copy an experiment's outputs", 'from'))
       .option('--storage <name>', 'The storage that the URL is on, if several match')
       .option('--tag <text>', 'Set a tag (repeatable)', repeated)
-      .option('--team <team>', 'Let the members of a team use the new dataset')
+      .option('--team <name>', 'Let the members of a team use the new dataset')
       .option('--description <text>', 'Description')
       .addHelpText('after', examples)
       .action((dataset: string, options: SetOptions) =>

@@ -22,6 +22,7 @@ import { orInterrupt } from '../verbs/follow.ts'
 import { settingsVerb } from '../verbs/kernel.ts'
 import { definedFields } from '../verbs/partial-update.ts'
 import type { KindCommand } from './kind-command.ts'
+import { yesOption } from '../prompt.ts'
 
 type DefinitionOptions = Partial<
   Record<'file' | 'image' | 'vmImage' | 'cuda' | 'driver' | 'description', string>
@@ -54,7 +55,7 @@ const definitionOptions = (command: Command) =>
     .argument('[name]', 'Name of the environment (default: the name in the file or preset)')
     .option('--image <image>', 'Container image, such as python:3.12')
     .option(
-      '-f, --file <path>',
+      '-f, --file <file>',
       'Environment file, conda environment.yml, pyproject.toml or requirements.txt',
     )
     .addOption(
@@ -95,7 +96,7 @@ function requireImage({ 'docker-image': image }: Definition): string {
 function setVerb(group: Command, tool: Tool, show: Show): void {
   definitionOptions(verb(group, 'set', 'Create an environment, or add a new version of it'))
     .option('--no-kernel', 'Remove the packages')
-    .option('--team <team>', 'Let the members of a team use the new environment')
+    .option('--team <name>', 'Let the members of a team use the new environment')
     .action(
       (
         given: string | undefined,
@@ -202,7 +203,7 @@ function packVerbs(group: Command, tool: Tool, show: Show): void {
     .argument('<file>', 'File from `submarine environment pack`')
     .option('--name <name>', 'Name of the environment (default: the name in the pack)')
     .option('--no-build', 'Build the kernel at its first use instead of now')
-    .option('--yes', 'Skip the confirmation prompt')
+    .option(...yesOption)
     .action((file: string, options: CommonOptions & { name?: string; build: boolean; yes?: boolean }) =>
       connected(tool, { ...options, wait: true }, async (connection) => {
         const imported = await (
@@ -218,14 +219,14 @@ function defaultVerb(group: Command, tool: Tool): void {
   verb(group, 'default', 'Show or set the environment for experiments that do not specify an image')
     .argument('[name]', 'Environment to use by default (NAME or OWNER/NAME)')
     .option(
-      '--cluster',
+      '--all-users',
       "Set the cluster's default instead of your own; all users can then see it (admins only)",
     )
     .option('--unset', 'Remove the default')
-    .action((name: string | undefined, options: CommonOptions & { cluster?: boolean; unset?: boolean }) => {
+    .action((name: string | undefined, options: CommonOptions & { allUsers?: boolean; unset?: boolean }) => {
       if (name !== undefined && options.unset)
         throw new UsageError('A name and --unset cannot be used together.')
-      const route = options.cluster ? 'environmentDefaults.set_cluster' : 'environmentDefaults.set_user'
+      const route = options.allUsers ? 'environmentDefaults.set_cluster' : 'environmentDefaults.set_user'
       return connected(tool, options, async ({ client }) => {
         const defaults = await (name === undefined && !options.unset
           ? client.call('environmentDefaults.get', {})

@@ -15,16 +15,16 @@ import { print } from '../output/print.ts'
 import { sanitize } from '../output/sanitize.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
-import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { oneOf, repeated, tagOption } from '../verbs/options.ts'
 import { collect } from '../verbs/pages.ts'
 import type { KindCommand } from './kind-command.ts'
 import { registerModel } from './register-model.ts'
 import { downloadTo, fileColumns, trimmed } from './tree-files.ts'
+import { deleteVerb } from '../verbs/standard.ts'
 
 const nameArgument = ['<name>', 'Name of the model (NAME or OWNER/NAME)'] as const
-const versionArgument = ['<model>', 'NAME, NAME@VERSION or NAME@ALIAS'] as const
+const versionArgument = ['<name>', 'NAME, NAME@VERSION or NAME@ALIAS'] as const
 
 interface EditOptions extends CommonOptions {
   description?: string
@@ -56,7 +56,14 @@ export const modelCommand: KindCommand<'model'> = {
     aliasVerb(group, tool)
     editVerb(group, tool, show)
     fileVerbs(group, tool)
-    deleteVerb(group, tool)
+    deleteVerb(group, tool, {
+      names: 'NAME or NAME@VERSION',
+      note: 'A name without @VERSION deletes all versions. This cannot be undone.',
+      remove: (client, ref) =>
+        client.call(ref.includes('@') ? 'models.delete_version' : 'models.delete', {
+          params: splitModelRef(ref),
+        }),
+    })
   },
 }
 
@@ -134,7 +141,7 @@ function registerVerb(group: Command, tool: Tool): void {
       'EXPERIMENT[/PATH], runs:/RUN/PATH, ./FILE, ./DIRECTORY or hf://ORG/REPO',
     )
     .option('--alias <alias>', 'Point an alias to the version (repeatable)', repeated)
-    .option('--team <team>', 'Let the members of a team use the new model')
+    .option('--team <name>', 'Let the members of a team use the new model')
   editOptions(command).action(
     (name: string, options: EditOptions & { from: string; alias?: string[]; team?: string }) =>
       connected(tool, options, async (connection) => {
@@ -267,23 +274,6 @@ function fileVerbs(group: Command, tool: Tool): void {
         await downloadTo(tool, options, what, () =>
           client.raw('models.download', { params, query: { path } }),
         )
-      }),
-    )
-}
-
-function deleteVerb(group: Command, tool: Tool): void {
-  verb(group, 'delete', 'Delete a model with all its versions (NAME), or one version (NAME@VERSION)')
-    .argument('<model>', 'NAME or NAME@VERSION')
-    .option('--yes', 'Skip the confirmation prompt')
-    .action((ref: string, options: CommonOptions & { yes?: boolean }) =>
-      connected(tool, options, async ({ client }) => {
-        const isVersion = ref.includes('@')
-        const what = `model ${plain(ref)}${isVersion ? '' : ' with all its versions'}`
-        await confirmIfInteractive(tool.terminal, `Delete the ${what}? This cannot be undone.`, options.yes)
-        await client.call(isVersion ? 'models.delete_version' : 'models.delete', {
-          params: splitModelRef(ref),
-        })
-        print(tool.terminal, options.output, { model: ref, deleted: true }, () => `Deleted ${what}.\n`)
       }),
     )
 }

@@ -13,7 +13,7 @@ export const projectCommand: KindCommand<'project'> = {
   addVerbs(group, tool, show) {
     verb(group, 'set', 'Create or update a project')
       .argument('<name>', 'Name of the project (NAME or OWNER/NAME)')
-      .option('--team <team>', 'Let the members of a team read and log runs in the new project')
+      .option('--team <name>', 'Let the members of a team read and log runs in the new project')
       .option('--description <text>', 'Description')
       .option('--archived', 'Accept no new runs')
       .option('--no-archived', 'Accept new runs again')

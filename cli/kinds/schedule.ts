@@ -45,7 +45,7 @@ export const scheduleCommand: KindCommand<'schedule'> = {
     )
       .argument(...nameArgument)
       .option('-f, --file <file>', 'Spec, pipeline, sweep or template call to submit')
-      .option('--code <directory>', 'Upload a directory as the code of every run')
+      .option('--code <dir>', 'Upload a directory as the code of every run')
       .option('--force-upload', 'Upload the directory even if it is very large')
       .option('--cron <expression>', 'Times to run, such as "0 2 * * *" or @daily')
       .option('--time-zone <zone>', 'Time zone, such as Europe/Berlin (default: UTC)')

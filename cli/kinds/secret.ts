@@ -52,7 +52,7 @@ export const secretCommand: KindCommand<'secret'> = {
         '--known-hosts <file>',
         'SSH host keys of that server (default: from your own known_hosts file)',
       )
-      .option('--team <team>', 'Let the members of a team use the new secret')
+      .option('--team <name>', 'Let the members of a team use the new secret')
       .option('--description <text>', 'Description')
       .action(async (secret: string, options: SetOptions) => {
         const { principal, url, team, description } = options

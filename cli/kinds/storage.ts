@@ -57,7 +57,7 @@ export const storageCommand: KindCommand<'storage'> = {
       .option('--bucket <name>', 'Use the storage only for this bucket or container (repeatable)', repeated)
       .option('--filesystem <url>', 'Default file system of Hadoop clients, such as hdfs://namenode:8020')
       .option('--ca <file>', "Certificate of the server's CA")
-      .option('--team <team>', 'Let the members of a team use the new storage')
+      .option('--team <name>', 'Let the members of a team use the new storage')
       .option('--description <text>', 'Description')
       .addHelpText('after', `\nURLs:${urls}`)
       .action((storage: string, options: SetOptions) =>
@@ -134,11 +134,11 @@ function outputsVerb(group: Command, tool: Tool): void {
   verb(group, 'outputs', 'Show or set where the logs and outputs of ended jobs are stored (admins only)')
     .argument('[url]', 'Directory to move them to, such as s3://BUCKET/outputs')
     .option('--storage <name>', 'Use this storage, if the URL matches several')
-    .option('--nodes', "Leave new ones on the nodes' disks; those that were moved stay readable")
-    .action((url: string | undefined, options: CommonOptions & { storage?: string; nodes?: boolean }) =>
+    .option('--unset', "Leave new ones on the nodes' disks; those that were moved stay readable")
+    .action((url: string | undefined, options: CommonOptions & { storage?: string; unset?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        if (url && options.nodes) throw new UsageError('Give either a URL or --nodes.')
-        const now = await (url || options.nodes
+        if (url && options.unset) throw new UsageError('Give either a URL or --unset.')
+        const now = await (url || options.unset
           ? client.call('outputStorage.set', { body: { url: url ?? null, storage: options.storage } })
           : client.call('outputStorage.get', {}))
         print(tool.terminal, options.output, now, () => text(now))

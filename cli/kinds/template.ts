@@ -16,9 +16,9 @@ import { ifMissing } from '../serving/sources.ts'
 import { parseSpecText, textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { withDownloads } from '../verbs/data-options.ts'
-import { collect } from '../verbs/pages.ts'
 import { follow, type RunOptions, runOptions, specOf } from '../verbs/run.ts'
 import type { KindCommand } from './kind-command.ts'
+import { listAll } from '../verbs/pages.ts'
 
 const nameHelp = 'Name of the template (NAME, OWNER/NAME or NAME@VERSION)'
 const summary: Column<BuiltinTemplate> = {
@@ -64,7 +64,7 @@ export const templateCommand: KindCommand<'template'> = {
         ),
       )
       .option('--code <dir>', "Upload this directory as the template's code")
-      .option('--team <team>', 'Let the members of a team run the new template')
+      .option('--team <name>', 'Let the members of a team run the new template')
       .action((name: string, options: SetOptions) => set(tool, name, options, show))
     readVerbs(group, tool)
   },
@@ -74,9 +74,7 @@ function readVerbs(group: Command, tool: Tool): void {
   const { terminal } = tool
   readVerb(group, 'list', 'List templates, including the built-in ones').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
-      const stored = await collect((query) =>
-        client.call('templates.list', { query: { ...query, ...consistencyOf(options) } }),
-      )
+      const stored = await listAll(client, 'templates.list', options)
       const items = [...stored.items, ...(await client.call('templates.builtin', {})).items]
       print(terminal, options.output, { items }, () =>
         table<BuiltinTemplate>([{ title: 'NAME', cell: ({ id }) => plain(id) }, summary], items),

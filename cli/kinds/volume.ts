@@ -6,7 +6,7 @@ import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
-import { confirmIfInteractive } from '../prompt.ts'
+import { confirmIfInteractive, yesOption } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { bytesOption, integerOption, repeated } from '../verbs/options.ts'
 import { collect } from '../verbs/pages.ts'
@@ -139,7 +139,7 @@ function conflictVerbs(group: Command, tool: Tool): void {
   verb(group, 'delete-conflict', 'Delete a conflict copy')
     .argument(...volumeArgument)
     .argument('<id>', 'ID of the conflict copy', conflictId)
-    .option('--yes', 'Skip the confirmation prompt')
+    .option(...yesOption)
     .action((volume: string, id: number, options: CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const what = `conflict copy ${id} of volume ${plain(volume)}`

@@ -22,8 +22,8 @@ const agent = (index: number) => at.cluster.agents[index] ?? expect.unreachable(
 const fetches = (index: number) =>
   agent(index).requests.filter(({ id }) => /artifact(_batch)?$|archive$/.test(id))
 const artifacts = (...args: string[]) =>
-  runCli(['experiment', 'artifacts', 'exp-1', ...args], { env: at.env, cwd: at.folder })
-const download = (...args: string[]) => artifacts(...args, '--download', 'results')
+  runCli(['experiment', 'download', 'exp-1', ...args], { env: at.env, cwd: at.folder })
+const download = (...args: string[]) => artifacts(...args, '--to', 'results')
 
 function output(name: string, content: Buffer | string, more: Partial<Artifact> = {}): void {
   const data = Buffer.from(content)
@@ -154,10 +154,10 @@ describe('downloading outputs', () => {
 
   it('says where no directory can be created', async () => {
     output('a', 'a')
-    expect((await artifacts('--download', '/proc/none/such')).stderr).toContain(
+    expect((await artifacts('--to', '/proc/none/such')).stderr).toContain(
       'Cannot create directory /proc/none',
     )
-    expect((await artifacts('--download', 'config.json')).stderr).toContain('is not a directory')
+    expect((await artifacts('--to', 'config.json')).stderr).toContain('is not a directory')
   })
 })
 

@@ -210,7 +210,7 @@ class Download {
     const lines = [...this.#failures].slice(0, mostNamed).map(([at, why]) => `  ${plain(`${at}: ${why}`)}`)
     const heading = `error: ${counted(this.#failures.size, 'path')} could not be saved:`
     const hint =
-      'hint: Download to an empty directory, or use `submarine experiment artifacts --archive FILE`.'
+      'hint: Download to an empty directory, or use `submarine experiment download --archive FILE`.'
     throw new Exit(exitCode.failure, [heading, ...lines, hint].join('\n'))
   }
 }

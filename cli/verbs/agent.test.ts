@@ -90,14 +90,14 @@ describe('submarine agent', () => {
     })
   })
 
-  it('knows a restart, a creation and a joining by little', async () => {
+  it('has defaults for restarting, creating and joining', async () => {
     const plain = { data: '/d', docker: true, processRuntime: false, logLevel: 'info' }
     expect((await run('start', '--data', '/d')).start).toEqual(plain)
-    expect((await run('init', '--data', '/d')).start).toEqual({
+    expect((await run('start', '--create', '--data', '/d')).start).toEqual({
       ...plain,
       create: { clusterName: 'submarine' },
     })
-    expect((await run('join', 'TOKEN', '--data', '/d', '--no-docker')).start).toEqual({
+    expect((await run('start', '--join', 'TOKEN', '--data', '/d', '--no-docker')).start).toEqual({
       ...plain,
       join: 'TOKEN',
       docker: false,

@@ -47,12 +47,6 @@ export function agentVerbs(program: Command, tool: Tool): void {
     .option('--create', 'Create a cluster with this host as its first node')
     .option('--join <token>', 'Join a cluster with a join token from `submarine cluster token`')
     .action((options: StartOptions) => start(tool, options))
-  startOptions(agent.command('init'))
-    .description('Create a cluster and start its first agent (same as start --create)')
-    .action((options: StartOptions) => start(tool, { ...options, create: true }))
-  startOptions(agent.command('join').argument('<token>', 'Join token from `submarine cluster token`'))
-    .description('Join a cluster and start the agent (same as start --join)')
-    .action((token: string, options: StartOptions) => start(tool, { ...options, join: token }))
   agent
     .command('set-peer')
     .argument('<peers...>', 'New addresses as NODE=HOST:PORT, such as node-2=10.0.0.7:7460')
@@ -111,7 +105,7 @@ function startOptions(command: Command): Command {
       'Treat a GPU as busy when an external process uses at least this much of its memory (default: 300Mi)',
       bytesOption,
     )
-    .option('--submitter-dir <directory>', 'Load submitter plug-ins from this directory')
+    .option('--submitter-dir <dir>', 'Load submitter plug-ins from this directory')
     .option('--trust-compute-credentials', 'Let a kubeconfig run programs and read files on this host')
     .option('--default-image <image>', 'Image for tasks that do not specify one')
     .option('--docker-socket <path>', 'Path of the Docker Engine socket (default: /var/run/docker.sock)')

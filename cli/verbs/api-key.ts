@@ -3,12 +3,13 @@ import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { MadeToken, Token } from '../../contract/cluster/users.ts'
 import { print } from '../output/print.ts'
-import { plain, table } from '../output/table.ts'
+import { table } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { integerOption } from './options.ts'
 import { collect } from './pages.ts'
 import { printNewToken, tokenColumns } from './token.ts'
+import { deleteVerb } from './standard.ts'
 
 const scopes = ['endpoint:call']
 const retainedTokens = 20
@@ -47,7 +48,7 @@ export function apiKeyVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
   const key = program.command('api-key').description('Manage API keys, which can only call endpoints')
   verb(key, 'create <name>', 'Create an API key\n\nThe key is shown only once.')
-    .option('--days <number>', 'Number of days until the key expires (default: 90)', integerOption(1, 3660))
+    .option('--days <n>', 'Number of days until the key expires (default: 90)', integerOption(1, 3660))
     .action((name: string, { days, ...options }: CommonOptions & { days?: number }) =>
       connected(tool, options, async ({ client }) => {
         const body = { name, scopes, ...(days ? { days } : {}) }
@@ -62,15 +63,15 @@ export function apiKeyVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, page, () => table(columns, page.items))
       }),
     )
-  verb(key, 'revoke <key>', 'Revoke an API key').action((ref: string, options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
+  deleteVerb(key, tool, {
+    noun: 'API key',
+    names: 'Names or IDs of the keys',
+    remove: async (client, ref) => {
       const named = (await listKeys(client)).items.filter(({ name }) => name === ref)
       const hint = 'Use an ID from `submarine api-key list`.'
       if (named.length > 1) throw new ProblemError('conflict', `Several API keys are named ${ref}.`, { hint })
-      const id = named[0]?.id ?? ref
-      await client.call('tokens.delete', { params: { token: id } })
-      print(terminal, options.output, { token: id, deleted: true }, () => `${plain(id)} revoked\n`)
-    }),
-  )
-  describeArguments(key, { name: 'Name that identifies the key', key: 'Name or ID of the key' })
+      await client.call('tokens.delete', { params: { token: named[0]?.id ?? ref } })
+    },
+  })
+  describeArguments(key, { name: 'Name that identifies the key' })
 }

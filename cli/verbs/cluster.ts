@@ -10,12 +10,11 @@ import { formatFingerprint } from '../connection/trust.ts'
 import { clusterDetails, eventLine, nodeDetails, nodeTable } from '../output/describe.ts'
 import { print, printItem } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
-import { requireConfirmation, confirm } from '../prompt.ts'
+import { requireConfirmation, confirm, yesOption } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { watchEvents } from '../connection/watch.ts'
 import { learnMembers } from '../connection/open.ts'
 import { describeArguments } from './help.ts'
-import { collect } from './pages.ts'
 import { integerOption } from './options.ts'
 import { nodeLogVerb } from './node-log.ts'
 import { loadVerb, nodeOperationVerbs } from './node-operations.ts'
@@ -25,6 +24,8 @@ import { monitoringVerbs } from './monitoring.ts'
 import { publicAccessVerb } from './public-access.ts'
 import { recoveryVerbs } from './recovery.ts'
 import { dataSafetyText } from '../output/replication.ts'
+import { listVerb } from './standard.ts'
+import { listAll } from './pages.ts'
 
 export function clusterVerbs(program: Command, tool: Tool): void {
   const cluster = program.command('cluster').description('Create and manage the cluster')
@@ -90,14 +91,8 @@ export function clusterVerbs(program: Command, tool: Tool): void {
 
 export function nodeVerbs(program: Command, tool: Tool): void {
   const node = program.command('node').description('Manage nodes')
-  readVerb(node, 'list', 'List nodes with their allocated resources and load').action(
-    (options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const page = await collect((query) =>
-          client.call('nodes.list', { query: { ...query, ...consistencyOf(options) } }),
-        )
-        print(tool.terminal, options.output, page, () => nodeTable(tool.terminal, page.items))
-      }),
+  listVerb(node, tool, 'List nodes with their allocated resources and load', 'nodes.list', (page) =>
+    nodeTable(tool.terminal, page.items),
   )
   readVerb(node, 'get <name>', 'Show details of a node').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
@@ -118,7 +113,7 @@ export function nodeVerbs(program: Command, tool: Tool): void {
       '--force',
       'Remove the node even if it has running tasks (they fail), holds the only replica of any data, or is reserved',
     )
-    .option('--yes', 'Skip the confirmation prompt')
+    .option(...yesOption)
     .action((name: string, options: CommonOptions & { force?: boolean; yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         // Look the node up first: after a lost response, a retry would no longer find it.
@@ -151,9 +146,7 @@ export function nodeVerbs(program: Command, tool: Tool): void {
 
 /** Returns a node's current and future reservations, or none if the token may not list them. */
 async function reservationsOn(client: Client, node: string, options: CommonOptions): Promise<Reservation[]> {
-  const all = await collect((query) =>
-    client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } }),
-  ).catch(() => undefined)
+  const all = await listAll(client, 'reservations.list', options).catch(() => undefined)
   return (
     all?.items.filter(({ nodes, ends_at }) => nodes.includes(node) && Date.parse(ends_at) > Date.now()) ?? []
   )
@@ -197,21 +190,16 @@ const rotateKeysAdvice = (name: string) =>
 export function eventVerbs(program: Command, tool: Tool): void {
   const event = program.command('event').description('View cluster events')
   readVerb(event, 'list', 'List recent cluster events, oldest first')
-    .option('-w, --watch', 'Keep printing new events')
+    .option('-f, --follow', 'Keep printing new events')
     .option('--limit <n>', 'Maximum number of recent events', integerOption(1, 10_000), 50)
     .option('--search <words>', 'Filter by words, such as "gpu-2 unreachable" or node.drained')
-    .action((options: CommonOptions & { watch?: boolean; limit: number; search?: string }) =>
+    .action((options: CommonOptions & { follow?: boolean; limit: number; search?: string }) =>
       connected(tool, options, async (connection) => {
         const { client } = connection
         const { terminal } = tool
-        const sought = options.search === undefined ? {} : { search: options.search }
-        const page = await collect(
-          (query) =>
-            client.call('events.list', { query: { ...query, ...consistencyOf(options), ...sought } }),
-          options.limit,
-        )
+        const page = await listAll(client, 'events.list', options, { search: options.search })
         const items = page.items.toReversed()
-        if (!options.watch)
+        if (!options.follow)
           return print(terminal, options.output, { ...page, items }, () => items.map(eventLine).join(''))
         await learnMembers(connection)
         const show = (item: (typeof items)[number]) =>

@@ -16,7 +16,7 @@ const longest = 40
 /** Adds `experiment compare`. */
 export function compareVerb(experiment: Command, tool: Tool): void {
   verb(experiment, 'compare <ids...>', 'Compare the parameters, specs and latest metrics of experiments')
-    .option('--all', 'Also show values that are the same')
+    .option('-a, --all', 'Also show values that are the same')
     .action((ids: string[], options: CommonOptions & { all?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         const found = await Promise.all(ids.map((id) => findExperiment(client, id)))

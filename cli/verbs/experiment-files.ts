@@ -14,46 +14,38 @@ import { downloadArchive } from '../transfer/archive.ts'
 import { downloadOutputs } from '../transfer/download.ts'
 import { collect } from './pages.ts'
 import { findExperiment, findResult, findTask } from './resolve.ts'
+import { nameFrom } from './run.ts'
 
 interface ArtifactOptions extends CommonOptions {
+  to?: string
   download?: string
   archive?: string
   task?: string
 }
 
-const artifactExamples = `
-Examples:
-  submarine experiment artifacts train
-  submarine experiment artifacts train --download results
-  submarine experiment artifacts train checkpoints --archive checkpoints.tar`
+const aboutOutputs =
+  'Outputs are everything under /output, and every file that a task creates or changes below /code. While a task runs, you get its last sync.'
 
-/** Adds `experiment artifacts` and `experiment diff`. */
+/** Adds `experiment files`, `experiment download` and `experiment diff`. */
 export function experimentFileVerbs(experiment: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(
-    experiment,
-    'artifacts <id>',
-    "List or download an experiment's outputs\n\nOutputs are everything under /output, and every file that a task creates or changes below /code. While a task runs, its last sync is shown. An interrupted download resumes when you run the command again.",
-  )
-    .argument('[path]', 'File or directory of the outputs (default: all)')
-    .option('--download <dir>', 'Download the files to this directory')
-    .addOption(
-      new Option('--archive <file>', "Download one task's files as a tar file").conflicts('download'),
-    )
-    .option('--task <task>', 'Include only this task, such as worker-0')
-    .addHelpText('after', artifactExamples)
-    .action((id: string, path: string | undefined, options: ArtifactOptions) =>
-      connected(tool, options, async (connection) => {
-        const found = await findResult(terminal, connection.client, id)
-        await artifacts(
-          terminal,
-          connection,
-          found,
-          path?.replace(/^(\.\/)+|\/+$|^\.$/g, '') || undefined,
-          options,
-        )
-      }),
-    )
+  const outputsVerb = (name: 'files' | 'download', summary: string) =>
+    verb(experiment, `${name} <id>`, `${summary}\n\n${aboutOutputs}`)
+      .argument('[path]', 'File or directory of the outputs (default: all)')
+      .option('--task <task>', 'Include only this task, such as worker-0')
+      .action((id: string, given: string | undefined, options: ArtifactOptions) =>
+        connected(tool, options, async (connection) => {
+          const found = await findResult(terminal, connection.client, id)
+          const path = given?.replace(/^(\.\/)+|\/+$|^\.$/g, '') || undefined
+          const download = name === 'download' ? (options.to ?? nameFrom(found.id)) : options.download
+          await artifacts(terminal, connection, found, path, { ...options, download })
+        }),
+      )
+  // Older scripts use `experiment artifacts --download`.
+  outputsVerb('files', "List an experiment's outputs").addOption(new Option('--download <dir>').hideHelp())
+  outputsVerb('download', "Download an experiment's outputs, or resume a download")
+    .option('--to <dir>', 'Local directory (default: the ID of the experiment)')
+    .addOption(new Option('--archive <file>', "Download one task's files as a tar file").conflicts('to'))
   verb(
     experiment,
     'diff <id>',
@@ -121,7 +113,7 @@ async function artifacts(
         }
   if (items.length === 0 && path !== undefined)
     throw new ProblemError('not_found', `The outputs of ${experiment} have no files at ${plain(path)}.`, {
-      hint: `See \`submarine experiment artifacts ${experiment}\`.`,
+      hint: `See \`submarine experiment files ${experiment}\`.`,
     })
   if (items.length === 0) terminal.err(`${noFiles(found)}\n`)
   print(terminal, output, { items, next_page_token: null, resource_version: found.resource_version }, () =>

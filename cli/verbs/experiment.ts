@@ -12,12 +12,10 @@ import { eventLine, experimentDetails, experimentTable, unreachableWarnings } fr
 import { unpinnedImagesNote } from '../output/unpinned-images.ts'
 import { print } from '../output/print.ts'
 import { stateLine } from '../output/run-status.ts'
-import { plain } from '../output/table.ts'
 import { listDirectory } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
 import { uploadDirectory, withFields } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
-import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { experimentDataVerbs } from './experiment-data.ts'
 import { attachToEnd } from './attach.ts'
@@ -26,7 +24,7 @@ import { execVerb } from './exec.ts'
 import { exitOf, followToEnd, orInterrupt, printLogs } from './follow.ts'
 import { describeArguments } from './help.ts'
 import { durationOption, oneOf, sinceOption, tagOption, integerOption } from './options.ts'
-import { collect } from './pages.ts'
+import { collect, listAll } from './pages.ts'
 import { psVerb } from './ps.ts'
 import { documentOf, findExperiment, findRank, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
@@ -35,6 +33,7 @@ import { shareVerb } from './share.ts'
 import { withDownloads } from './data-options.ts'
 import { childrenTable } from '../output/children.ts'
 import { flowVerbs } from './flows.ts'
+import { deleteVerb } from './standard.ts'
 
 export function experimentVerbs(program: Command, tool: Tool): void {
   const experiment = program.command('experiment').description('Submit and manage experiments')
@@ -49,7 +48,11 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   rerunVerb(experiment, tool)
   flowVerbs(experiment, tool)
   stopVerb(experiment, tool)
-  deleteVerb(experiment, tool)
+  deleteVerb(experiment, tool, {
+    names: 'IDs or names of finished experiments',
+    note: 'Logs, metrics and outputs are deleted too.',
+    remove: (client, name) => client.call('experiments.delete', { params: { experiment: name } }),
+  })
   inspectionVerbs(experiment, tool)
   experimentDataVerbs(experiment, tool)
   compareVerb(experiment, tool)
@@ -155,18 +158,14 @@ function listVerbs(experiment: Command, tool: Tool): void {
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
         const { state, owner, name, search } = options
-        const filter = {
-          ...(!name && !search && { top_level: '1' as const }),
-          ...(state && { state }),
-          ...(owner && { owner }),
-          ...(name && { name }),
-          ...(search && { search }),
-        }
-        const page = await collect(
-          (query) =>
-            client.call('experiments.list', { query: { ...query, ...filter, ...consistencyOf(options) } }),
-          options.limit,
-        )
+        const top_level = name || search ? undefined : '1'
+        const page = await listAll(client, 'experiments.list', options, {
+          state,
+          owner,
+          name,
+          search,
+          top_level,
+        })
         print(terminal, options.output, page, () => experimentTable(terminal, page.items))
         if (page.next_page_token !== null)
           terminal.err('More experiments exist. Increase --limit to see them.\n')
@@ -273,10 +272,7 @@ function editVerb(experiment: Command, tool: Tool): void {
         if (gone.length) refuseSubmitted(gone, await findExperiment(client, id))
         const edited = await client.call('experiments.edit', {
           params: { experiment: id },
-          body: {
-            ...(description === undefined ? {} : { description }),
-            ...(tag === undefined ? {} : { tags: Object.fromEntries(tag) }),
-          },
+          body: { description, tags: tag && Object.fromEntries(tag) },
         })
         print(terminal, options.output, edited, () => `${edited.id} updated\n`)
       }),
@@ -326,29 +322,6 @@ function stopVerb(experiment: Command, tool: Tool): void {
           })
           const line = `${stopped.id} ${stopped.state}${isFinal(stopped.state) ? '' : ', stop requested'}\n`
           print(terminal, options.output, stopped, () => line)
-        }
-      }),
-    )
-}
-
-function deleteVerb(experiment: Command, tool: Tool): void {
-  const { terminal } = tool
-  verb(experiment, 'delete <ids...>', 'Delete finished experiments with their logs, metrics and artifacts')
-    .option('--yes', 'Skip the confirmation prompt')
-    .action((ids: string[], options: CommonOptions & { yes?: boolean }) =>
-      connected(tool, options, async ({ client }) => {
-        const question = `Delete ${ids.map(plain).join(', ')}, including logs, metrics and artifacts?`
-        await confirmIfInteractive(terminal, question, options.yes)
-        for (const id of ids) {
-          const found = await findExperiment(client, id)
-          // Pass the argument as typed, so that the cluster rejects an ambiguous name.
-          await client.call('experiments.delete', { params: { experiment: id } })
-          print(
-            terminal,
-            options.output,
-            { id: found.id, deleted: true },
-            () => `${plain(found.id)} deleted\n`,
-          )
         }
       }),
     )

@@ -80,7 +80,7 @@ export function sweepVerb(program: Command, tool: Tool): void {
     .argument('[command...]', 'Command to run, with {{NAME}} for each parameter')
     .usage('--param NAME=DISTRIBUTION [options] -- CMD [ARG…]')
     .requiredOption(
-      '--param <name=distribution>',
+      '-p, --param <name=distribution>',
       'Search uniform:LOW:HIGH, loguniform:LOW:HIGH, int:LOW:HIGH, logint:LOW:HIGH or choice:A,B,C (repeatable)',
       paramOption,
     )

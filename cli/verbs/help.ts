@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { findSubcommand } from '../synonyms.ts'
 
 /**
  * Adds `help COMMAND...`. Commander's built-in help command reads only the first word and does not report unknown
@@ -12,7 +13,7 @@ export function helpVerb(program: Command): void {
     .action((words: string[]) => {
       let command: Command = program
       for (const word of words) {
-        const below = command.commands.find((each) => each.name() === word)
+        const below = findSubcommand(command, word)
         if (!below) command.error(`error: unknown command '${word}'`)
         command = below
       }

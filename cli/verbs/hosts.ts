@@ -7,7 +7,7 @@ import type { HostBatchOptions } from '../hosts/host-batch.ts'
 import { createdSummary } from '../hosts/summary.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
-import { requireConfirmation, confirm } from '../prompt.ts'
+import { requireConfirmation, confirm, yesOption } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb, withOutput } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { nameOption, repeated } from './options.ts'
@@ -44,7 +44,7 @@ export function hostVerbs(program: Command, cluster: Command, tool: Tool): void 
     .action((targets: string[], options: HostOptions) => checkHosts(tool, targets, options))
   sshOptions(host.command('clean <host>'))
     .description('Uninstall the agent from a host, and delete its settings and data')
-    .option('--yes', 'Skip confirmation prompts')
+    .option(...yesOption)
     .option('--keep-data', 'Keep the data directory for a later installation')
     .action((target: string, options: HostOptions & { keepData?: boolean }) => clean(tool, target, options))
   const targets = {
@@ -81,7 +81,7 @@ const installOptions = (command: Command): Command =>
     .option('--key <file>', "Public key that verifies the package (default: this program's release key)")
     .option('--fix', 'Fix failed checks automatically where this does not interrupt anything')
     .option('--ignore <check>', 'Continue even if this check fails (repeatable)', repeated)
-    .option('--yes', 'Skip confirmation prompts')
+    .option(...yesOption)
 
 async function create({ terminal }: Tool, targets: string[], options: HostOptions): Promise<void> {
   const made = await (await load()).createAll(terminal, targets, options)

@@ -9,12 +9,12 @@ import { fieldLine } from '../field.ts'
 import { Exit, exitCode, SpecError, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
-import { requireConfirmation, askPassword, confirm, readLine } from '../prompt.ts'
+import { askPassword, readLine } from '../prompt.ts'
 import { parseSpecText, textOf } from '../spec/read.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
-import { collect } from './pages.ts'
+import { deleteVerb, listVerb } from './standard.ts'
 
 interface SetOptions extends CommonOptions {
   file: string
@@ -34,13 +34,8 @@ export function identityProviderVerbs(program: Command, tool: Tool): void {
 
 function readVerbs(providers: Command, tool: Tool): void {
   const { terminal } = tool
-  readVerb(providers, 'list', 'List identity providers').action((options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const page = await collect((query) =>
-        client.call('identityProviders.list', { query: { ...query, ...consistencyOf(options) } }),
-      )
-      print(terminal, options.output, page, () => table(columns, page.items))
-    }),
+  listVerb(providers, tool, 'List identity providers', 'identityProviders.list', (page) =>
+    table(columns, page.items),
   )
   readVerb(providers, 'get <name>', 'Show details of an identity provider, without its secret').action(
     (name: string, options: CommonOptions) =>
@@ -86,24 +81,12 @@ function changeVerbs(providers: Command, tool: Tool): void {
         print(terminal, options.output, set, () => details(set))
       })
     })
-  verb(
-    providers,
-    'delete <name>',
-    'Delete an identity provider\n\nIts users are logged out and can no longer log in.',
-  )
-    .option('--yes', 'Skip the confirmation prompt')
-    .action((name: string, options: CommonOptions & { yes?: boolean }) =>
-      connected(tool, options, async ({ client }) => {
-        const question = () =>
-          confirm(
-            terminal,
-            `Delete identity provider ${plain(name)}? Its users will no longer be able to log in.`,
-          )
-        await requireConfirmation(terminal, 'identity-provider delete', { yes: options.yes, question })
-        await client.call('identityProviders.delete', { params: { provider: name } })
-        print(terminal, options.output, { name, deleted: true }, () => `${plain(name)} deleted\n`)
-      }),
-    )
+  deleteVerb(providers, tool, {
+    noun: 'identity provider',
+    note: 'The users of a deleted provider are logged out and can no longer log in.',
+    requiresYes: true,
+    remove: (client, name) => client.call('identityProviders.delete', { params: { provider: name } }),
+  })
 }
 
 function checkVerb(providers: Command, tool: Tool): void {

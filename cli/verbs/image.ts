@@ -16,14 +16,25 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { durationOption, repeated } from './options.ts'
-import { collect } from './pages.ts'
+import { collect, listAll } from './pages.ts'
+import { deleteVerb } from './standard.ts'
 
 export function imageVerbs(program: Command, tool: Tool): void {
   const image = program.command('image').description('Manage container images')
   importVerb(image, tool)
   listVerbs(image, tool)
   pullVerb(image, tool)
-  removeVerb(image, tool)
+  deleteVerb(image, tool, {
+    names:
+      'Image names or digests; the last name or the digest of an imported image also deletes its replicas',
+    remove: async (client, name, options: OnNodes & { engines?: boolean }) => {
+      if (!options.node && !options.engines) return client.call('images.remove', { params: { image: name } })
+      const { nodes } = await client.call('images.evict', { body: { image: name, nodes: options.node } })
+      return `${name}: removal requested on ${nodes.join(', ')}`
+    },
+  })
+    .option('--node <name>', "Delete the image only from this node's Docker Engine (repeatable)", repeated)
+    .option('--engines', 'Delete the image only from the Docker Engines of all nodes')
   collectVerb(image, tool)
   policyVerb(image, tool)
   describeArguments(image, {
@@ -100,7 +111,7 @@ function pullVerb(image: Command, tool: Tool): void {
     .option('--wait', 'Show progress and wait until all pulls have finished')
     .action((name: string, options: OnNodes & { wait?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        const asked = await client.call('images.pull', { body: jobOf(name, options) })
+        const asked = await client.call('images.pull', { body: { image: name, nodes: options.node } })
         if (options.wait) await waitForPull(terminal, client, name, asked.nodes)
         print(
           terminal,
@@ -112,8 +123,6 @@ function pullVerb(image: Command, tool: Tool): void {
       }),
     )
 }
-
-const jobOf = (image: string, { node }: OnNodes) => ({ image, ...(node ? { nodes: node } : {}) })
 
 /** Waits until every node has the image. Throws UsageError with the reason of the first node that fails. */
 async function waitForPull(terminal: Terminal, client: Client, name: string, nodes: string[]): Promise<void> {
@@ -137,7 +146,7 @@ async function waitForPull(terminal: Terminal, client: Client, name: string, nod
 
 /** An image of a registry is known only once a node has it. */
 async function findImage(client: Client, name: string): Promise<Image | undefined> {
-  const page = await collect((query) => client.call('images.list', { query }))
+  const page = await listAll(client, 'images.list')
   return page.items.find(
     ({ id, names }) => id === name || names.includes(name) || names.includes(`${name}:latest`),
   )
@@ -147,32 +156,6 @@ const sums = (pulls: readonly Image['nodes'][number]['pull'][]): [number, number
   pulls.reduce((sum, pull) => sum + (pull?.bytes ?? 0), 0),
   pulls.reduce((sum, pull) => sum + (pull?.total ?? 0), 0),
 ]
-
-function removeVerb(image: Command, tool: Tool): void {
-  const { terminal } = tool
-  verb(
-    image,
-    'remove <name>',
-    'Remove an image from the cluster or from nodes\n\nRemoves one name of an imported image. Removing its last name, or removing it by digest, also deletes its replicas.',
-  )
-    .option('--node <name>', "Remove the image only from this node's Docker Engine (repeatable)", repeated)
-    .option('--engines', 'Remove the image only from the Docker Engines of all nodes')
-    .action((name: string, options: OnNodes & { engines?: boolean }) =>
-      connected(tool, options, async ({ client }) => {
-        if (options.node || options.engines) {
-          const asked = await client.call('images.evict', { body: jobOf(name, options) })
-          return print(
-            terminal,
-            options.output,
-            asked,
-            () => `${plain(asked.image)}: removal requested on ${plain(asked.nodes.join(', '))}\n`,
-          )
-        }
-        await client.call('images.remove', { params: { image: name } })
-        print(terminal, options.output, { image: name, removed: true }, () => `${plain(name)} removed\n`)
-      }),
-    )
-}
 
 function collectVerb(image: Command, tool: Tool): void {
   const { terminal } = tool

@@ -1,12 +1,11 @@
 import type { Command } from 'commander'
-import { KerberosSettings } from '../../contract/cluster/kerberos.ts'
-import { fieldErrors } from '../../contract/api/problem-schema.ts'
-import { fieldLine } from '../field.ts'
-import { SpecError, UsageError } from '../failure.ts'
+import type { KerberosSettings } from '../../contract/cluster/kerberos.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
+import { deleteVerb } from './standard.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 
 interface SetOptions extends CommonOptions {
   kdc: string[]
@@ -18,7 +17,7 @@ export function kerberosVerbs(program: Command, tool: Tool): void {
   const kerberos = program
     .command('kerberos')
     .description('Manage the Kerberos realms that tasks can get tickets for')
-  readVerb(kerberos, 'get', 'List Kerberos realms and their KDCs').action((options: CommonOptions) =>
+  readVerb(kerberos, 'list', 'List Kerberos realms and their KDCs').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const now = await client.call('kerberos.get', { query: consistencyOf(options) })
       print(terminal, options.output, now, () => realmTable(now))
@@ -34,38 +33,25 @@ export function kerberosVerbs(program: Command, tool: Tool): void {
       'Hosts or domains that belong to the realm (.lab.example matches all hosts in that domain)',
     )
     .action((realm: string, options: SetOptions) =>
-      change(tool, options, ({ realms }) => [
-        ...realms.filter((known) => known.realm !== realm),
-        { realm, kdcs: options.kdc, domains: options.domain ?? [] },
-      ]),
-    )
-  verb(kerberos, 'delete <realm>', 'Delete a Kerberos realm\n\nTasks no longer get tickets for it.').action(
-    (realm: string, options: CommonOptions) =>
-      change(tool, options, ({ realms }) => {
-        if (!realms.some((known) => known.realm === realm))
-          throw new UsageError(`Realm ${realm} not found.`, 'See `submarine kerberos get`.')
-        return realms.filter((known) => known.realm !== realm)
+      connected(tool, options, async ({ client }) => {
+        const before = await client.call('kerberos.get', {})
+        const added = { realm, kdcs: options.kdc, domains: options.domain ?? [] }
+        const realms = [...before.realms.filter((known) => known.realm !== realm), added]
+        const now = await client.call('kerberos.set', { body: { realms } })
+        print(terminal, options.output, now, () => realmTable(now))
       }),
-  )
-  describeArguments(kerberos, { realm: 'Realm name, such as LAB.EXAMPLE' })
-}
-
-async function change(
-  tool: Tool,
-  options: CommonOptions,
-  changed: (now: KerberosSettings) => KerberosSettings['realms'],
-): Promise<void> {
-  await connected(tool, options, async ({ client }) => {
-    const before = await client.call('kerberos.get', { query: {} })
-    const parsed = KerberosSettings.safeParse({ realms: changed(before) })
-    if (!parsed.success)
-      throw new SpecError(
-        'The realm settings are not valid.',
-        fieldErrors(parsed.error).map((fault) => fieldLine(fault)),
-      )
-    const now = await client.call('kerberos.set', { body: parsed.data })
-    print(tool.terminal, options.output, now, () => realmTable(now))
+    )
+  deleteVerb(kerberos, tool, {
+    noun: 'Kerberos realm',
+    remove: async (client, realm) => {
+      const before = await client.call('kerberos.get', {})
+      const realms = before.realms.filter((known) => known.realm !== realm)
+      if (realms.length === before.realms.length)
+        throw new ProblemError('not_found', `Realm ${realm} not found.`)
+      await client.call('kerberos.set', { body: { realms } })
+    },
   })
+  describeArguments(kerberos, { realm: 'Realm name, such as LAB.EXAMPLE' })
 }
 
 function realmTable({ realms }: KerberosSettings): string {

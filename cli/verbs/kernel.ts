@@ -7,6 +7,7 @@ import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { deleteVerb } from './standard.ts'
 
 const columns: Column<KernelBuild>[] = [
   { title: 'ID', cell: ({ id }) => id },
@@ -28,16 +29,15 @@ export function kernelVerbs(program: Command, tool: Tool): void {
       print(tool.terminal, options.output, all, () => table(columns, all.items))
     }),
   )
-  verb(kernel, 'delete', 'Delete a built kernel, so that its next use builds it again')
-    .argument('<id>', 'ID of the build')
-    .action((id: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        if (!id.startsWith('bld-'))
-          throw new UsageError(`${id} is not the ID of a build.`, 'See `submarine kernel list`.')
-        await client.call('experiments.delete', { params: { experiment: id } })
-        print(tool.terminal, options.output, { id, deleted: true }, () => `Deleted kernel ${id}.\n`)
-      }),
-    )
+  deleteVerb(kernel, tool, {
+    names: 'IDs of the builds',
+    note: 'A deleted kernel is built again at its next use.',
+    remove: (client, id) => {
+      if (!id.startsWith('bld-'))
+        throw new UsageError(`${id} is not the ID of a build.`, 'See `submarine kernel list`.')
+      return client.call('experiments.delete', { params: { experiment: id } })
+    },
+  })
 }
 
 const settings: Record<keyof EnvironmentSettings, readonly [value: string, help: string]> = {

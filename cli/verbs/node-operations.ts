@@ -11,7 +11,7 @@ import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { durationOption, graceOption, nameOption } from './options.ts'
-import { collect } from './pages.ts'
+import { collect, listAll } from './pages.ts'
 import { dataSafetyText } from '../output/replication.ts'
 
 /** Adds `node load`. */
@@ -147,7 +147,7 @@ const drainText = ({ name, tasks, cordon }: Node) =>
 async function constrainedBy(client: Client, node: string): Promise<string[]> {
   const names = (constraints: readonly Constraint[] = []) =>
     constraints.some(({ attribute, values }) => attribute === 'node' && values.includes(node))
-  const queues = await collect((query) => client.call('queues.list', { query }))
+  const queues = await listAll(client, 'queues.list')
   const found = queues.items
     .filter(({ constraints }) => names(constraints))
     .map(({ name }) => `queue ${name}`)

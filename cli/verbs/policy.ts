@@ -2,7 +2,7 @@ import { Argument, type Command } from 'commander'
 import { ContainerPolicy, infinibandDirectory } from '../../contract/cluster/policy.ts'
 import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { fieldLine } from '../field.ts'
-import { SpecError } from '../failure.ts'
+import { SpecError, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
 import { parseSpecText, textOf } from '../spec/read.ts'
@@ -24,14 +24,18 @@ export function policyVerbs(program: Command, tool: Tool): void {
     }),
   )
   verb(policy, 'set', 'Replace the container policy')
-    .argument('<file>', 'YAML or JSON file in the format of `policy get -o yaml` (- for stdin)')
-    .action(async (file: string, options: CommonOptions) => {
-      const body = readPolicy(await textOf(terminal, file), file)
-      await connected(tool, options, async ({ client }) => {
-        const now = await client.call('policy.set', { body })
-        print(terminal, options.output, now, () => policyText(now))
-      })
-    })
+    .option('-f, --file <file>', 'YAML or JSON file in the format of `policy get -o yaml` (- for stdin)')
+    .argument('[file]', 'Same as --file')
+    .action(
+      async (given: string | undefined, { file = given, ...options }: CommonOptions & { file?: string }) => {
+        if (!file) throw new UsageError('No policy specified.', 'Use --file.')
+        const body = readPolicy(await textOf(terminal, file), file)
+        await connected(tool, options, async ({ client }) => {
+          const now = await client.call('policy.set', { body })
+          print(terminal, options.output, now, () => policyText(now))
+        })
+      },
+    )
   verb(policy, 'allow', 'Allow the host network or InfiniBand, which distributed experiments use')
     .addArgument(new Argument('<access>', 'Access to allow').choices(['host-network', 'infiniband']))
     .argument('<subject>', 'user:NAME, team:NAME, or "*" for all users')

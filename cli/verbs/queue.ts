@@ -1,5 +1,4 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Client } from '../../contract/api/client.ts'
 import { formatConstraint, parseConstraint } from '../../contract/grammar/constraint.ts'
 import { formatDuration, parseDuration } from '../../contract/grammar/duration.ts'
 import type { QueueInput } from '../../contract/cluster/queues.ts'
@@ -8,11 +7,12 @@ import { priorityClasses, type PriorityClass, type Queue } from '../../contract/
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
-import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { type CommonOptions, connected, readVerb, type Tool, verb } from '../tool.ts'
 import { type Limit, limitOrNull, limitOption, definedFields, nothingToChange } from './partial-update.ts'
 import { describeArguments } from './help.ts'
 import { repeated } from './options.ts'
-import { collect } from './pages.ts'
+import { deleteVerb, listVerb } from './standard.ts'
+import { listAll } from './pages.ts'
 
 const runtimeOption = limitOption(parseDuration)
 const constraintOption = (text: string, before: string[] | undefined): string[] => {
@@ -36,15 +36,10 @@ interface QueueOptions extends CommonOptions {
 export function queueVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
   const queue = program.command('queue').description('Manage queues and their limits')
-  readVerb(queue, 'list', 'List queues').action((options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const page = await allQueues(client, options)
-      print(terminal, options.output, page, () => queueTable(page.items))
-    }),
-  )
+  listVerb(queue, tool, 'List queues', 'queues.list', (page) => queueTable(page.items))
   readVerb(queue, 'get <name>', 'Show a queue').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
-      const { items } = await allQueues(client, options)
+      const { items } = await listAll(client, 'queues.list', options)
       const found = items.find((one) => one.name === name)
       if (!found) throw new ProblemError('not_found', `Queue ${name} not found.`)
       print(terminal, options.output, found, () => queueTable([found]))
@@ -73,25 +68,19 @@ export function queueVerbs(program: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const body = queueChange(options)
         if (!Object.keys(body).length) {
-          const { items } = await allQueues(client, options)
+          const { items } = await listAll(client, 'queues.list', options)
           if (items.some((queue) => queue.name === name)) throw nothingToChange()
         }
         const done = await client.call('queues.put', { params: { queue: name }, body })
         print(terminal, options.output, done, () => queueTable([done]))
       }),
     )
-  verb(queue, 'delete <name>', 'Delete a queue that has no pending or running experiments').action(
-    (name: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        await client.call('queues.delete', { params: { queue: name } })
-        print(terminal, options.output, { name, deleted: true }, () => `Queue ${plain(name)} deleted\n`)
-      }),
-  )
+  deleteVerb(queue, tool, {
+    names: 'Queues that have no pending or running experiments',
+    remove: (client, name) => client.call('queues.delete', { params: { queue: name } }),
+  })
   describeArguments(queue, { name: 'Queue name' })
 }
-
-const allQueues = (client: Client, options: CommonOptions) =>
-  collect((query) => client.call('queues.list', { query: { ...query, ...consistencyOf(options) } }))
 
 function queueChange(options: QueueOptions): QueueInput {
   const { priority, maxPriority, maxRuntime, defaultRuntime, constraint, open, close } = options

@@ -5,12 +5,13 @@ import { counted } from '../../contract/grammar/counted.ts'
 import type { QuotaInput, QuotaUse } from '../../contract/cluster/queues.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { print } from '../output/print.ts'
-import { plain, table } from '../output/table.ts'
-import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { table } from '../output/table.ts'
+import { type CommonOptions, connected, readVerb, type Tool, verb } from '../tool.ts'
 import { type Limit, limitOrNull, limitOption, definedFields, nothingToChange } from './partial-update.ts'
 import { describeArguments } from './help.ts'
 import { integerOption } from './options.ts'
-import { collect } from './pages.ts'
+import { deleteVerb, listVerb } from './standard.ts'
+import { listAll } from './pages.ts'
 
 const sizeOption = limitOption((text) => (text === '0' ? 0 : parseSize(text)))
 const numberOption = (text: string): number => {
@@ -43,16 +44,13 @@ interface QuotaOptions extends CommonOptions {
 export function quotaVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
   const quota = program.command('quota').description('Manage quotas of users, teams and the cluster')
-  readVerb(quota, 'list', 'List quotas and their usage (used/limit)').action((options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const page = await allQuotas(client, options)
-      print(terminal, options.output, page, () => quotaTable(page.items))
-    }),
+  listVerb(quota, tool, 'List quotas and their usage (used/limit)', 'quotas.list', (page) =>
+    quotaTable(page.items),
   )
   readVerb(quota, 'get <subject>', 'Show a quota and its usage (used/limit)').action(
     (subject: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
-        const { items } = await allQuotas(client, options)
+        const { items } = await listAll(client, 'quotas.list', options)
         const found = items.find((one) => one.subject === subject)
         if (!found) throw new ProblemError('not_found', `Quota for ${subject} not found.`)
         print(terminal, options.output, found, () => quotaTable([found]))
@@ -100,25 +98,15 @@ export function quotaVerbs(program: Command, tool: Tool): void {
         if (options.guaranteedGpu) terminal.err(await overpromised(client))
       }),
     )
-  verb(quota, 'delete <subject>', 'Delete a quota').action((subject: string, options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      await client.call('quotas.delete', { params: { subject } })
-      print(
-        terminal,
-        options.output,
-        { subject, deleted: true },
-        () => `Quota for ${plain(subject)} deleted\n`,
-      )
-    }),
-  )
+  deleteVerb(quota, tool, {
+    names: 'cluster, user:NAME or team:NAME',
+    remove: (client, name) => client.call('quotas.delete', { params: { subject: name } }),
+  })
   describeArguments(quota, {
     subject:
       'cluster, user:NAME or team:NAME; user:* and team:* apply to each user or team without its own quota',
   })
 }
-
-const allQuotas = (client: Client, options: CommonOptions) =>
-  collect((query) => client.call('quotas.list', { query: { ...query, ...consistencyOf(options) } }))
 
 /**
  * Only a warning, because nodes may be added later. A GPU counts for both a user and a team, so they are summed

@@ -4,7 +4,7 @@ import { counted } from '../../contract/grammar/counted.ts'
 import type { Recovered, RecoveryPlan, Restored } from '../agent-module.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'
-import { requireConfirmation, confirmByTyping, confirmationRequired } from '../prompt.ts'
+import { requireConfirmation, confirmByTyping, confirmationRequired, yesOption } from '../prompt.ts'
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
 import { knownPassphrase, type PassphraseOptions, passphraseOption } from './backup.ts'
 import { readingBackup, type SourceOptions, withBackupSource } from './full-backup.ts'
@@ -43,7 +43,7 @@ export function recoveryVerbs(cluster: Command, tool: Tool): void {
   withOutput(cluster.command('recover'))
     .description('Recover a cluster from one surviving node after losing quorum (offline)')
     .requiredOption('--from-data <dir>', 'Data directory of the surviving node (stop its agent first)')
-    .option('--yes', 'Skip the confirmation prompt')
+    .option(...yesOption)
     .addHelpText('after', recoverHelp)
     .action((options: RecoverOptions) => recover(tool, options))
 }

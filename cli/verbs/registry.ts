@@ -6,11 +6,11 @@ import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { askPassword, readLine } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
-import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
-import { collect } from './pages.ts'
+import { deleteVerb, listVerb } from './standard.ts'
 
-interface AddOptions extends CommonOptions {
+interface SetOptions extends CommonOptions {
   user?: string
   passwordStdin?: boolean
   ca?: string
@@ -20,12 +20,12 @@ interface AddOptions extends CommonOptions {
 export function registryVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
   const registry = program.command('registry').description('Manage private image registries')
-  verb(registry, 'add <host>', 'Add a registry, or replace its settings')
+  verb(registry, 'set <host>', 'Add a registry, or replace its settings')
     .option('--user <name>', 'User name for the registry')
     .option('--password-stdin', 'Read the password from stdin')
     .option('--ca <file>', 'Trust this CA certificate (PEM) for the registry')
     .option('--insecure', 'Allow plain HTTP or an unverified TLS certificate')
-    .action(async (host: string, options: AddOptions) => {
+    .action(async (host: string, options: SetOptions) => {
       const { user, insecure } = options
       if (options.passwordStdin && user === undefined)
         throw new UsageError('--password-stdin requires --user.')
@@ -37,25 +37,14 @@ export function registryVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, added, () => registryTable([added]))
       })
     })
-  readVerb(registry, 'list', 'List registries').action((options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const page = await collect((query) =>
-        client.call('registries.list', { query: { ...query, ...consistencyOf(options) } }),
-      )
-      print(terminal, options.output, page, () => registryTable(page.items))
-    }),
-  )
-  verb(registry, 'remove <host>', 'Remove a registry and its credentials').action(
-    (host: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        await client.call('registries.remove', { params: { host } })
-        print(terminal, options.output, { host, removed: true }, () => `${plain(host)} removed\n`)
-      }),
-  )
+  listVerb(registry, tool, 'List registries', 'registries.list', (page) => registryTable(page.items))
+  deleteVerb(registry, tool, {
+    remove: (client, name) => client.call('registries.remove', { params: { host: name } }),
+  })
   describeArguments(registry, { host: 'HOST or HOST:PORT, as it appears in image names' })
 }
 
-async function passwordOf(terminal: Terminal, options: AddOptions): Promise<string> {
+async function passwordOf(terminal: Terminal, options: SetOptions): Promise<string> {
   if (options.passwordStdin) return readLine(terminal)
   if (terminal.interactive) return askPassword(terminal, 'Password: ')
   throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')

@@ -6,15 +6,16 @@ import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
-import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { type CommonOptions, connected, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { durationOption, repeated, integerOption } from './options.ts'
-import { collect } from './pages.ts'
+import { deleteVerb } from './standard.ts'
+import { listAll } from './pages.ts'
 
 interface ReserveOptions extends CommonOptions {
   for: string[]
   node: string[]
-  gpus?: number
+  gpu?: number
   from?: string
   to?: string
   duration?: number
@@ -42,9 +43,7 @@ export function reservationVerbs(program: Command, tool: Tool): void {
   const reservation = program.command('reservation').description('Manage node and GPU reservations')
   readVerb(reservation, 'list', 'List reservations, earliest first').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
-      const page = await collect((query) =>
-        client.call('reservations.list', { query: { ...query, ...consistencyOf(options) } }),
-      )
+      const page = await listAll(client, 'reservations.list', options)
       const names = await namesOfNodes(client, options)
       print(terminal, options.output, page, () => reservationTable(page.items, names))
     }),
@@ -57,7 +56,7 @@ export function reservationVerbs(program: Command, tool: Tool): void {
     )
     .requiredOption('--node <name>', 'Name or ID of a node to reserve (repeatable)', repeated)
     .option(
-      '--gpus <n>',
+      '--gpu <n>',
       'Number of GPUs to reserve on each node (default: the whole node)',
       integerOption(1, 64),
     )
@@ -85,24 +84,20 @@ export function reservationVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, done, () => reservationTable([done], names))
       }),
     )
-  verb(reservation, 'delete <id>', 'Delete a reservation').action((id: string, options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      await client.call('reservations.delete', { params: { reservation: id } })
-      print(terminal, options.output, { id, deleted: true }, () => `Reservation ${plain(id)} deleted\n`)
-    }),
-  )
-  describeArguments(reservation, { name: 'Reservation name', id: 'Reservation ID or name' })
+  deleteVerb(reservation, tool, {
+    names: 'Names or IDs of the reservations',
+    remove: (client, name) => client.call('reservations.delete', { params: { reservation: name } }),
+  })
+  describeArguments(reservation, { name: 'Reservation name' })
 }
 
 async function namesOfNodes(client: Client, options: CommonOptions): Promise<ReadonlyMap<string, string>> {
-  const nodes = await collect((query) =>
-    client.call('nodes.list', { query: { ...query, ...consistencyOf(options) } }),
-  )
+  const nodes = await listAll(client, 'nodes.list', options)
   return new Map(nodes.items.map(({ id, name }) => [id, name]))
 }
 
 function reservationOf(name: string, options: ReserveOptions) {
-  const { from, to, duration, gpus, node: nodes, for: holders, overRunning = false } = options
+  const { from, to, duration, gpu: gpus, node: nodes, for: holders, overRunning = false } = options
   if ((to === undefined) === (duration === undefined))
     throw new UsageError(
       'Exactly one of --to and --duration is required.',
@@ -115,11 +110,7 @@ function reservationOf(name: string, options: ReserveOptions) {
       `The end time ${localTime(ends_at)} is in the past.`,
       'Use a later --to or a longer --duration.',
     )
-  return {
-    ...{ name, holders, nodes, ends_at, over_running: overRunning },
-    ...(from === undefined ? {} : { starts_at: from }),
-    ...(gpus === undefined ? {} : { gpus }),
-  }
+  return { name, holders, nodes, gpus, starts_at: from, ends_at, over_running: overRunning }
 }
 
 const reservationTable = (rows: readonly Reservation[], names: ReadonlyMap<string, string>) =>

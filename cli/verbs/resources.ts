@@ -1,25 +1,21 @@
 import type { Command } from 'commander'
 import { resourceClient } from '../../contract/api/resource-client.ts'
-import { type KindName, kindNames, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
+import { type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
 import type { Connection } from '../connection/open.ts'
 import { kindCommands } from '../kinds/index.ts'
 import type { KindCommand } from '../kinds/kind-command.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
-import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { collect } from './pages.ts'
 import { sharingChange, type ShareOptions, shareOptions, sharingText } from './share.ts'
+import { deleteVerb } from './standard.ts'
 
 type Resource = ResourceOf<KindName>
 
-/** Adds a command for every kind of resource, such as `submarine secret`. */
-export function resourceVerbs(program: Command, tool: Tool): void {
-  for (const kind of kindNames) addKind(program, tool, kind)
-}
-
-function addKind(program: Command, tool: Tool, kind: KindName): void {
+/** Adds the command of a kind of resource, such as `submarine secret`. */
+export function resourceVerbs(program: Command, tool: Tool, kind: KindName): void {
   const { terminal } = tool
   const { plural, versioned, shareLevels } = kinds[kind]
   const command = kindCommands[kind] as KindCommand<KindName>
@@ -71,25 +67,11 @@ function addKind(program: Command, tool: Tool, kind: KindName): void {
     })
   })
   if (lacks('delete'))
-    verb(group, 'delete', `Delete ${one}`)
-      .argument('<name>', name)
-      .option('--yes', 'Skip the confirmation prompt')
-      .action((ref: string, options: CommonOptions & { yes?: boolean }) =>
-        connected(tool, options, async (connection) => {
-          await confirmIfInteractive(
-            terminal,
-            `Delete the ${kind} ${plain(ref)}? This cannot be undone.`,
-            options.yes,
-          )
-          await api(connection).delete(ref)
-          print(
-            terminal,
-            options.output,
-            { [kind]: ref, deleted: true },
-            () => `Deleted ${kind} ${plain(ref)}.\n`,
-          )
-        }),
-      )
+    deleteVerb(group, tool, {
+      names: "NAME, or OWNER/NAME if it is another user's",
+      note: 'This cannot be undone.',
+      remove: (client, ref) => resourceClient(client, kinds[kind]).delete(ref),
+    })
 }
 
 function columnsOf({ columns, omitted = [], uniqueNames }: KindCommand<KindName>): Column<Resource>[] {

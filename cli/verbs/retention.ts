@@ -12,7 +12,7 @@ import { formatDuration } from '../../contract/grammar/duration.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
-import { confirmIfInteractive } from '../prompt.ts'
+import { confirmIfInteractive, yesOption } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 
 type SetOptions = CommonOptions & { maxAge?: string; maxSize?: string; dryRun?: boolean; yes?: boolean }
@@ -31,7 +31,7 @@ export function retentionVerbs(storage: Command, tool: Tool): void {
     .option('--max-age <duration>', 'Maximum time since the job ended, such as 90d, or "none"')
     .option('--max-size <size>', 'Maximum total in the cluster, such as 2Ti, or "none"')
     .option('--dry-run', 'List the data that would be deleted, and change nothing')
-    .option('-y, --yes', 'Do not ask for confirmation')
+    .option(...yesOption)
     .action((kind: RetentionKind, options: SetOptions) =>
       connected(tool, options, async ({ client }) => {
         const [max_age, max_size] = [options.maxAge, options.maxSize].map((one) =>

@@ -98,7 +98,7 @@ export function runOptions(command: Command): Command {
   kernelOptions(command)
     .option('--entrypoint <program>', 'Replace the ENTRYPOINT of the image; "" removes it')
     .option(
-      '-w, --workdir <directory>',
+      '-w, --workdir <dir>',
       "Working directory (default: /code, or the image's WORKDIR with --no-upload)",
     )
     .addOption(

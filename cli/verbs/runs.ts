@@ -8,12 +8,13 @@ import type { RunFile } from '../../contract/tracking/run.ts'
 import { print, printItem } from '../output/print.ts'
 import { describeRun, keyOf, runTable } from '../output/runs.ts'
 import { type Column, plain, table } from '../output/table.ts'
-import { confirmIfInteractive } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { windowsName } from '../transfer/destination.ts'
 import { describeArguments } from './help.ts'
 import { integerOption, repeated } from './options.ts'
 import { collect } from './pages.ts'
+import { deleteVerb } from './standard.ts'
+import { counted } from '../../contract/grammar/counted.ts'
 
 interface ListOptions extends CommonOptions {
   project?: string[]
@@ -42,7 +43,28 @@ export function runsVerbs(program: Command, tool: Tool): void {
       }),
   )
   addFiles(runs, tool)
-  addDelete(runs, tool)
+  deleteVerb(runs, tool, {
+    noun: 'run',
+    names: 'IDs of the runs',
+    note: 'Without --permanent, a run can be restored for 30 days.',
+    remove: (client, run, { permanent }: { permanent?: true }) =>
+      permanent
+        ? client.call('runs.purge', { params: { run } })
+        : client.call('runs.edit', { params: { run }, body: { deleted: true } }),
+  }).option('--permanent', 'Delete their metrics, files and logged models now')
+  verb(runs, 'restore <runs...>', 'Restore deleted runs').action((ids: string[], options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      for (const run of ids) {
+        await client.call('runs.edit', { params: { run }, body: { deleted: false } })
+        printItem(
+          tool.terminal,
+          options.output,
+          { name: run, deleted: false },
+          () => `Restored run ${plain(run)}.\n`,
+        )
+      }
+    }),
+  )
   describeArguments(runs, { run: 'ID of the run', runs: 'IDs of the runs', metric: 'Metric (default: all)' })
 }
 
@@ -53,7 +75,7 @@ function addList(runs: Command, tool: Tool): void {
     .option('--sort <column>', 'Order, such as "metrics.accuracy DESC" or "min.loss" (repeatable)', repeated)
     .option('--column <key>', 'Parameter, metric or tag to show (repeatable)', repeated)
     .option('--deleted', 'List the deleted runs')
-    .option('--limit <number>', 'Maximum number of runs', integerOption(1, 100_000), 50)
+    .option('--limit <n>', 'Maximum number of runs', integerOption(1, 100_000), 50)
     .action((options: ListOptions) =>
       connected(tool, options, async ({ client }) => {
         const { project: projects, filter, sort: order_by, deleted } = options
@@ -76,19 +98,24 @@ const fileColumns: Column<RunFile>[] = [
 
 function addFiles(runs: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(runs, 'files <run>', 'List or download the files of a run')
-    .option('--download <directory>', 'Download the files to a directory')
-    .action((run: string, { download, ...options }: CommonOptions & { download?: string }) =>
+  const list = (client: Client, run: string) =>
+    collect((next) => client.call('runs.files', { params: { run }, query: { ...next, list: 'files' } }))
+  verb(runs, 'files <run>', 'List the files of a run').action((run: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const page = await list(client, run)
+      print(terminal, options.output, page, () => table(fileColumns, page.items))
+    }),
+  )
+  verb(runs, 'download <run>', 'Download the files of a run')
+    .option('--to <dir>', 'Local directory (default: the ID of the run)')
+    .action((run: string, { to = run, ...options }: CommonOptions & { to?: string }) =>
       connected(tool, options, async ({ client }) => {
-        const page = await collect((next) =>
-          client.call('runs.files', { params: { run }, query: { ...next, list: 'files' } }),
-        )
-        if (download !== undefined)
-          for (const [at, file] of page.items.entries()) {
-            terminal.err(`Downloading ${plain(file.path)} (${at + 1} of ${page.items.length})\n`)
-            await saveFile(client, run, file.path, path.resolve(terminal.cwd, download))
-          }
-        print(terminal, options.output, page, () => table(fileColumns, page.items))
+        const page = await list(client, run)
+        for (const [at, file] of page.items.entries()) {
+          terminal.err(`Downloading ${plain(file.path)} (${at + 1} of ${page.items.length})\n`)
+          await saveFile(client, run, file.path, path.resolve(terminal.cwd, to))
+        }
+        print(terminal, options.output, page, () => `Saved ${counted(page.items.length, 'file')} in ${to}.\n`)
       }),
     )
 }
@@ -102,24 +129,4 @@ async function saveFile(client: Client, run: string, file: string, directory: st
   await mkdir(path.dirname(target), { recursive: true })
   await writeFile(partial, body ?? '')
   await rename(partial, target)
-}
-
-function addDelete(runs: Command, tool: Tool): void {
-  const change =
-    (deleted: boolean) => (ids: string[], options: CommonOptions & { permanent?: true; yes?: true }) =>
-      connected(tool, options, async ({ client }) => {
-        if (options.permanent)
-          await confirmIfInteractive(tool.terminal, 'Delete these runs? This cannot be undone.', options.yes)
-        for (const run of ids) {
-          if (options.permanent) await client.call('runs.purge', { params: { run } })
-          else await client.call('runs.edit', { params: { run }, body: { deleted } })
-          const line = `${deleted ? 'Deleted' : 'Restored'} run ${plain(run)}.\n`
-          printItem(tool.terminal, options.output, { run, deleted }, () => line)
-        }
-      })
-  verb(runs, 'delete <runs...>', 'Delete runs; they can be restored for 30 days')
-    .option('--permanent', 'Delete their metrics, files and logged models now')
-    .option('--yes', 'Skip the confirmation prompt')
-    .action(change(true))
-  verb(runs, 'restore <runs...>', 'Restore deleted runs').action(change(false))
 }

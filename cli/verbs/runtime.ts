@@ -9,6 +9,7 @@ import { parseSpecText, textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { definedFields, nothingToChange } from './partial-update.ts'
+import { deleteVerb } from './standard.ts'
 
 type SetOptions = CommonOptions & { image?: string; gpuImage?: string; environment?: string; file?: string }
 
@@ -37,7 +38,7 @@ export function runtimeVerbs(program: Command, tool: Tool): void {
     .option('--image <image>', 'Container image, also for GPUs unless you specify --gpu-image')
     .option('--gpu-image <image>', 'Container image for replicas with GPUs')
     .option('--environment <owner/name>', 'Shared environment to use instead of the images')
-    .option('-f, --file <path>', 'Read the settings from a YAML or JSON file, or - for stdin')
+    .option('-f, --file <file>', 'Read the settings from a YAML or JSON file, or - for stdin')
     .action((name: string, { file, image, gpuImage, environment, ...options }: SetOptions) =>
       connected(tool, options, async ({ client }) => {
         const read = file === undefined ? {} : parseSettings(await textOf(terminal, file), file)
@@ -47,15 +48,14 @@ export function runtimeVerbs(program: Command, tool: Tool): void {
         print(terminal, options.output, done, () => runtimeTable([done]))
       }),
     )
-  verb(runtime, 'delete <name>', 'Delete a runtime, or reset a built-in one').action(
-    (name: string, options: CommonOptions) =>
-      connected(tool, options, async ({ client }) => {
-        const { origin } = await client.call('servingRuntimes.get', { params: { runtime: name } })
-        await client.call('servingRuntimes.delete', { params: { runtime: name } })
-        const done = origin === 'added' ? 'deleted' : 'reset'
-        print(terminal, options.output, { name, [done]: true }, () => `Runtime ${name} ${done}\n`)
-      }),
-  )
+  deleteVerb(runtime, tool, {
+    note: 'A built-in runtime is reset to its defaults.',
+    remove: async (client, name) => {
+      const { origin } = await client.call('servingRuntimes.get', { params: { runtime: name } })
+      await client.call('servingRuntimes.delete', { params: { runtime: name } })
+      return `${origin === 'added' ? 'Deleted' : 'Reset'} runtime ${name}.`
+    },
+  })
   describeArguments(runtime, { name: 'Runtime name' })
 }
 

@@ -33,7 +33,7 @@ export function queueOptions(command: Command): Command {
   return command
     .option(
       '--cluster <name>',
-      'Compute cluster to run on, or "local" (default: set by the queue or `compute use`)',
+      'Compute cluster to run on, or "local" (default: set by the queue or `compute default`)',
     )
     .option('--queue <name>', 'Queue to submit to (default: "default")')
     .option('--team <name>', 'Team whose quota and fair share to use')

@@ -63,7 +63,7 @@ export function serveVerb(program: Command, tool: Tool): void {
     .option('--name <name>', 'Endpoint name (default: the name of the model or image)')
     .option('--runtime <name>', "Serving runtime (default: chosen from the model's files)")
     .option('--script <file>', 'Python file that defines load() and predict(); uploads the working directory')
-    .option('--code <directory>', 'Upload this directory to /code')
+    .option('--code <dir>', 'Upload this directory to /code')
     .option('--force-upload', 'Upload the directory even if it is your home directory or /')
     .option('--port <port>', 'Port that the server listens on (default: $PORT)', integerOption(1, 65_535))
     .option('--health-path <path>', "Path of the readiness check (default: the runtime's)")

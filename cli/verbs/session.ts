@@ -129,7 +129,7 @@ function startVerb(group: Command, tool: Tool): void {
         'detach',
       ),
     )
-    .option('--code <directory>', 'Upload a directory to /code, and show that instead of your home directory')
+    .option('--code <dir>', 'Upload a directory to /code, and show that instead of your home directory')
     .option(
       '--shared',
       'Allow other users to be invited; the session gets no home volume or personal secrets',

@@ -9,22 +9,20 @@ import {
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
-import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { type CommonOptions, connected, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
-import { collect } from './pages.ts'
 import { retentionVerbs } from './retention.ts'
+import { listAll } from './pages.ts'
 
 /** Adds the verbs of `submarine storage` that concern the nodes' own disks. */
 export function diskUsageVerbs(storage: Command, tool: Tool): void {
   const { terminal } = tool
   readVerb(storage, 'usage [user]', 'Show disk usage, the quota and the largest experiments')
-    .option('--all', 'List the usage of every user; only admins see other users')
+    .option('-a, --all', 'List the usage of every user; only admins see other users')
     .action((user: string | undefined, options: CommonOptions & { all?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         if (options.all) {
-          const page = await collect((query) =>
-            client.call('storage.list', { query: { ...query, ...consistencyOf(options) } }),
-          )
+          const page = await listAll(client, 'storage.list', options)
           return print(terminal, options.output, page, () =>
             usageTable(page.items.toSorted((a, b) => b.used - a.used)),
           )

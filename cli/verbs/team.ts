@@ -2,12 +2,11 @@ import { type Command, Option } from 'commander'
 import type { Team } from '../../contract/cluster/users.ts'
 import { type TeamRole, teamRoles } from '../../contract/api/permission.ts'
 import { print } from '../output/print.ts'
-import { requireConfirmation, confirm } from '../prompt.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { repeated } from './options.ts'
-import { collect } from './pages.ts'
+import { deleteVerb, listVerb } from './standard.ts'
 
 interface TeamOptions extends CommonOptions {
   description?: string
@@ -17,14 +16,7 @@ interface TeamOptions extends CommonOptions {
 export function teamVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
   const team = program.command('team').description('Manage teams and their members')
-  readVerb(team, 'list', 'List teams').action((options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const page = await collect((query) =>
-        client.call('teams.list', { query: { ...query, ...consistencyOf(options) } }),
-      )
-      print(terminal, options.output, page, () => table(columns, page.items))
-    }),
-  )
+  listVerb(team, tool, 'List teams', 'teams.list', (page) => table(columns, page.items))
   readVerb(team, 'get <name>', 'Show a team and its members').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('teams.get', { params: { team: name }, query: consistencyOf(options) })
@@ -42,16 +34,11 @@ export function teamVerbs(program: Command, tool: Tool): void {
       }),
     )
   memberVerbs(team, tool)
-  verb(team, 'delete <name>', 'Delete a team that has no pending or running experiments')
-    .option('--yes', 'Skip the confirmation prompt')
-    .action((name: string, options: CommonOptions & { yes?: boolean }) =>
-      connected(tool, options, async ({ client }) => {
-        const question = () => confirm(terminal, `Delete team ${plain(name)}?`)
-        await requireConfirmation(terminal, 'team delete', { yes: options.yes, question })
-        await client.call('teams.delete', { params: { team: name } })
-        print(terminal, options.output, { team: name, deleted: true }, () => `${plain(name)} deleted\n`)
-      }),
-    )
+  deleteVerb(team, tool, {
+    names: 'Teams that have no pending or running experiments',
+    requiresYes: true,
+    remove: (client, name) => client.call('teams.delete', { params: { team: name } }),
+  })
   describeArguments(team, { name: 'Team name', team: 'Team name', user: 'User name' })
 }
 

@@ -8,6 +8,7 @@ import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { repeated, integerOption } from './options.ts'
 import { collect } from './pages.ts'
+import { deleteVerb } from './standard.ts'
 
 export function tokenVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
@@ -27,7 +28,7 @@ export function tokenVerbs(program: Command, tool: Tool): void {
       'Limit the token to a scope, such as experiment:create, experiment:* or *:read (repeatable; default: all your permissions)',
       repeated,
     )
-    .option('--days <number>', 'Number of days until the token expires (default: 90)', integerOption(1, 3660))
+    .option('--days <n>', 'Number of days until the token expires (default: 90)', integerOption(1, 3660))
     .addHelpText('after', () => `\nScopes (KIND:ACTION):\n${allowed()}`)
     .action(
       (name: string, { scope, days, ...options }: CommonOptions & { scope?: string[]; days?: number }) =>
@@ -36,16 +37,11 @@ export function tokenVerbs(program: Command, tool: Tool): void {
           printNewToken(terminal, options, await client.call('tokens.create', { body }), 'token')
         }),
     )
-  verb(token, 'delete <id>', 'Revoke an API token or a login').action((id: string, options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      await client.call('tokens.delete', { params: { token: id } })
-      print(terminal, options.output, { token: id, deleted: true }, () => `${plain(id)} revoked\n`)
-    }),
-  )
-  describeArguments(token, {
-    name: 'Name that identifies the token',
-    id: 'Token ID from `submarine token list`',
+  deleteVerb(token, tool, {
+    names: 'IDs of API tokens or logins, from `submarine token list`',
+    remove: (client, name) => client.call('tokens.delete', { params: { token: name } }),
   })
+  describeArguments(token, { name: 'Name that identifies the token' })
 }
 
 export function printNewToken(

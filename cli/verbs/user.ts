@@ -4,11 +4,11 @@ import { roles } from '../../contract/api/permission.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
-import { requireConfirmation, confirm, readLine } from '../prompt.ts'
+import { readLine } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { integerOption } from './options.ts'
-import { collect } from './pages.ts'
+import { deleteVerb, listVerb } from './standard.ts'
 
 interface Profile {
   role?: User['role']
@@ -28,14 +28,7 @@ export function userVerbs(program: Command, tool: Tool): void {
 
 function listAndShow(user: Command, tool: Tool): void {
   const { terminal } = tool
-  readVerb(user, 'list', 'List users').action((options: CommonOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const page = await collect((query) =>
-        client.call('users.list', { query: { ...query, ...consistencyOf(options) } }),
-      )
-      print(terminal, options.output, page, () => table(columns, page.items))
-    }),
-  )
+  listVerb(user, tool, 'List users', 'users.list', (page) => table(columns, page.items))
   readVerb(user, 'get <name>', 'Show details of a user').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const found = await client.call('users.get', { params: { user: name }, query: consistencyOf(options) })
@@ -104,28 +97,17 @@ function createAndEdit(user: Command, tool: Tool): void {
 }
 
 function disableAndDelete(user: Command, tool: Tool): void {
-  const { terminal } = tool
   verb(user, 'disable <name>', 'Disable a user and revoke their tokens').action(
     (name: string, options: CommonOptions) => edit(tool, name, { disabled: true }, options),
   )
   verb(user, 'enable <name>', 'Enable a disabled user').action((name: string, options: CommonOptions) =>
     edit(tool, name, { disabled: false }, options),
   )
-  verb(
-    user,
-    'delete <name>',
-    "Delete a user\n\nAlso deletes the user's tokens, team memberships, and personal secrets, environments and volumes. The user's experiments are not deleted.",
-  )
-    .option('--yes', 'Skip the confirmation prompt')
-    .action((name: string, options: CommonOptions & { yes?: boolean }) =>
-      connected(tool, options, async ({ client }) => {
-        const question = () =>
-          confirm(terminal, `Delete user ${plain(name)}? The user name cannot be reused.`)
-        await requireConfirmation(terminal, 'user delete', { yes: options.yes, question })
-        await client.call('users.delete', { params: { user: name } })
-        print(terminal, options.output, { user: name, deleted: true }, () => `${plain(name)} deleted\n`)
-      }),
-    )
+  deleteVerb(user, tool, {
+    note: 'Their tokens and personal secrets, environments and volumes are deleted too. Their experiments stay. A user name cannot be reused.',
+    requiresYes: true,
+    remove: (client, name) => client.call('users.delete', { params: { user: name } }),
+  })
 }
 
 const edit = (tool: Tool, name: string, body: UserPatch, options: CommonOptions): Promise<void> =>

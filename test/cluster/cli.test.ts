@@ -139,8 +139,8 @@ describe('the submarine command on a real cluster', () => {
       expect(second.stderr).toMatch(/Uploaded 4 files, 33.4 MiB \(\d+ B sent\)/)
       expect((await cli('experiment', 'diff', id)).stdout).toContain('-lr = 1\n+lr = 2\n')
 
-      expect((await cli('experiment', 'artifacts', id, '--download', '../downloaded')).code).toBe(0)
-      expect((await cli('experiment', 'artifacts', id, '--archive', '../unpacked/all.tar')).code).toBe(0)
+      expect((await cli('experiment', 'download', id, '--to', '../downloaded')).code).toBe(0)
+      expect((await cli('experiment', 'download', id, '--archive', '../unpacked/all.tar')).code).toBe(0)
       sh('cd ../unpacked; tar xf all.tar')
       const listing = (at: string) =>
         sh(`cd ${at}/src; find . -mindepth 1 -printf '%p %y %m %Ts %l\\n' | sort`)
@@ -156,7 +156,7 @@ describe('the submarine command on a real cluster', () => {
       resources: 'cpu=0.5, memory=64Mi',
     })
     await lab.ended(id)
-    const { code, err } = await run('experiment', 'artifacts', id, '--download', 'results')
+    const { code, err } = await run('experiment', 'download', id, '--to', 'results')
     expect(code, err).toBe(0)
     const found = await readFile(join(folder, 'results', 'a', 'with space %41.txt'), 'utf8')
     expect(found).toBe('one\n')

@@ -63,7 +63,7 @@ it(
     const steps = [{ name: 'tune', command, sweep, resources: 'cpu=0.1, memory=128Mi' }]
     await cli('experiment submit -f - --wait', JSON.stringify({ name: 'flow', steps }))
     await cli('cp flow:x best')
-    await cli('experiment artifacts flow.tune --download all')
+    await cli('experiment download flow.tune --to all')
     for (const file of ['best', 'all/x']) expect(await readFile(`${lab.folder}/${file}`, 'utf8')).toBe('3\n')
   },
 )

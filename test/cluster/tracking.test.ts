@@ -75,7 +75,7 @@ it('lists, exports, downloads, deletes and restores runs in the CLI', async () =
     /loss\n.* long .*62000\n$/,
   )
   expect((await cli('runs', 'export', params.run)).split('\n')).toHaveLength(steps + 2)
-  await cli('runs', 'files', params.run, '--download', 'saved')
+  await cli('runs', 'download', params.run, '--to', 'saved')
   expect(await readdir(join(lab.folder, 'saved/plots'))).toEqual(['a.txt'])
   await cli('runs', 'delete', params.run)
   expect(await cli('runs', 'list')).not.toContain(params.run)

@@ -62,7 +62,7 @@ describe('datasets and downloads', needs.engine, () => {
       'SELECT city, sum(sum) AS total FROM sales GROUP BY city ORDER BY city',
     ])
     const results = path.join(hosts.directory, 'results')
-    await admin.ok(['experiment', 'artifacts', 'query', '--download', results])
+    await admin.ok(['experiment', 'download', 'query', '--to', results])
     expect(readFileSync(path.join(results, 'result.csv'), 'utf8')).toBe('city,total\nLima,1000004\nOslo,8\n')
     expect(
       await admin.fails(['sql', `FROM read_csv('${hosts.directory}/gpu-1/agent/identity.json')`]),

@@ -15,7 +15,7 @@ test.for([
   [
     'a corrected answer',
     ['n', 'BSpace', 'y', 'Enter'],
-    ['Delete team vision? [y/N] y', 'vision deleted', 'exit 0'],
+    ['Delete team vision? [y/N] y', 'Deleted team vision.', 'exit 0'],
   ],
   ['Ctrl-C', ['C-c'], ['Delete team vision? [y/N]', 'exit 130']],
   ['Ctrl-D', ['C-d'], ['Delete team vision? [y/N]', 'exit 130']],

@@ -63,7 +63,7 @@ test('what is stopped between two attempts has the files of the one before', asy
   const { id, tasks } = await running('--retries', '1')
   fail(tasks[0], { artifacts: served.world.keep({ 'model.pt': 'weights' }) })
   await cli('experiment', 'stop', id)
-  expect((await cli('experiment', 'artifacts', id)).stdout).toContain('model.pt')
+  expect((await cli('experiment', 'files', id)).stdout).toContain('model.pt')
   const headers = { authorization: `Bearer ${env['SUBMARINE_TOKEN']}` }
   const file = await served.fetch(`/api/v2/experiments/${id}/artifacts/${tasks[0]}/model.pt`, { headers })
   expect(await file.text()).toBe('weights')

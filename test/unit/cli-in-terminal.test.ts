@@ -28,7 +28,7 @@ it('somebody at a terminal signs in with a password that is not shown, and is as
 
   for (const [answer, code, said] of [
     ['n', 1, 'Nothing was changed'],
-    ['y', 0, 'vision deleted'],
+    ['y', 0, 'Deleted team vision.'],
   ] as const) {
     const asked = await submarine('team', 'delete', 'vision')
     await asked.sees('Delete team vision? [y/N]')

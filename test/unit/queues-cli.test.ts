@@ -54,7 +54,7 @@ describe('the command line sets the order of work', () => {
     )
     expect(await cli('queue', 'delete', 'nightly')).toMatchObject({
       code: 0,
-      stdout: 'Queue nightly deleted\n',
+      stdout: 'Deleted queue nightly.\n',
     })
     expect(await cli('queue', 'delete', 'nightly')).toMatchObject({ code: 3 })
   })

@@ -16,8 +16,7 @@ it('copies, edits, resets and deletes runtimes', async () => {
   expect(copied.stdout).toMatch(/mine +added +transformers +openai +mine:1/)
   await runtime('set vllm --image vllm:1')
   expect((await runtime('list')).stdout).toMatch(/vllm +edited .* vllm:1\n[^]*\nmine /)
-  expect((await runtime('delete vllm')).stdout).toBe('Runtime vllm reset\n')
-  expect((await runtime('delete mine')).stdout).toBe('Runtime mine deleted\n')
+  expect((await runtime('delete vllm mine')).stdout).toBe('Reset runtime vllm.\nDeleted runtime mine.\n')
   expect((await runtime('get mine')).stderr).toContain('Runtime mine not found.')
   expect((await runtime('set mine --file -', 'health_path: up')).stderr).toMatch(
     /health_path +expected a path/,

@@ -155,7 +155,7 @@ describe('API keys', () => {
     const change = { old: 'ana', new: 'a long new password' }
     await expect(key.call('me.set_password', { body: change })).rejects.toMatchObject(refused)
     expect(await createTrialKey(key)).toBeUndefined()
-    expect(await cli('ana', 'api-key', 'revoke', 'laptop')).toMatchObject({ code: 0 })
+    expect(await cli('ana', 'api-key', 'delete', 'laptop')).toMatchObject({ code: 0 })
     await expect(key.call('me.get', {})).rejects.toMatchObject({ code: 'unauthenticated' })
   })
 

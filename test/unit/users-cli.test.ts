@@ -51,7 +51,10 @@ describe('the command line of people', () => {
     expect((await admin('user', 'enable', 'ana')).stdout).toMatch(/state +active/)
     expect((await admin('user', 'reset-password', 'ana')).stdout).toContain('One-time password')
     expect(await admin('user', 'delete', 'ana')).toMatchObject({ code: 2 })
-    expect(await admin('user', 'delete', 'ana', '--yes')).toMatchObject({ ...ended, stdout: 'ana deleted\n' })
+    expect(await admin('user', 'delete', 'ana', '--yes')).toMatchObject({
+      ...ended,
+      stdout: 'Deleted user ana.\n',
+    })
     expect(await admin('user', 'get', 'ana')).toMatchObject({ code: 3 })
     expect(await as('otto')('user', 'create', 'eve')).toMatchObject({ code: 4 })
   })

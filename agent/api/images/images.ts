@@ -201,7 +201,7 @@ async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<
 
 const inUse = (name: string, who: string) =>
   new ProblemError('conflict', `Image ${name} is in use by ${who}.`, {
-    hint: 'Stop the experiments that use it, or wait until they finish. To cancel a pull, run `submarine image remove NAME --node NODE`.',
+    hint: 'Stop the experiments that use it, or wait until they finish. To cancel a pull, run `submarine image delete NAME --node NODE`.',
   })
 
 function withEngine(state: State, kind: 'pull' | 'remove', image: string): NodeRow[] {

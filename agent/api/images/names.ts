@@ -50,7 +50,7 @@ export function mayName(state: State, actor: Actor, image: Contained): boolean {
 const isAdmin = (actor: Actor) => permits(actor, 'image:delete')
 
 function checkCounts(state: State, actor: Actor, same: ImageRow | undefined, added: number): void {
-  const hint = 'Remove images that you no longer need with `submarine image remove NAME`.'
+  const hint = 'Remove images that you no longer need with `submarine image delete NAME`.'
   if ((same?.names.length ?? 0) + added > limits.imageParts)
     throw new ProblemError('limit_exceeded', `An image can have at most ${limits.imageParts} names.`, {
       hint,

@@ -107,7 +107,7 @@ async function* concatenated(files: readonly { view: TreeView; entry: TreeEntry 
 
 const notFound = (path: string, task: TaskRow | undefined) =>
   new ProblemError('not_found', `${path.slice(0, 200)} not found in the artifacts of ${task?.id}.`, {
-    hint: 'Run `submarine experiment artifacts ID` to list the saved files.',
+    hint: 'Run `submarine experiment files ID` to list the saved files.',
   })
 
 const replaced = () =>

@@ -30,7 +30,7 @@ export async function withInputs(
 }
 
 export const outputsHint =
-  'A name means your newest experiment with that name. For an earlier one, use its ID from `submarine ps -a`. To list the saved files, run `submarine experiment artifacts ID`.'
+  'A name means your newest experiment with that name. For an earlier one, use its ID from `submarine ps -a`. To list the saved files, run `submarine experiment files ID`.'
 
 type Output = Pick<Input, 'experiment' | 'path'>
 

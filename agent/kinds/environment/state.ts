@@ -33,7 +33,7 @@ export const environmentTable: KindTable<'environment'> = {
     if (after?.sharing.visibility !== 'everyone')
       throw new ProblemError('conflict', `${id} is ${what}, so it must stay available to all users.`, {
         hint: isDefault
-          ? 'First choose another one with `submarine environment default --cluster NAME`, or use --unset.'
+          ? 'First choose another one with `submarine environment default --all-users NAME`, or use --unset.'
           : `First run \`submarine environment settings --${setting} ""\`.`,
       })
   },

@@ -45,7 +45,7 @@ class Resources(Collection):
         """Returns a resource, or raises SubmarineError with the code "not_found"."""
         return dict(self._client.call(f"{self._name}.get", name))
 
-    def put(self, name: str, /, **fields: Any) -> Json:
+    def set(self, name: str, /, **fields: Any) -> Json:
         """Creates or updates a resource, and returns it."""
         return dict(self._client.call(f"{self._name}.put", name, **fields))
 

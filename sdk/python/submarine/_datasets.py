@@ -44,7 +44,7 @@ def create_dataset(
         fields["from_"] = {"experiment": source, **({"path": path.strip("/")} if path else {})}
     else:
         fields["url"] = url
-    saved = client.datasets.put(name, **fields)
+    saved = client.datasets.set(name, **fields)
     return f"{saved['id']}@{saved['version']}"
 
 

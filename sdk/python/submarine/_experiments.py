@@ -179,7 +179,7 @@ def create_environment(
     """
     if kernel := {**(conda_environment or {}), **({"pip": pip} if pip else {})}:
         fields["kernel"] = kernel
-    saved = (client or default_client()).environments.put(name, **{"docker-image": docker_image, **fields})
+    saved = (client or default_client()).environments.set(name, **{"docker-image": docker_image, **fields})
     return f"{saved['id']}@{saved['version']}"
 
 

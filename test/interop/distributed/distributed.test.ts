@@ -107,7 +107,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
       expect([attempt, retried]).toEqual([2, 1])
       expect(past?.[0]?.reason?.message).toMatch(/^Rank 1 \(worker-1 on gpu-\d\) failed first/)
     }
-    const { items } = await hosts.json<{ items: Artifact[] }>('experiment', 'artifacts', 'resumed')
+    const { items } = await hosts.json<{ items: Artifact[] }>('experiment', 'files', 'resumed')
     expect(items.filter((file) => file.path.endsWith('checkpoint.pt'))).toHaveLength(1)
   })
 

@@ -43,7 +43,7 @@ describe('the CLI installers', outside(!!powershell && !!oldNode, 'micromamba an
         'PATH=~/.local/bin:$PATH && cd project',
         `echo '${password}' | submarine login --user admin --password-stdin`,
         'submarine run --cpu 0.1 --memory 64Mi -- sh train.sh',
-        'submarine experiment artifacts project --download ../results',
+        'submarine experiment download project --to ../results',
       ].join(' && '),
     )
     expect(ran).toMatchObject({ code: 0, out: expect.stringContaining('training\n') })

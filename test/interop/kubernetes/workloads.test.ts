@@ -44,7 +44,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
   }
   async function download(name: string): Promise<string> {
     const directory = path.join(cluster.shared, name)
-    await cluster.cli('experiment', 'artifacts', name, '--download', directory)
+    await cluster.cli('experiment', 'download', name, '--to', directory)
     return directory
   }
 
@@ -58,7 +58,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     for (const project of ['project', '../distributed/project'])
       await cp(path.join(import.meta.dirname, project), cluster.project, { recursive: true })
     await cluster.cli('environment', 'set', 'base', '--image', pythonImage)
-    await cluster.cli('environment', 'default', '--cluster', 'base')
+    await cluster.cli('environment', 'default', '--all-users', 'base')
     await cluster.hosts.cli(['secret', 'set', 'key', '--value-stdin'], secret)
     await register('big')
   }, 1_200_000)
@@ -74,7 +74,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
 
   it('gives the same log, metrics and artifacts as Docker for one spec file', async () => {
     async function resultsOn(compute: string) {
-      await cluster.cli('compute', 'use', compute)
+      await cluster.cli('compute', 'default', compute)
       await cluster.cli('experiment', 'submit', '-f', 'fit.yaml', '--code', '.', '--wait')
       const { id, spec } = await experiment('fit')
       const files = await exec('sh', ['-c', 'find . -type f | sort | xargs sha256sum'], {
@@ -117,7 +117,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
       ),
     ).not.toContain(secret)
     await cluster.cli('experiment', 'stop', 'stopped')
-    await expect.poll(() => cluster.cli('experiment', 'artifacts', 'stopped'), slow).toContain('last')
+    await expect.poll(() => cluster.cli('experiment', 'files', 'stopped'), slow).toContain('last')
   })
 
   it('retries with the outputs of the failed attempt', async () => {

@@ -62,7 +62,7 @@ describe(
       await cluster.cli('environment', 'import', pack)
       await cluster.cli('environment', 'settings', '--jupyterlab', 'admin/jupyterlab')
       await cluster.cli('environment', 'set', 'base', '--image', pythonImage)
-      await cluster.cli('environment', 'default', '--cluster', 'base')
+      await cluster.cli('environment', 'default', '--all-users', 'base')
       consoleUrl = `https://${cluster.hosts.machine('gpu-1').host.address}:7460`
       browser = await launch()
       ;[ana, ben] = [await addUser('ana'), await addUser('ben')]

@@ -80,7 +80,7 @@ describe(
       await cli('environment', 'import', pack)
       await cli('environment', 'settings', '--jupyterlab', 'admin/jupyterlab')
       await cli('environment', 'set', 'base', '--image', pythonImage)
-      await cli('environment', 'default', '--cluster', 'base')
+      await cli('environment', 'default', '--all-users', 'base')
       await cli('serve', '--name', 'echo', '--port', '8000', ...small, '--', 'python3', '-c', echo)
       await cli('notebook', 'start')
       key = (await cli('api-key', 'create', 'test')).trim()

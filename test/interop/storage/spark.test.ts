@@ -55,7 +55,7 @@ describe('Spark', { ...requirements, timeout: 300_000 }, () => {
     const output = await run('local', '--type', 'spark', '--', 'etl.py')
     expect(output).toContain('master local[1]')
     expect(output).toContain('sum 328350')
-    const { items } = await hosts.json<{ items: Artifact[] }>('experiment', 'artifacts', 'local')
+    const { items } = await hosts.json<{ items: Artifact[] }>('experiment', 'files', 'local')
     expect(items.some((file) => /numbers\/part-.*\.parquet$/.test(file.path))).toBe(true)
   })
 

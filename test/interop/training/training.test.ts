@@ -35,7 +35,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
   ]
   const experiment = () => hosts.json<Experiment>('experiment', 'get', 'circle')
   async function lastSavedEpoch(): Promise<number> {
-    const { items } = await hosts.json<{ items: Artifact[] }>('experiment', 'artifacts', 'circle')
+    const { items } = await hosts.json<{ items: Artifact[] }>('experiment', 'files', 'circle')
     return Math.max(
       0,
       ...items.map((file) => Number(/^checkpoints\/epoch-(\d+)\.pt$/.exec(file.path)?.[1] ?? 0)),
@@ -87,7 +87,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
       'model.pt',
     ].sort()
     const results = path.join(hosts.directory, 'results')
-    await hosts.cli(['experiment', 'artifacts', 'circle', '--download', results])
+    await hosts.cli(['experiment', 'download', 'circle', '--to', results])
     expect(await readdir(results)).toEqual(['checkpoints'])
     expect((await readdir(path.join(results, 'checkpoints'))).sort()).toEqual(names)
   })

@@ -32,7 +32,7 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     const { state, tasks } = await site.lab.get('train')
     expect([state, ...tasks.map(({ isolation }) => isolation)]).toEqual(['Succeeded', 'none', 'none', 'none'])
     const target = `${site.lab.folder}/train`
-    await site.cli('experiment', 'artifacts', 'train', '--download', target)
+    await site.cli('experiment', 'download', 'train', '--to', target)
     const { stdout } = await exec('grep', ['-rh', 'weights', target])
     for (const task of ['chief-0', 'worker-0', 'worker-1']) {
       expect(await log('train')).toContain(`${task} in container_`)
@@ -57,7 +57,7 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     await logged('stopped', 'ready')
     await site.cli('experiment', 'stop', 'stopped')
     await vi.waitFor(
-      async () => expect(await site.cli('experiment', 'artifacts', 'stopped')).toContain('last'),
+      async () => expect(await site.cli('experiment', 'files', 'stopped')).toContain('last'),
       slow,
     )
     expect(await readFile(secrets, 'utf8')).toContain(value)

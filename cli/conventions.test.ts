@@ -1,0 +1,92 @@
+import type { Command } from 'commander'
+import { expect, it } from 'vitest'
+import { kindNames } from '../contract/kinds/index.ts'
+import { loadAgent } from './load-agent.ts'
+import { createProgram } from './program.ts'
+import { withoutSynonyms } from './synonyms.ts'
+import { processTerminal } from './terminal.ts'
+
+// Enforces "Add a CLI command" in CONTRIBUTING.md.
+
+const program = createProgram({ terminal: processTerminal(), loadAgent }, '0')
+const below = (group: Command): Command[] => group.commands.flatMap((one) => [one, ...below(one)])
+const commands = below(program)
+const options = commands.flatMap((command) => command.options)
+const pathOf = (command: Command): string =>
+  command.parent ? `${pathOf(command.parent)} ${command.name()}`.trim() : ''
+const named = (names: string) => commands.filter((command) => names.split(' ').includes(command.name()))
+const has = (command: Command, flag: string) => command.options.some(({ long }) => long === flag)
+const distinct = (values: unknown[]) => [...new Set(values)].sort()
+
+it('uses one verb for each action', () => {
+  const others = named('ls show describe inspect new put update rm revoke destroy kill log artifacts')
+  expect(others.map(pathOf)).toEqual([])
+  expect(named('remove').map(pathOf)).toEqual(['team remove', 'node remove'])
+  expect(named('add').map(pathOf)).toEqual(['context add', 'compute add', 'team add'])
+  expect(commands.flatMap((command) => command.aliases())).toEqual([])
+})
+
+it('gives every kind the standard verbs, and every verb its counterpart', () => {
+  const wanted = [
+    ...kindNames.flatMap((kind) => ['list', 'get', 'share', 'delete'].map((verb) => `${kind} ${verb}`)),
+    ...named('delete').map(({ parent }) => `${pathOf(parent!)} list`),
+    ...named('files').map(({ parent }) => `${pathOf(parent!)} download`),
+  ]
+  const paths = commands.map(pathOf)
+  expect(wanted.filter((path) => !paths.includes(path))).toEqual([])
+})
+
+it.each([
+  ['list get set create edit delete', '--output'],
+  ['delete', '--yes'],
+  ['download', '--to'],
+  ['logs', '--follow --tail'],
+  ['share', '--with --without --level --visibility'],
+  ['run sweep serve sql', '--name --cpu --memory --cluster --queue --team --project --wait --detach'],
+  ['run sweep serve', '--gpu --gpu-model --image --environment --env --secret --mount'],
+])('%s: has %s', (verbs, flags) => {
+  for (const flag of flags.split(' '))
+    expect(
+      named(verbs)
+        .filter((command) => !has(command, flag))
+        .map(pathOf),
+      flag,
+    ).toEqual([])
+})
+
+it('deletes several objects with one command', () => {
+  expect(
+    named('delete')
+      .filter((one) => !one.registeredArguments[0]?.variadic)
+      .map(pathOf),
+  ).toEqual([])
+})
+
+it('has the same short flag for an option everywhere', () => {
+  const abbreviated = options.filter(({ short }) => short).map(({ long }) => long)
+  const pairs = options.filter(({ long }) => abbreviated.includes(long)).map((o) => `${o.short} ${o.long}`)
+  // -f and -i have the meanings that Docker and SSH give them.
+  expect(distinct(pairs).join(', ')).toBe(
+    '-a --all, -d --detach, -f --file, -f --follow, -i --identity, -i --interactive, -o --output, -p --param, -q --quiet, -r --recursive, -t --tty, -w --workdir, -y --yes',
+  )
+})
+
+it('has at most 10 commands in a section of the help', () => {
+  for (const [title, members] of Map.groupBy(program.commands, (command) => command.helpGroup()))
+    expect(members.length, title).toBeLessThanOrEqual(10)
+})
+
+it.each([
+  ['nodes ls', 'node list'],
+  ['registries rm ls', 'registry delete ls'],
+  ['secret create rm', 'secret set rm'],
+  ['storage retention show', 'storage retention get'],
+  ['experiment artifacts x', 'experiment files x'],
+  ['team remove a b', 'team remove a b'],
+  ['runs ls', 'runs list'],
+  ['run ls', 'run ls'],
+  ['sweeps list', 'sweeps list'],
+  ['cluster backup show', 'cluster backup show'],
+])('reads `%s` as `%s`', (typed, meant) => {
+  expect(withoutSynonyms(program, typed.split(' ')).join(' ')).toBe(meant)
+})
