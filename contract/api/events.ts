@@ -163,7 +163,7 @@ export const eventCodes = {
 } as const satisfies Record<string, EventType> // prettier-ignore
 
 /** The events that every kind of resource has, such as `secret.created`. */
-const resourceEvents = {
+export const resourceEvents = {
   created: 'A resource was created. KIND is its kind, such as `environment` or `secret`.',
   updated: 'A resource was updated.',
   shared: 'The sharing of a resource was changed.',
@@ -178,28 +178,3 @@ export type EventCode =
 
 /** Events are retained for this many days on which the cluster was running. */
 export const eventsKeptDays = 90
-
-/** Returns the content of docs/reference/events.md. */
-export function eventsPage(): string {
-  const entries = Object.entries<EventType>(eventCodes)
-  const rows = entries.map(([code, { subject, meaning }]) => [`\`${code}\``, subject, meaning])
-  for (const [name, meaning] of Object.entries(resourceEvents))
-    rows.push([`\`KIND.${name}\``, 'KIND', meaning])
-  const all = [['Code', 'Subject', 'Meaning'], ...rows]
-  const widths = [0, 1, 2].map((column) => Math.max(...all.map((cells) => cells[column]?.length ?? 0)))
-  const line = (cells: readonly string[]) =>
-    `| ${cells.map((text, at) => text.padEnd(widths[at] ?? 0)).join(' | ')} |`
-  const rule = line(widths.map((width) => '-'.repeat(width)))
-  return [
-    '# Events',
-    '',
-    'Every state change is recorded as an event, with its time, code, subject, reason and actor. List events with `submarine event list`. A code never changes its meaning, so scripts should match on `code`. The English `message` is rendered from `text` (a key and arguments) when the event is read, and its wording can change.',
-    `Events are retained for ${eventsKeptDays} days on which the cluster was running. The [audit log](../admin/audit.md) is retained permanently.`,
-    'This page is generated from `contract/api/events.ts`. To update it, run `npm test -- -u contract/api/events`.',
-    '',
-    line(all[0] ?? []),
-    rule,
-    ...all.slice(1).map(line),
-    '',
-  ].join('\n')
-}

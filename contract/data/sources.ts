@@ -77,7 +77,7 @@ function readCode(code: Code): Code | (Invalid & { field: keyof Code }) {
 export const Localized = z.strictObject({
   url: z.string(),
   target: z.string(),
-  upload: Sha256.optional().describe('The tree that holds the download.'),
+  upload: Sha256.optional().describe('The tree that holds the download. The cluster sets it.'),
 })
 export type Localized = z.output<typeof Localized>
 
@@ -95,9 +95,18 @@ function readLocalized(
 export const LocalizedInput = z
   .array(
     parsedBy(
-      z.union([line(2000), Localized.extend({ url: DataUrl, target: line(1024).optional() })], {
-        error: 'expected a URL or {url, target}',
-      }),
+      z.union(
+        [
+          line(2000),
+          Localized.extend({
+            url: DataUrl.describe('The file or directory to download.'),
+            target: line(1024).optional().describe('Path in the container.'),
+          }),
+        ],
+        {
+          error: 'expected a URL or {url, target}',
+        },
+      ),
       (input) => readLocalized(typeof input === 'string' ? { url: input } : input),
     ),
   )

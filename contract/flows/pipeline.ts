@@ -17,7 +17,7 @@ const StepName = Name.max(40, 'expected at most 40 characters')
 const Ref = z.string({ error: 'expected a name' }).regex(refPattern, 'expected NAME or OWNER/NAME')
 
 const Step = z.looseObject({
-  name: StepName,
+  name: StepName.describe('Name of the step, unique in the pipeline.'),
   needs: z
     .array(StepName, 'expected a list of steps, such as [train]')
     .max(limits.pipelineSteps)
@@ -41,10 +41,12 @@ export const Steps = z
 /** The steps that the cluster performs itself, without a task. */
 export const actionSteps = {
   register: ModelVersionFields.extend({
-    model: Ref,
-    from: z.string({ error: 'expected STEP or STEP/PATH' }),
+    model: Ref.describe('The model that gets the version.'),
+    from: z
+      .string({ error: 'expected STEP or STEP/PATH' })
+      .describe('The files of the model, as STEP[/PATH].'),
   }),
-  deploy: endpointKind.input.extend({ endpoint: Ref }),
+  deploy: endpointKind.input.extend({ endpoint: Ref.describe('The endpoint to create or update.') }),
 }
 export const isAction = (type: unknown): type is keyof typeof actionSteps =>
   type === 'register' || type === 'deploy'

@@ -109,16 +109,22 @@ export const usesOptuna = ({ algorithm }: Pick<Sweep, 'algorithm'>): boolean =>
 
 export const SweepFields = z.strictObject({
   parameters: Space.describe('The distribution of each parameter. The spec uses a parameter as {{name}}.'),
-  minimize: Metric.optional().describe("The metric whose last value is a trial's result."),
-  maximize: Metric.optional(),
-  algorithm: z.enum(sweepAlgorithms).default('random'),
-  trials: z.int().min(1).max(limits.sweepTrials).optional().describe('Default: 20, or the whole grid.'),
+  minimize: Metric.optional().describe("The metric to minimize. Its last value is a trial's result."),
+  maximize: Metric.optional().describe('Like `minimize`, for a metric where higher is better.'),
+  algorithm: z.enum(sweepAlgorithms).default('random').describe('tpe, cmaes and qmc use Optuna.'),
+  trials: z
+    .int()
+    .min(1)
+    .max(limits.sweepTrials)
+    .optional()
+    .describe('Number of trials. Default: 20, or the whole grid.'),
   parallel: z.int().min(1).max(256).default(4).describe('Trials that are pending or running at a time.'),
   seed: z
     .int()
     .min(0)
     .max(2 ** 32 - 1)
-    .optional(),
+    .optional()
+    .describe('Seed for drawing the parameters.'),
   early_stopping: z
     .union([z.boolean(), EarlyStopping], { error: 'expected true or {min_step, reduction_factor}' })
     .optional()
@@ -127,7 +133,7 @@ export const SweepFields = z.strictObject({
     .number()
     .positive()
     .optional()
-    .describe('The sweep ends when its trials have used this much.'),
+    .describe('The sweep ends when its trials have used this many GPU-hours.'),
   sampler: Document.optional().describe('Spec fields for the task that runs Optuna, such as `environment`.'),
 })
 

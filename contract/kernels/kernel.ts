@@ -34,7 +34,7 @@ export const Kernel = z
       .refine((all) => JSON.stringify(all).length <= 2048, 'expected at most 2 KiB')
       .optional()
       .describe('Default environment variables for tasks.'),
-    prefix: line(1024).optional().describe('Stored, but not used.'),
+    prefix: line(1024).optional().describe('Accepted from conda files, but not used.'),
   })
   .refine(
     (kernel) => new TextEncoder().encode(JSON.stringify(kernel)).length <= limits.kernelBytes,

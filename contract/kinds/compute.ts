@@ -46,7 +46,7 @@ export const computeKind = defineKind({
         `expected at most ${computeLimits.credentialBytes >> 10} KiB`,
       )
       .optional()
-      .describe('Never returned. If omitted, the credentials stay as they are.'),
+      .describe('Credentials for the cluster. Never returned. If omitted, they stay as they are.'),
   },
   versioned: false,
   shareLevels: ['read'],

@@ -38,7 +38,7 @@ export const datasetKind = defineKind({
       .describe(
         'Outputs of an experiment to copy. Without `url`, `upload` and `from`, the data stays as it is.',
       ),
-    tags: Tags.optional().describe('If omitted, the tags stay as they are.'),
+    tags: Tags.optional().describe('Tags for searching. If omitted, they stay as they are.'),
   },
   status: { cached_on: z.array(z.string()).describe('Names of the nodes that have a copy in their cache.') },
   versioned: true,

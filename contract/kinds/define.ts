@@ -39,7 +39,7 @@ const metadata = {
 }
 
 const metadataInput = {
-  description: text(500).optional().describe('If omitted, the description stays as it is.'),
+  description: text(500).optional().describe('Free text. If omitted, the description stays as it is.'),
   team: Name.optional().describe(
     'A team whose members can use the resource. Ignored for an existing resource.',
   ),

@@ -22,7 +22,9 @@ export const Deployment = z.object({
   model: ModelRef.optional().describe(
     'The model to serve. With @ALIAS, the endpoint follows the alias. A bare name is pinned to its latest version.',
   ),
-  runtime: Name.optional().describe("Default: chosen from the model's files, or from `script` or `command`."),
+  runtime: Name.optional().describe(
+    "Serving runtime. Default: chosen from the model's files, or from `script` or `command`.",
+  ),
   environment: z
     .union([z.string(), z.strictObject({ image: z.string() })])
     .optional()
@@ -63,8 +65,8 @@ export const Deployment = z.object({
     .optional()
     .describe("Resources of each replica. Unless set, the memory is estimated from the model's size."),
   cluster: Name.optional().describe('Compute cluster to run on.'),
-  queue: Name.optional(),
-  priority: PriorityClass.optional(),
+  queue: Name.optional().describe('Queue of the replicas.'),
+  priority: PriorityClass.optional().describe('Priority of the replicas.'),
   constraints: z.array(z.string()).optional().describe('Node constraints, such as gpu.model = A100.'),
 })
 export type Deployment = z.output<typeof Deployment>
@@ -75,9 +77,9 @@ const day = 86_400
 /** How an endpoint scales. A change restarts nothing. */
 const settings = {
   min_replicas: upTo(maxReplicas, 0).describe(
-    'With 0, an idle endpoint releases its resources, and a request wakes it.',
+    'Minimum number of replicas. With 0, an idle endpoint releases its resources, and a request wakes it.',
   ),
-  max_replicas: upTo(maxReplicas).describe('A value below `min_replicas` is raised to it.'),
+  max_replicas: upTo(maxReplicas).describe('Maximum number of replicas. It is at least `min_replicas`.'),
   concurrency: upTo(10_000).describe(
     'The number of requests in flight per replica that autoscaling aims for.',
   ),
@@ -88,7 +90,7 @@ const settings = {
   idle_seconds: upTo(7 * day).describe(
     'A replica above the minimum stops after it was not needed for this long.',
   ),
-  yield_idle_seconds: upTo(day).describe('The same, if pending work needs its resources.'),
+  yield_idle_seconds: upTo(day).describe('Replaces `idle_seconds` while pending work needs the resources.'),
   yield_busy_seconds: upTo(day).describe(
     'A busy replica above the minimum is drained once it has served, and pending work has waited, for this long.',
   ),

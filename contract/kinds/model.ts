@@ -107,7 +107,7 @@ export const modelKind = defineKind({
   plural: 'models',
   spec: {
     card: Card.default('').describe('The model card, in Markdown.'),
-    tags: Tags.default({}),
+    tags: Tags.default({}).describe('Keys and values for searching.'),
     title: line(500)
       .min(1)
       .optional()
@@ -133,8 +133,8 @@ export type ModelMount = z.output<typeof ModelMount>
 /** The fields of a registration besides the files. */
 export const ModelVersionFields = z.strictObject({
   description: text(5000).optional().describe('Description of the version.'),
-  tags: Tags.optional(),
-  stage: z.enum(modelStages).optional(),
+  tags: Tags.optional().describe('Keys and values for searching.'),
+  stage: z.enum(modelStages).optional().describe('Lifecycle stage of the version.'),
   aliases: z
     .array(ModelAlias)
     .max(limits.modelAliases)

@@ -24,7 +24,7 @@ const common = {
     .min(1, 'expected at least one event')
     .max(notificationEvents.length)
     .default(['end'])
-    .describe('`end` includes failures. `idle` means idle GPUs.'),
+    .describe('When to notify. `end` includes failures. `idle` means idle GPUs.'),
 }
 
 /** Reports events of its owner's experiments. */
@@ -38,12 +38,12 @@ export const notificationKind = defineKind({
       .url({ protocol: /^https?$/, error: 'expected an HTTP or HTTPS URL' })
       .max(2000)
       .optional()
-      .describe('Required for a new webhook. Never returned.'),
+      .describe('The URL to post to. Required for a new webhook. Never returned.'),
     signing_key: z
       .string()
       .regex(/^whsec_[A-Za-z0-9+/]{32,86}={0,2}$/, 'expected whsec_ and 24 to 64 bytes in base64')
       .optional()
-      .describe('Required for a new webhook. Never returned.'),
+      .describe('Signs the requests. Required for a new webhook. Never returned.'),
   },
   status: {
     pending: z.int().describe('Messages that have not been delivered yet.'),

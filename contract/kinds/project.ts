@@ -22,7 +22,7 @@ export const projectKind = defineKind({
         `expected at most ${limits.projectTagBytes} characters in total`,
       )
       .optional()
-      .describe('If omitted, they stay as they are.'),
+      .describe('Keys and values. If omitted, they stay as they are.'),
     archived: z.boolean().optional().describe('An archived project accepts no new runs.'),
   },
   status: { number: z.int().describe("MLflow's experiment ID. It is never reused.") },

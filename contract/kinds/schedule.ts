@@ -32,7 +32,7 @@ export const scheduleKind = defineKind({
       .enum(overlapPolicies)
       .default('skip')
       .describe('What to do if the previous experiment is still active.'),
-    paused: z.boolean().default(false),
+    paused: z.boolean().default(false).describe('A paused schedule submits nothing.'),
     experiment: Document.describe('A spec, a pipeline, a sweep or a call of a template.'),
   },
   status: {

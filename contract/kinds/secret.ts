@@ -20,7 +20,7 @@ const server = {
     )
     .optional()
     .describe(
-      'The server, and optionally the path, for which the cluster uses this token or key without being told.',
+      'The server, and optionally the path, for which the cluster uses this token or key automatically.',
     ),
   known_hosts: text(8192)
     .optional()
@@ -44,7 +44,8 @@ export const secretKind = defineKind({
     value: z
       .string({ error: 'expected the value of the secret' })
       .min(1, 'expected at least one character')
-      .max(Math.ceil(mostSecretBytes / 3) * 4, `expected at most ${mostSecretBytes / 1024} KiB`),
+      .max(Math.ceil(mostSecretBytes / 3) * 4, `expected at most ${mostSecretBytes / 1024} KiB`)
+      .describe('The confidential value. The API never returns it.'),
     encoding: z.enum(['text', 'base64']).default('text').describe('Use base64 for a binary value.'),
     kind: Kind.optional(),
     ...server,
@@ -72,10 +73,13 @@ const FileName = z
   )
 
 const Use = z.strictObject({
-  name: SecretName,
-  env: EnvName.optional(),
-  file: FileName.optional(),
-  ticket: z.literal(true, { error: 'expected true' }).optional(),
+  name: SecretName.describe('NAME, or OWNER/NAME.'),
+  env: EnvName.optional().describe('Pass the value in this environment variable.'),
+  file: FileName.optional().describe("File name in /run/secrets. Default: the secret's name."),
+  ticket: z
+    .literal(true, { error: 'expected true' })
+    .optional()
+    .describe('Pass a Kerberos ticket for a keytab.'),
 })
 /**
  * How a task gets a secret: as a file in /run/secrets, as a variable, or as a Kerberos ticket. By default, a keytab with

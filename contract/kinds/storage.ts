@@ -19,7 +19,9 @@ export const storageKind = defineKind({
   kind: 'storage',
   plural: 'storages',
   spec: {
-    type: z.enum(storageTypes, { error: `expected one of: ${storageTypes.join(', ')}` }),
+    type: z
+      .enum(storageTypes, { error: `expected one of: ${storageTypes.join(', ')}` })
+      .describe('Protocol.'),
     url: line(500).describe(
       'The S3, WebHDFS or Azure Blob endpoint, the URL of a PostgreSQL database, or the path at which the nodes mount an NFS share.',
     ),

@@ -9,23 +9,30 @@ import { defineKind } from './define.ts'
 export const builtinOwner = 'builtin'
 
 export const TemplateParameter = z.strictObject({
-  name: ParameterName,
+  name: ParameterName.describe('The experiment uses the value as {{name}}.'),
   type: z
     .enum(['string', 'integer', 'number', 'boolean', 'list', 'data'])
     .optional()
     .describe(
       '`data` is one or more locations, such as dataset://NAME, which are mounted. Default: the type of `default`, or else any.',
     ),
-  required: z.boolean().optional(),
-  default: z.union([Scalar, z.array(Scalar)]).optional(),
-  choices: z.array(Scalar).min(1).optional(),
-  description: text(1000).optional(),
+  required: z.boolean().optional().describe('Whether the parameter must have a value.'),
+  default: z
+    .union([Scalar, z.array(Scalar)])
+    .optional()
+    .describe('The value if none is given.'),
+  choices: z.array(Scalar).min(1).optional().describe('The allowed values.'),
+  description: text(1000).optional().describe('Help text for users.'),
 })
 export type TemplateParameter = z.output<typeof TemplateParameter>
 
 const spec = {
-  author: line(200).optional(),
-  parameters: z.array(TemplateParameter).max(limits.parameters).default([]),
+  author: line(200).optional().describe('Name of the author.'),
+  parameters: z
+    .array(TemplateParameter)
+    .max(limits.parameters)
+    .default([])
+    .describe('Values that users set.'),
   experiment: Document.describe(
     'A spec, pipeline, sweep or call of another template, with {{name}} placeholders.',
   ),

@@ -66,11 +66,11 @@ export const defaultBackoff = { backoff_seconds: 10, max_backoff_seconds: 600 }
 const Limit = z.int('expected a whole number of retries').min(0).max(100, 'expected at most 100 retries')
 const RetryFields = z
   .strictObject({
-    limit: Limit,
-    backoff: seconds(0, 86_400).optional(),
-    max_backoff: seconds(0, 86_400).optional(),
-    backoff_seconds: seconds(0, 86_400).optional(),
-    max_backoff_seconds: seconds(0, 86_400).optional(),
+    limit: Limit.describe('Maximum number of retries.'),
+    backoff: seconds(0, 86_400).optional().describe('Delay before the first retry. Default: 10 s.'),
+    max_backoff: seconds(0, 86_400).optional().describe('Longest delay between retries. Default: 10 mins.'),
+    backoff_seconds: seconds(0, 86_400).optional().describe('Alias of `backoff`.'),
+    max_backoff_seconds: seconds(0, 86_400).optional().describe('Alias of `max_backoff`.'),
   })
   .transform((given): Retries => {
     const backoff = given.backoff ?? given.backoff_seconds ?? defaultBackoff.backoff_seconds
@@ -115,7 +115,7 @@ export const schedulingInput = {
     .string()
     .regex(refPattern, 'expected NAME or OWNER/NAME')
     .optional()
-    .describe('Project for its runs. Your own is created if needed.'),
+    .describe('Project for the tracked runs. If it is yours, it is created as needed.'),
   cluster: Name.optional().describe(
     'Compute cluster to run on. Default: the queue’s, or else your default, or else local.',
   ),
@@ -151,7 +151,9 @@ export const schedulingInput = {
       error: 'expected hold, lease 10 min, or replace-now',
     })
     .optional()
-    .describe('Action when a task’s node becomes unreachable: hold, lease 10 min, or replace-now.'),
+    .describe(
+      'Action when a task’s node becomes unreachable: hold, lease 10 min, or replace-now. Object form: {kind}, with `seconds` for a lease.',
+    ),
   retries: z
     .union([Limit.transform((limit): Retries => ({ limit, ...defaultBackoff })), RetryFields], {
       error: 'expected a number of retries, or {limit: 3, backoff: 10 s, max_backoff: 10 mins}',

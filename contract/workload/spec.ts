@@ -142,13 +142,14 @@ const RoleInput = z.strictObject({
     .int('expected a whole number, such as 4')
     .min(1, 'expected at least 1')
     .max(limits.replicasPerRole, `expected at most ${limits.replicasPerRole}`)
-    .default(1),
-  environment: Environment.optional(),
-  resources: ResourceSpec.optional(),
-  command: Command.optional(),
-  entrypoint: Entrypoint.optional(),
-  workdir: Workdir.optional(),
-  env: Env.optional(),
+    .default(1)
+    .describe('Number of tasks.'),
+  environment: Environment.optional().describe('Overrides the top-level environment.'),
+  resources: ResourceSpec.optional().describe('Overrides the top-level resources.'),
+  command: Command.optional().describe('Overrides the top-level command.'),
+  entrypoint: Entrypoint.optional().describe('Overrides the top-level entrypoint.'),
+  workdir: Workdir.optional().describe('Overrides the top-level working directory.'),
+  env: Env.optional().describe('Variables to add to the top-level ones.'),
 })
 
 const SpecInput = z.strictObject({
@@ -157,7 +158,7 @@ const SpecInput = z.strictObject({
   type: z
     .enum(supportedTypes, { error: `expected one of: ${experimentTypes.join(', ')}` })
     .default('script')
-    .describe('Type of experiment.'),
+    .describe('Type of experiment. It decides how the tasks are started and connected.'),
   environment: Environment.optional().describe(
     "The name of an environment, or {image: …}. Default: your default environment, or else the cluster's.",
   ),
@@ -181,7 +182,7 @@ const SpecInput = z.strictObject({
     .default([])
     .describe('Tags for searching and filtering.'),
   resources: ResourceSpec.default({ resources: defaultResources }).describe(
-    'Resources for each task, such as cpu: 4, memory: 16Gi, gpu: 1, gpu.model: A100, gpu.memory: 40Gi.',
+    'Resources for each task, such as cpu: 4, memory: 16Gi, gpu: 1, gpu.model: A100, gpu.memory: 40Gi. Default: 1 CPU and 1 GiB.',
   ),
   timeout: Timeout.optional().describe('Time limit, such as 12h or 30 mins.'),
   interactive: z
