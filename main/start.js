@@ -1,6 +1,5 @@
 // `npm run desktop`: builds the app and opens it in Electron. Plain JavaScript that Node 18 can start.
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { findElectron, howToGetElectron } from './electron-binary.js'
@@ -15,8 +14,7 @@ function run(...args) {
 }
 
 run('main/build.js')
-if (!existsSync(path.join(root, 'renderer/dist/index.html')))
-  run('vite', 'build', '--config', 'renderer/vite.config.ts')
+run('vite', 'build', '--config', 'renderer/vite.config.ts')
 
 const electron = findElectron(process.env, path.join(root, 'node_modules'))
 if (!electron) {

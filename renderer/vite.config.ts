@@ -4,6 +4,7 @@ import { defineConfig } from 'vite'
 import { dependencyList } from './dependencies.ts'
 import { firstLoad } from './first-load.ts'
 import { plainIcons } from './icons.ts'
+import { markdownModules } from './markdown-modules.ts'
 import { routeTable } from './route-table.ts'
 
 const root = fileURLToPath(new URL('.', import.meta.url))
@@ -15,6 +16,7 @@ export default defineConfig({
     plainIcons(),
     svelte({ configFile: false, preprocess: vitePreprocess() }),
     routeTable(),
+    markdownModules(),
     firstLoad(200_000),
     dependencyList(`${root}..`),
   ],
@@ -25,6 +27,8 @@ export default defineConfig({
     target: 'es2023',
     // The content security policy has no data: for fonts, and inline scripts are forbidden.
     assetsInlineLimit: 0,
+    // The documentation is one large file that loads on demand. `firstLoad` limits the first page.
+    chunkSizeWarningLimit: 1500,
     modulePreload: { polyfill: false },
     // What the first page needs is one file: each further one delays it.
     rolldownOptions: {

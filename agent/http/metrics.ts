@@ -11,7 +11,7 @@ export function serveMetrics(app: FastifyInstance, { account, monitoring }: Serv
     const credential = credentialOf(request)
     if (!credential)
       throw new ProblemError('unauthenticated', undefined, {
-        hint: 'Configure Prometheus with a token from `submarine cluster monitor-token`. See docs/admin/monitoring.md.',
+        hint: 'Configure Prometheus with a token from `submarine cluster monitor-token`. See /docs/admin/monitoring in the console.',
       })
     const actor = await account.actorOf(credential.token)
     const format = formatFor(request.headers.accept)

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Component } from 'svelte'
   import Activity from '@lucide/svelte/icons/activity'
+  import BookOpen from '@lucide/svelte/icons/book-open'
   import ChartPie from '@lucide/svelte/icons/chart-pie'
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import FlaskConical from '@lucide/svelte/icons/flask-conical'
@@ -48,7 +49,7 @@
     // Members find their tokens, teams and preferences on these pages.
     {
       title: login.isAdmin ? sections.admin : sections.account,
-      icons: { users: Users, security: ShieldCheck, settings: Settings },
+      icons: { users: Users, security: ShieldCheck, settings: Settings, docs: BookOpen },
     },
   ])
   const entries = (icons: object) => Object.entries(icons) as [PlainPage, Icon][]
@@ -62,6 +63,7 @@
     node: 'nodes',
     addHosts: 'nodes',
     about: 'settings',
+    doc: 'docs',
   })
   const current = $derived(router.place && (parents[router.place.page] ?? router.place.page))
   /** A first job needs none of the setup pages, so their group starts collapsed. */

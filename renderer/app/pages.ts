@@ -9,6 +9,8 @@ type Loader = () => Promise<{ default: Component<never> }>
 
 const kindLoaders = import.meta.glob('../kinds/*/Page.svelte')
 
+const docs = () => import('../pages/docs/DocsPage.svelte')
+
 /** All pages except the overview are loaded on demand. */
 const loaders: Record<PageName, Loader> = {
   overview: () => Promise.resolve({ default: Overview }),
@@ -32,6 +34,8 @@ const loaders: Record<PageName, Loader> = {
   events: () => import('../pages/events/EventsPage.svelte'),
   settings: () => import('../pages/settings/Settings.svelte'),
   about: () => import('../pages/about/AboutPage.svelte'),
+  docs,
+  doc: docs,
 }
 
 /** The permission that each form page requires. */
@@ -54,6 +58,8 @@ export function preloadPages(): void {
 
 async function preload(): Promise<void> {
   for (const load of Object.values(loaders)) {
+    // The documentation is too large to load without need.
+    if (load === docs) continue
     await idle()
     await load().catch(() => undefined)
   }

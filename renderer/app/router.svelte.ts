@@ -43,7 +43,13 @@ export class Router {
     if (instead) history.replaceState(null, '', address)
     else history.pushState(null, '', address)
     this.#read()
+    this.reveal()
+  }
+
+  /** Scrolls to the element that the address names after `#`, or else to the top. */
+  reveal(): void {
     document.getElementById('page')?.scrollTo(0, 0)
+    if (location.hash) document.getElementById(location.hash.slice(1))?.scrollIntoView()
   }
 
   /** Change parts of the query without leaving the page or filling the history. */
@@ -79,6 +85,6 @@ export class Router {
     const url = new URL(link.getAttribute('href') ?? '', location.href)
     if (url.origin !== location.origin || !match(url.pathname)) return
     event.preventDefault()
-    this.go(url.pathname + url.search)
+    this.go(url.pathname + url.search + url.hash)
   }
 }

@@ -21,6 +21,8 @@ export const paths = {
   events: '/events',
   settings: '/settings',
   about: '/about',
+  docs: '/docs',
+  doc: '/docs/{book}/{page}',
 } as const
 
 export type PageName = keyof typeof paths

@@ -95,6 +95,7 @@ const fixedPages = texts({
   security: ['Security', '安全'],
   events: ['Events', '事件'],
   settings: ['Settings', '设置'],
+  docs: ['Documentation', '文档'],
   about: ['About', '关于'],
 })
 export const pages = { ...fixedPages, ...kindTitles }

@@ -3,6 +3,7 @@ import { texts } from './language.ts'
 /** Text of the shared components in ui/. */
 export const t = texts({
   attempt: [(number: number) => `Attempt ${number}`, (number) => `第 ${number} 次尝试`],
+  help: ['Help', '帮助'],
   breadcrumb: ['Breadcrumb', '当前位置'],
   copied: [(what: string) => `${what} copied`, (what) => `已复制${what}`],
   code: ['code', '代码'],

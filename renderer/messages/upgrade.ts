@@ -33,8 +33,8 @@ export const t = texts({
   done: ['done', '完成'],
   manual: ['manual upgrade', '需手动升级'],
   manualHint: [
-    'This agent does not run as a system service, so it cannot upgrade itself. See docs/admin/upgrade.md.',
-    '此 Agent 不是由系统服务启动的，无法自行安装新版本：参见 docs/admin/upgrade.md',
+    'This agent does not run as a system service, so it cannot upgrade itself. See Documentation › Admin guide › Upgrade.',
+    '此 Agent 不是由系统服务启动的，无法自行安装新版本：参见“文档 › 管理员指南 › Upgrade”',
   ],
   notReported: ['not reported yet', '尚未报告'],
 

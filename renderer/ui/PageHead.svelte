@@ -1,7 +1,11 @@
 <script lang="ts">
   import type { Snippet } from 'svelte'
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
+  import CircleHelp from '@lucide/svelte/icons/circle-question-mark'
+  import { help } from '../app/help.ts'
+  import { match } from '../app/routes.ts'
   import { t } from '../messages/ui.ts'
+  import Button from './Button.svelte'
 
   interface Props {
     title: string
@@ -11,6 +15,8 @@
     actions?: Snippet
   }
   const { title, parent, beside, below, actions }: Props = $props()
+  const place = match(location.pathname)
+  const guide = place && help[place.page]
 </script>
 
 <svelte:head><title>{title} · Submarine</title></svelte:head>
@@ -25,6 +31,7 @@
     <div class="title">
       <h1>{title}</h1>
       {@render beside?.()}
+      {#if guide}<Button small kind="quiet" icon={CircleHelp} label={t.help} href={guide} />{/if}
     </div>
     {@render below?.()}
   </div>

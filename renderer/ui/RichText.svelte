@@ -15,6 +15,7 @@
 {#each pieces(text) as piece, at (at)}
   {#if piece.kind === 'strong'}<strong><Inner text={piece.text} {...parts} /></strong>
   {:else if piece.kind === 'code'}<code>{piece.text}</code>
+  {:else if piece.kind === 'docs'}<a href={piece.text}>{piece.text}</a>
   {:else if piece.kind === 'part'}
     {@const part = piece.text in parts ? parts[piece.text] : `{${piece.text}}`}
     {#if typeof part === 'function'}{@render part()}{:else}{part}{/if}

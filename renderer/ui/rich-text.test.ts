@@ -14,5 +14,6 @@ test('marks and parts stand where each language has them', () => {
     { kind: 'plain', text: ' 上运行 ' },
     { kind: 'code', text: 'npm test' },
   ])
+  expect(pieces('See /docs/admin/upgrade.')[1]).toEqual({ kind: 'docs', text: '/docs/admin/upgrade' })
   expect(pieces('2 * 3 ** 4')).toEqual([{ kind: 'plain', text: '2 * 3 ** 4' }])
 })

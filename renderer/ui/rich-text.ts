@@ -1,12 +1,13 @@
 /** A run of text, or the name of a placeholder. */
 export interface Piece {
-  readonly kind: 'plain' | 'strong' | 'code' | 'part'
+  readonly kind: 'plain' | 'strong' | 'code' | 'part' | 'docs'
   readonly text: string
 }
 
-const marks = /\*\*(?<strong>.+?)\*\*|`(?<code>.+?)`|\{(?<part>\w+)\}/g
+const marks =
+  /\*\*(?<strong>.+?)\*\*|`(?<code>.+?)`|\{(?<part>\w+)\}|(?<=\s)(?<docs>\/docs\/(?:guide|admin|reference)\/[\w#-]+)/g
 
-/** Parses the markup allowed in messages: `**strong**`, code in backticks, and `{placeholder}`. */
+/** Parses the markup allowed in messages: `**strong**`, code in backticks, `{placeholder}` and documentation addresses. */
 export function pieces(text: string): readonly Piece[] {
   const found: Piece[] = []
   let end = 0

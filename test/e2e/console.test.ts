@@ -11,6 +11,7 @@ import { gitDiffPath } from '../../contract/trees/entry.ts'
 import { uploadTree } from '../../contract/trees/upload.ts'
 import { type Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
+import { axe } from './accessible.ts'
 import { launch, notLoggedIn, Visit, type VisitOptions } from './browser.ts'
 import { type DemoLab, startDemoLab } from './demo-lab.ts'
 import { ExperimentPage } from './pages/experiment.ts'
@@ -72,6 +73,28 @@ describe('the console', needs.chromium, () => {
     await new Shell(opened.page).settled(heading)
     return opened
   }
+
+  it('shows the documentation, with images, anchors and search', async () => {
+    const { page } = await at('/models', 'Models')
+    const article = page.getByRole('article')
+    const topOf = async (name: string) =>
+      Math.abs((await article.getByRole('heading', { name, exact: true }).boundingBox())?.y ?? NaN)
+    await page.getByRole('link', { name: 'Help', exact: true }).click()
+    await article.getByRole('img').evaluate((image: HTMLImageElement) => image.decode())
+    expect(await axe(page, 'documentation')).toEqual([])
+
+    await page.getByRole('link', { name: 'API keys', exact: true }).first().click()
+    await article.locator('a[href="/docs/guide/scheduling#quotas"]').first().click()
+    await expect.poll(() => topOf('Quotas'), soon).toBeLessThan(100)
+    await page.reload()
+    await expect.poll(() => topOf('Quotas'), soon).toBeLessThan(100)
+
+    await page.getByRole('searchbox').fill('write submitter')
+    await article.getByRole('link', { name: /Write a submitter/ }).click()
+    await article.getByText('(agent/submitters/interface.ts in the source repository)').waitFor()
+    await page.getByRole('link', { name: 'Documentation', exact: true }).click()
+    await article.getByRole('cell', { name: 'Install the CLI' }).waitFor()
+  })
 
   it('asks who you are, says what is wrong with it, and remembers it until you sign out', async () => {
     const opened = await visit()

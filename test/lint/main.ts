@@ -1,7 +1,8 @@
 // The project's own lint rules. `npm run lint` runs them before ESLint and Prettier.
-import { globSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { checkImports } from './imports.ts'
+import { checkLinks } from './links.ts'
 import { checkPrettierIgnore } from './prettier-ignore.ts'
 import { checkTerms } from './terms.ts'
 
@@ -16,5 +17,6 @@ const sources = new Map(
 )
 
 const findings = [checkImports, checkPrettierIgnore, checkTerms].flatMap((check) => check(sources))
+findings.push(...checkLinks(sources, (file) => existsSync(path.join(root, file))))
 for (const { file, line, message } of findings) console.error(`${file}:${line}: ${message}`)
 if (findings.length > 0) process.exitCode = 1

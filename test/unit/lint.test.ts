@@ -1,11 +1,28 @@
 import { describe, expect, it } from 'vitest'
 import { checkImports } from '../lint/imports.ts'
+import { checkLinks } from '../lint/links.ts'
 import { checkPrettierIgnore } from '../lint/prettier-ignore.ts'
 import type { Finding, Sources } from '../lint/sources.ts'
 import { checkTerms } from '../lint/terms.ts'
 
 const run = (check: (sources: Sources) => Finding[], files: Record<string, string>) =>
   check(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message}`)
+
+it('finds broken links and pages that no index lists', () => {
+  const files = {
+    'docs/guide/README.md': '# Guide\n\n| Page |\n| - |\n| [A](a.md) |',
+    'docs/guide/a.md':
+      '# A\n## Use `x.y`\n[ok](#use-xy) `[code](no.md)` [web](https://a.example)\n![](no.png)',
+    'docs/guide/b.md': '# B\n[bad](a.md#use)',
+    'cli/a.ts': "// docs/guide/a.md\nsay('See /docs/guide/c in the console.')",
+  }
+  expect(run((sources) => checkLinks(sources, (file) => file in files), files)).toEqual([
+    'docs/guide/a.md:4: Broken link no.png: docs/guide/no.png does not exist.',
+    'docs/guide/b.md:2: Broken link a.md#use: docs/guide/a.md has no such heading.',
+    'docs/guide/b.md:1: Add this page to a table in docs/guide/README.md.',
+    'cli/a.ts:2: Broken link /docs/guide/c: docs/guide/c.md does not exist.',
+  ])
+})
 
 describe('import cycles', () => {
   it.each([

@@ -105,7 +105,7 @@ function checkAll(state: State, manifest: ReleaseManifest, level: number): void 
     if (!self_upgrade)
       refuse(
         'cannot upgrade itself, because its agent was not started by its service',
-        `Install ${version} on that node manually (docs/admin/upgrade.md), or start the agent through its service.`,
+        `Install ${version} on that node manually (see /docs/admin/upgrade in the console), or start the agent through its service.`,
       )
     if (!manifest.files.some(({ kind, platform }) => kind === 'agent' && platform === `linux-${arch}`))
       refuse(

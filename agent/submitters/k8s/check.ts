@@ -74,7 +74,7 @@ async function permissions(api: Api): Promise<Result> {
   if (missing.length === 0) return ['ok', `The account can run jobs in namespace ${namespace}.`]
   return [
     'failed',
-    `Missing in namespace ${namespace}: ${missing.join(', ')}. Check the namespace, or apply the Role in docs/admin/kubernetes.md.`,
+    `Missing in namespace ${namespace}: ${missing.join(', ')}. Check the namespace, or apply the Role from /docs/admin/kubernetes in the console.`,
   ]
 }
 

@@ -45,7 +45,8 @@ const Login = z.object({
 
 const usesHost = ['exec', 'tokenFile', 'client-certificate', 'client-key', 'certificate-authority']
 const unsupported = ['auth-provider', 'username', 'as', 'proxy-url', 'insecure-skip-tls-verify']
-const remedy = 'Use a kubeconfig with an embedded CA and a service account token (docs/admin/kubernetes.md).'
+const remedy =
+  'Use a kubeconfig with an embedded CA and a service account token (see /docs/admin/kubernetes in the console).'
 
 export interface Access {
   readonly server: string

@@ -1,0 +1,59 @@
+// Checks the links in Markdown files, the pages that code refers to, and the indexes of docs/.
+import { posix } from 'node:path'
+import { marked, type Tokens } from 'marked'
+import { listedIn, sectionsOf } from '../../renderer/pages/docs/sections.ts'
+import { type Finding, isTestCode, lineAt, type Sources } from './sources.ts'
+
+/** `exists` tells whether a path from the repository's root is a file or a directory. */
+export function checkLinks(sources: Sources, exists: (path: string) => boolean): Finding[] {
+  const pages = new Map(
+    [...sources].filter(([file]) => file.endsWith('.md')).map(([file, text]) => [file, sectionsOf(text)]),
+  )
+  const findings: Finding[] = []
+  for (const [file, text] of sources) {
+    for (const { link, path, anchor } of pages.has(file) ? linksOf(file, text) : mentionsOf(file, text)) {
+      const hasAnchor = !anchor || (pages.get(path)?.some((section) => section.anchor === anchor) ?? true)
+      if (exists(path) && hasAnchor) continue
+      const why = hasAnchor ? 'does not exist' : 'has no such heading'
+      findings.push({
+        file,
+        line: lineAt(text, text.indexOf(link)),
+        message: `Broken link ${link}: ${path} ${why}.`,
+      })
+    }
+    const { dir, name } = posix.parse(file)
+    if (!/^docs\/(?!decisions\/).*\.md$/.test(file) || name === 'README') continue
+    const index = `${dir}/README.md`
+    if (
+      !pages
+        .get(index)
+        ?.flatMap(listedIn)
+        .some(({ page }) => page === name)
+    )
+      findings.push({ file, line: 1, message: `Add this page to a table in ${index}.` })
+  }
+  return findings
+}
+
+function linksOf(file: string, text: string) {
+  const links: string[] = []
+  void marked.walkTokens(marked.lexer(text), (token) => {
+    if (token.type === 'link' || token.type === 'image') links.push((token as Tokens.Link).href)
+  })
+  return links
+    .filter((link) => !/^\w+:/.test(link))
+    .map((link) => {
+      const [target, anchor] = link.split('#')
+      return { link, anchor, path: target ? posix.join(posix.dirname(file), target) : file }
+    })
+}
+
+/** Finds paths such as docs/guide/logs.md, and console addresses such as /docs/guide/logs. */
+function mentionsOf(file: string, text: string) {
+  const mention = /(?<![\w./])(?:\/(docs\/\w+\/[\w-]+)|(docs\/[\w/-]+)\.md)(?:#([\w-]+))?/g
+  return [...(isTestCode(file) ? [] : text.matchAll(mention))].map(([link, address, path, anchor]) => ({
+    link,
+    anchor,
+    path: `${address ?? path}.md`,
+  }))
+}
