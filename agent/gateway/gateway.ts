@@ -28,6 +28,8 @@ export interface GatewayDeps {
 }
 
 const sweepMs = 500
+/** The routes besides /endpoints/OWNER/NAME/…. Each pattern matches the method and the URL. */
+export const openAiRoutes = { models: /^GET \/v1\/models(\/|\?|$)/, inference: /^POST \/v1\// }
 
 /** Answers the requests on the gateway's port. See docs/decisions/0020-gateway.md. */
 export class Gateway {
@@ -81,8 +83,8 @@ export class Gateway {
   async #serve(call: Call): Promise<void> {
     const { method, headers } = call.request
     if (method === 'OPTIONS' && headers['access-control-request-method']) return allowCrossOrigin(call)
-    const isModelList = method === 'GET' && /^\/v1\/models(\/|\?|$)/.test(call.path)
-    if (!call.named && !isModelList && !(method === 'POST' && call.path.startsWith('/v1/')))
+    const line = `${method} ${call.path}`
+    if (!call.named && !Object.values(openAiRoutes).some((route) => route.test(line)))
       throw new GatewayError(
         404,
         'not_found',
@@ -90,7 +92,7 @@ export class Gateway {
       )
     const { actor, token } = await this.#access.caller(call)
     call.defer(this.#slots.take(actor))
-    if (!call.named && isModelList) return this.#listModels(call, actor)
+    if (!call.named && openAiRoutes.models.test(line)) return this.#listModels(call, actor)
     const body = await this.#bodies.read(call, actor.name)
     const endpoint = await (call.named
       ? this.#access.endpoint(actor, call.named)

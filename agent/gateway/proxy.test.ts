@@ -258,12 +258,8 @@ describe('WebSockets', () => {
 })
 
 describe('access', () => {
-  it('needs a token that may call endpoints, and never takes a cookie', async () => {
-    await rig.replica('ana/chat')
-    const status = async (as: string) => (await rig.fetch(url, { as })).status
+  it('never takes a cookie', async () => {
     const login = rig.world.logIn('ana')
-    const narrow = rig.world.apiToken('ana', { scopes: ['endpoint:read'] })
-    expect([await status(login), await status(narrow), await status('sdc_wrong')]).toEqual([200, 403, 401])
     const byCookie = await rig.raw(url, { authorization: '', cookie: `submarine_login=${login}` })
     expect([byCookie.status, byCookie.headers['www-authenticate']]).toEqual([401, 'Bearer'])
   })

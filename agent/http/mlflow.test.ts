@@ -1,4 +1,4 @@
-// Access control and transport. test/interop/tracking compares the answers with those of a real MLflow server.
+// test/unit/permissions checks access to each route, and test/interop/tracking compares the answers with MLflow's.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { ProblemError } from '../../contract/index.ts'
 import { SlotsExceeded } from '../api/access/user-slots.ts'
@@ -51,53 +51,7 @@ beforeAll(async () => {
 })
 afterAll(() => served.close())
 
-/** Returns valid fields for any route, which all refer to ana's objects. */
-const fieldsFor = (route: string) => ({
-  ...ids,
-  ...{ experiment_ids: [ids.experiment_id], experiment_name: 'ana/study', name: 'ana~net', new_name: 'new' },
-  ...{ key: 'note', metric_key: 'loss', timestamp: 1, model_json: '{"flavors":{}}' },
-  ...{ version: 1, alias: 'best', stage: 'Staging', source: `runs:/${ids.run_id}`, description: 'new' },
-  value: route.endsWith('log-metric') ? 1 : 'new',
-  status: route.includes('logged-models') ? 'LOGGED_MODEL_READY' : 'FAILED',
-  path: route.includes(proxy) ? root() : '',
-  '*': route.includes(proxy) ? `${root()}/page.html` : 'note',
-})
-const attempt = (user: keyof typeof tokens, route: string) =>
-  send(user, route.replace(':model_id', ids.model_id).replace('*', fieldsFor(route)['*']), fieldsFor(route))
-
-/** Creating an experiment is the only route that refers to no existing object. */
-const routes = Object.keys(mlflowRoutes).filter((route) => !route.endsWith('experiments/create'))
-const reads = routes.filter((route) => mlflowRoutes[route]?.access.endsWith(':read'))
-
 describe('private runs and models', () => {
-  it.each(Object.keys(mlflowRoutes))('%s needs a token', async (route) => {
-    expect(await attempt('anonymous', route)).toMatchObject({
-      status: 401,
-      text: expect.stringContaining('UNAUTHENTICATED'),
-    })
-  })
-
-  it.each(routes)('%s hides them from another user', async (route) => {
-    const { status, text } = await attempt('bob', route)
-    if (!route.endsWith('/search')) return expect(text, String(status)).toContain('RESOURCE_DOES_NOT_EXIST')
-    expect(text).toMatch(/^\{"\w+":\[\]\}$/)
-    expect((await attempt('ana', route)).text).toContain(marker)
-  })
-
-  it.each(reads)("%s hides them from the owner's team job", async (route) => {
-    const { world, services } = served
-    if (!world.log.state.workloads.has('job')) {
-      world.addTeam('lab', { ana: 'member' })
-      world.submit('job', { owner: 'ana', team: 'lab' })
-    }
-    const actor = { kind: 'task', task: 'job-worker-0', workload: 'job', attempt: 1 } as const
-    const answer = await mlflowRoutes[route]
-      ?.handle(fieldsFor(route), { ...services.mlflow, actor } as Context)
-      .catch((error: unknown) => error)
-    if (/search|experiments/.test(route)) expect(JSON.stringify(answer)).not.toContain(marker)
-    else expect(answer).toMatchObject({ code: 'not_found' })
-  })
-
   it("cannot be reached through another user's own objects", async () => {
     await send('bob', 'POST mlflow/registered-models/create', { name: 'mine' })
     const paths = [`0/${ids.run_id}/artifacts`, `0/models/${ids.model_id}/artifacts`, 'registry/ana/net/1']
@@ -120,33 +74,12 @@ describe('private runs and models', () => {
   })
 })
 
-describe('runs and models that are shared for reading', () => {
-  beforeAll(() => {
-    const sharing = { visibility: 'everyone' as const, shares: [] }
-    served.world.log.propose({ type: 'resource.share', kind: 'project', id: 'ana/study', sharing }, ana)
-    served.world.log.propose({ type: 'resource.share', kind: 'model', id: 'ana/net', sharing }, ana)
-  })
-
-  it.each(routes)('%s lets another user read, but not write', async (route) => {
-    const { status, text } = await attempt('bob', route)
-    const refusal = route.endsWith('registered-models/create') ? 400 : 403
-    expect(status, text).toBe(reads.includes(route) ? 200 : refusal)
-  })
-})
-
 describe('the transport', () => {
   it('accepts a token as the password of Basic authentication, but not a real password', async () => {
     const get = (password: string) =>
       send('anonymous', 'GET mlflow/runs/get', ids, { authorization: `Basic ${btoa(`ana:${password}`)}` })
     expect([(await get(tokens.ana)).status, (await get('ana')).status]).toEqual([200, 401])
   })
-
-  it.each(['GET mlflow/runs/get', 'POST mlflow/runs/delete'])(
-    'refuses %s from another site',
-    async (route) => {
-      expect((await send('ana', route, ids, { origin: 'https://evil.example' })).status).toBe(403)
-    },
-  )
 
   it('never lets a browser render an artifact', async () => {
     const { headers } = await send('ana', `GET ${proxy}/${root()}/page.html`)

@@ -9,10 +9,9 @@ const tables = [
   'contract/api/{events,routes,routes/*}.ts',
   'contract/messages/format.ts',
   'contract/workload/{distributed,spec.bad}.test.ts',
-  'agent/http/submarine.test.ts',
   'test/interop/tracking/mlflow-calls.ts',
   'test/lint/layers.ts',
-  'test/unit/permissions/expected.ts',
+  'test/unit/permissions/{expected,compat-expected,gateway.test}.ts',
 ]
 
 /** Returns every comment that turns Prettier off outside the listed tables. */

@@ -32,7 +32,7 @@ export type ClusterService = ReturnType<typeof createClusterService>
 
 export function createClusterService(deps: ServiceDeps) {
   const { cluster, space, admit, backups, now = Date.now } = deps
-  const document = Object.freeze(openApi(deps.version))
+  let document: Record<string, unknown> | undefined
   const replacedCa = replacedCas()
 
   function own(): ClusterRow {
@@ -45,7 +45,7 @@ export function createClusterService(deps: ServiceDeps) {
 
   return {
     version: () => versionOf(deps, own()),
-    openApi: (): Record<string, unknown> => document,
+    openApi: (): Record<string, unknown> => (document ??= Object.freeze(openApi(deps.version))),
     /** Returns the CA certificate in PEM format. */
     ca: (): string => own().ca,
     async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<ClusterView> {

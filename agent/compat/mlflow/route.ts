@@ -26,6 +26,7 @@ export interface Context extends MlflowServices {
 
 export interface MlflowRoute {
   readonly access: Action
+  readonly schema: z.ZodType
   /** `fields` joins the query, the JSON body and the path's parameters. Returns JSON, a `Download`, or nothing. */
   handle(fields: unknown, request: Omit<Context, 'caller'>): Promise<unknown>
 }
@@ -39,6 +40,7 @@ export function route<Shape extends z.ZodRawShape>(
   const schema = z.object(shape)
   return {
     access,
+    schema,
     async handle(fields, request) {
       const { cluster } = request.deps
       const caller = callerOf(cluster.state(), request.actor, access)

@@ -3,7 +3,6 @@ import { z } from 'zod'
 import { fill, Scalar, type Value } from '../../../contract/flows/placeholders.ts'
 import type { ResourceOf } from '../../../contract/kinds/index.ts'
 import type { TemplateParameter } from '../../../contract/kinds/template.ts'
-import { parse } from '../mlflow/route.ts'
 import {
   byId,
   type Context,
@@ -27,31 +26,25 @@ import {
   toKernel,
 } from './spec.ts'
 
-const [Named, Identified] = [z.object({ name: Ref }), z.object(byId)]
-
-function routesOf<K extends 'environment' | 'template'>(
+function routesOf<K extends 'environment' | 'template', Spec>(
   kind: K,
-  toFields: (body: unknown, before?: ResourceOf<K>) => object,
+  { shape }: z.ZodObject & z.ZodType<Spec>,
+  toFields: (spec: Spec, before?: ResourceOf<K>) => object,
   view: (resource: ResourceOf<K>, name: string) => object,
 ): Record<string, SubmarineRoute> {
   const show = ({ actor }: Context, one: ResourceOf<K>) => view(one, nameFor(actor, one.id))
   const get = ({ services, actor }: Context, id: string) => services.resources(kind).get(actor, id, strong)
   return {
-    [`POST /v1/${kind}`]: {
-      access: `${kind}:create`,
-      handle: async (body, context) =>
-        show(context, await put(context, kind, parse(Named, body).name, toFields(body))),
-    },
-    [`PATCH /v1/${kind}/:id`]: {
-      access: `${kind}:edit`,
-      async handle(body, context) {
-        const before = await get(context, parse(Identified, body).id)
-        return show(
-          context,
-          await put(context, kind, before.id, toFields(body, before), before.resource_version),
-        )
-      },
-    },
+    [`POST /v1/${kind}`]: route(`${kind}:create`, { ...shape, name: Ref }, async (body, context) =>
+      show(context, await put(context, kind, body.name, toFields(body as Spec))),
+    ),
+    [`PATCH /v1/${kind}/:id`]: route(`${kind}:edit`, { ...shape, ...byId }, async (body, context) => {
+      const before = await get(context, body.id)
+      return show(
+        context,
+        await put(context, kind, before.id, toFields(body as Spec, before), before.resource_version),
+      )
+    }),
     [`GET /v1/${kind}`]: route(`${kind}:read`, {}, async (_, context) =>
       (await context.services.resources(kind).list(context.actor, firstPage)).items.map((one) =>
         show(context, one),
@@ -70,8 +63,8 @@ function routesOf<K extends 'environment' | 'template'>(
 
 export const environmentRoutes = routesOf(
   'environment',
-  (body, before) => {
-    const spec = parse(EnvironmentSpec, body)
+  EnvironmentSpec,
+  (spec, before) => {
     const retained = { cuda: before?.cuda, driver: before?.driver, 'vm-image': before?.['vm-image'] }
     return {
       ...retained,
@@ -102,8 +95,12 @@ const TemplateSpec = z.object({
 /** Every template has parameters for the size of its roles. */
 const isImplicit = (name: string) => /^spec\.\w+\.(replicas|resourceMap\.(cpu|memory))$/.test(name)
 
-function toTemplate(body: unknown) {
-  const { experimentSpec, parameters: declared = [], ...fields } = parse(TemplateSpec, body)
+function toTemplate({
+  experimentSpec,
+  parameters: declared = [],
+  author,
+  description,
+}: z.output<typeof TemplateSpec>) {
   const parameters = declared
     .filter(({ name }) => !isImplicit(name))
     .map(({ required, value, ...rest }): TemplateParameter =>
@@ -130,11 +127,12 @@ function toTemplate(body: unknown) {
       },
     ] as const
   })
-  return { ...fields, parameters, experiment: { ...experiment, roles: Object.fromEntries(roles) } }
+  return { author, description, parameters, experiment: { ...experiment, roles: Object.fromEntries(roles) } }
 }
 
 export const templateRoutes = routesOf(
   'template',
+  TemplateSpec,
   toTemplate,
   ({ id, author = null, description, parameters, experiment }, name) => {
     const values = parameters.map((one): [string, Value] => [

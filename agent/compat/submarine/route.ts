@@ -20,6 +20,7 @@ export interface Context {
 export interface SubmarineRoute {
   /** The action under which a denial is audited. The services authorize it. */
   readonly access: Action
+  readonly schema: z.ZodType
   /** `fields` joins the query, the body and the path's parameters. Returns the envelope's `result`. */
   handle(fields: unknown, context: Context): unknown
 }
@@ -31,7 +32,7 @@ export function route<Shape extends z.ZodRawShape>(
   handle: (input: z.output<z.ZodObject<Shape>>, context: Context) => unknown,
 ): SubmarineRoute {
   const schema = z.object(shape)
-  return { access, handle: (fields, context) => handle(parse(schema, fields), context) }
+  return { access, schema, handle: (fields, context) => handle(parse(schema, fields), context) }
 }
 
 /** Clients send null or an empty string for a field that is not set. */

@@ -8,9 +8,10 @@ import { TokenReader } from '../../api/access/actors.ts'
 import { World } from '../../api/testing/world.ts'
 import { type EndpointRow, endpointOf } from '../../state/endpoints.ts'
 import type { Failure, State, TaskRow, WorkloadRow } from '../../state/state.ts'
-import { Gateway } from '../gateway.ts'
+import { Gateway, type GatewayDeps } from '../gateway.ts'
 import { GatewayListener } from '../listener.ts'
-import { noSessions } from './closed.ts'
+import { PortForwards } from '../port-forward.ts'
+import { SessionGateway } from '../sessions/gateway.ts'
 
 interface EndpointOptions extends Partial<EndpointSettings> {
   readonly visibility?: 'private' | 'team' | 'everyone'
@@ -56,7 +57,7 @@ export class Rig {
       () => world.now,
       () => undefined,
     )
-    const gateway = new Gateway({
+    const deps: GatewayDeps = {
       cluster: world.cluster,
       identify: (token) => tokens.read(world.log.state, token),
       connect: async ({ task, port }) => {
@@ -84,15 +85,17 @@ export class Rig {
         },
       },
       log: console,
-    })
-    this.listener = new GatewayListener(gateway, noSessions(world.cluster))
+    }
+    const sessions = new SessionGateway({ ...world.deps(), ...deps })
+    const audit = { note: async () => undefined, refused: () => undefined }
+    this.listener = new GatewayListener(new Gateway(deps), sessions, new PortForwards({ ...deps, audit }))
   }
 
-  /** Starts with the members `ana` and `ben`, and without endpoints. */
-  static async start(): Promise<Rig> {
-    const rig = new Rig(await World.create())
+  /** By default, starts with the members `ana` and `ben`, and without endpoints. */
+  static async start(world?: World): Promise<Rig> {
+    const rig = new Rig(world ?? (await World.create()))
     onTestFinished(() => rig.listener.close(0))
-    for (const user of ['ana', 'ben']) rig.addUser(user)
+    for (const user of world ? [] : ['ana', 'ben']) rig.addUser(user)
     await rig.listener.listenLoopback(0)
     return rig
   }

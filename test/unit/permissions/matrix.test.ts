@@ -84,13 +84,15 @@ async function answered(
   token: (scene: Scene) => string | undefined,
 ): Promise<Answer> {
   const here = await unchanged()
-  const response = await request(here, name, object, token(here))
+  const bearer = token(here)
+  const { index } = here.served.world.log
+  const response = await request(here, name, object, bearer)
   const { status } = response
   if (status === 400 || status >= 500) throw new Error(`${name} answered ${status}: ${await response.text()}`)
   const text = status < 300 ? await textOf(response, name) : await response.text()
   const isRefused = [401, 403, 404].includes(status) && !text.includes('"bad_credentials"')
-  // Who was refused has changed nothing.
-  if (!isRefused && routes[name].method !== 'GET') await changed()
+  // A refusal or a read adds at most an audit record to the log.
+  if (!isRefused && routes[name].method !== 'GET' && here.served.world.log.index !== index) await changed()
   return { cell: isRefused ? String(status) : '+', text: isRefused ? '' : text }
 }
 
