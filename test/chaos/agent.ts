@@ -5,12 +5,14 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { findNode } from '../../cli/node24.js'
+import { type Engine, startEngine } from '../docker/engine.ts'
 import type { Host } from '../docker/lan.ts'
+import { buildPythonImage } from '../interop/serving/programs.ts'
 import { faketime } from '../setup/needs.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 /** Above the floor below which an agent takes no new work, and only a limit: nothing of it is used. */
-const roomKiB = 2 * 1024 ** 2
+const roomKiB = 6 * 1024 ** 2
 const restartMs = 500
 const afterglowMs = 10_000
 
@@ -32,6 +34,8 @@ export class ChaosAgent {
   starts = 0
   readonly #clockFile: string
   readonly #password: string
+  /** Runs the sessions. Its own files are not on the disk that fills up. */
+  #engine: Engine | undefined
   #log: WriteStream | undefined
   #process: ChildProcess | undefined
   /** While there are any, an end is a fault's doing. */
@@ -68,6 +72,8 @@ export class ChaosAgent {
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${roomKiB}k`, 'tmpfs', this.disk])
     await this.setClock(0)
     this.#log = createWriteStream(this.logFile, { flags: 'a' })
+    this.#engine = await startEngine({ root: `${this.disk}-docker`, host: this.host })
+    await buildPythonImage(this.#engine.docker, '/usr/bin')
   }
 
   /** `how` is what only the first start says: --create or --join. */
@@ -83,15 +89,16 @@ export class ChaosAgent {
       '--name',
       this.name,
       '--bind',
-      listen,
+      '0.0.0.0:7460',
       '--advertise',
       listen,
-      '--no-docker',
+      '--docker-socket',
+      this.#engine?.socket ?? '',
       '--process-runtime',
       '--share-cpu',
-      '1',
+      '2',
       '--share-memory',
-      '1Gi',
+      '4Gi',
       ...how,
     ])
     const [program = '', ...args] = line
@@ -195,6 +202,7 @@ export class ChaosAgent {
   async stop(): Promise<void> {
     this.#stopped = true
     await this.#end('SIGKILL')
+    await this.#engine?.stop()
     this.#log?.end()
   }
 

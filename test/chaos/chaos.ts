@@ -1,14 +1,19 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Rng } from '../../raft/testing/rng.ts'
 import { checkLinearizable } from '../history/check.ts'
+import { type Activity, neverSucceeded, runRounds, userOf, violationsOf } from './activity.ts'
 import { checkCopies, checkEdits } from './after.ts'
+import { endpoints } from './endpoints.ts'
 import { faults } from './faults.ts'
 import type { Fault } from './fault.ts'
 import type { Fleet } from './fleet.ts'
 import { Tally } from './outcome.ts'
+import { pipelines } from './pipelines.ts'
 import { Registers } from './registers.ts'
 import { Runners } from './runners.ts'
+import { sessions } from './sessions.ts'
 import { Submissions } from './submissions.ts'
+import { tracking } from './tracking.ts'
 
 export interface ChaosOptions {
   readonly agents: 3 | 5
@@ -23,6 +28,7 @@ export interface ChaosReport {
   readonly verdict: 'ok' | 'violation' | 'unknown'
   readonly faults: ReadonlyMap<string, number>
   readonly tally: Tally
+  readonly activities: readonly Activity[]
   readonly elections: number
   readonly starts: number
   readonly operations: number
@@ -39,6 +45,7 @@ interface Load {
   readonly registers: Registers
   readonly submissions: Submissions
   readonly runners: Runners
+  readonly activities: readonly Activity[]
 }
 
 interface Span {
@@ -51,18 +58,20 @@ const short = { hold: { least: 1500, most: 4000 }, rest: { least: 500, most: 150
 
 /** A real cluster under load and under faults, then without faults; and whether all that clients saw fits together. */
 export async function runChaos(fleet: Fleet, options: ChaosOptions): Promise<ChaosReport> {
-  const began = performance.now()
+  options.say('starting JupyterLab')
   const tally = new Tally()
   const load: Load = {
     tally,
+    activities: [endpoints(fleet), await sessions(fleet), pipelines(fleet), tracking(fleet)],
     registers: await Registers.make(fleet, 6, tally),
     submissions: new Submissions(tally),
     runners: await Runners.start(fleet),
   }
+  const began = performance.now()
   const firstTerm = await newestTerm(fleet)
   const done = new AbortController()
   const clients = startLoad(fleet, load, options, done.signal)
-  const counts = await inflict(fleet, options).finally(() => done.abort())
+  const counts = await inflict(fleet, load, options).finally(() => done.abort())
   await clients
   options.say('no more faults; waiting for every agent')
   const seconds = (performance.now() - began) / 1000
@@ -75,6 +84,7 @@ export async function runChaos(fleet: Fleet, options: ChaosOptions): Promise<Cha
     verdict: wrong.length > (checked.verdict === 'unknown' ? 1 : 0) ? 'violation' : checked.verdict,
     faults: counts,
     tally,
+    activities: load.activities,
     elections,
     starts: fleet.agents.reduce((sum, { starts }) => sum + starts, 0),
     operations: history.length,
@@ -90,18 +100,25 @@ export async function runChaos(fleet: Fleet, options: ChaosOptions): Promise<Cha
 
 function startLoad(
   fleet: Fleet,
-  { registers, submissions }: Load,
+  { registers, submissions, activities, tally }: Load,
   { seed, clients = 8 }: ChaosOptions,
   signal: AbortSignal,
 ): Promise<unknown> {
   const writers = Array.from({ length: clients }, (_, at) =>
     registers.run(fleet, `c${at + 1}`, new Rng(seed, 100 + at), signal),
   )
-  return Promise.all([...writers, submissions.run(fleet, new Rng(seed, 99), signal)])
+  const users = activities.map((activity, at) =>
+    runRounds(activity, userOf(fleet, tally, new Rng(seed, 50 + at), signal)),
+  )
+  return Promise.all([...writers, ...users, submissions.run(fleet, new Rng(seed, 99), signal)])
 }
 
 /** One fault after the other in an order drawn from the seed, every kind before any comes again; now and then two at once. */
-async function inflict(fleet: Fleet, { seed, seconds, say }: ChaosOptions): Promise<Map<string, number>> {
+async function inflict(
+  fleet: Fleet,
+  { activities, tally }: Load,
+  { seed, seconds, say }: ChaosOptions,
+): Promise<Map<string, number>> {
   const rng = new Rng(seed, 1)
   const began = performance.now()
   const clock = () => `${((performance.now() - began) / 1000).toFixed(1).padStart(6)} s`
@@ -115,6 +132,9 @@ async function inflict(fleet: Fleet, { seed, seconds, say }: ChaosOptions): Prom
   const { hold, rest } = seconds === undefined ? short : long
   const between = ({ least, most }: Span) => delay(least + rng.int(most - least))
   const isOver = () => seconds !== undefined && performance.now() - began > seconds * 1000
+  // A short run goes on until every kind of request has succeeded, for five minutes at most.
+  const isIncomplete = () =>
+    performance.now() - began < 300_000 && neverSucceeded(activities, tally).length > 0
   let bag: string[] = []
   do {
     if (!bag.length) bag = Object.keys(faults)
@@ -128,12 +148,15 @@ async function inflict(fleet: Fleet, { seed, seconds, say }: ChaosOptions): Prom
     await between(hold)
     for (const fault of active) await fault.undo()
     await between(rest)
-  } while (seconds === undefined ? bag.length : !isOver())
+  } while ((seconds === undefined ? bag.length : !isOver()) || isIncomplete())
   return counts
 }
 
 /** With all faults gone: everybody is back, and holds the same; nothing acknowledged is lost, nothing ran twice. */
-async function afterwards(fleet: Fleet, { registers, submissions, runners }: Load): Promise<string[]> {
+async function afterwards(
+  fleet: Fleet,
+  { registers, submissions, runners, activities, tally }: Load,
+): Promise<string[]> {
   await fleet.ready()
   const wrong = fleet.agents.flatMap(({ surprises }) => surprises)
   for (const agent of fleet.agents)
@@ -141,6 +164,8 @@ async function afterwards(fleet: Fleet, { registers, submissions, runners }: Loa
       if (!(await registers.read(fleet.client(agent), `last-${agent.name}`, key)))
         wrong.push(`${agent.name} does not answer the last read of ${key}`)
   const client = fleet.client(await fleet.leader())
+  wrong.push(...neverSucceeded(activities, tally).map((kind) => `no ${kind} succeeded during the faults`))
+  wrong.push(...(await Promise.all(activities.map((activity) => violationsOf(activity, 180)))).flat())
   wrong.push(...(await submissions.faults(client)))
   wrong.push(...(await runners.faults(fleet)))
   wrong.push(...(await checkEdits(client, registers)))

@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pinnedAgent } from '../../cli/connection/transport.ts'
+import { runCli } from '../../cli/testing/run-cli.ts'
 import { type Client, type Cluster, createClient, type Node, ProblemError } from '../../contract/index.ts'
 import { endTasksIn, eventually, password } from '../cluster/lab.ts'
 import { type Lan, startLan } from '../docker/lan.ts'
@@ -102,6 +103,24 @@ export class Fleet {
 
   client(agent: ChaosAgent, ms = patienceMs): Client {
     return createClient((path, init) => this.#fetch(agent.origin + path, init, ms))
+  }
+
+  async cli(...args: string[]): Promise<void> {
+    const { origin, data } = await this.leader()
+    const env = {
+      SUBMARINE_ADDRESS: origin,
+      SUBMARINE_TOKEN: this.#token,
+      SUBMARINE_CA: join(data, 'tls/ca.pem'),
+    }
+    const { code, stderr } = await runCli(args, { env })
+    if (code !== 0) throw new Error(stderr)
+  }
+
+  /** Sends a request to a gateway. Throws unless it succeeds. */
+  async fetch(url: string, init: RequestInit = {}): Promise<Response> {
+    const response = await this.#fetch(url, init)
+    if (!response.ok) throw new Error(`status ${response.status} from a gateway`)
+    return response
   }
 
   async #fetch(url: string, init: RequestInit, ms = patienceMs): Promise<Response> {

@@ -25,7 +25,7 @@ const reasonOf = ({ code, message }: ProblemError) => (code === 'internal' ? `${
 
 function causeOf(error: unknown): string {
   const { cause, name } = error as { cause?: { code?: string }; name?: string }
-  return cause?.code ?? name ?? String(error)
+  return cause?.code ?? (name && name !== 'Error' ? name : String(error))
 }
 
 /** What became of all requests, by kind, and why those that failed did. */

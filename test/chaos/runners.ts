@@ -4,6 +4,9 @@ import { identify, isAlive, type ProcessId } from '../../agent/node/process/proc
 import { eventually } from '../cluster/lab.ts'
 import type { Fleet } from './fleet.ts'
 
+/** Takes more than half of a node's memory. The runners use up this team's quota, so its other experiments stay pending. */
+export const large = { team: 'runners', resources: { cpu: 0.25, memory: '2100Mi' } }
+
 interface Run {
   readonly id: string
   /** Where its program writes. */
@@ -23,6 +26,11 @@ export class Runners {
     const folder = join(fleet.folder, 'starts')
     await mkdir(folder)
     const client = fleet.client(await fleet.leader())
+    const { team, resources } = large
+    await client.call('teams.put', { params: { team }, body: {} })
+    await client.call('teams.set_member', { params: { team, user: 'admin' }, body: { role: 'member' } })
+    const limits = { cpu: resources.cpu * fleet.agents.length }
+    await client.call('quotas.put', { params: { subject: `team:${team}` }, body: { limits } })
     const runs: Run[] = []
     for (const agent of fleet.agents) {
       const file = join(folder, agent.name)
@@ -30,7 +38,7 @@ export class Runners {
       const body = {
         name: `runs-${agent.name}`,
         command: ['sh', '-c', script],
-        resources: 'cpu=1, memory=16Mi',
+        ...large,
       }
       const { id } = await client.call('experiments.create', { body })
       const isRunning = async () =>

@@ -4,6 +4,7 @@ import type { Rng } from '../../raft/testing/rng.ts'
 import type { ChaosAgent } from './agent.ts'
 import type { Fleet } from './fleet.ts'
 import { endOf, type Tally } from './outcome.ts'
+import { large } from './runners.ts'
 
 /** Submits of experiments, repeated under their key until one is acknowledged, some through two agents at once. */
 export class Submissions {
@@ -32,8 +33,7 @@ export class Submissions {
   }
 
   async #submit(fleet: Fleet, agent: ChaosAgent, key: string): Promise<boolean> {
-    // Every node is full, so it waits in the queue.
-    const body = { name: key, command: 'true', resources: 'cpu=1, memory=16Mi' }
+    const body = { name: key, command: 'true', ...large }
     const headers = { 'idempotency-key': key }
     try {
       const { id } = await fleet.client(agent).call('experiments.create', { body, headers })

@@ -54,7 +54,7 @@ export const needs = {
   /** Network partitions, full disks, clock jumps and disk errors (test/chaos). */
   chaos: allOf(
     namespaces,
-    commands('iptables', 'strace'),
+    commands('iptables', 'strace', 'dockerd', 'containerd', 'runc', 'micromamba'),
     need(existsSync(faketime), { what: 'libfaketime', remedy: setup }),
   ),
   /** Shifted clocks. */
