@@ -1,87 +1,85 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { z } from 'zod'
-import { openApi } from '../../../contract/index.ts'
 import { Lab } from '../../cluster/lab.ts'
 import { outside } from '../../setup/needs.ts'
 import { pythonEnvironment } from '../../setup/python.ts'
+import { documentOf, type Operation, operationsFor } from './operations.ts'
+import { seed } from './seed.ts'
 
 const bin = pythonEnvironment('schemathesis==4.32.5')
-const program = bin && join(bin, 'schemathesis')
 /** The number of requests, valid or invalid, per operation. */
-const each = 3
-/** Excluded paths: they end the test's login, trigger the login rate limit, stream forever, contact the Hugging Face Hub, or are the document itself. */
-const left = /v2\/login|\/password$|v2\/tokens|v2\/watch|\/imports$|openapi.json/
+const examples = process.env['FUZZ_EXAMPLES'] ?? '3'
 
 let lab: Lab
-beforeAll(async () => {
-  lab = await Lab.start({ agents: 1 })
-  const { id } = await lab.submit({ name: 'one', command: 'echo here', resources: 'cpu=1, memory=64Mi' })
-  await lab.ended(id)
-  // Cordon the node, so that no generated command runs on this machine.
-  await lab.client().call('nodes.cordon', { params: { node: 'host-1' }, body: {} })
+let seeded: Awaited<ReturnType<typeof seed>>
+
+/** Adds the token, ends event streams, and plays a model hub without models, so that no route has to be left out. */
+const proxy = createServer((incoming, response) => {
+  const { method, url: path = '' } = incoming
+  if (path.startsWith('/hub/')) return void response.writeHead(404).end()
+  const { host, origin } = new URL(lab.agents[0]?.url ?? '')
+  const token = path === '/api/v2/login' ? seeded.spareToken : lab.token
+  const headers = { ...incoming.headers, host, authorization: `Bearer ${token}` }
+  const sent = request(origin, { method, path, headers, agent: false }, (answer) => {
+    const { statusCode = 502, headers } = answer
+    if (headers['content-type']?.includes('event-stream')) response.writeHead(statusCode).end()
+    else answer.pipe(response.writeHead(statusCode, headers))
+  })
+  response.once('close', () => sent.destroy())
+  incoming.pipe(sent.on('error', () => response.headersSent || response.writeHead(502).end()))
 })
-afterAll(() => lab.stop())
+const proxyUrl = () => `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+
+beforeAll(async () => {
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  lab = await Lab.start({ agents: 1, env: { HF_ENDPOINT: `${proxyUrl()}/hub` } })
+  seeded = await seed(lab)
+})
+afterAll(() => lab.stop().finally(() => proxy.close()))
+
+async function fuzz(operations: Operation[]): Promise<Map<string, number[]>> {
+  await writeFile(join(lab.folder, 'openapi.json'), JSON.stringify(documentOf(operations)))
+  const args = `run openapi.json --url ${proxyUrl()} --checks not_a_server_error --phases fuzzing --seed 1
+    --max-examples ${examples} --continue-on-failure --no-shrink --suppress-health-check all --warnings off
+    --request-timeout 60 --max-redirects 0 --generation-database none --no-color --report ndjson --report-ndjson-path requests.ndjson`
+  const child = spawn(join(bin ?? '', 'schemathesis'), args.split(/\s+/), { cwd: lab.folder })
+  const [said, wrong] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
+  expect.soft(child.exitCode, said + wrong).toBe(0)
+  return answersIn(await readFile(join(lab.folder, 'requests.ndjson'), 'utf8'))
+}
 
 it(
-  'no request that can be made from the OpenAPI document ends in an error of ours, whatever it asks for',
-  { ...outside(program !== undefined, 'the Python package schemathesis'), timeout: 240_000 },
+  'no generated request to any route gets a server error',
+  { ...outside(bin !== undefined, 'the Python package schemathesis'), timeout: 300_000 * Number(examples) },
   async () => {
-    const [agent] = lab.agents
-    const report = join(lab.folder, 'requests.ndjson')
-    const args = [
-      'run',
-      `${agent?.url}/api/v2/openapi.json`,
-      '--url',
-      String(agent?.url),
-      '-H',
-      `Authorization: Bearer ${lab.token}`,
-      '--checks',
-      'not_a_server_error',
-      '--phases',
-      'fuzzing',
-      '--max-examples',
-      String(each),
-      '--seed',
-      '1',
-      '--exclude-path-regex',
-      left.source,
-      '--continue-on-failure',
-      '--suppress-health-check',
-      'all',
-      '--warnings',
-      'off',
-      '--generation-database',
-      'none',
-      '--no-color',
-      '--report',
-      'ndjson',
-      '--report-ndjson-path',
-      report,
-    ]
-    const child = spawn(program ?? '', args, { cwd: lab.folder })
-    const [said, wrong] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
-    expect(child.exitCode, said + wrong).toBe(0)
-    const answers = answersIn(await readFile(report, 'utf8'))
-    const asked = operations.filter((name) => answers.has(name))
-    const all = [...answers.values()].flat()
-    console.log(`${asked.length} of ${operations.length} operations were tried, by ${all.length} requests`)
-    expect(operations.filter((name) => !answers.has(name))).toEqual([])
-    // Some requests succeeded, and the login was valid until the end.
-    expect(all.filter((status) => status < 300).length).toBeGreaterThan(operations.length / 4)
-    expect((await lab.client().call('me.get', {})).name).toBe('admin')
-    expect(agent?.running).toBe(true)
+    const operations = operationsFor(seeded)
+    const isDestructive = ({ name }: Operation) =>
+      /^DELETE(?!.*(tag|alias|members|artifacts))|\/(delete|rename|experiments\/update)$/.test(name)
+    const answers = new Map([
+      ...(await fuzz(operations.filter((one) => !isDestructive(one)))),
+      ...(await fuzz(operations.filter(isDestructive))),
+    ])
+    const names = operations.map(({ name }) => name)
+    expect(names.filter((name) => !answers.has(name))).toEqual([])
+    for (const api of [/ \/api\/v2/, / \/mlflow/, / \/api\/(?!v2)/, / \/gateway/]) {
+      const all = names.filter((name) => api.test(name))
+      const succeeded = all.filter((name) => answers.get(name)?.some((status) => status < 300))
+      console.log(
+        `${api.source}: ${all.length} operations were tried, and ${succeeded.length} also succeeded`,
+      )
+      expect.soft(succeeded.length, api.source).toBeGreaterThan(all.length / 3)
+    }
+    // The token was valid until the end.
+    expect((await fetch(`${proxyUrl()}/api/v2/me`)).status).toBe(200)
   },
 )
-
-/** The operations that are not excluded, such as `GET /api/v2/nodes`. */
-const operations = Object.entries(openApi('0').paths as Record<string, object>)
-  .filter(([path]) => !left.test(path))
-  .flatMap(([path, methods]) => Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`))
 
 const Scenario = z.object({
   ScenarioFinished: z.object({
