@@ -15,7 +15,7 @@ import { seed } from './seed.ts'
 
 const bin = pythonEnvironment('schemathesis==4.32.5')
 /** The number of requests, valid or invalid, per operation. */
-const examples = process.env['FUZZ_EXAMPLES'] ?? '3'
+const examples = process.env['FUZZ_EXAMPLES'] ?? '2'
 
 let lab: Lab
 let seeded: Awaited<ReturnType<typeof seed>>

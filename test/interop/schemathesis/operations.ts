@@ -40,6 +40,9 @@ function describe(route: string, fields: z.ZodType, values: Values): Operation {
     .replaceAll(/:(\w+)/g, '{$1}')
   const inPath = Array.from(name.matchAll(/\{(\w+)\}/g), ([, key = '']) => key)
   const json = z.toJSONSchema(fields, { io: 'input', unrepresentable: 'any', metadata: z.registry() })
+  // Node closes the connection if a URL exceeds 16 KiB.
+  for (const field of Object.values(name.startsWith('GET') ? (json.properties ?? {}) : {}))
+    if (typeof field === 'object' && field.maxLength) field.maxLength = Math.min(field.maxLength, 500)
   const rest = Object.entries(json.properties ?? {})
     .filter(([key]) => key !== '*' && !inPath.includes(key))
     .map(([key, schema]) => ({
