@@ -25,7 +25,7 @@ export function grow(world: World): void {
     world.report(`node-${at}`, { gpuIds, gpus: gpuIds.map((uuid, index) => ({ uuid, index, ...gpu })) })
   }
   for (let at = 5000; at > 0; at--) {
-    const [task] = world.submit(`exp-${at}`, { gpu: 1 })
+    const [task] = world.submit(`exp-${at}`, { gpu: at > 160 ? 0 : 1 })
     world.run(`exp-${at}`, `node-${(at % 20) + 1}`)
     if (at > 160) world.finish(task!)
   }
