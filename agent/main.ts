@@ -87,7 +87,7 @@ async function runOnceWritable(options: AgentOptions, log: Logger, recent: Recen
   }
 }
 
-/** What is in memory may differ from what is on disk: only a fresh start is right again. */
+/** Exits, because the state in memory may differ from the state on disk. */
 function fail(log: Logger, error: unknown): void {
   log.fatal({ err: error }, 'the agent is exiting after a fatal error; tasks keep running')
   process.exitCode = 70
@@ -111,7 +111,7 @@ async function run(options: AgentOptions, root: Logger, recent: RecentLog) {
   })
   void agent.outdated.then(() => restart.resolve('to rebuild its state'))
   void agent.removed.then(() => leave(agent, options.data, log))
-  void agent.replaced.then(() => giveWay(agent, log))
+  void agent.replaced.then(() => exitForUpgrade(agent, log))
   log.info(
     { name: folder.identity.name, node: folder.identity.node, address: agent.advertise },
     'agent is up',
@@ -130,8 +130,8 @@ function refusal(error: unknown, data: string, name: string): unknown {
   return new ProblemError('conflict', error.message, { hint, cause: error })
 }
 
-/** Another version is there to take over: its service starts that when this one has ended. */
-async function giveWay(agent: RunningAgent, log: Logger): Promise<void> {
+/** Exits, so that the service starts the other version. */
+async function exitForUpgrade(agent: RunningAgent, log: Logger): Promise<void> {
   await agent.stop().catch((error: unknown) => log.error({ err: error }, 'the agent did not stop cleanly'))
   log.flush(() => process.exit(0))
 }
@@ -162,7 +162,7 @@ function announce(agent: RunningAgent, given: AgentOptions): void {
   })
 }
 
-/** Secrets come by the environment, so that they stand in no process list. */
+/** Secrets are passed as environment variables, so that they do not appear in the process list. */
 function fromEnvironment(options: AgentOptions): AgentOptions {
   const adminPassword = process.env['SUBMARINE_ADMIN_PASSWORD']
   const demoFile = options.demoFile ?? process.env['SUBMARINE_DEMO_FILE']

@@ -88,6 +88,7 @@ export interface ServiceDeps {
 
 /** `strong` reads include every acknowledged write. `local` reads use this agent's state, which may be stale. */
 export type Consistency = 'strong' | 'local'
+export type ReadQuery = { readonly consistency: Consistency }
 
 export async function awaitConsistency(cluster: Cluster, consistency: Consistency): Promise<void> {
   if (consistency === 'strong') await cluster.barrier()

@@ -6,12 +6,12 @@ import type { EventQuery } from '../cluster/cluster.ts'
 import type { Archived, State } from '../state/state.ts'
 import { authorizeOwn, experimentFor } from './access/authorize.ts'
 import { withArchived } from './workloads/archive.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from './context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from './context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from './paging.ts'
 import { mayReadEvent } from './access/redact.ts'
 import { eventView } from './views.ts'
 
-type Query = PageQuery & { consistency: Consistency }
+type Query = PageQuery & ReadQuery
 type SearchQuery = Query & { readonly search?: string | undefined }
 
 const mostLooks = 50

@@ -30,7 +30,7 @@ import { resourceContext } from '../state/sealed.ts'
 import type { Ref, ResourceRow, ResourceVersion, State } from '../state/state.ts'
 import { authorize, authorizeOwn, mayKnowResource, mayUseUpload, ownTarget } from './access/authorize.ts'
 import { namesFor } from './access/redact.ts'
-import { awaitConsistency, type Consistency, type ServiceDeps } from './context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 
 export interface WriteOptions {
@@ -62,7 +62,7 @@ export class ResourceService<K extends KindName> {
     this.#kind = kind
   }
 
-  async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<ResourceOf<K>>> {
+  async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<ResourceOf<K>>> {
     const state = await this.#read(actor, query)
     const rows = resourceRefs
       .find(state.resources, `kind:${this.#kind}`)
@@ -72,16 +72,12 @@ export class ResourceService<K extends KindName> {
   }
 
   /** For a versioned kind, `ref` can end in `@VERSION`. */
-  async get(actor: Actor, ref: string, query: { consistency: Consistency }): Promise<ResourceOf<K>> {
+  async get(actor: Actor, ref: string, query: ReadQuery): Promise<ResourceOf<K>> {
     const state = await this.#read(actor, query)
     return resourceView<K>(actor, state, findVersion(actor, state, this.#kind, ref))
   }
 
-  async versions(
-    actor: Actor,
-    ref: string,
-    query: { consistency: Consistency },
-  ): Promise<{ items: ResourceOf<K>[] }> {
+  async versions(actor: Actor, ref: string, query: ReadQuery): Promise<{ items: ResourceOf<K>[] }> {
     const state = await this.#read(actor, query)
     const row = findResource(actor, state, this.#kind, ref)
     return {
@@ -150,7 +146,7 @@ export class ResourceService<K extends KindName> {
     return tableOf(this.#kind).fromInput?.(fields, before?.spec) ?? { spec: fields }
   }
 
-  async #read(actor: Actor, { consistency }: { consistency: Consistency }): Promise<State> {
+  async #read(actor: Actor, { consistency }: ReadQuery): Promise<State> {
     authorizeOwn(actor, `${this.#kind}:read`)
     await awaitConsistency(this.#cluster, consistency)
     return this.#cluster.state()

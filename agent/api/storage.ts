@@ -12,7 +12,7 @@ import { diskUsage } from '../store/disk-usage.ts'
 import { planRetention } from '../store/retention.ts'
 import { authorize } from './access/authorize.ts'
 import { UserSlots } from './access/user-slots.ts'
-import { awaitConsistency, type Consistency, type ServiceDeps } from './context.ts'
+import { awaitConsistency, type Consistency, type ReadQuery, type ServiceDeps } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
 
 const mostLargest = 20
@@ -31,7 +31,7 @@ export function createStorage(deps: ServiceDeps) {
     return scans.run(actor, work)
   }
   return {
-    async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<StorageUsage>> {
+    async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<StorageUsage>> {
       authorize(actor, 'usage:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()

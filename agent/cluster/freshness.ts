@@ -44,9 +44,9 @@ export class Freshness {
 }
 
 /** Confirms the state periodically, so that its age stays low while there is a leader. */
-export function keepFresh(confirm: () => Promise<void>, everyMs = 1_000): { stop(): void } {
+export function keepFresh(confirm: () => Promise<void>): { stop(): void } {
   let busy = false
-  const stop = every(everyMs, () => {
+  const stop = every(1_000, () => {
     if (busy) return
     busy = true
     // Without a leader the age grows: that is the answer.

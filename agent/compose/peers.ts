@@ -1,5 +1,6 @@
 import type { TLSSocket } from 'node:tls'
 import { systemEnv } from '../../raft/index.ts'
+import { memoize } from '../state/memoize.ts'
 import { memberIn, nodeIdOf } from '../state/rules/nodes.ts'
 import { AddressBook } from '../peers/address-book.ts'
 import { Listener } from '../peers/listener.ts'
@@ -10,16 +11,11 @@ import { httpServers } from '../http/listeners.ts'
 import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 
-/** Asked for every address in every heartbeat, and seldom another: made anew when a node's row changes. */
-function addressesIn(nodes: Stores['nodes']): () => ReadonlyMap<number, string> {
-  let known: { of: ReturnType<Stores['nodes']>; addresses: ReadonlyMap<number, string> } | undefined
-  return () => {
-    const of = nodes()
-    if (known?.of !== of)
-      known = { of, addresses: new Map([...of.values()].map((node) => [node.member, node.address])) }
-    return known.addresses
-  }
-}
+/** Cached, because every heartbeat looks up addresses. */
+const addressesIn = memoize(
+  (nodes: ReturnType<Stores['nodes']>) =>
+    new Map([...nodes.values()].map((node) => [node.member, node.address])),
+)
 
 /** Sets up the listener and the connections to other agents. The port is opened later, when the agent can respond. */
 export async function openPeers({ folder, log, started, address }: AgentContext, { nodes }: Stores) {
@@ -28,7 +24,7 @@ export async function openPeers({ folder, log, started, address }: AgentContext,
   const held = { credentials: folder.credentials }
   const addresses = await AddressBook.open({
     data: folder.path,
-    state: addressesIn(nodes),
+    state: () => addressesIn(nodes()),
     log,
   })
   const self = {

@@ -1,7 +1,8 @@
 import type { FastifyRequest } from 'fastify'
 import type { Actor, resourceRoutes, Sharing } from '../../contract/index.ts'
 import { type InputOf, type KindName, kinds } from '../../contract/kinds/index.ts'
-import type { Consistency, Services } from '../api/index.ts'
+import type { ReadQuery } from '../api/context.ts'
+import type { Services } from '../api/index.ts'
 import type { PageQuery } from '../api/paging.ts'
 import type { Handlers } from './call.ts'
 import { ifMatch } from './headers.ts'
@@ -9,7 +10,7 @@ import { ifMatch } from './headers.ts'
 interface Call<Body = undefined> {
   readonly actor: Actor
   readonly params: Readonly<Record<KindName, string>>
-  readonly query: PageQuery & { consistency: Consistency }
+  readonly query: PageQuery & ReadQuery
   readonly body: Body
   readonly idempotencyKey: string | undefined
   readonly request: FastifyRequest

@@ -280,9 +280,7 @@ test('an attempt starts from the previous sync if the newest outputs are lost, a
   await agent()
   await isRunning()
   expect(await readFile(path.join(runtime.started[0]?.codeFolder ?? '', 'model.pt'), 'utf8')).toBe('step 800')
-  expect((await streams.last({ task, attempt: 2, kind: 'log' }))?.value).toMatchObject({
-    l: expect.stringContaining('Restored the sync of'),
-  })
+  expect(streams.lines(task, 2).at(-1)).toContain('Restored the sync of')
 })
 
 test('a request to stop ends the task with its grace, and what it left is kept', async () => {

@@ -39,7 +39,6 @@ export interface HeartbeatOptions {
     readonly told?: (ageMs: number, index: number) => void
   }
   readonly log: Log
-  readonly intervalMs?: number
 }
 
 /** A majority's confirmation of a leader: how long ago it was requested, in ms, and the leader's applied index then. */
@@ -66,6 +65,7 @@ const Table = z.object({
   office_ms: z.number().nullable().default(0),
   office_index: z.int().optional(),
 })
+const intervalMs = 1_000
 const maxBytes = 4 << 20
 
 /**
@@ -74,7 +74,6 @@ const maxBytes = 4 << 20
  */
 export class Heartbeat {
   readonly #options: HeartbeatOptions
-  readonly #intervalMs: number
   /** Defined while this node leads. */
   #ledger: Ledger | undefined
   /** Kept by every node, for whoever leads next. */
@@ -92,14 +91,13 @@ export class Heartbeat {
 
   constructor(options: HeartbeatOptions) {
     this.#options = options
-    this.#intervalMs = options.intervalMs ?? 1_000
     this.#tableAt = this.#lastBeat = options.clock()
     this.#around = new CallAround({ ...options, isThere: (node) => this.#isThere(node) })
     options.peers.serve('/heartbeat', (from, request, response) => this.#answer(from, request, response))
   }
 
   start(): void {
-    this.#stopTimer ??= every(this.#intervalMs, () => void this.#beatUnlessBeating())
+    this.#stopTimer ??= every(intervalMs, () => void this.#beatUnlessBeating())
   }
 
   /**
@@ -147,11 +145,11 @@ export class Heartbeat {
   #lead(): void {
     const { leader, self, clock } = this.#options
     const now = clock()
-    const slept = now - this.#lastBeat - this.#intervalMs
+    const slept = now - this.#lastBeat - intervalMs
     this.#lastBeat = now
     if (leader() !== self) this.#ledger = undefined
     else if (!this.#ledger) this.#ledger = new Ledger(this.#table)
-    else if (slept > this.#intervalMs) this.#ledger.slept(slept)
+    else if (slept > intervalMs) this.#ledger.slept(slept)
   }
 
   #publishOwn(ledger: Ledger): void {
@@ -188,7 +186,7 @@ export class Heartbeat {
   }
 
   async #tell(node: string, restarting: boolean, until?: AbortSignal): Promise<string> {
-    const timeoutMs = 2 * this.#intervalMs
+    const timeoutMs = 2 * intervalMs
     const { body } = await this.#options.peers.request(node, {
       method: 'POST',
       path: '/heartbeat',

@@ -176,7 +176,7 @@ export class PeerWire implements Peers {
 }
 
 /** The problem in an answer; anything else that is no success becomes `internal`. */
-async function problemIn(response: PeerResponse): Promise<ProblemError> {
+export async function problemIn(response: PeerResponse): Promise<ProblemError> {
   const text = await readWhole(response.body, 65_536)
   const bare = Problem.shape.code.safeParse(response.headers[problemHeader])
   try {

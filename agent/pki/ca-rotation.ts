@@ -1,6 +1,5 @@
 import { text as textOf } from 'node:stream/consumers'
 import { type Actor, ProblemError } from '../../contract/index.ts'
-import { ask } from '../store/peer-io.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AuthorityCommand } from '../state/commands/ca.ts'
 import { fingerprint, succeedCa } from './crypto/ca.ts'
@@ -48,7 +47,7 @@ export class CaRotation {
     if (isLeader) return this.#prepare()
     if (!leader) throw new ProblemError('no_leader')
     const asked = { method: 'POST', path: '/ca-rotation', timeoutMs: 10_000 } as const
-    return JSON.parse(await textOf((await ask(cluster.peers, leader, asked)).body)) as Rotate
+    return JSON.parse(await textOf((await cluster.peers.request(leader, asked)).body)) as Rotate
   }
 
   async #prepare(): Promise<Rotate> {

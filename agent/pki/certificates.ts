@@ -107,7 +107,7 @@ export class Certificates {
 
   /** Renews the certificate if that is due. Never throws, and failures are retried later. */
   look(): Promise<void> {
-    // What changed since the one that is under way began is looked at after it.
+    // A change during a running check causes another check.
     if (this.#looking) this.#again = true
     this.#looking ??= this.#lookUntilDone().finally(() => (this.#looking = undefined))
     return this.#looking
@@ -141,14 +141,14 @@ export class Certificates {
     }
   }
 
-  /** Since a look had nothing left to do, has nothing changed? Reading certificates is much of what an idle agent does. */
+  /** Whether nothing has changed since the last complete check. Parsing certificates is costly for an idle agent. */
   #isInOrder(): boolean {
     const { seen = [], until = 0 } = this.#inOrder ?? {}
     const now = this.#seen()
     return this.#now() <= until && seen.every((one, at) => one === now[at])
   }
 
-  /** All that a look goes by, but for the time. */
+  /** Returns the inputs of a check, except the time. */
   #seen(): readonly unknown[] {
     const { cluster, nodes } = this.#options.state()
     const own = nodes.get(nodeIdOf(this.#options.self.member))
@@ -184,7 +184,7 @@ export class Certificates {
     this.#options.log.info({ expires: new X509Certificate(cert).validTo }, 'renewed the node certificate')
   }
 
-  /** What another agent says that counts: only what is newer is news. */
+  /** Adds a peer's CAs if they are newer than ours. */
   #withNewer(told: string): string {
     const [held = ''] = certificatesIn(this.#credentials.ca)
     const [newest] = certificatesIn(told)
@@ -212,7 +212,7 @@ export class Certificates {
     this.#onDisk = kept
   }
 
-  /** The cluster waits for this before it forgets the former authority. Without a majority it is told later. Is all told? */
+  /** Reports the certificate, which a CA rotation waits for. Returns whether it is already reported. */
   #tell(): boolean {
     const { state, self, report, log } = this.#options
     const { ca, cert } = this.#credentials

@@ -1,6 +1,5 @@
 import { buffer } from 'node:stream/consumers'
 import { ProblemError } from '../../contract/index.ts'
-import { ask } from '../store/peer-io.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
 
@@ -40,7 +39,7 @@ export class KeyHandover {
     if (!this.#keys.current())
       throw new ProblemError('no_leader', 'The leader has no cluster key to distribute.')
     const body = Buffer.concat(this.#keys.all())
-    const answer = await ask(this.#cluster.peers, node, { method: 'PUT', path: '/cluster-key', body })
+    const answer = await this.#cluster.peers.request(node, { method: 'PUT', path: '/cluster-key', body })
     answer.body.resume()
   }
 }

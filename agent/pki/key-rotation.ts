@@ -1,7 +1,6 @@
 import { text as textOf } from 'node:stream/consumers'
 import { type Actor, failedWith, ProblemError } from '../../contract/index.ts'
 import type { Log } from '../log.ts'
-import { ask } from '../store/peer-io.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AuthorityCommand } from '../state/commands/ca.ts'
 import { keyId, rewrap } from './crypto/envelope.ts'
@@ -62,7 +61,7 @@ export class KeyRotation {
     if (isLeader) return this.#prepare()
     if (!leader) throw new ProblemError('no_leader')
     const asked = { method: 'POST', path: '/key-rotation', timeoutMs: prepareMs } as const
-    return JSON.parse(await textOf((await ask(cluster.peers, leader, asked)).body)) as Rotate
+    return JSON.parse(await textOf((await cluster.peers.request(leader, asked)).body)) as Rotate
   }
 
   /** On the leader: a new key that all voters have, and the command that brings it into use. */

@@ -2,7 +2,6 @@ import { text as textOf } from 'node:stream/consumers'
 import { z } from 'zod'
 import { failedWith, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { ask } from '../store/peer-io.ts'
 import { sealEnvelope } from './crypto/envelope.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
 import { seal as sealText } from './crypto/seal.ts'
@@ -86,7 +85,7 @@ export class Sealer {
     let last: unknown
     for (const node of this.#voters()) {
       try {
-        const answer = await ask(this.#cluster.peers, node, {
+        const answer = await this.#cluster.peers.request(node, {
           method: 'POST',
           path,
           body: JSON.stringify(asked),

@@ -7,7 +7,7 @@ import { keyId } from '../pki/crypto/envelope.ts'
 import { open, seal } from '../pki/crypto/seal.ts'
 import { theCluster } from '../state/state.ts'
 import { blobsOfItem, inventory } from '../store/inventory.ts'
-import { ask, chunksOf, discard, living } from '../store/peer-io.ts'
+import { chunksOf, discard, living } from '../store/peer-io.ts'
 import type { Blobs } from '../store/store.ts'
 import { type LocalStreams, streamName } from '../store/streams.ts'
 import type { TrackingStore } from '../tracking/store.ts'
@@ -96,7 +96,7 @@ export class Backups {
       cluster,
       holders.filter((one) => one !== cluster.self.node),
     )) {
-      const response = await ask(cluster.peers, node, request).catch(() => undefined)
+      const response = await cluster.peers.request(node, request).catch(() => undefined)
       if (response?.headers['x-sealed'] === sha256)
         return Readable.from(chunksOf(response.body, 30_000, new AbortController().signal))
       if (response) discard(response)

@@ -21,10 +21,6 @@ export function blobHandler(local: LocalBlobs): PeerHandler {
         response.writeHead(201, { 'content-type': 'application/json' }).end(JSON.stringify({ bytes }))
         return
       }
-      case 'DELETE':
-        await local.delete(sha256)
-        response.writeHead(204).end()
-        return
       default:
         throw new ProblemError('unsupported')
     }

@@ -79,7 +79,7 @@ test.each(['', 'ABC', '../../../etc/passwd', 'g'.repeat(64), `${'a'.repeat(64)}/
   async (digest) => {
     const refused = { code: 'invalid_request' }
     await expect(blobs.size(digest)).rejects.toMatchObject(refused)
-    await expect(blobs.delete(digest)).rejects.toMatchObject(refused)
+    expect(() => blobs.sweep(digest, Infinity)).toThrow('Invalid digest')
     await expect(buffer(blobs.read(digest))).rejects.toMatchObject(refused)
     await expect(blobs.put(Readable.from(['x']), { sha256: digest })).rejects.toMatchObject(refused)
   },

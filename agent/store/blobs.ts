@@ -193,10 +193,6 @@ export class LocalBlobs {
     yield* isWhole ? proven(sha256, blocks, () => this.onDamaged(sha256)) : blocks
   }
 
-  async delete(sha256: string): Promise<void> {
-    await rm(this.#path(sha256), { force: true })
-  }
-
   /**
    * Deletes a file unless it was touched after the given time. It is synchronous, so it cannot race with `put` or
    * `touch`.

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../contract/index.ts'
 import type { LocalBlobs, Range } from './blobs.ts'
 import { Fetch } from './fetch.ts'
-import { ask, discard, type Group, living, othersOf, ranked, streamOf } from './peer-io.ts'
+import { discard, type Group, living, othersOf, ranked, streamOf } from './peer-io.ts'
 import type { Space } from './store.ts'
 
 export interface IncomingOptions extends Group {
@@ -207,7 +207,7 @@ export class Incoming {
   ): Promise<{ body: Readable } | { others: string[] } | undefined> {
     const headers = { range: `bytes=${at}-`, 'x-ask': how }
     try {
-      const response = await ask(this.#options.peers, node, {
+      const response = await this.#options.peers.request(node, {
         method: 'GET',
         path: `/incoming/${sha256}`,
         headers,

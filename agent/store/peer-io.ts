@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Problem, ProblemError } from '../../contract/index.ts'
-import type { PeerRequest, PeerResponse, Peers } from '../cluster/cluster.ts'
+import { ProblemError } from '../../contract/index.ts'
+import type { PeerResponse, Peers } from '../cluster/cluster.ts'
 
 /** The store's view of the other agents. */
 export interface Group {
@@ -35,23 +35,6 @@ export function living(group: Pick<Group, 'peers'>, nodes: readonly string[]): r
 /** Returns the candidate nodes for a second replica of `key`, best first. */
 export function placesFor(group: Group, key: string): readonly string[] {
   return living(group, ranked(key, othersOf(group)))
-}
-
-/** Sends a request, and throws on both connection errors and error responses. */
-export async function ask(peers: Peers, node: string, request: PeerRequest): Promise<PeerResponse> {
-  const response = await peers.request(node, request)
-  if (response.status < 400) return response
-  throw await answeredProblem(response)
-}
-
-async function answeredProblem(response: PeerResponse): Promise<ProblemError> {
-  if (response.status === 404) {
-    discard(response)
-    return new ProblemError('not_found')
-  }
-  const parsed = Problem.safeParse(await readJson(response).catch(() => undefined))
-  if (!parsed.success) return new ProblemError('internal', `Another agent returned HTTP ${response.status}.`)
-  return new ProblemError(parsed.data.code, parsed.data.detail, { hint: parsed.data.hint })
 }
 
 /** Drains a response body, so that the connection can be reused. */
@@ -116,7 +99,7 @@ export async function send(
   body.on('error', () => undefined)
   const signal = options.signal ? AbortSignal.any([options.signal, stalled.signal]) : stalled.signal
   try {
-    return await ask(group.peers, node, { method: 'PUT', path, body, signal, timeoutMs: day })
+    return await group.peers.request(node, { method: 'PUT', path, body, signal, timeoutMs: day })
   } finally {
     clearTimeout(timer)
     body.destroy()

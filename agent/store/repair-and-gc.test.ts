@@ -342,7 +342,7 @@ describe('collect', () => {
     cluster.nodes('a', 'b')
     const { kept: artifacts, files } = await collected('a', 'x')
     cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
-    await rig.agent('a').blobs.delete(artifacts.sha256)
+    rig.agent('a').blobs.sweep(artifacts.sha256, Infinity)
     await rig.agent('b').peers.kill()
     now += 2 * grace.unknown
     await expect(repairAndGcOf('a').collect()).rejects.toMatchObject({ code: 'node_unreachable' })

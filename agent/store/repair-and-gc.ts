@@ -70,10 +70,6 @@ export class RepairAndGc {
     await this.#running
   }
 
-  close(): Promise<void> {
-    return this.stop()
-  }
-
   async #collecting(): Promise<void> {
     const { collectEveryMs = 15 * 60_000 } = this.#options
     let [took, ended] = [0, performance.now()]

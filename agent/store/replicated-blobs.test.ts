@@ -206,20 +206,19 @@ describe('open', () => {
   })
 })
 
-test('peers may look, delete, and nothing else; strange paths are not found', async () => {
+test('peers cannot delete files, and invalid paths are not found', async () => {
   rig = await Rig.start('a', 'b')
   const { peers } = rig.agent('b')
   const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))
   const status = async (method: 'GET' | 'POST' | 'DELETE', path: string, headers = {}) => {
-    const response = await peers.request('a', { method, path, headers })
-    response.body.resume()
-    return response.status
+    return (await peers.request('a', { method, path, headers }).catch((error: { status: number }) => error))
+      .status
   }
   expect(await status('GET', `/blobs/../../etc/passwd`)).toBe(404)
   expect(await status('GET', `/blobs/${sha256}`, { range: 'bytes=-5' })).toBe(400)
   expect(await status('POST', `/blobs/${sha256}`)).toBe(400)
-  expect(await status('DELETE', `/blobs/${sha256}`)).toBe(204)
-  expect(await rig.agent('a').blobs.size(sha256)).toBeUndefined()
+  expect(await status('DELETE', `/blobs/${sha256}`)).toBe(400)
+  expect(await rig.agent('a').blobs.size(sha256)).toBe(1)
 })
 
 describe('a copy that its disk has damaged', () => {

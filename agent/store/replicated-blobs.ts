@@ -6,7 +6,6 @@ import { Damaged, type LocalBlobs, proven, type Range } from './blobs.ts'
 import { missingData } from '../../contract/cluster/backup.ts'
 import type { Blobs } from './store.ts'
 import {
-  ask,
   chunksOf,
   discard,
   type Group,
@@ -31,7 +30,7 @@ export interface ReplicatedBlobsOptions extends Group {
   readonly patienceMs?: number
 }
 
-/** Bytes: these are sent within the blink of an eye. */
+/** Transfers of up to this many bytes share a few connections. */
 const smallFile = 1 << 20
 
 /** A holder that has begun to answer. */
@@ -94,10 +93,6 @@ export class ReplicatedBlobs implements Blobs {
     return this.local.read(sha256, range)
   }
 
-  delete(sha256: string) {
-    return this.local.delete(sha256)
-  }
-
   sweep(sha256: string, untouchedSince: number) {
     return this.local.sweep(sha256, untouchedSince)
   }
@@ -143,7 +138,7 @@ export class ReplicatedBlobs implements Blobs {
       }
     }
     try {
-      const head = await ask(this.#group.peers, node, { method: 'HEAD', path, signal }).catch(absent)
+      const head = await this.#group.peers.request(node, { method: 'HEAD', path, signal }).catch(absent)
       if (head) discard(head)
       if (Number(head?.headers['x-size']) === bytes) return true
       discard(
@@ -218,7 +213,7 @@ export class ReplicatedBlobs implements Blobs {
     for (const node of nodes) {
       try {
         const request = { method: 'GET', path: `/blobs/${sha256}`, headers, signal } as const
-        const { headers: answered, body } = await ask(this.#group.peers, node, request)
+        const { headers: answered, body } = await this.#group.peers.request(node, request)
         body.on('error', () => undefined)
         return { node, size: Number(answered['x-size']), body }
       } catch (error) {

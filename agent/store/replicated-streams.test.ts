@@ -274,7 +274,6 @@ describe('reading', () => {
       expect(await read({ from: 100_000 })).toEqual([])
       await expect(read({ from: 3 })).rejects.toMatchObject({ code: 'invalid_request' })
     }
-    expect(await a.streams.last(metrics)).toEqual({ value: { n: 9 }, next: lines(0, 10).length })
   })
 
   test('live rows reach the readers that ask for them, on any agent, and are not stored', async () => {

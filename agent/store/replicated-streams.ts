@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import type { Group } from './peer-io.ts'
 import { fetchStream, type Wanted } from './stream-fetch.ts'
 import { streamHandler } from './stream-handler.ts'
-import { recordsOf, StreamReader } from './stream-reader.ts'
+import { StreamReader } from './stream-reader.ts'
 import { StreamWriter, type StreamTiming } from './stream-writer.ts'
 import { type LocalStreams, streamName } from './streams.ts'
 import type { StreamKey, StreamRead, StreamRecord, Streams } from './store.ts'
@@ -80,14 +80,6 @@ export class ReplicatedStreams implements Streams {
     yield* records
   }
 
-  async last(key: StreamKey): Promise<StreamRecord | undefined> {
-    const file = await this.local.find(key)
-    if (!file) return undefined
-    const from = await file.tailStart(1)
-    for await (const record of recordsOf(file.bytes(from, file.size), from)) return record
-    return undefined
-  }
-
   async seal(key: StreamKey, signal?: AbortSignal) {
     const made = this.#writer(key)
     const writer = await made
@@ -109,15 +101,6 @@ export class ReplicatedStreams implements Streams {
   replace(key: StreamKey, wanted: Wanted, signal: AbortSignal): Promise<void> {
     const until = AbortSignal.any([signal, this.#closed.signal])
     return fetchStream(this.local, this.#group, key, wanted, { signal: until, idleMs: this.#timing.idleMs })
-  }
-
-  async delete(task: string): Promise<void> {
-    for (const [name, writer] of this.#writers) {
-      if (!name.startsWith(`${task}/`)) continue
-      this.#writers.delete(name)
-      await (await writer).close()
-    }
-    await this.local.delete(task)
   }
 
   /** Delete this agent's copy of one stream. */

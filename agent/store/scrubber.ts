@@ -6,7 +6,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { period } from '../time-scale.ts'
 import { proven } from './blobs.ts'
 import { blobsOfItem, inventory, type InventorySources, needsReplicas, type StoredItem } from './inventory.ts'
-import { ask, discard, pause } from './peer-io.ts'
+import { discard, pause } from './peer-io.ts'
 import type { ReplicatedBlobs } from './replicated-blobs.ts'
 import type { ReplicatedStreams } from './replicated-streams.ts'
 
@@ -65,7 +65,7 @@ export class Scrubber {
     const signal = AbortSignal.any([stopped, lost.signal])
     const timeoutMs = Math.min(dayMs, 120_000 + Math.ceil(item.bytes / 1024))
     const request = { method: 'POST', path, body: JSON.stringify(item), signal, timeoutMs } as const
-    discard(await ask(peers, node, request).finally(unsubscribe))
+    discard(await peers.request(node, request).finally(unsubscribe))
   }
 
   /** Verifies everything, in 16 parts. The first is random, so that restarts starve none. Returns the bytes read. */

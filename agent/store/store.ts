@@ -20,7 +20,6 @@ export interface Blobs {
   /** Returns the size in bytes, or undefined if the file is not stored here. */
   size(sha256: string): Promise<number | undefined>
   read(sha256: string, range?: { readonly start: number; readonly end: number }): Readable
-  delete(sha256: string): Promise<void>
   /** Deletes the file unless it was written or used after the given time. */
   sweep(sha256: string, untouchedSince: number): boolean
   /**
@@ -68,11 +67,8 @@ export interface Streams {
    * `follow`, it waits for new records until the stream is sealed.
    */
   read(key: StreamKey, options: StreamRead): AsyncIterable<StreamRecord>
-  /** Returns the last record, to resume a log after a restart. */
-  last(key: StreamKey): Promise<StreamRecord | undefined>
   /** Finalizes a stream: syncs and replicates it, and returns its digest, size and replicas. Idempotent. */
   seal(key: StreamKey, signal?: AbortSignal): Promise<{ sha256: string; bytes: number; holders: string[] }>
-  delete(task: string): Promise<void>
 }
 
 export interface StreamRead {

@@ -1,5 +1,5 @@
 import { failedWith, ProblemError } from '../../contract/index.ts'
-import { ask, chunksOf, discard, type Group, living, othersOf } from './peer-io.ts'
+import { chunksOf, discard, type Group, living, othersOf } from './peer-io.ts'
 import type { StreamKey } from './store.ts'
 import { type LocalStreams, streamName } from './streams.ts'
 
@@ -23,7 +23,7 @@ export async function fetchStream(
   for (const node of new Set([...living(group, named), ...living(group, others)]))
     try {
       const path = `/streams/${streamName(key)}?from=0`
-      const response = await ask(group.peers, node, { method: 'GET', path, signal })
+      const response = await group.peers.request(node, { method: 'GET', path, signal })
       if (response.headers['x-sealed'] === sha256)
         return await local.receive(key, chunksOf(response.body, idleMs, signal), sha256)
       discard(response)

@@ -1,7 +1,7 @@
 import { parseJson } from '../../contract/grammar/json.ts'
 import { failedWith, ProblemError } from '../../contract/index.ts'
 import { newline } from './disk.ts'
-import { ask, chunksOf, type Group, living, pause } from './peer-io.ts'
+import { chunksOf, type Group, living, pause } from './peer-io.ts'
 import type { StreamFile } from './stream-file.ts'
 import { bytesAndRows, following } from './stream-handler.ts'
 import { type LocalStreams, streamName } from './streams.ts'
@@ -153,7 +153,7 @@ export class StreamReader {
     const start = this.#tail === undefined ? `from=${this.#at}` : `tail=${this.#tail}`
     const where = before === undefined ? start : `${start}&before=${before}`
     const path = `/streams/${streamName(this.#key)}?${where}${follow ? '&follow=1' : ''}${live ? '&live=1' : ''}`
-    const { headers, body } = await ask(this.#group.peers, node, {
+    const { headers, body } = await this.#group.peers.request(node, {
       method: 'GET',
       path,
       signal: this.#signal,

@@ -2,17 +2,7 @@ import type { Logger } from 'pino'
 import { z } from 'zod'
 import { failedWith, ProblemError } from '../../contract/index.ts'
 import { Lane } from './disk.ts'
-import {
-  ask,
-  discard,
-  type Group,
-  othersOf,
-  pause,
-  placesFor,
-  readJson,
-  send,
-  unlessAborted,
-} from './peer-io.ts'
+import { discard, type Group, othersOf, pause, placesFor, readJson, send, unlessAborted } from './peer-io.ts'
 import type { Placed, Sealed, StreamFile } from './stream-file.ts'
 
 /** Replication delays and timeouts, in ms. Tests shorten them. */
@@ -214,7 +204,7 @@ export class StreamWriter {
 
   async #head(node: string) {
     const request = { method: 'HEAD', path: `/streams/${this.#name}`, signal: this.#closed.signal } as const
-    const response = await ask(this.#group.peers, node, request).catch((error: unknown) => {
+    const response = await this.#group.peers.request(node, request).catch((error: unknown) => {
       if (failedWith(error, 'not_found')) return undefined
       throw error
     })
@@ -251,7 +241,7 @@ export class StreamWriter {
     const path = `/streams/${this.#name}?${query}`
     const { signal } = this.#closed
     const response = Buffer.isBuffer(body)
-      ? await ask(this.#group.peers, node, { method: 'PUT', path, body, signal, timeoutMs: idleMs })
+      ? await this.#group.peers.request(node, { method: 'PUT', path, body, signal, timeoutMs: idleMs })
       : await send(this.#group, node, path, body, { idleMs, signal })
     return PlacedReply.parse(await readJson(response, idleMs))
   }

@@ -41,7 +41,7 @@ describe('names', () => {
       await expect(streams.append({ ...key, task }, lines(1), true)).rejects.toMatchObject({
         code: 'invalid_request',
       })
-      await expect(streams.delete(task)).rejects.toMatchObject({ code: 'invalid_request' })
+      await expect(streams.remove({ ...key, task })).rejects.toMatchObject({ code: 'invalid_request' })
     },
   )
 
@@ -170,7 +170,7 @@ describe('following', () => {
     await body.return(undefined)
   })
 
-  test('ends when the task is deleted, and when told to', async () => {
+  test('ends when the stream is removed, and when told to', async () => {
     const file = await streams.file(key)
     await streams.append(key, lines(1), false)
     const stop = new AbortController()
@@ -178,13 +178,13 @@ describe('following', () => {
     const deleted = text(following(file, 2))
     stop.abort()
     await stopped
-    await streams.delete(key.task)
+    await streams.remove(key)
     expect(await deleted).toBe('')
     await expect(file.append(lines(2), false)).rejects.toMatchObject({ code: 'not_found' })
   })
 })
 
-test('deleting a task leaves others alone; removing one stream leaves the taskâ€™s others', async () => {
+test('removing a stream leaves all others alone', async () => {
   const other = { ...key, task: 'exp-1-worker-01' }
   const metrics = { ...key, kind: 'metrics' } as const
   for (const one of [key, metrics, other]) await streams.append(one, lines(1), false)
@@ -192,7 +192,6 @@ test('deleting a task leaves others alone; removing one stream leaves the taskâ€
   expect(await readdir(path.join(data, 'streams', key.task))).toEqual(['2.metrics.jsonl'])
   await streams.remove(metrics)
   expect(await readdir(path.join(data, 'streams'))).toEqual([other.task])
-  await streams.delete(key.task)
   expect(await streams.find(key)).toBeUndefined()
   expect((await streams.find(other))?.size).toBe(2)
 })

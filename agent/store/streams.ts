@@ -117,16 +117,6 @@ export class LocalStreams {
     this.#space.check(use === 'running' ? runningShare : 1)
   }
 
-  async delete(task: string): Promise<void> {
-    const prefix = path.dirname(streamName({ task, attempt: 1, kind: 'log' })) + '/'
-    for (const [name, file] of this.#files) {
-      if (!name.startsWith(prefix)) continue
-      await file.forget()
-      this.#files.delete(name)
-    }
-    await rm(path.join(this.#folder, task), { recursive: true, force: true })
-  }
-
   /** Delete one stream of a task. */
   async remove(key: StreamKey): Promise<void> {
     const name = streamName(key)

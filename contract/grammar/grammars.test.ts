@@ -2,13 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { formatDuration, formatUtc, parseDuration } from './duration.ts'
 import { formatBytes, parseBytes } from './bytes.ts'
-import {
-  defaultResources,
-  parseCpu,
-  parseGpu,
-  parseResourceObject,
-  parseResourceString,
-} from './resources.ts'
+import { parseResourceRequest } from './resource-request.ts'
+import { defaultResources, parseCpu, parseGpu } from './resources.ts'
 
 const powers = { '': 0, k: 1, m: 2, g: 3, t: 4 } as const
 const spelling = fc.record({
@@ -83,25 +78,25 @@ describe('resource texts', () => {
       fc.property(amounts, fc.boolean(), ({ cpu, memory, gpu, disk }, turn) => {
         const design = [`mem=${memory}gb`, `vcore=${cpu}`, `gpu=${gpu}`, `disk=${disk}gb`]
         const ours = `cpu=${cpu},memory=${memory}Gi,nvidia.com/gpu=${gpu},disk=${disk}G`
-        const expected = { cpu, memory: memory * 1024 ** 3, gpu, disk: disk * 1024 ** 3 }
-        expect(parseResourceString((turn ? design.toReversed() : design).join(', '))).toEqual(expected)
-        expect(parseResourceString(ours)).toEqual(expected)
-        expect(parseResourceObject({ cpu, memory: `${memory}Gi`, gpu, disk: `${disk}G` })).toEqual(expected)
+        const expected = { resources: { cpu, memory: memory * 1024 ** 3, gpu, disk: disk * 1024 ** 3 } }
+        expect(parseResourceRequest((turn ? design.toReversed() : design).join(', '))).toEqual(expected)
+        expect(parseResourceRequest(ours)).toEqual(expected)
+        expect(parseResourceRequest({ cpu, memory: `${memory}Gi`, gpu, disk: `${disk}G` })).toEqual(expected)
       }),
     )
   })
 
   it('leave what is not said at its default', () => {
-    expect(parseResourceString('gpu=2')).toEqual({ ...defaultResources, gpu: 2 })
-    expect(parseResourceObject({})).toEqual(defaultResources)
+    expect(parseResourceRequest('gpu=2')).toEqual({ resources: { ...defaultResources, gpu: 2 } })
+    expect(parseResourceRequest({})).toEqual({ resources: defaultResources })
   })
 
   it('give resources or errors for any text, and never throw', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
-        const parsed = parseResourceString(text)
-        if (Array.isArray(parsed)) expect(parsed.length).toBeGreaterThan(0)
-        else expect(Object.keys(parsed)).toEqual(['cpu', 'memory', 'gpu', 'disk'])
+        const parsed = parseResourceRequest(text)
+        if ('errors' in parsed) expect(parsed.errors.length).toBeGreaterThan(0)
+        else expect(Object.keys(parsed.resources)).toEqual(['cpu', 'memory', 'gpu', 'disk'])
       }),
     )
   })

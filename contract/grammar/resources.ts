@@ -58,12 +58,6 @@ export type ResourceErrors = {
   readonly params?: Invalid['params']
 }[]
 
-/** Parses `mem=20gb, vcore=3, gpu=2` or `cpu=4,memory=2048M,nvidia.com/gpu=1`. Omitted resources get their default. */
-export function parseResourceString(input: string): Resources | ResourceErrors {
-  const given = resourceParts(input)
-  return 'errors' in given ? given.errors : collectResources(given.parts, () => [])
-}
-
 /** Splits a resource string into its `KEY=VALUE` pairs. */
 export function resourceParts(input: string): { parts: [string, string][] } | { errors: ResourceErrors } {
   const parts: [string, string][] = []
@@ -74,11 +68,6 @@ export function resourceParts(input: string): { parts: [string, string][] } | { 
     parts.push([part.slice(0, at).trim(), part.slice(at + 1).trim()])
   }
   return { parts }
-}
-
-/** Parses an object such as `{cpu: 4, memory: "8Gi", gpu: 1}`. Each error has its key as the path. */
-export function parseResourceObject(input: Record<string, string | number>): Resources | ResourceErrors {
-  return collectResources(Object.entries(input), (key) => [key])
 }
 
 /** Parses key-value pairs into resources, and accepts aliases such as `mem` and `vcore`. */

@@ -14,10 +14,11 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { fingerprint } from '../../pki/crypto/ca.ts'
 import { encodeJoinToken } from '../../cluster/join/token.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
+import { memoize } from '../../state/memoize.ts'
 import { withoutCertificate } from '../../state/rules/ca.ts'
 import { type ClusterRow, type State, theCluster } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { livenessOf, roleOf } from '../views.ts'
 import { permits } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
@@ -33,7 +34,6 @@ export type ClusterService = ReturnType<typeof createClusterService>
 export function createClusterService(deps: ServiceDeps) {
   const { cluster, space, admit, backups, now = Date.now } = deps
   let document: Record<string, unknown> | undefined
-  const replacedCa = replacedCas()
 
   function own(): ClusterRow {
     const row = cluster.state().cluster.get(theCluster)
@@ -48,12 +48,12 @@ export function createClusterService(deps: ServiceDeps) {
     openApi: (): Record<string, unknown> => (document ??= Object.freeze(openApi(deps.version))),
     /** Returns the CA certificate in PEM format. */
     ca: (): string => own().ca,
-    async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<ClusterView> {
+    async get(actor: Actor, { consistency }: ReadQuery): Promise<ClusterView> {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
       return clusterView(deps, own(), actor)
     },
-    async replication(actor: Actor, { consistency }: { consistency: Consistency }): Promise<Replication> {
+    async replication(actor: Actor, { consistency }: ReadQuery): Promise<Replication> {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
       const isAdmin = permits(actor, 'node:admin')
@@ -85,7 +85,7 @@ export function createClusterService(deps: ServiceDeps) {
       authorize(actor, 'cluster:admin')
       await deps.rotateKey(actor)
     },
-    async authority(actor: Actor, { consistency }: { consistency: Consistency }): Promise<Authority> {
+    async authority(actor: Actor, { consistency }: ReadQuery): Promise<Authority> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, consistency)
       return authorityOf(cluster.state(), own())
@@ -101,7 +101,7 @@ export function createClusterService(deps: ServiceDeps) {
       return authorityOf(cluster.state(), own())
     },
     /** Returns the CA fingerprint if the CA has been rotated, for clients that trust an older one. */
-    replacedCa: () => replacedCa(cluster.state().cluster.get(theCluster)),
+    replacedCa: () => (cluster.state().cluster.has(theCluster) ? replacedCa(own()) : undefined),
     /** Returns the index of the last entry that this agent applied. */
     appliedIndex: (): number => cluster.status().applied,
     /**
@@ -125,15 +125,8 @@ function authorityOf(state: State, { ca, former_ca }: ClusterRow): Authority {
   }
 }
 
-/** Of each answer, so it is worked out once for each authority. */
-function replacedCas(): (row: ClusterRow | undefined) => string | undefined {
-  let known: { readonly ca: string; readonly sha256: string } | undefined
-  return (row) => {
-    if (!row?.ca_links?.length) return undefined
-    if (known?.ca !== row.ca) known = { ca: row.ca, sha256: fingerprint(row.ca) }
-    return known.sha256
-  }
-}
+/** Cached, because every response needs it. */
+const replacedCa = memoize(({ ca, ca_links }: ClusterRow) => (ca_links?.length ? fingerprint(ca) : undefined))
 
 /** Rounded up: never shown newer than it is. */
 function copyAge(cluster: Cluster): number | null {

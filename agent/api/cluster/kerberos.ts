@@ -1,11 +1,11 @@
 import type { Actor, KerberosSettings } from '../../../contract/index.ts'
 import { kerberosOf } from '../../state/rules/kerberos.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 
 export function createKerberos({ cluster }: ServiceDeps) {
   return {
-    async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<KerberosSettings> {
+    async get(actor: Actor, { consistency }: ReadQuery): Promise<KerberosSettings> {
       authorize(actor, 'kerberos:read')
       await awaitConsistency(cluster, consistency)
       return kerberosOf(cluster.state())

@@ -17,7 +17,7 @@ import type { NodeCommand } from '../../state/commands/node.ts'
 import { readWhole } from '../../peers/exchange.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { checkQuorumWithout } from './quorum.ts'
 import { nodeSeenBy } from '../access/redact.ts'
@@ -63,7 +63,7 @@ export function createNodes({ cluster, tracking, replication, load, agentLog, no
   const deadline = ({ deadline_seconds }: RebootNotice) =>
     new Date(now() + deadline_seconds * 1000).toISOString()
   return {
-    async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Node>> {
+    async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<Node>> {
       authorize(actor, 'node:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
@@ -71,7 +71,7 @@ export function createNodes({ cluster, tracking, replication, load, agentLog, no
       const view = (row: NodeRow) => nodeSeenBy(actor, state, nodeView(cluster, state, row))
       return pageOf(rows, query, 'ascending', keyOf, view, cluster.status().applied)
     },
-    async get(actor: Actor, ref: string, { consistency }: { consistency: Consistency }): Promise<Node> {
+    async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Node> {
       authorize(actor, 'node:read')
       await awaitConsistency(cluster, consistency)
       const state = cluster.state()

@@ -9,21 +9,18 @@ import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
 import { teamsOf } from '../../state/user-ids.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { checkSubjectExists } from '../users/subjects.ts'
 
 export function createPolicy({ cluster }: ServiceDeps) {
   return {
-    async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<ContainerPolicy> {
+    async get(actor: Actor, { consistency }: ReadQuery): Promise<ContainerPolicy> {
       authorize(actor, 'policy:read')
       await awaitConsistency(cluster, consistency)
       return policyOf(cluster.state())
     },
     /** Lists the host directories that the caller may mount. */
-    async mounts(
-      actor: Actor,
-      { consistency }: { consistency: Consistency },
-    ): Promise<{ items: AllowedMount[] }> {
+    async mounts(actor: Actor, { consistency }: ReadQuery): Promise<{ items: AllowedMount[] }> {
       authorize(actor, 'policy:read')
       await awaitConsistency(cluster, consistency)
       return { items: actor.kind === 'user' ? allowedMounts(cluster.state(), actor.name) : [] }

@@ -28,14 +28,14 @@ import { storageOf, teamStorageOf } from '../../state/rules/storage.ts'
 import type { QueueRow, QuotaRow, State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { nodeFor } from './nodes.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
 import { ofSubject } from '../access/redact.ts'
 import { checkSubjectExists } from '../users/subjects.ts'
 
-type Query = PageQuery & { consistency: Consistency }
+type Query = PageQuery & ReadQuery
 
 export type QueueService = ReturnType<typeof createQueues>
 
@@ -148,7 +148,7 @@ export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
       if (id === undefined) throw new ProblemError('not_found', `Reservation ${ref} not found.`)
       await cluster.propose({ type: 'reservation.delete', id }, actor)
     },
-    async prices(actor: Actor, { consistency }: { consistency: Consistency }): Promise<Prices> {
+    async prices(actor: Actor, { consistency }: ReadQuery): Promise<Prices> {
       authorize(actor, 'usage:read')
       await awaitConsistency(cluster, consistency)
       return pricesView(cluster.state())

@@ -2,11 +2,9 @@ import { type Actor, Name, ProblemError } from '../../../contract/index.ts'
 import type { ServingRuntime, ServingRuntimeInput } from '../../../contract/serving/runtimes.ts'
 import { servingRuntimeOf, servingRuntimes } from '../../state/serving-runtimes.ts'
 import { authorize } from '../access/authorize.ts'
-import { awaitConsistency, type Consistency, type ServiceDeps } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { checkPathParameter } from '../path-parameter.ts'
 import { present } from '../present.ts'
-
-export type ServingRuntimeService = ReturnType<typeof createServingRuntimes>
 
 export function createServingRuntimes({ cluster }: ServiceDeps) {
   function find(name: string): ServingRuntime {
@@ -17,12 +15,12 @@ export function createServingRuntimes({ cluster }: ServiceDeps) {
     })
   }
   return {
-    async list(actor: Actor, { consistency }: { consistency: Consistency }) {
+    async list(actor: Actor, { consistency }: ReadQuery) {
       authorize(actor, 'runtime:read')
       await awaitConsistency(cluster, consistency)
       return { items: servingRuntimes(cluster.state()) }
     },
-    async get(actor: Actor, name: string, { consistency }: { consistency: Consistency }) {
+    async get(actor: Actor, name: string, { consistency }: ReadQuery) {
       authorize(actor, 'runtime:read')
       await awaitConsistency(cluster, consistency)
       return find(name)

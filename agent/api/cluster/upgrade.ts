@@ -15,10 +15,8 @@ import { nextStep } from '../../upgrade/coordinator.ts'
 import { readBundle } from '../../upgrade/bundle.ts'
 import { authorize } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { replicaCount } from '../../state/replication.ts'
-
-type Reading = { consistency: Consistency }
 
 export interface ReleaseFileView {
   readonly name: string
@@ -64,7 +62,7 @@ export function createUpgrade(deps: ServiceDeps) {
         importing = false
       }
     },
-    async releases(actor: Actor, { consistency }: Reading): Promise<{ items: Release[] }> {
+    async releases(actor: Actor, { consistency }: ReadQuery): Promise<{ items: Release[] }> {
       authorize(actor, 'cluster:read')
       await awaitConsistency(cluster, consistency)
       const state = cluster.state()
@@ -81,7 +79,7 @@ export function createUpgrade(deps: ServiceDeps) {
       if (!file) throw new ProblemError('not_found', `File ${name} not found in release ${release}.`)
       return { ...file, open: async (range) => (await blobs.open(file.sha256, row.holders, range)).body }
     },
-    async get(actor: Actor, { consistency }: Reading): Promise<Upgrade> {
+    async get(actor: Actor, { consistency }: ReadQuery): Promise<Upgrade> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, consistency)
       return upgradeView(deps)

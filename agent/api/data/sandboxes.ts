@@ -11,7 +11,6 @@ import { pathKey } from '../../state/host-paths.ts'
 import { resourceContext } from '../../state/sealed.ts'
 import { mayUse } from '../../state/storages.ts'
 import { uidOf } from '../../state/user-ids.ts'
-import { ask } from '../../store/peer-io.ts'
 import { bearerTokenOf } from '../access/actors.ts'
 import { UserSlots } from '../access/user-slots.ts'
 
@@ -129,7 +128,7 @@ export class Sandboxes {
       body: JSON.stringify(query),
       timeoutMs: queryMs + 5000,
     } as const
-    const answer = await ask(this.#cluster.peers, node, request).then(
+    const answer = await this.#cluster.peers.request(node, request).then(
       ({ body }) => text(body),
       () => '{}',
     )

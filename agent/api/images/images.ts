@@ -14,7 +14,7 @@ import type { NodeRow, State } from '../../state/state.ts'
 import { Provisional } from '../../store/provisional.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { storeArchive } from './archive.ts'
 import type { Contained } from './archive-reader.ts'
 import { checkManifests, contents, withNames } from './contents.ts'
@@ -25,8 +25,6 @@ import { imageViews, importedView, keyOf } from './views.ts'
 import { nodeFor } from '../cluster/nodes.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
-
-type Reading = { consistency: Consistency }
 
 export type ImageService = ReturnType<typeof createImages>
 
@@ -83,13 +81,13 @@ export function createImages(deps: ServiceDeps) {
         release()
       }
     },
-    async list(actor: Actor, query: PageQuery & Reading & { imported: boolean }): Promise<Page<Image>> {
+    async list(actor: Actor, query: PageQuery & ReadQuery & { imported: boolean }): Promise<Page<Image>> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, query.consistency)
       const images = imageViews(cluster, cluster.state(), query.imported)
       return pageOf(images, query, 'ascending', keyOf, (image) => image, cluster.status().applied)
     },
-    async get(actor: Actor, name: string, { consistency }: Reading): Promise<Image> {
+    async get(actor: Actor, name: string, { consistency }: ReadQuery): Promise<Image> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, consistency)
       const state = cluster.state()
@@ -134,7 +132,7 @@ export function createImages(deps: ServiceDeps) {
       await cluster.propose({ type: 'image.job', kind, image, nodes: ids }, actor)
       return { image: normalImage(image), nodes: chosen.map(({ name }) => name) }
     },
-    async policy(actor: Actor, { consistency }: Reading): Promise<ImagePolicy> {
+    async policy(actor: Actor, { consistency }: ReadQuery): Promise<ImagePolicy> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, consistency)
       return policyOf(cluster.state())

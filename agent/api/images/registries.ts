@@ -4,12 +4,12 @@ import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import { credentialsContext } from '../../pki/sealer.ts'
 import type { RegistryRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 
 export function createRegistries({ cluster, seal }: ServiceDeps) {
   return {
-    async list(actor: Actor, query: PageQuery & { consistency: Consistency }): Promise<Page<Registry>> {
+    async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<Registry>> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().registries.values()].toSorted((a, b) => (a.host < b.host ? -1 : 1))

@@ -41,10 +41,6 @@ export class BlobsDouble implements Blobs {
     return Readable.from(inChunks(part))
   }
 
-  async delete(sha256: string): Promise<void> {
-    this.#files.delete(sha256)
-  }
-
   sweep(sha256: string): boolean {
     return this.#files.delete(sha256)
   }
@@ -125,19 +121,11 @@ export class StreamsDouble implements Streams {
     }
   }
 
-  async last(key: StreamKey) {
-    return this.#streams.get(nameOf(key))?.records.at(-1)
-  }
-
   async seal(key: StreamKey) {
     const kept = this.#kept(key)
     kept.sealed = true
     this.#wake(kept)
     return { sha256: '0'.repeat(64), bytes: kept.records.at(-1)?.next ?? 0, holders: ['node-1'] }
-  }
-
-  async delete(task: string) {
-    for (const name of this.#streams.keys()) if (name.startsWith(`${task}/`)) this.#streams.delete(name)
   }
 
   #kept(key: StreamKey): Kept {

@@ -105,7 +105,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
   }
 }
 
-/** Whoever guesses elsewhere does not keep them from their desk. */
+/** Failed logins from other addresses must not lock a user out of a known address. */
 const hasComeFrom = ({ tokens }: State, user: string, address: string): boolean =>
   tokens.some((token) => token.user === user && token.address === address)
 
@@ -133,10 +133,10 @@ function checker({ cluster, verifyPassword, hashPassword }: ServiceDeps, backOff
   }
   return {
     hash: (password: string) => bounded(() => hashPassword(password)),
-    /** The row of whom the password is. */
+    /** Returns the user's row. Throws ProblemError `bad_credentials`. */
     async check(user: string, password: string, address: string): Promise<UserRow> {
       const row = cluster.state().users.get(user)
-      // Whose password is kept elsewhere has no hash here; the same work is done all the same.
+      // An external user has no hash, but the check takes the same time.
       const right = await bounded(() => verifyPassword(password, row?.password_hash || undefined))
       if (!row || !right) {
         backOff.failed(user, address)

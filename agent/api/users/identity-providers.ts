@@ -14,14 +14,12 @@ import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import { providerContext } from '../../pki/sealer.ts'
 import type { IdentityProviderRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { checkProvider } from '../identity/check.ts'
 import type { OidcClients } from '../identity/oidc.ts'
 import type { ProviderSecrets } from '../identity/secrets.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { checkPathParameter } from '../path-parameter.ts'
-
-type Reading = { consistency: Consistency }
 
 export function createIdentityProviders(
   { cluster, seal }: ServiceDeps,
@@ -44,12 +42,12 @@ export function createIdentityProviders(
         .filter(({ settings }) => settings.enabled)
         .map(({ name, settings: { kind, title } }) => ({ name, kind, title: title ?? name })),
     }),
-    async list(actor: Actor, query: PageQuery & Reading): Promise<Page<IdentityProvider>> {
+    async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<IdentityProvider>> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, query.consistency)
       return pageOf(sorted(), query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
-    async get(actor: Actor, name: string, { consistency }: Reading): Promise<IdentityProvider> {
+    async get(actor: Actor, name: string, { consistency }: ReadQuery): Promise<IdentityProvider> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, consistency)
       return view(need(name))

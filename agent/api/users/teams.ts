@@ -9,13 +9,11 @@ import {
 } from '../../../contract/index.ts'
 import type { TeamRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { checkPathParameter } from '../path-parameter.ts'
 import { present } from '../present.ts'
 import { deleteSubject } from './subjects.ts'
-
-type Reading = { consistency: Consistency }
 
 export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
   const need = (name: string): TeamRow => {
@@ -27,14 +25,14 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
     return row
   }
   return {
-    async list(actor: Actor, query: PageQuery & Reading): Promise<Page<Team>> {
+    async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<Team>> {
       authorize(actor, 'team:read')
       await awaitConsistency(cluster, query.consistency)
       const rows = [...cluster.state().teams.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
       const view = (row: TeamRow) => teamView(row, actor)
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
-    async get(actor: Actor, name: string, { consistency }: Reading): Promise<Team> {
+    async get(actor: Actor, name: string, { consistency }: ReadQuery): Promise<Team> {
       authorize(actor, 'team:read')
       await awaitConsistency(cluster, consistency)
       return teamView(need(name), actor)

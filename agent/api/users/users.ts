@@ -13,12 +13,10 @@ import { newPassword } from '../../pki/crypto/seal.ts'
 import type { State, UserRow } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { teamsOf } from '../access/actors.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
 import { deleteSubject } from './subjects.ts'
-
-type Reading = { consistency: Consistency }
 
 export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDeps) {
   const need = (name: string): UserRow => {
@@ -30,7 +28,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
     return row
   }
   return {
-    async list(actor: Actor, query: PageQuery & Reading): Promise<Page<User>> {
+    async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<User>> {
       authorize(actor, 'user:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
@@ -38,7 +36,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       const view = (row: UserRow) => userView(state, row, seesAll(actor, row))
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },
-    async get(actor: Actor, name: string, { consistency }: Reading): Promise<User> {
+    async get(actor: Actor, name: string, { consistency }: ReadQuery): Promise<User> {
       authorize(actor, 'user:read')
       await awaitConsistency(cluster, consistency)
       const row = need(name)

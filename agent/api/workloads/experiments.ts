@@ -17,7 +17,7 @@ import {
   mayRead,
   tasksOf,
 } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { extend } from './extension.ts'
 import { listExperiments } from './list.ts'
 import type { Page, PageQuery } from '../paging.ts'
@@ -63,7 +63,7 @@ export function createExperiments(deps: ServiceDeps) {
     },
     async list(
       actor: Actor,
-      query: PageQuery & ExperimentFilter & { consistency: Consistency },
+      query: PageQuery & ExperimentFilter & ReadQuery,
     ): Promise<Page<ExperimentSummary>> {
       authorizeOwn(actor, 'experiment:read')
       await awaitConsistency(cluster, query.consistency)
@@ -74,7 +74,7 @@ export function createExperiments(deps: ServiceDeps) {
         (row) => mayRead(actor, row) && matches(row, query) && found(row),
       )
     },
-    async get(actor: Actor, ref: string, { consistency }: { consistency: Consistency }): Promise<Experiment> {
+    async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Experiment> {
       await awaitConsistency(cluster, consistency)
       const { row, state } = await findExperiment(cluster, actor, 'experiment:read', ref, consistency)
       return experimentView(state, row)

@@ -7,17 +7,13 @@ import { withSubmission } from '../../scheduler/feasible.ts'
 import { inSlices } from '../../scheduler/slices.ts'
 import { surroundingsOf } from '../../scheduler/surroundings.ts'
 import { experimentFor } from '../access/authorize.ts'
-import { type Consistency, type ServiceDeps, awaitConsistency } from '../context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { explanationFor } from '../access/redact.ts'
 
 export function createExplanations(deps: ServiceDeps) {
   return {
     /** Why it waits, when it will start, and what would help. Any agent knows. */
-    async get(
-      actor: Actor,
-      ref: string,
-      { consistency }: { consistency: Consistency },
-    ): Promise<Explanation> {
+    async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Explanation> {
       await awaitConsistency(deps.cluster, consistency)
       const row = await experimentFor(deps.cluster, actor, 'experiment:read', ref)
       const state = deps.cluster.state()

@@ -9,7 +9,7 @@ import { packagesOf } from '../../../contract/kernels/kernel.ts'
 import type { EnvironmentDefaults } from '../../../contract/kinds/environment.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
-import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
 import { findResource, findVersion } from '../../api/resources.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { type State, theCluster } from '../../state/state.ts'
@@ -17,7 +17,7 @@ import { computeOf } from '../../state/computes.ts'
 
 export function createEnvironmentDefaults({ cluster }: ServiceDeps) {
   return {
-    async get(actor: Actor, { consistency }: { consistency: Consistency }): Promise<EnvironmentDefaults> {
+    async get(actor: Actor, { consistency }: ReadQuery): Promise<EnvironmentDefaults> {
       authorizeOwn(actor, 'environment:read')
       await awaitConsistency(cluster, consistency)
       return defaultsOf(cluster.state(), actor)

@@ -2,7 +2,7 @@ import { type Actor, type ExperimentSpec, permits, ProblemError } from '../../..
 import { type VolumeFile, type VolumeStorage, volumeUses } from '../../../contract/kinds/volume.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
 import { authorize, authorizeOwn, ownTarget } from '../../api/access/authorize.ts'
-import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
 import type { Page, PageQuery } from '../../api/paging.ts'
 import { findResource } from '../../api/resources.ts'
 import {
@@ -57,7 +57,7 @@ export class VolumeService {
     )
   }
 
-  async storage(actor: Actor, { consistency }: { consistency: Consistency }): Promise<VolumeStorage> {
+  async storage(actor: Actor, { consistency }: ReadQuery): Promise<VolumeStorage> {
     const { cluster } = this.#deps
     authorizeOwn(actor, 'volume:read')
     await awaitConsistency(cluster, consistency)

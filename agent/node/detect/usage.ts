@@ -8,8 +8,6 @@ export interface UsageOptions {
   readonly gpus: Pick<GpuWatch, 'state' | 'read'>
   /** Of the data folder's disk, in bytes. */
   readonly space: { free(): number; total(): number; low(): boolean }
-  /** Between two readings of the GPUs, ms. */
-  readonly gpuIntervalMs?: number
   readonly pulls?: () => NonNullable<Usage['pulls']>
   readonly tasks?: () => NonNullable<Usage['tasks']>
 }
@@ -62,11 +60,11 @@ export class UsageReader {
 
   /** Not at every heartbeat: one reading of eight GPUs takes half a second of a core. */
   #refreshGpus(): void {
-    const { gpus, gpuIntervalMs = 3_000 } = this.#options
+    const { gpus } = this.#options
     if (this.#reading || performance.now() < this.#nextReading) return
     this.#reading = gpus.read().finally(() => {
       this.#reading = undefined
-      this.#nextReading = performance.now() + gpuIntervalMs
+      this.#nextReading = performance.now() + 3_000
     })
   }
 }

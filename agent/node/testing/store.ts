@@ -37,10 +37,6 @@ export class DoubleBlobs implements Blobs {
     return Readable.from([this.held.get(sha256) ?? Buffer.alloc(0)])
   }
 
-  async delete(sha256: string): Promise<void> {
-    this.held.delete(sha256)
-  }
-
   sweep(sha256: string): boolean {
     return this.held.delete(sha256)
   }
@@ -100,11 +96,6 @@ export class DoubleStreams implements Streams {
     for (const value of tail === undefined ? all : all.slice(-tail)) yield { next: 0, value }
   }
 
-  async last(key: StreamKey): Promise<StreamRecord | undefined> {
-    const value = this.held.get(name(key))?.at(-1)
-    return value && { next: 0, value }
-  }
-
   async seal(key: StreamKey): Promise<{ sha256: string; bytes: number; holders: string[] }> {
     this.sealed.add(name(key))
     const all = text(this.held.get(name(key)) ?? [])
@@ -113,10 +104,6 @@ export class DoubleStreams implements Streams {
       bytes: all.length,
       holders: ['node-1', 'node-2'],
     }
-  }
-
-  async delete(task: string): Promise<void> {
-    for (const key of this.held.keys()) if (key.startsWith(`${task}/`)) this.held.delete(key)
   }
 }
 

@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { readBlocks } from '../../store/disk.ts'
-import { ask, chunksOf } from '../../store/peer-io.ts'
+import { chunksOf } from '../../store/peer-io.ts'
 import type { EventFiles } from './files.ts'
 
 const prefix = '/event-files/'
@@ -36,7 +36,7 @@ export class LiveEventFiles {
     const { self, peers } = this.#cluster
     const query = new URLSearchParams({ task: id, ...fields })
     if (node === null || node === self.node) return yield* this.#answer(query)
-    const { body } = await ask(peers, node, {
+    const { body } = await peers.request(node, {
       method: 'GET',
       path: `${prefix}?${query.toString()}`,
       timeoutMs,

@@ -5,6 +5,7 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../../contract/index.ts'
 import type { NodeLiveness, PeerHandler, PeerRequest, PeerResponse, Peers } from '../../cluster/cluster.ts'
+import { problemIn } from '../../peers/peers.ts'
 
 /** TEST DOUBLE of the peer wire: plain HTTP between agents of one process, each of which can be killed at any byte. */
 export class LoopbackNetwork {
@@ -85,6 +86,12 @@ export class LoopbackPeers implements Peers {
   }
 
   async request(node: string, request: PeerRequest): Promise<PeerResponse> {
+    const response = await this.#exchange(node, request)
+    if (response.status >= 400) throw await problemIn(response)
+    return response
+  }
+
+  async #exchange(node: string, request: PeerRequest): Promise<PeerResponse> {
     const target = this.#network.agents.get(node)
     const unreachable = (cause?: unknown) => new ProblemError('node_unreachable', undefined, { cause })
     if (!this.alive || !target?.alive) throw unreachable()
@@ -123,7 +130,10 @@ export class LoopbackPeers implements Peers {
       if (response.headersSent) response.destroy()
       else
         response
-          .writeHead(problem.status, { 'content-type': 'application/problem+json' })
+          .writeHead(problem.status, {
+            'content-type': 'application/problem+json',
+            'submarine-problem': problem.code,
+          })
           .end(JSON.stringify(problem.toProblem()))
     }
   }
