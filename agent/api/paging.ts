@@ -30,9 +30,9 @@ export function readToken<T extends z.ZodType>(shape: T, token: string | undefin
 
 export const Position = z.strictObject({ version: z.int().min(0), after: z.string().max(300) })
 
-/** Returns a page of `rows`, which must be sorted by `keyOf` and have unique keys. */
+/** Returns a page of `rows` in the order of their keys, which must be unique. */
 export function pageOf<R, T>(
-  rows: readonly R[],
+  rows: Iterable<R>,
   query: PageQuery,
   order: 'ascending' | 'descending',
   keyOf: (row: R) => string,
@@ -40,31 +40,17 @@ export function pageOf<R, T>(
   version: number,
 ): Page<T> {
   const position = readToken(Position, query.page_token)
-  const begin = position ? firstAfter(rows, position.after, order, keyOf) : 0
-  const items = rows.slice(begin, begin + query.page_size)
+  const precedes = (a: string, b: string) => (order === 'ascending' ? a < b : a > b)
+  const rest = [...rows]
+    .filter((row) => !position || precedes(position.after, keyOf(row)))
+    .sort((a, b) => (precedes(keyOf(a), keyOf(b)) ? -1 : 1))
+  const items = rest.slice(0, query.page_size)
   const last = items.at(-1)
   const resource_version = position?.version ?? version
-  const more = last !== undefined && begin + items.length < rows.length
+  const more = last !== undefined && items.length < rest.length
   return {
     items: items.map(view),
     next_page_token: more ? writeToken({ version: resource_version, after: keyOf(last) }) : null,
     resource_version,
   }
-}
-
-function firstAfter<R>(
-  rows: readonly R[],
-  after: string,
-  order: 'ascending' | 'descending',
-  keyOf: (row: R) => string,
-): number {
-  let low = 0
-  let high = rows.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    const key = keyOf(rows[middle] as R)
-    if (order === 'ascending' ? key <= after : key >= after) low = middle + 1
-    else high = middle
-  }
-  return low
 }

@@ -39,7 +39,7 @@ export function createStorage(deps: ServiceDeps) {
         (user) => isSelf(actor, user) || permits(actor, 'quota:admin'),
       )
       const view = (user: string) => usageOf(state, user)
-      return pageOf(users.sort(), query, 'ascending', String, view, cluster.status().applied)
+      return pageOf(users, query, 'ascending', String, view, cluster.status().applied)
     },
     async report(actor: Actor, user: string): Promise<StorageReport> {
       authorize(actor, 'usage:read')

@@ -1,10 +1,10 @@
-import { holdsResources, isFinal, priorityClasses, runStates } from '../../contract/index.ts'
+import { holdsResources, isFinal, runStates } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { add, nothing } from '../state/rules/capacity.ts'
 import type { State } from '../state/state.ts'
 import { queueOf, type Workload, workloads } from '../state/workloads.ts'
 import { replicaFamily } from './endpoints.ts'
-import { type Family, family, type Labels } from './family.ts'
+import { type Family, gauge, type Labels } from './family.ts'
 import type { Replication } from '../../contract/cluster/data.ts'
 
 const lives = ['ready', 'suspect', 'unreachable', 'unknown'] as const
@@ -27,8 +27,7 @@ export function clusterFamilies(cluster: Cluster, now: number): Family[] {
   ]
 }
 
-const count = (name: string, help: string, value: number) =>
-  family('gauge', `submarine_cluster_${name}`, help, value)
+const count = (name: string, help: string, value: number) => gauge(`submarine_cluster_${name}`, help, value)
 
 function hasBackupFailed({ backups }: State, now: number): boolean {
   const { error, next_run } = backups.get('scheduled') ?? {}
@@ -40,20 +39,17 @@ function queueFamilies(state: State, now: number): Family[] {
   const tasks = new Map<string, number>()
   for (const task of state.tasks.values()) tasks.set(task.state, (tasks.get(task.state) ?? 0) + 1)
   return [
-    family(
-      'gauge',
+    gauge(
       'submarine_cluster_workloads',
       'Number of workloads by state, queue and priority. Includes only the latest few thousand finished workloads.',
       countWorkloads(state, all),
     ),
-    family(
-      'gauge',
+    gauge(
       'submarine_cluster_tasks',
       'Number of tasks by state. Includes only the latest few thousand finished tasks.',
       runStates.map((each) => ({ labels: { state: each }, value: tasks.get(each) ?? 0 })),
     ),
-    family(
-      'gauge',
+    gauge(
       'submarine_cluster_oldest_wait_seconds',
       'Wait time of the oldest pending workload in each queue, or 0 if none is pending.',
       oldestWaits(state, all, now),
@@ -63,7 +59,7 @@ function queueFamilies(state: State, now: number): Family[] {
 
 const queuesOf = (state: State) => [...new Set(['default', ...state.queues.keys()])]
 
-/** What is not there is counted too, as zero: a series that comes and goes tells nothing of the time between. */
+/** Reports zeros too, so that a series has no gaps. */
 function countWorkloads(state: State, all: readonly Workload[]): { labels: Labels; value: number }[] {
   const counts = new Map<string, { labels: Labels; value: number }>()
   const at = (run: string, queue: string, priority: string) => {
@@ -73,9 +69,7 @@ function countWorkloads(state: State, all: readonly Workload[]): { labels: Label
     return known
   }
   for (const queue of queuesOf(state))
-    for (const run of runStates)
-      for (const priority of priorityClasses)
-        if (priority === queueOf(state, queue).priority) at(run, queue, priority)
+    for (const run of runStates) at(run, queue, queueOf(state, queue).priority)
   for (const workload of all) at(workload.state, workload.queue, workload.priority).value++
   return [...counts.values()]
 }
@@ -92,7 +86,7 @@ function oldestWaits(
   return [...since].map(([queue, at]) => ({ labels: { queue }, value: Math.max(0, now - at) / 1000 }))
 }
 
-/** What ran already waits since then: one that gave way after weeks has not waited for weeks. */
+/** A workload that has run before is pending only since its last attempt ended. */
 function waitsSince(state: State, { created_at, tasks }: Workload): number {
   const ends = tasks.map((id) => state.tasks.get(id)?.past?.at(-1)?.finished_at ?? created_at)
   return Math.max(...ends.map((end) => Date.parse(end)))
@@ -103,16 +97,14 @@ function nodeFamilies(cluster: Cluster, state: State): Family[] {
   const rows = [...state.nodes.values()]
   const lifeOf = (node: string) => table.get(node)?.liveness ?? 'unknown'
   const each = (name: string, help: string, value: (row: (typeof rows)[number]) => number | null) =>
-    family(
-      'gauge',
+    gauge(
       `submarine_cluster_node_${name}`,
       help,
       rows.map((row) => ({ labels: { node: row.id, name: row.name }, value: value(row) })),
     )
   const isVoter = (member: number) => cluster.status().voters.includes(member)
   return [
-    family(
-      'gauge',
+    gauge(
       'submarine_cluster_nodes',
       'Number of nodes by liveness, as seen by the leader.',
       lives.map((life) => ({
@@ -154,8 +146,7 @@ function capacityFamilies(state: State): Family[] {
 
 export function dataFamilies(status: Replication | undefined): Family[] {
   return (['items', 'bytes'] as const).map((unit) =>
-    family(
-      'gauge',
+    gauge(
       `submarine_cluster_data_at_risk_${unit}`,
       `Stored data in ${unit} that has too few usable replicas (under_replicated) or none (unavailable).`,
       (['under_replicated', 'unavailable'] as const).map((state) => ({

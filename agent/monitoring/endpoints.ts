@@ -1,7 +1,7 @@
 import { allEndpoints, replicasOf } from '../state/endpoints.ts'
 import type { State } from '../state/state.ts'
 import { type EndpointTraffic, latencyBounds } from './endpoint-traffic.ts'
-import { type Family, family, samplesOf } from './family.ts'
+import { family, type Family, gauge, samplesOf } from './family.ts'
 
 /** Users choose the number of endpoints, so only the oldest ones are reported. */
 const maxEndpoints = 500
@@ -38,8 +38,7 @@ export function trafficFamilies(
         Object.entries(tokens).map(([type, value]) => ({ labels: { endpoint, type }, value })),
       ),
     ),
-    family(
-      'gauge',
+    gauge(
       'submarine_endpoint_requests_in_flight',
       'Number of open requests to an endpoint.',
       each(({ inFlight }, endpoint) => [{ labels: { endpoint }, value: inFlight }]),
@@ -63,5 +62,5 @@ export function replicaFamily(state: State): Family {
       value: replicas[each]?.length ?? 0,
     }))
   })
-  return family('gauge', 'submarine_cluster_endpoint_replicas', 'Number of replicas by state.', samples)
+  return gauge('submarine_cluster_endpoint_replicas', 'Number of replicas by state.', samples)
 }

@@ -16,34 +16,28 @@ export interface Sample {
   readonly value: number
 }
 
-/** A family that is made anew for each scrape; samples without a value are left out. */
-export function family(
-  type: 'counter' | 'gauge',
-  name: string,
-  help: string,
-  samples: number | readonly { labels: Labels; value: number | null | undefined }[],
-): Family {
+type Values = number | readonly { labels: Labels; value: number | null | undefined }[]
+
+/** Returns a gauge for one scrape. Samples without a value are left out. */
+export const gauge = (name: string, help: string, values: Values) => family('gauge', name, help, values)
+
+export function family(type: 'counter' | 'gauge', name: string, help: string, samples: Values): Family {
   if (typeof samples === 'number') return { name, help, type, samples: [{ value: samples }] }
   const known = samples.flatMap(({ labels, value }) => (typeof value === 'number' ? [{ labels, value }] : []))
   return { name, help, type, samples: known }
 }
 
 /** Counts since the agent started, one for each set of labels. */
-export interface Counter {
-  add(labels?: Labels, by?: number): void
-  family(): Family
-}
-
-export function counter(name: string, help: string): Counter {
+export function counter(name: string, help: string) {
   const counts = new Map<string, { labels: Labels; value: number }>()
   return {
-    add(labels = {}, by = 1) {
+    add(labels: Labels = {}, by = 1) {
       const key = JSON.stringify(labels)
       const count = counts.get(key)
       if (count) count.value += by
       else counts.set(key, { labels, value: by })
     },
-    family: () => ({ name, help, type: 'counter', samples: [...counts.values()] }),
+    family: (): Family => ({ name, help, type: 'counter', samples: [...counts.values()] }),
   }
 }
 

@@ -2,7 +2,7 @@ import type { Gpu, Resources, Usage } from '../../contract/index.ts'
 import { freeOf, subtract } from '../state/rules/capacity.ts'
 import { occupantsOf } from '../state/rules/allocations.ts'
 import type { NodeRow, State, TaskRow } from '../state/state.ts'
-import { type Family, family, type Labels } from './family.ts'
+import { type Family, gauge, type Labels } from './family.ts'
 
 /** Returns the metrics of this node's host, GPUs and tasks. Each agent reports only its own node. */
 export function hostFamilies(state: State, node: string, usage: Usage | null): Family[] {
@@ -16,18 +16,17 @@ export function hostFamilies(state: State, node: string, usage: Usage | null): F
   ]
 }
 
-const gauge = (name: string, help: string, value: number) =>
-  family('gauge', `submarine_node_${name}`, help, value)
+const nodeGauge = (name: string, help: string, value: number) => gauge(`submarine_node_${name}`, help, value)
 
 function usageFamilies(usage: Usage): Family[] {
   return [
-    gauge('cpu_utilization_ratio', 'CPU utilization of the node, from 0 to 1.', usage.cpu_percent / 100),
-    gauge('load1', 'One-minute load average.', usage.load1),
-    gauge('memory_used_bytes', 'Memory in use on the node.', usage.memory_used),
-    gauge('memory_size_bytes', 'Total memory of the node.', usage.memory_total),
-    gauge('disk_free_bytes', 'Free space on the disk of the data directory.', usage.disk_free),
-    gauge('disk_size_bytes', 'Size of the disk of the data directory.', usage.disk_total),
-    gauge('disk_low', 'Whether the disk is too full to accept new work.', usage.disk_low ? 1 : 0),
+    nodeGauge('cpu_utilization_ratio', 'CPU utilization of the node, from 0 to 1.', usage.cpu_percent / 100),
+    nodeGauge('load1', 'One-minute load average.', usage.load1),
+    nodeGauge('memory_used_bytes', 'Memory in use on the node.', usage.memory_used),
+    nodeGauge('memory_size_bytes', 'Total memory of the node.', usage.memory_total),
+    nodeGauge('disk_free_bytes', 'Free space on the disk of the data directory.', usage.disk_free),
+    nodeGauge('disk_size_bytes', 'Size of the disk of the data directory.', usage.disk_total),
+    nodeGauge('disk_low', 'Whether the disk is too full to accept new work.', usage.disk_low ? 1 : 0),
   ]
 }
 
@@ -41,32 +40,31 @@ const kinds = [
 function capacityFamilies(row: NodeRow, allocatable: Resources, holders: readonly TaskRow[]): Family[] {
   const held = subtract(allocatable, freeOf(row, holders).resources)
   return kinds.flatMap(([kind, name, text]) => [
-    gauge(`allocatable_${name}`, `Allocatable on this node: ${text}.`, allocatable[kind]),
-    gauge(`allocated_${name}`, `Allocated to tasks on this node: ${text}.`, held[kind]),
+    nodeGauge(`allocatable_${name}`, `Allocatable on this node: ${text}.`, allocatable[kind]),
+    nodeGauge(`allocated_${name}`, `Allocated to tasks on this node: ${text}.`, held[kind]),
   ])
 }
 
+const taskLabels = (state: State, task: TaskRow): Labels => ({
+  task: task.id,
+  workload: task.workload,
+  owner: state.workloads.get(task.workload)?.owner ?? '',
+})
+
 function taskFamilies(state: State, holders: readonly TaskRow[], usage: Usage | null): Family[] {
-  const labels = (task: TaskRow): Labels => ({
-    task: task.id,
-    workload: task.workload,
-    owner: state.workloads.get(task.workload)?.owner ?? '',
-  })
   const uses = new Map(usage?.tasks?.map((use) => [use.task, use]))
   const used = (name: string, help: string, kind: 'cpu' | 'memory') =>
-    family(
-      'gauge',
+    gauge(
       `submarine_task_used_${name}`,
       help,
-      holders.map((task) => ({ labels: labels(task), value: uses.get(task.id)?.[kind] })),
+      holders.map((task) => ({ labels: taskLabels(state, task), value: uses.get(task.id)?.[kind] })),
     )
   return [
     ...kinds.map(([kind, name, text]) =>
-      family(
-        'gauge',
+      gauge(
         `submarine_task_${name}`,
         `Allocated to a task on this node: ${text}.`,
-        holders.map((task) => ({ labels: labels(task), value: task.resources[kind] })),
+        holders.map((task) => ({ labels: taskLabels(state, task), value: task.resources[kind] })),
       ),
     ),
     used('cpu_cores', 'CPUs in use by a task on this node.', 'cpu'),
@@ -89,15 +87,13 @@ function gpuFamilies(
     help: string,
     value: (gpu: Gpu, now: Reading | undefined) => number | null | undefined,
   ) =>
-    family(
-      'gauge',
+    gauge(
       `submarine_gpu_${name}`,
       help,
       gpus.map((gpu) => ({ labels: { gpu: gpu.uuid }, value: value(gpu, live.get(gpu.uuid)) })),
     )
   return [
-    family(
-      'gauge',
+    gauge(
       'submarine_gpu_info',
       'Information about the GPU. The value is always 1.',
       gpus.map((gpu) => ({
@@ -129,8 +125,7 @@ function gpuFamilies(
       'Whether processes from outside the cluster prevent the GPU from being allocated.',
       (_gpu, now) => blocked(now),
     ),
-    family(
-      'gauge',
+    gauge(
       'submarine_gpu_processes',
       'Number of compute and graphics processes on the GPU, from tasks and from outside the cluster.',
       processCounts(gpus, live),
@@ -139,20 +134,11 @@ function gpuFamilies(
       foreignMemory(now),
     ),
     each('held', 'Whether the GPU is allocated to a task.', (gpu) => (held.has(gpu.uuid) ? 1 : 0)),
-    family(
-      'gauge',
+    gauge(
       'submarine_gpu_holder',
       'The task that the GPU is allocated to. The value is always 1.',
       holders.flatMap((task) =>
-        task.gpus.map((gpu) => ({
-          labels: {
-            gpu,
-            task: task.id,
-            workload: task.workload,
-            owner: state.workloads.get(task.workload)?.owner ?? '',
-          },
-          value: 1,
-        })),
+        task.gpus.map((gpu) => ({ labels: { gpu, ...taskLabels(state, task) }, value: 1 })),
       ),
     ),
   ]

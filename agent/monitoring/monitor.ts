@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { clusterFamilies, dataFamilies } from './cluster.ts'
 import type { EndpointTraffic } from './endpoint-traffic.ts'
 import { trafficFamilies } from './endpoints.ts'
-import { counter, type Family, family, histogram } from './family.ts'
+import { counter, family, histogram } from './family.ts'
 import { hostFamilies } from './host.ts'
 import { processFamilies, watchLoop } from './process.ts'
 import { raftFamilies } from './raft.ts'
@@ -43,17 +43,12 @@ export interface PlannerMeter {
 }
 
 /** Collects this agent's metrics and returns them for each scrape. */
-export interface Monitor {
-  readonly planner: PlannerMeter
-  readonly answered: (request: Answered) => void
-  families(): Family[]
-  stop(): void
-}
+export type Monitor = ReturnType<typeof createMonitor>
 
 const requestBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10]
 const passBounds = [0.0005, 0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1]
 
-export function createMonitor(options: MonitorOptions): Monitor {
+export function createMonitor(options: MonitorOptions) {
   const { cluster, raftMetrics, usage, certificate, version, now = Date.now } = options
   const loop = watchLoop()
   const requests = requestMeter()

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
-import { type Family, family, histogram, type Histogram } from './family.ts'
+import { type Family, family, gauge, histogram, type Histogram } from './family.ts'
 import { every } from '../every.ts'
 
 const lagBounds = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
@@ -29,7 +29,7 @@ export function processFamilies(version: string): Family[] {
   const cpu = process.cpuUsage()
   const { active } = performance.eventLoopUtilization()
   return [
-    family('gauge', 'submarine_build_info', 'Version of the agent. The value is always 1.', [
+    gauge('submarine_build_info', 'Version of the agent. The value is always 1.', [
       { labels: { version, node_version: process.versions.node }, value: 1 },
     ]),
     family(
@@ -38,22 +38,16 @@ export function processFamilies(version: string): Family[] {
       'User and system CPU time of the agent.',
       (cpu.user + cpu.system) / 1e6,
     ),
-    family('gauge', 'process_resident_memory_bytes', 'Resident memory of the agent.', memory.rss),
-    family(
-      'gauge',
+    gauge('process_resident_memory_bytes', 'Resident memory of the agent.', memory.rss),
+    gauge(
       'process_start_time_seconds',
       'Start time of the agent, in seconds since the Unix epoch.',
       performance.timeOrigin / 1000,
     ),
-    family('gauge', 'process_open_fds', 'Number of open file descriptors.', openFiles()),
-    family('gauge', 'nodejs_heap_size_total_bytes', 'Size of the V8 heap.', memory.heapTotal),
-    family('gauge', 'nodejs_heap_size_used_bytes', 'V8 heap memory in use.', memory.heapUsed),
-    family(
-      'gauge',
-      'nodejs_external_memory_bytes',
-      'Memory used by buffers and native objects.',
-      memory.external,
-    ),
+    gauge('process_open_fds', 'Number of open file descriptors.', openFiles()),
+    gauge('nodejs_heap_size_total_bytes', 'Size of the V8 heap.', memory.heapTotal),
+    gauge('nodejs_heap_size_used_bytes', 'V8 heap memory in use.', memory.heapUsed),
+    gauge('nodejs_external_memory_bytes', 'Memory used by buffers and native objects.', memory.external),
     family(
       'counter',
       'submarine_event_loop_busy_seconds_total',

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import type { Cluster } from '../cluster/cluster.ts'
-import { type Family, family } from './family.ts'
+import { family, type Family, gauge } from './family.ts'
 
 export interface RaftSource {
   readonly cluster: Pick<Cluster, 'self' | 'status' | 'staleMs'>
@@ -18,24 +18,22 @@ const roles = ['leader', 'follower', 'learner'] as const
 export function raftFamilies({ cluster, metrics, leaderChanges, certificate }: RaftSource): Family[] {
   const { leader, isLeader, term, commit, applied, voters, learners } = cluster.status()
   const role = isLeader ? 'leader' : voters.includes(cluster.self.member) ? 'follower' : 'learner'
-  const gauge = (name: string, help: string, value: number) =>
-    family('gauge', `submarine_raft_${name}`, help, value)
+  const raftGauge = (name: string, help: string, value: number) =>
+    gauge(`submarine_raft_${name}`, help, value)
   const staleMs = cluster.staleMs()
   return [
-    family(
-      'gauge',
+    gauge(
       'submarine_raft_role',
       'Raft role of this member: 1 for the current role, 0 for the others.',
       roles.map((each) => ({ labels: { role: each }, value: each === role ? 1 : 0 })),
     ),
-    gauge('has_leader', 'Whether this member has a leader.', leader === null ? 0 : 1),
-    gauge('term', 'Current Raft term.', term),
-    gauge('commit_index', 'Index of the last entry that this member knows to be committed.', commit),
-    gauge('applied_index', 'Index of the last entry applied by this member.', applied),
-    gauge('voters', 'Number of voters.', voters.length),
-    gauge('learners', 'Number of learners (non-voting members).', learners.length),
-    family(
-      'gauge',
+    raftGauge('has_leader', 'Whether this member has a leader.', leader === null ? 0 : 1),
+    raftGauge('term', 'Current Raft term.', term),
+    raftGauge('commit_index', 'Index of the last entry that this member knows to be committed.', commit),
+    raftGauge('applied_index', 'Index of the last entry applied by this member.', applied),
+    raftGauge('voters', 'Number of voters.', voters.length),
+    raftGauge('learners', 'Number of learners (non-voting members).', learners.length),
+    gauge(
       'submarine_raft_staleness_seconds',
       'Time since this replica was last known to be up to date with the leader.',
       [{ labels: {}, value: staleMs === null ? null : staleMs / 1000 }],
@@ -47,8 +45,7 @@ export function raftFamilies({ cluster, metrics, leaderChanges, certificate }: R
       leaderChanges(),
     ),
     ...driverFamilies(metrics()),
-    family(
-      'gauge',
+    gauge(
       'submarine_certificate_expiry_timestamp_seconds',
       'Expiry time of this node’s certificate, in seconds since the Unix epoch.',
       Date.parse(new X509Certificate(certificate()).validTo) / 1000,
@@ -62,8 +59,7 @@ function driverFamilies(m: Record<string, number>): Family[] {
   return [
     count('proposals', 'Number of commands proposed on this member.', 'proposals'),
     count('barriers', 'Number of linearizable reads requested from this member.', 'barriers'),
-    family(
-      'gauge',
+    gauge(
       'submarine_raft_proposals_pending',
       'Number of pending proposals on this member.',
       m['pendingProposals'] ?? 0,
@@ -86,14 +82,12 @@ function driverFamilies(m: Record<string, number>): Family[] {
         { suffix: '_count', value: m['syncs'] ?? 0 },
       ],
     },
-    family(
-      'gauge',
+    gauge(
       'submarine_raft_log_sync_duration_max_seconds',
       'Longest durable write to the Raft log since the agent started.',
       (m['syncMsMax'] ?? 0) / 1000,
     ),
-    family(
-      'gauge',
+    gauge(
       'submarine_raft_log_entries',
       'Number of entries in this member’s Raft log.',
       Math.max(0, (m['lastIndex'] ?? 0) - (m['firstIndex'] ?? 1) + 1),

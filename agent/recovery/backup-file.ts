@@ -123,50 +123,42 @@ export async function checkBackup(file: string | BackupInput): Promise<CheckedBa
       ? { path: file, open: () => createReadStream(file, { highWaterMark: 1 << 18 }) }
       : file
   const { path } = input
-  const reader = new FileReader(input)
-  try {
-    const { header } = await readHead(reader)
-    for (;;) {
-      const length = (await reader.take(4)).readUInt32LE(0)
-      if (length === 0) break
-      if (length > mostFrame) throw damaged(path)
-      await reader.take(length)
-    }
-    const digest = reader.digest()
-    if (!(await reader.take(digestBytes)).equals(digest)) throw damaged(path)
-    if (!(await reader.ended())) throw damaged(path)
-    return { ...input, header, bytes: reader.bytes, sha256: digest.toString('hex') }
-  } finally {
-    reader.close()
+  using reader = new FileReader(input)
+  const { header } = await readHead(reader)
+  for (;;) {
+    const length = (await reader.take(4)).readUInt32LE(0)
+    if (length === 0) break
+    if (length > mostFrame) throw damaged(path)
+    await reader.take(length)
   }
+  const digest = reader.digest()
+  if (!(await reader.take(digestBytes)).equals(digest)) throw damaged(path)
+  if (!(await reader.ended())) throw damaged(path)
+  return { ...input, header, bytes: reader.bytes, sha256: digest.toString('hex') }
 }
 
 /** Yields the decrypted content of a verified backup. Throws ProblemError `bad_credentials` if the key is wrong. */
 export async function* readBackup(backup: CheckedBackup, key: Uint8Array): AsyncGenerator<Buffer> {
   const { path } = backup
-  const reader = new FileReader(backup)
-  try {
-    const { head } = await readHead(reader)
-    const own = fileKey(key, backup.header.nonce)
-    const bound = sha256(head)
-    for (let at = 0; ; at++) {
-      const length = (await reader.take(4)).readUInt32LE(0)
-      if (length === 0) return
-      if (length > mostFrame) throw damaged(path)
-      const sealed = await reader.take(length)
-      const cipher = createDecipheriv('aes-256-gcm', own, frameNonce(at), tag).setAAD(bound)
-      cipher.setAuthTag(sealed.subarray(-16))
-      const text = cipher.update(sealed.subarray(0, -16))
-      try {
-        cipher.final()
-      } catch (cause) {
-        // The file's own digest was right, so nothing was damaged on the way.
-        throw wrongPassphrase(path, cause)
-      }
-      yield text
+  using reader = new FileReader(backup)
+  const { head } = await readHead(reader)
+  const own = fileKey(key, backup.header.nonce)
+  const bound = sha256(head)
+  for (let at = 0; ; at++) {
+    const length = (await reader.take(4)).readUInt32LE(0)
+    if (length === 0) return
+    if (length > mostFrame) throw damaged(path)
+    const sealed = await reader.take(length)
+    const cipher = createDecipheriv('aes-256-gcm', own, frameNonce(at), tag).setAAD(bound)
+    cipher.setAuthTag(sealed.subarray(-16))
+    const text = cipher.update(sealed.subarray(0, -16))
+    try {
+      cipher.final()
+    } catch (cause) {
+      // The file's own digest was right, so nothing was damaged on the way.
+      throw wrongPassphrase(path, cause)
     }
-  } finally {
-    reader.close()
+    yield text
   }
 }
 
@@ -255,7 +247,7 @@ class FileReader {
     return this.#rest.length === 0 && !(await this.#next())
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#close()
   }
 

@@ -102,11 +102,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
   const lost = [...tx.state.nodes.values()].filter((row) => row.id !== group.survivor)
   for (const row of tx.state.nodes.values()) tx.delete('nodes', row.id)
   for (const row of lost)
-    tx.event(
-      'node.lost',
-      { kind: 'node', id: row.id },
-      message('node.lost', { name: row.name, cause: group.event.text }),
-    )
+    tx.record('node.lost', { kind: 'node', id: row.id }, { name: row.name, cause: group.event.text })
   const { name, address } = group.node
   tx.put('nodes', id, {
     id,
@@ -119,7 +115,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
     gpus: old?.gpus ?? [],
     ...(old?.labels ? { labels: old.labels } : {}),
   })
-  tx.event('node.joined', { kind: 'node', id }, message('node.joined', { name, id }))
+  tx.record('node.joined', { kind: 'node', id }, { name, id })
   return lost.map((row) => row.name)
 }
 

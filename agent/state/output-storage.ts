@@ -1,6 +1,5 @@
 // Logs and outputs that were moved from the nodes to a storage.
 import { isFinal, ProblemError } from '../../contract/index.ts'
-import { message } from '../../contract/messages/cluster.ts'
 import type { OutputStorageCommand } from './commands/output-storage.ts'
 import { type OutputTarget, type State, type StoredOutput, type TaskRow, theCluster } from './state.ts'
 import type { Transaction } from './transaction.ts'
@@ -47,8 +46,7 @@ export function setOutputStorage(tx: Transaction, { target }: Of<'outputs.storag
     targets[known < 0 ? targets.length : known] = { ...target, state: 'active' }
   }
   tx.put('cluster', theCluster, { ...cluster, output_targets: targets })
-  const code = 'cluster.output_storage_set'
-  tx.event(code, { kind: 'cluster', id: cluster.id }, message(code, { who: tx.who }))
+  tx.record('cluster.output_storage_set', { kind: 'cluster', id: cluster.id }, { who: tx.who })
 }
 
 /** Records that a log or a tree is on a storage. The nodes then delete their replicas. */

@@ -1,6 +1,7 @@
 import { Map as ImmutableMap } from 'immutable'
 import { type Event, type EventCode, ProblemError, type StoredReason } from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
+import type { message } from '../../contract/messages/cluster.ts'
 import { resourceRefs, workloadRefs } from './references.ts'
 import { updateAllocations, updateNominations } from './rules/allocations.ts'
 import { updateTotals } from './rules/limits.ts'
@@ -55,6 +56,9 @@ export const emptyState: State = Object.fromEntries(
 
 /** A row as a rule writes it: its version is set by the transaction. */
 type Row<T extends TableName> = Omit<Rows[T], 'resource_version'>
+
+type MessageKey = Parameters<typeof message>[0]
+type MessageArgs<K extends MessageKey> = Parameters<typeof message<K>>[1]
 
 export interface Changes {
   readonly state: State
@@ -139,6 +143,11 @@ export class Transaction {
   event(code: EventCode, subject: Event['subject'], text: Message, reason: StoredReason | null = null): void {
     const id = `${String(this.index).padStart(14, '0')}.${String(this.#events.length).padStart(3, '0')}`
     this.#events.push({ id, at: this.at, code, subject, text, reason, actor: this.actor })
+  }
+
+  /** Records an event whose message has the event's code as its key. */
+  record<K extends EventCode & MessageKey>(code: K, subject: Event['subject'], args: MessageArgs<K>): void {
+    this.event(code, subject, { key: code, args } as Message)
   }
 
   end(): Changes {

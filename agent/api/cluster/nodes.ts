@@ -67,7 +67,7 @@ export function createNodes({ cluster, tracking, replication, load, agentLog, no
       authorize(actor, 'node:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
-      const rows = [...state.nodes.values()].toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
+      const rows = state.nodes.values()
       const view = (row: NodeRow) => nodeSeenBy(actor, state, nodeView(cluster, state, row))
       return pageOf(rows, query, 'ascending', keyOf, view, cluster.status().applied)
     },

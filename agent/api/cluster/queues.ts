@@ -41,10 +41,8 @@ export type QueueService = ReturnType<typeof createQueues>
 
 /** Manages queues, quotas, reservations and prices. */
 export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
-  const pageBy = <R, T>(rows: readonly R[], query: Query, keyOf: (row: R) => string, view: (row: R) => T) => {
-    const sorted = rows.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
-    return pageOf(sorted, query, 'ascending', keyOf, view, cluster.status().applied)
-  }
+  const pageBy = <R, T>(rows: readonly R[], query: Query, keyOf: (row: R) => string, view: (row: R) => T) =>
+    pageOf(rows, query, 'ascending', keyOf, view, cluster.status().applied)
   return {
     async queues(actor: Actor, query: Query): Promise<Page<Queue>> {
       authorize(actor, 'queue:read')

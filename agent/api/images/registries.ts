@@ -12,7 +12,7 @@ export function createRegistries({ cluster, seal }: ServiceDeps) {
     async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<Registry>> {
       authorize(actor, 'image:read')
       await awaitConsistency(cluster, query.consistency)
-      const rows = [...cluster.state().registries.values()].toSorted((a, b) => (a.host < b.host ? -1 : 1))
+      const rows = cluster.state().registries.values()
       return pageOf(rows, query, 'ascending', ({ host }) => host, registryView, cluster.status().applied)
     },
     /** Adds a registry, or replaces its settings. */

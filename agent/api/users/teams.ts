@@ -28,7 +28,7 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
     async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<Team>> {
       authorize(actor, 'team:read')
       await awaitConsistency(cluster, query.consistency)
-      const rows = [...cluster.state().teams.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
+      const rows = cluster.state().teams.values()
       const view = (row: TeamRow) => teamView(row, actor)
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },

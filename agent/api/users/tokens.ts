@@ -42,8 +42,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
           hint: 'Run `submarine user list` to see all users.',
         })
       const rows = [...tokens].filter((entry) => (whose === '*' || entry[1].user === whose) && good(entry))
-      const sorted = rows.toSorted((a, b) => (keyOf(a) > keyOf(b) ? -1 : 1))
-      return pageOf(sorted, query, 'descending', keyOf, viewFor(caller), cluster.status().applied)
+      return pageOf(rows, query, 'descending', keyOf, viewFor(caller), cluster.status().applied)
     },
     async create(actor: Actor, { name, scopes, days }: TokenInput, address: string): Promise<MadeToken> {
       authorize(actor, 'token:create')

@@ -32,7 +32,7 @@ export function createUsers({ cluster, hashPassword, now = Date.now }: ServiceDe
       authorize(actor, 'user:read')
       await awaitConsistency(cluster, query.consistency)
       const state = cluster.state()
-      const rows = [...state.users.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
+      const rows = state.users.values()
       const view = (row: UserRow) => userView(state, row, seesAll(actor, row))
       return pageOf(rows, query, 'ascending', ({ name }) => name, view, cluster.status().applied)
     },

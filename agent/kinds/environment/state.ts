@@ -59,8 +59,7 @@ export function setSettings(tx: Transaction, { settings }: { settings: Environme
   for (const [key, program] of programs) if (settings[key]) publish(tx, settings[key], program)
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, environment_settings: settings })
-  const code = 'cluster.environment_settings'
-  tx.event(code, { kind: 'cluster', id: cluster.id }, message(code, { who: tx.who }))
+  tx.record('cluster.environment_settings', { kind: 'cluster', id: cluster.id }, { who: tx.who })
 }
 
 /** Makes an admin's environment visible to all users. */

@@ -1,17 +1,7 @@
 // Runs one attempt's command and outlives the agent that started it: keeps its output with times, then how it ended.
 // Its only argument is the attempt's folder. It must not need anything that changes when the agent is upgraded.
 import { type ChildProcess, spawn } from 'node:child_process'
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import os from 'node:os'
 import type { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -45,15 +35,15 @@ function claim(): boolean {
   }
 }
 
-/** The agent goes first on its host, and is the last that is ended when memory runs out; what it runs for people is not. */
-function stepBack(): void {
+/** A task must not inherit the agent's CPU priority or its protection from the OOM killer. */
+function resetPriority(): void {
   if (os.getPriority() < 0) os.setPriority(0)
   const spared = '/proc/self/oom_score_adj'
   if (Number(readFileSync(spared, 'utf8')) < 0) writeFileSync(spared, '0')
 }
 
 async function run(launch: ProcessLaunch): Promise<void> {
-  stepBack()
+  resetPriority()
   mkdirSync(files.spool, { recursive: true, mode: 0o700 })
   const log = new Recorder(files.spool)
   const startedAt = new Date().toISOString()
@@ -116,12 +106,6 @@ function written(exit: Exit): boolean {
 }
 
 function write(file: string, value: unknown): void {
-  const fd = openSync(`${file}.draft`, 'w', 0o600)
-  try {
-    writeSync(fd, JSON.stringify(value))
-    fsyncSync(fd)
-  } finally {
-    closeSync(fd)
-  }
+  writeFileSync(`${file}.draft`, JSON.stringify(value), { mode: 0o600, flush: true })
   renameSync(`${file}.draft`, file)
 }

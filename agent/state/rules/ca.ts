@@ -34,11 +34,7 @@ export function rotate(
   tx.put('cluster', theCluster, { ...row, ca, sealed_ca_key, former_ca: row.ca, ca_links })
   // They name the old authority, and whoever joined by one would not find it.
   for (const key of tx.state.joinTokens.keys()) tx.delete('joinTokens', key)
-  tx.event(
-    'cluster.ca_replaced',
-    { kind: 'cluster', id: row.id },
-    message('cluster.ca_replaced', { who: tx.who }),
-  )
+  tx.record('cluster.ca_replaced', { kind: 'cluster', id: row.id }, { who: tx.who })
 }
 
 export function finish(tx: Transaction): void {

@@ -1,5 +1,4 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { AuthorityCommand } from '../commands/ca.ts'
 import { envelopeKey } from '../../pki/crypto/envelope.ts'
 import { otherThan, rewrapIn } from '../sealed.ts'
@@ -20,11 +19,7 @@ export function rotate(tx: Transaction, { key, from, texts }: Rotate): void {
   const left = otherThan(tx.state, key)
   if (left) throw changed(`${left.table} ${left.id} was added`)
   tx.put('cluster', theCluster, { ...tx.getOrThrow('cluster', theCluster, 'cluster'), key })
-  tx.event(
-    'cluster.key_rotated',
-    { kind: 'cluster', id: row.id },
-    message('cluster.key_rotated', { who: tx.who, count: texts.length }),
-  )
+  tx.record('cluster.key_rotated', { kind: 'cluster', id: row.id }, { who: tx.who, count: texts.length })
 }
 
 /**

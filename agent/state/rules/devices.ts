@@ -62,8 +62,7 @@ export function recordDeviceEvents(
   const { name } = before
   const subject = { kind: 'node', id: before.id } as const
   for (const { uuid, owner } of refused)
-    if (!before.refused_gpus?.includes(uuid))
-      tx.event('node.gpu_refused', subject, message('node.gpu_refused', { name, uuid, owner }))
+    if (!before.refused_gpus?.includes(uuid)) tx.record('node.gpu_refused', subject, { name, uuid, owner })
   const earlier = new Map(before.inventory?.gpus.map((gpu) => [gpu.uuid, gpu]))
   for (const gpu of inventory.gpus) {
     const was = earlier.get(gpu.uuid)?.fault ?? null
@@ -75,8 +74,7 @@ export function recordDeviceEvents(
         message('node.gpu_fault', { name, gpu: nameOf(gpu), cause: fault.text }),
         fault,
       )
-    if (was && !fault)
-      tx.event('node.gpu_well', subject, message('node.gpu_well', { name, gpu: nameOf(gpu) }))
+    if (was && !fault) tx.record('node.gpu_well', subject, { name, gpu: nameOf(gpu) })
   }
 }
 

@@ -1,5 +1,4 @@
 import { holdsResources } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { Transaction } from '../transaction.ts'
 import { isSyncing } from './volume-use.ts'
 
@@ -11,5 +10,5 @@ export function noticeDrained(tx: Transaction, id: string): void {
   if (tx.state.tasks.some((task) => task.node === id && holdsResources(task.state))) return
   if (isSyncing(tx.state, id)) return
   const next = drain.reboot ? 'reboot' : drain.power_off ? 'power-off' : 'maintenance'
-  tx.event('node.drained', { kind: 'node', id }, message('node.drained', { name: node.name, next }))
+  tx.record('node.drained', { kind: 'node', id }, { name: node.name, next })
 }

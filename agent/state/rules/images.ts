@@ -34,10 +34,10 @@ export function importImage(tx: Transaction, command: CommandOf<'image.import'>)
     holders: union(before?.holders, command.holders),
     ...(before?.named_by || namers.length ? { named_by: Object.fromEntries(namers) } : {}),
   })
-  tx.event(
+  tx.record(
     'image.imported',
     { kind: 'image', id: digest },
-    message('image.imported', { who: tx.who, names: names.length ? names : [digest] }),
+    { who: tx.who, names: names.length ? names : [digest] },
   )
 }
 
@@ -119,7 +119,7 @@ export function ask(tx: Transaction, { kind, image: given, nodes }: CommandOf<'i
       reason: null,
     })
     const code = kind === 'pull' ? 'image.pull_asked' : 'image.remove_asked'
-    tx.event(code, { kind: 'node', id }, message(code, { who: tx.who, name: node.name, image }))
+    tx.record(code, { kind: 'node', id }, { who: tx.who, name: node.name, image })
   }
 }
 
@@ -156,20 +156,16 @@ export function done(tx: Transaction, { kind, node: id, image, reason }: Command
     return tx.event(code, subject, message(code, { name, image, cause: reason.text }), reason)
   }
   tx.delete('imageJobs', key)
-  if (pull) tx.event('image.pulled', subject, message('image.pulled', { name, image }))
-  else tx.event('image.evicted', subject, message('image.evicted', { name, image }))
+  if (pull) tx.record('image.pulled', subject, { name, image })
+  else tx.record('image.evicted', subject, { name, image })
 }
 
 export function setPolicy(tx: Transaction, { policy }: CommandOf<'image.policy'>): void {
   tx.put('imagePolicy', 'self', policy)
-  tx.event(
+  tx.record(
     'image.policy_changed',
     { kind: 'cluster', id: 'self' },
-    message('image.policy_changed', {
-      who: tx.who,
-      engine: policy.engine_unused_seconds,
-      cluster: policy.cluster_unused_seconds,
-    }),
+    { who: tx.who, engine: policy.engine_unused_seconds, cluster: policy.cluster_unused_seconds },
   )
 }
 

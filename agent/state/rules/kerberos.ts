@@ -1,5 +1,4 @@
 import type { KerberosSettings } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { KerberosCommand } from '../commands/kerberos.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -14,9 +13,5 @@ export const kerberosOf = (state: Pick<State, 'kerberos'>): KerberosSettings => 
 export function set(tx: Transaction, { settings }: KerberosCommand): void {
   tx.put('kerberos', key, settings)
   const named = settings.realms.map(({ realm, kdcs }) => `${realm} (${kdcs.join(', ')})`)
-  tx.event(
-    'kerberos.changed',
-    { kind: 'cluster', id: key },
-    message('kerberos.changed', { who: tx.who, realms: named.slice(0, 20) }),
-  )
+  tx.record('kerberos.changed', { kind: 'cluster', id: key }, { who: tx.who, realms: named.slice(0, 20) })
 }

@@ -1,4 +1,3 @@
-import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import { theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
@@ -16,22 +15,18 @@ export function liveness(
   if (unreachable) {
     const from = new Date(Date.parse(tx.at) - silent_ms).toISOString()
     tx.put('nodes', node, { ...row, unreachable_since: from })
-    return tx.event('node.unreachable', subject, message('node.unreachable', { name: row.name, since: from }))
+    return tx.record('node.unreachable', subject, { name: row.name, since: from })
   }
   tx.put('nodes', node, { ...row, unreachable_since: null })
   unfenceVolumesOn(tx, node)
   const away = Math.max(0, Date.parse(tx.at) - Date.parse(since ?? tx.at)) / 1000
-  tx.event('node.returned', subject, message('node.returned', { name: row.name, seconds: away }))
+  tx.record('node.returned', subject, { name: row.name, seconds: away })
 }
 
 export function limitVoters(tx: Transaction, { most }: CommandOf<'cluster.voters'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, most_voters: most })
-  tx.event(
-    'cluster.voters_changed',
-    { kind: 'cluster', id: cluster.id },
-    message('cluster.voters_changed', { who: tx.who, most }),
-  )
+  tx.record('cluster.voters_changed', { kind: 'cluster', id: cluster.id }, { who: tx.who, most })
 }
 
 /** Records the leader, with an event if it changed. */
@@ -41,10 +36,5 @@ export function lead(tx: Transaction, { node }: CommandOf<'cluster.lead'>): void
   const before = cluster.leader && (tx.get('nodes', cluster.leader)?.name ?? cluster.leader)
   const { name } = tx.getOrThrow('nodes', node, 'node')
   tx.put('cluster', theCluster, { ...cluster, leader: node })
-  if (before)
-    tx.event(
-      'cluster.leader_changed',
-      { kind: 'cluster', id: cluster.id },
-      message('cluster.leader_changed', { name, before }),
-    )
+  if (before) tx.record('cluster.leader_changed', { kind: 'cluster', id: cluster.id }, { name, before })
 }

@@ -102,7 +102,7 @@ function addVersion(
   save(tx, row, { versions: [...versions, added], last_version: version })
   checkAddedStorage(before, tx.state, row.owner)
   checkTeamStorage(before, row.team)
-  tx.event('model.version_added', subjectOf(row), message('model.version_added', about(tx, row, version)))
+  tx.record('model.version_added', subjectOf(row), about(tx, row, version))
 }
 
 export function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'model.edit_version'>): void {
@@ -117,8 +117,7 @@ export function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'
   const after = { ...before, description, stage, tags: Object.fromEntries(tags) }
   if (JSON.stringify(after) === JSON.stringify(before)) return
   save(tx, row, { versions: row.status.versions.map((one) => (one === before ? after : one)) })
-  const text = message('model.version_updated', { ...about(tx, row, version), stage })
-  tx.event('model.version_updated', subjectOf(row), text)
+  tx.record('model.version_updated', subjectOf(row), { ...about(tx, row, version), stage })
 }
 
 export function deleteVersion(
@@ -135,7 +134,7 @@ export function deleteVersion(
   checkUnused(tx, row, version)
   const aliases = Object.fromEntries(Object.entries(row.status.aliases).filter(([, to]) => to !== version))
   save(tx, row, { aliases, versions: row.status.versions.filter((one) => one !== deleted) })
-  tx.event('model.version_deleted', subjectOf(row), message('model.version_deleted', about(tx, row, version)))
+  tx.record('model.version_deleted', subjectOf(row), about(tx, row, version))
 }
 
 export function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>): void {
@@ -150,8 +149,8 @@ export function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.
     })
   save(tx, row, { aliases: Object.fromEntries(aliases) })
   const args = { who: tx.who, name: id, alias }
-  if (version === null) tx.event('model.alias_removed', subjectOf(row), message('model.alias_removed', args))
-  else tx.event('model.alias_set', subjectOf(row), message('model.alias_set', { ...args, version }))
+  if (version === null) tx.record('model.alias_removed', subjectOf(row), args)
+  else tx.record('model.alias_set', subjectOf(row), { ...args, version })
 }
 
 /** Throws ProblemError `already_exists`, or `conflict` while the model is in use under its old name. */

@@ -1,4 +1,3 @@
-import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { Transaction } from '../transaction.ts'
 import { theCluster } from '../state.ts'
@@ -9,22 +8,13 @@ export function createMonitorToken(
 ): void {
   tx.getOrThrow('users', user, 'user')
   tx.put('tokens', sha256, { user, created_at: tx.at, expires_at, only: 'monitoring' })
-  tx.event(
-    'monitoring.token_created',
-    subjectOf(tx),
-    message('monitoring.token_created', { who: tx.who, until: expires_at }),
-  )
+  tx.record('monitoring.token_created', subjectOf(tx), { who: tx.who, until: expires_at })
 }
 
 export function revokeMonitorTokens(tx: Transaction): void {
   const keys = [...tx.state.tokens].flatMap(([key, token]) => (token.only === 'monitoring' ? [key] : []))
   for (const key of keys) tx.delete('tokens', key)
-  if (keys.length)
-    tx.event(
-      'monitoring.tokens_revoked',
-      subjectOf(tx),
-      message('monitoring.tokens_revoked', { who: tx.who, count: keys.length }),
-    )
+  if (keys.length) tx.record('monitoring.tokens_revoked', subjectOf(tx), { who: tx.who, count: keys.length })
 }
 
 const subjectOf = (tx: Transaction) =>

@@ -14,22 +14,20 @@ export function cordon(tx: Transaction, { node: id, reason }: CommandOf<'node.co
   const node = tx.getOrThrow('nodes', id, 'node')
   if (node.cordon?.drain || node.cordon?.reason === reason) return
   putCordon(tx, node, { reason, drain: null })
-  tx.event(
-    'node.cordoned',
-    subject(node),
-    message('node.cordoned', { who: tx.who, name: node.name, note: reason }),
-  )
+  tx.record('node.cordoned', subject(node), { who: tx.who, name: node.name, note: reason })
 }
 
 export function drain(tx: Transaction, command: CommandOf<'node.drain'>): void {
   const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds, power_off } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, ...(power_off ? { power_off } : {}) } })
-  tx.event(
-    'node.draining',
-    subject(node),
-    message('node.draining', { who: tx.who, name: node.name, deadline, note: reason, power_off }),
-  )
+  tx.record('node.draining', subject(node), {
+    who: tx.who,
+    name: node.name,
+    deadline,
+    note: reason,
+    power_off,
+  })
   noticeDrained(tx, node.id)
 }
 
@@ -37,11 +35,7 @@ export function rebootNotice(tx: Transaction, command: CommandOf<'node.reboot_no
   const node = tx.getOrThrow('nodes', command.node, 'node')
   const { reason, deadline, grace_seconds } = command
   putCordon(tx, node, { reason, drain: { deadline, grace_seconds, reboot: true } })
-  tx.event(
-    'node.reboot_notice',
-    subject(node),
-    message('node.reboot_notice', { who: tx.who, name: node.name, deadline, note: reason }),
-  )
+  tx.record('node.reboot_notice', subject(node), { who: tx.who, name: node.name, deadline, note: reason })
   noticeDrained(tx, node.id)
 }
 
@@ -57,7 +51,7 @@ export function uncordon(tx: Transaction, { node: id }: CommandOf<'node.uncordon
   const node = tx.getOrThrow('nodes', id, 'node')
   if (!node.cordon) return
   tx.put('nodes', id, { ...node, cordon: null })
-  tx.event('node.uncordoned', subject(node), message('node.uncordoned', { who: tx.who, name: node.name }))
+  tx.record('node.uncordoned', subject(node), { who: tx.who, name: node.name })
 }
 
 /** A merge patch (RFC 7396). */
@@ -75,11 +69,7 @@ export function label(tx: Transaction, { node: id, labels }: CommandOf<'node.lab
   if (next.size > mostLabels)
     throw invalidField('/labels', `expected at most ${mostLabels} labels in total, got ${next.size}`)
   tx.put('nodes', id, { ...node, labels: Object.fromEntries(next) })
-  tx.event(
-    'node.labelled',
-    subject(node),
-    message('node.labelled', { who: tx.who, name: node.name, labels: changes }),
-  )
+  tx.record('node.labelled', subject(node), { who: tx.who, name: node.name, labels: changes })
 }
 
 export function rename(tx: Transaction, { node: id, name }: CommandOf<'node.rename'>): void {
@@ -94,7 +84,7 @@ export function rename(tx: Transaction, { node: id, name }: CommandOf<'node.rena
         : `${name} is the ID of node ${taken.name}.`,
     )
   tx.put('nodes', id, { ...node, name })
-  tx.event('node.renamed', subject(node), message('node.renamed', { who: tx.who, before: node.name, name }))
+  tx.record('node.renamed', subject(node), { who: tx.who, before: node.name, name })
 }
 
 export function confirmDown(tx: Transaction, { node: id }: CommandOf<'node.confirm_down'>): void {
@@ -111,7 +101,7 @@ export function confirmDown(tx: Transaction, { node: id }: CommandOf<'node.confi
 
 /** Returns the node's row after a reboot. An announced reboot uncordons the node. */
 export function rebooted(tx: Transaction, node: NodeRow, boot: string): NodeRow {
-  tx.event('node.rebooted', subject(node), message('node.rebooted', { name: node.name }))
+  tx.record('node.rebooted', subject(node), { name: node.name })
   if (!node.cordon?.drain?.reboot) return { ...node, boot_id: boot }
   tx.event('node.uncordoned', subject(node), message('node.uncordoned_by_reboot', { name: node.name }))
   return { ...node, boot_id: boot, cordon: null }

@@ -1,5 +1,4 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf, Results } from '../commands.ts'
 import { type NodeRow, theCluster } from '../state.ts'
 import { ownedOf, recordDeviceEvents } from './devices.ts'
@@ -17,7 +16,7 @@ export function createCluster(tx: Transaction, command: CommandOf<'cluster.creat
   const { id, name, ca, sealed_ca_key, admin } = command
   tx.put('cluster', theCluster, { id, name, created_at: tx.at, ca, sealed_ca_key, next_member: 1 })
   addUser(tx, { role: 'admin', ...admin })
-  tx.event('cluster.created', { kind: 'cluster', id }, message('cluster.created', { name }))
+  tx.record('cluster.created', { kind: 'cluster', id }, { name })
   addNode(tx, command.node.name, command.node.address)
 }
 
@@ -68,7 +67,7 @@ function addNode(tx: Transaction, name: string, address: string): Results['node.
     allocatable: null,
     gpus: [],
   })
-  tx.event('node.joined', { kind: 'node', id: node }, message('node.joined', { name, id: node }))
+  tx.record('node.joined', { kind: 'node', id: node }, { name, id: node })
   return { member, node }
 }
 
@@ -102,11 +101,7 @@ export function reportNode(
   })
   if (!row.inventory) {
     const { cpu, memory } = allocatable
-    tx.event(
-      'node.ready',
-      { kind: 'node', id: node },
-      message('node.ready', { name: row.name, cpu, memory, gpu: owned.length }),
-    )
+    tx.record('node.ready', { kind: 'node', id: node }, { name: row.name, cpu, memory, gpu: owned.length })
   }
   recordDeviceEvents(tx, row, inventory, refused)
 }

@@ -1,7 +1,6 @@
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { type NotificationEvent, notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import { resourceKey, resourceOf, resourceRefs } from '../references.ts'
 import type { NotificationStatus } from '../rows/notifications.ts'
@@ -80,6 +79,5 @@ export function setSettings(
   checkKey(tx, sealed)
   tx.put('notificationSettings', theCluster, { settings, sealed })
   const { id } = tx.getOrThrow('cluster', theCluster, 'cluster')
-  const code = 'cluster.notifications_set'
-  tx.event(code, { kind: 'cluster', id }, message(code, { who: tx.who }))
+  tx.record('cluster.notifications_set', { kind: 'cluster', id }, { who: tx.who })
 }

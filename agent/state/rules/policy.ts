@@ -35,11 +35,7 @@ export function set(tx: Transaction, { policy }: Extract<PolicyCommand, { type: 
     ...(host_network.length ? [message('policy.host_network')] : []),
     ...(root.length ? ['root'] : []),
   ]
-  tx.event(
-    'policy.changed',
-    { kind: 'cluster', id: key },
-    message('policy.changed', { who: tx.who, allowed: named.slice(0, 20) }),
-  )
+  tx.record('policy.changed', { kind: 'cluster', id: key }, { who: tx.who, allowed: named.slice(0, 20) })
 }
 
 type Readable = Pick<State, 'policy' | 'teams' | 'cluster' | 'users'>

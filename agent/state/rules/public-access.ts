@@ -1,4 +1,3 @@
-import { message } from '../../../contract/messages/cluster.ts'
 import { publicAccessOf } from '../public-access.ts'
 import type { PublicAccessFields } from '../rows/public-access.ts'
 import { theCluster } from '../state.ts'
@@ -12,6 +11,5 @@ export function updatePublicAccess(
   checkKey(tx, change.sealed ?? null)
   tx.put('publicAccess', theCluster, { ...publicAccessOf(tx.state), ...change })
   const { id } = tx.getOrThrow('cluster', theCluster, 'cluster')
-  const code = 'cluster.public_access_set'
-  tx.event(code, { kind: 'cluster', id }, message(code, { who: tx.who }))
+  tx.record('cluster.public_access_set', { kind: 'cluster', id }, { who: tx.who })
 }

@@ -94,21 +94,13 @@ export function putQuota(tx: Transaction, { subject, change, if_version }: Comma
       throw refusal(`/limits/${rate}`, invalid('rateSubject'))
   tx.put('quotas', subject, { limits, guaranteed_gpu, weight })
   const values = Object.entries({ ...limits, guaranteed_gpu, weight }).filter(([, value]) => value !== null)
-  tx.event(
-    'quota.set',
-    { kind: 'quota', id: subject },
-    message('quota.set', { who: tx.who, subject, values }),
-  )
+  tx.record('quota.set', { kind: 'quota', id: subject }, { who: tx.who, subject, values })
 }
 
 export function deleteQuota(tx: Transaction, { subject }: CommandOf<'quota.delete'>): void {
   tx.getOrThrow('quotas', subject, 'quota of')
   tx.delete('quotas', subject)
-  tx.event(
-    'quota.deleted',
-    { kind: 'quota', id: subject },
-    message('quota.deleted', { who: tx.who, subject }),
-  )
+  tx.record('quota.deleted', { kind: 'quota', id: subject }, { who: tx.who, subject })
 }
 
 export function putPrices(tx: Transaction, { change }: CommandOf<'prices.put'>): void {
@@ -116,10 +108,10 @@ export function putPrices(tx: Transaction, { change }: CommandOf<'prices.put'>):
   tx.put('prices', thePrices, next)
   const { currency, gpu, gpu_models, cpu, memory_gib } = next
   const gpus = [['GPU', gpu], ...Object.entries(gpu_models)]
-  tx.event(
+  tx.record(
     'prices.set',
     { kind: 'cluster', id: 'prices' },
-    message('prices.set', { who: tx.who, currency, gpus, cpu, memory: memory_gib }),
+    { who: tx.who, currency, gpus, cpu, memory: memory_gib },
   )
 }
 

@@ -1,5 +1,4 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import type { Transaction } from '../transaction.ts'
 
@@ -14,5 +13,5 @@ export function serverReport(
   if ((task.server?.ready ?? false) === ready) return
   tx.put('tasks', id, { ...task, server: { port, ready, since: task.server?.since ?? tx.at } })
   const code = ready ? 'task.ready' : 'task.unready'
-  tx.event(code, { kind: 'task', id }, message(code, { id, port }))
+  tx.record(code, { kind: 'task', id }, { id, port })
 }

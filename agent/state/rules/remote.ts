@@ -65,7 +65,7 @@ export function adopt(tx: Transaction, { workload, from, node }: CommandOf<'task
   for (const task of tasks) {
     const { id } = task
     tx.put('tasks', id, { ...task, node, boot_id: null })
-    tx.event('task.adopted', { kind: 'task', id }, message('task.adopted', { id, node: name }))
+    tx.record('task.adopted', { kind: 'task', id }, { id, node: name })
   }
   noticeDrained(tx, from)
 }

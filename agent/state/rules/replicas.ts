@@ -118,8 +118,11 @@ export function yieldTo(
     for (const one of all)
       if (one.state === 'pending' && one.revision === row.status.stable)
         requestStop(tx, one.workload, scaledDown)
-    const text = message('endpoint.yielded', { name: row.id, waiter: publicName(waiter) })
-    tx.event('endpoint.yielded', { kind: 'endpoint', id: row.id }, text)
+    tx.record(
+      'endpoint.yielded',
+      { kind: 'endpoint', id: row.id },
+      { name: row.id, waiter: publicName(waiter) },
+    )
   }
   const until = new Date(Date.parse(tx.at) + longest * 1000 + preemptionBounds.nominatedMs).toISOString()
   const row = tx.getOrThrow('workloads', id, 'workload')

@@ -30,18 +30,10 @@ export function create(
   for (const node of nodes) checkNode(tx, tx.getOrThrow('nodes', node, 'node'), row, over_running)
   tx.put('reservations', id, row)
   const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node)
-  tx.event(
+  tx.record(
     'reservation.created',
     { kind: 'reservation', id },
-    message('reservation.created', {
-      who: tx.who,
-      name,
-      gpus: row.gpus,
-      nodes: names,
-      holders,
-      from: starts_at,
-      to: ends_at,
-    }),
+    { who: tx.who, name, gpus: row.gpus, nodes: names, holders, from: starts_at, to: ends_at },
   )
 }
 

@@ -1,6 +1,5 @@
 import type { Retention, RetentionChange, RetentionKind } from '../../../contract/cluster/retention.ts'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
-import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
 import { workloadRefs } from '../references.ts'
 import { type State, theCluster, type WorkloadRow } from '../state.ts'
@@ -21,8 +20,7 @@ export function retentionOf(state: State, change: RetentionChange = {}): Retenti
 export function setRetention(tx: Transaction, { change }: CommandOf<'retention.set'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, retention: retentionOf(tx.state, change) })
-  const code = 'cluster.retention_set'
-  tx.event(code, { kind: 'cluster', id: cluster.id }, message(code, { who: tx.who }))
+  tx.record('cluster.retention_set', { kind: 'cluster', id: cluster.id }, { who: tx.who })
 }
 
 /** Whether a workload protects its own data and that of its descendants. Kernels have their own expiry. */

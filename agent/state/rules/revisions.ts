@@ -70,8 +70,7 @@ function rollOut(tx: Transaction, row: EndpointRow, next: Revision): void {
   if (isRunning) return setStatus(tx, row, { revisions })
   // One replica starts even without requests, so that errors show at once.
   setStatus(tx, row, { revisions, target: revision, size: Math.max(size, 1) })
-  const text = message('endpoint.deployed', { name: row.id, revision })
-  tx.event('endpoint.deployed', { kind: 'endpoint', id: row.id }, text)
+  tx.record('endpoint.deployed', { kind: 'endpoint', id: row.id }, { name: row.id, revision })
 }
 
 export function follow(tx: Transaction, { id }: CommandOf<'endpoint.follow'>): void {

@@ -120,12 +120,7 @@ export function idle(tx: Transaction, command: CommandOf<'workspace.idle'>): voi
   if (seconds === 0)
     return requestStop(tx, { ...row, session }, { code: 'idle', text: message('end.session_idle') })
   tx.put('workloads', row.id, { ...row, session })
-  if (seconds)
-    tx.event(
-      'session.idle',
-      { kind: 'session', id: row.id },
-      message('session.idle', { name: row.name, seconds }),
-    )
+  if (seconds) tx.record('session.idle', { kind: 'session', id: row.id }, { name: row.name, seconds })
 }
 
 /** An attempt that was given up as lost must not overwrite what its replacement has saved. */

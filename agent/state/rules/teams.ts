@@ -72,12 +72,12 @@ export function setMember(tx: Transaction, { team, user, role }: CommandOf<'team
   if (Object.keys(others).length >= mostMembers)
     throw new ProblemError('conflict', `A team can have at most ${mostMembers} members.`)
   tx.put('teams', team, { ...row, members: { ...others, [user]: role } })
-  tx.event('team.member_set', subject(team), message('team.member_set', { who: tx.who, user, team, role }))
+  tx.record('team.member_set', subject(team), { who: tx.who, user, team, role })
 }
 
 function left(tx: Transaction, row: TeamRow, members: TeamRow['members'], user: string): void {
   tx.put('teams', row.name, { ...row, members })
-  tx.event('team.member_removed', subject(row.name), message('team.member_removed', { user, team: row.name }))
+  tx.record('team.member_removed', subject(row.name), { user, team: row.name })
 }
 
 /** Removes a user from all teams. */

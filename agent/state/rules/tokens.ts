@@ -26,7 +26,7 @@ export function create(tx: Transaction, command: CommandOf<'token.create'>): voi
   for (const [key] of oldest.slice(0, Math.max(0, same.length + 1 - maxLogins))) tx.delete('tokens', key)
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   tx.put('users', user.name, { ...user, last_login: tx.at })
-  tx.event('user.signed_in', { kind: 'user', id: user.name }, message('user.signed_in', { name: user.name }))
+  tx.record('user.signed_in', { kind: 'user', id: user.name }, { name: user.name })
 }
 
 function createApi(
@@ -45,11 +45,7 @@ function createApi(
     )
   tx.put('tokens', sha256, { ...token, created_at: tx.at })
   const { name = '', user, expires_at } = token
-  tx.event(
-    'token.created',
-    { kind: 'token', id: tokenId(sha256, token) },
-    message('token.created', { user, name, until: expires_at }),
-  )
+  tx.record('token.created', { kind: 'token', id: tokenId(sha256, token) }, { user, name, until: expires_at })
 }
 
 const kindOf = ({ kind, only }: Pick<TokenRow, 'kind' | 'only'>) => only ?? kind ?? 'login'

@@ -39,8 +39,7 @@ export function importRelease(
   const first = before ?? { imported_at: tx.at, imported_by: tx.who }
   const { imported_at, imported_by } = first
   tx.put('releases', id, { manifest, signature, holders: all, imported_at, imported_by })
-  if (!before)
-    tx.event('release.imported', cluster, message('release.imported', { who: tx.who, version: id }))
+  if (!before) tx.record('release.imported', cluster, { who: tx.who, version: id })
 }
 
 export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>): void {
@@ -70,7 +69,7 @@ export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>):
     started_by: tx.who,
     done: done.map(({ id }) => id),
   })
-  tx.event('upgrade.started', cluster, message('upgrade.started', { who: tx.who, version }))
+  tx.record('upgrade.started', cluster, { who: tx.who, version })
 }
 
 /** Refused as a whole before anything happens: half an upgrade helps nobody. */
@@ -123,11 +122,7 @@ export function turn(tx: Transaction, { node: id }: CommandOf<'upgrade.turn'>): 
   const from = { ...row.from, [id]: row.from[id] ?? node.inventory?.agent_version ?? '' }
   tx.put('upgrade', key, { ...row, turn: id, from })
   const to = wantedOf({ ...row, from }, id) ?? row.version
-  tx.event(
-    'upgrade.node_started',
-    { kind: 'node', id },
-    message('upgrade.node_started', { name: node.name, version: to }),
-  )
+  tx.record('upgrade.node_started', { kind: 'node', id }, { name: node.name, version: to })
 }
 
 export function done(tx: Transaction, { node: id, version }: CommandOf<'upgrade.done'>): void {
@@ -136,11 +131,7 @@ export function done(tx: Transaction, { node: id, version }: CommandOf<'upgrade.
   // Told twice, or of an upgrade that is over.
   if (!row || row.turn !== id || wantedOf(row, id) !== version) return
   tx.put('upgrade', key, { ...row, turn: null, done: [...row.done, id] })
-  tx.event(
-    'upgrade.node_done',
-    { kind: 'node', id },
-    message('upgrade.node_done', { name: node.name, version }),
-  )
+  tx.record('upgrade.node_done', { kind: 'node', id }, { name: node.name, version })
 }
 
 export function failed(
@@ -152,19 +143,19 @@ export function failed(
   const name = tx.get('nodes', id)?.name ?? id
   const why = message('upgrade.failure', { name, version, cause })
   tx.put('upgrade', key, { ...row, state: 'failed', turn: null, message: why })
-  tx.event('upgrade.node_failed', { kind: 'node', id }, message('upgrade.node_failed', { cause: why }))
+  tx.record('upgrade.node_failed', { kind: 'node', id }, { cause: why })
 }
 
 export function pause(tx: Transaction): void {
   tx.put('upgrade', key, { ...running(tx), state: 'paused' })
-  tx.event('upgrade.paused', cluster, message('upgrade.paused', { who: tx.who }))
+  tx.record('upgrade.paused', cluster, { who: tx.who })
 }
 
 export function resume(tx: Transaction): void {
   const row = tx.get('upgrade', key)
   if (row?.state !== 'paused') throw new ProblemError('conflict', 'No upgrade is paused.')
   tx.put('upgrade', key, { ...row, state: 'running' })
-  tx.event('upgrade.resumed', cluster, message('upgrade.resumed', { who: tx.who, version: row.version }))
+  tx.record('upgrade.resumed', cluster, { who: tx.who, version: row.version })
 }
 
 /** Returns why a rollback is impossible, or undefined if it is possible. */
@@ -183,11 +174,7 @@ export function rollback(tx: Transaction): void {
   // Who is in the midst of it is asked again, since nobody knows yet what it runs.
   const next = { ...row, direction: 'back', state: 'running', turn: null, message: null, done: [] } as const
   tx.put('upgrade', key, next)
-  tx.event(
-    'upgrade.rolling_back',
-    cluster,
-    message('upgrade.rolling_back', { who: tx.who, version: row.version }),
-  )
+  tx.record('upgrade.rolling_back', cluster, { who: tx.who, version: row.version })
 }
 
 export function finish(tx: Transaction): void {
@@ -198,9 +185,9 @@ export function finish(tx: Transaction): void {
   const release = tx.get('releases', row.version)
   const level = back || !release ? row.level : Math.max(row.level, manifestOf(release).state_level)
   tx.put('upgrade', key, { ...row, state: 'done', level })
-  if (back) tx.event('upgrade.rolled_back', cluster, message('upgrade.rolled_back', { version: row.version }))
-  else tx.event('upgrade.finished', cluster, message('upgrade.finished', { version: row.version }))
-  if (level > row.level) tx.event('upgrade.level_raised', cluster, message('upgrade.level_raised', { level }))
+  if (back) tx.record('upgrade.rolled_back', cluster, { version: row.version })
+  else tx.record('upgrade.finished', cluster, { version: row.version })
+  if (level > row.level) tx.record('upgrade.level_raised', cluster, { level })
 }
 
 function running(tx: Transaction): UpgradeRow {

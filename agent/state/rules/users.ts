@@ -15,11 +15,7 @@ export type NewUser = Omit<CommandOf<'user.create'>, 'type'>
 
 export function create(tx: Transaction, { type: _, ...user }: CommandOf<'user.create'>): void {
   addUser(tx, user)
-  tx.event(
-    'user.created',
-    subject(user.name),
-    message('user.created', { who: tx.who, name: user.name, role: user.role }),
-  )
+  tx.record('user.created', subject(user.name), { who: tx.who, name: user.name, role: user.role })
 }
 
 /** Adds a user after checking the name and UID. The caller records the event. */
@@ -52,10 +48,9 @@ export function edit(tx: Transaction, { name, change, if_version }: CommandOf<'u
 }
 
 function recordDisabled(tx: Transaction, { name, disabled }: UserRow): void {
-  if (!disabled)
-    return tx.event('user.enabled', subject(name), message('user.enabled', { who: tx.who, name }))
+  if (!disabled) return tx.record('user.enabled', subject(name), { who: tx.who, name })
   endTokens(tx, name)
-  tx.event('user.disabled', subject(name), message('user.disabled', { who: tx.who, name }))
+  tx.record('user.disabled', subject(name), { who: tx.who, name })
 }
 
 export function setPassword(
@@ -70,7 +65,7 @@ export function setPassword(
   tx.put('users', name, { ...before, password_hash, must_change })
   endTokens(tx, name, ([key, token]) => key !== keep && token.kind !== 'api' && token.only === undefined)
   const code = must_change ? 'user.password_reset' : 'user.password_changed'
-  tx.event(code, subject(name), message(code, { who: tx.who, name }))
+  tx.record(code, subject(name), { who: tx.who, name })
 }
 
 /** Deletes a user. Their workloads remain under their name, which is never reused. */

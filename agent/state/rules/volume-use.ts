@@ -80,15 +80,11 @@ function moved(tx: Transaction, row: VolumeRow, node: string): Partial<VolumeSta
   if (!before) return next
   const names = { name: row.id, from: before.name, to: tx.get('nodes', node)?.name ?? node }
   if (!needsNode(status)) {
-    tx.event('volume.moved', subjectOf(row), message('volume.moved', names))
+    tx.record('volume.moved', subjectOf(row), names)
     return next
   }
   const base = survivingTree(status) ?? null
-  tx.event(
-    'volume.failed_over',
-    subjectOf(row),
-    message('volume.failed_over', { ...names, at: base?.as_of ?? null }),
-  )
+  tx.record('volume.failed_over', subjectOf(row), { ...names, at: base?.as_of ?? null })
   const { generation } = status
   const conflict = { generation, node: before.id, node_name: before.name, created_at: tx.at, base }
   const conflicts = [...status.conflicts, { ...conflict, tree: null, warning: null }]
@@ -174,11 +170,7 @@ export function replaceVolumeNodes(
     const isTreeLost = status.tree !== null && newest === null
     if (!node && (isTreeLost || isDirty(status))) {
       const names = { name: row.id, node: gone.join(', ') }
-      tx.event(
-        'volume.data_lost',
-        subjectOf(row),
-        message('volume.data_lost', { ...names, at: tree?.as_of ?? null }),
-      )
+      tx.record('volume.data_lost', subjectOf(row), { ...names, at: tree?.as_of ?? null })
     }
     const conflicts = status.conflicts.flatMap((one) => {
       const now = { ...one, node: idNow(one.node) ?? one.node, tree: kept(one.tree) }

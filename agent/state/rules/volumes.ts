@@ -47,11 +47,9 @@ export function sync(tx: Transaction, command: CommandOf<'volume.sync'>): void {
     warning,
   })
   if (warning && !status.warning) {
-    const text = message('volume.sync_incomplete', { name, node: node.name, cause: warning })
-    tx.event('volume.sync_incomplete', subjectOf(row), text)
+    tx.record('volume.sync_incomplete', subjectOf(row), { name, node: node.name, cause: warning })
   } else if (!tree && !warning) {
-    const text = message('volume.data_lost', { name, node: node.name, at: status.tree?.as_of ?? null })
-    tx.event('volume.data_lost', subjectOf(row), text)
+    tx.record('volume.data_lost', subjectOf(row), { name, node: node.name, at: status.tree?.as_of ?? null })
   }
   if (isDirty(status) && !status.warning) noticeDrained(tx, node.id)
 }
@@ -78,8 +76,7 @@ export function deleteConflict(
     throw new ProblemError('conflict', `Volume ${id} has no conflict copy ${generation}.`)
   recheckAccess(tx, 'volume:delete', resourceTarget(row))
   setStatus(tx, row, { conflicts: row.status.conflicts.filter((one) => one.generation !== generation) })
-  const text = message('volume.conflict_deleted', { who: tx.who, name: id, id: generation })
-  tx.event('volume.conflict_deleted', subjectOf(row), text)
+  tx.record('volume.conflict_deleted', subjectOf(row), { who: tx.who, name: id, id: generation })
 }
 
 export function fence(tx: Transaction, { node, since }: CommandOf<'volumes.fence'>): void {
