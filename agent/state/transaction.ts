@@ -147,7 +147,7 @@ export class Transaction {
 
   /** Records an event whose message has the event's code as its key. */
   record<K extends EventCode & MessageKey>(code: K, subject: Event['subject'], args: MessageArgs<K>): void {
-    this.event(code, subject, { key: code, args } as Message)
+    this.event(code, subject, { key: code, args })
   }
 
   end(): Changes {

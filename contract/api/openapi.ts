@@ -146,11 +146,7 @@ function success(route: Route, components: Json): Json {
 }
 
 function failures(route: Route): Json {
-  const byStatus = new Map<number, ProblemCode[]>()
-  for (const code of new Set([...common, ...route.problems])) {
-    const status = problems[code][0]
-    byStatus.set(status, [...(byStatus.get(status) ?? []), code])
-  }
+  const byStatus = Map.groupBy(new Set([...common, ...route.problems]), (code) => problems[code][0])
   return Object.fromEntries(
     [...byStatus].map(([status, codes]) => [
       status,

@@ -123,7 +123,7 @@ async function collect(wanted: Language | undefined) {
   if (existsSync('/etc/ld.so.cache')) await image.add('/etc/ld.so.cache')
 
   for (const command of commands) {
-    const file = await findCommand(command)
+    const file = findCommand(command)
     if (file) await image.add(file)
   }
   const language = wanted !== 'node' && (await addPython(image)) ? 'python' : 'node'
@@ -227,13 +227,8 @@ async function addLibraries(image: Collection) {
   }
 }
 
-async function findCommand(name: string) {
-  for (const folder of ['/usr/bin', '/bin', '/usr/sbin', '/sbin']) {
-    const file = path.join(folder, name)
-    if (existsSync(file)) return file
-  }
-  return undefined
-}
+const findCommand = (name: string) =>
+  ['/usr/bin', '/bin', '/usr/sbin', '/sbin'].map((directory) => path.join(directory, name)).find(existsSync)
 
 /** Packs the entries in a fixed order and without dates, so that the same files make the same image. */
 async function writeLayer(entries: Map<string, Entry>, file: string) {
