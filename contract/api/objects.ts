@@ -429,6 +429,11 @@ export const MetricBatch = z
       .optional()
       .describe('Task that the points belong to. Default: the calling task, or else the first task.'),
     points: z.array(MetricPoint).min(1).max(1000),
+    params: z
+      .record(line(250).min(1, 'expected a key'), z.string().max(6000))
+      .refine((all) => Object.keys(all).length <= 100, 'expected at most 100 entries')
+      .optional()
+      .describe("The run's parameters. The value of a parameter cannot be changed."),
   })
   .meta({ id: 'MetricBatch' })
 export const MetricSeries = z

@@ -1,6 +1,6 @@
 // Runs follow MLflow's data model (https://mlflow.org/docs/latest/api_reference/rest-api.html), and share its limits.
 import { z } from 'zod'
-import { MetricValue } from '../api/objects.ts'
+import { MetricBatch, MetricValue } from '../api/objects.ts'
 import { Reason } from '../api/reason.ts'
 import { Resources } from '../grammar/resources.ts'
 import { line } from '../grammar/text.ts'
@@ -76,11 +76,7 @@ export const RunData = z
       .describe(
         'A point with the same key, value, step and time is stored once, so a request can be retried.',
       ),
-    params: z
-      .record(Key, z.string().max(6000))
-      .refine(...atMost100)
-      .optional()
-      .describe('The value of a parameter cannot be changed.'),
+    params: MetricBatch.shape.params,
     tags: z
       .record(Key, z.string().max(8000).nullable())
       .refine(...atMost100)

@@ -1,16 +1,17 @@
-// Three agents on this machine as one cluster, which trains and serves a penguin classifier.
+// Three agents on this machine as one cluster, which trains, tunes and serves a penguin classifier.
 //
 //   npm run demo             runs until Ctrl-C
-//   npm run demo -- --once   trains and calls the model, stops everything, prints one JSON line
+//   npm run demo -- --once   does the same, then stops everything and prints one line of JSON
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { lockFolder } from '../../agent/store/data-directory/lock.ts'
 import { problems, ProblemError } from '../../contract/index.ts'
-import { serveModel } from './endpoint.ts'
+import { callModel } from './endpoint.ts'
 import { findEngine, removeContainersOf } from './engine.ts'
 import { demoSpec, follow, outcomeOf } from './experiment.ts'
 import { type Fleet, startFleet } from './fleet.ts'
+import { runPipeline } from './pipeline.ts'
 import { claim, type Running } from './running.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -35,9 +36,9 @@ async function main(args: readonly string[]): Promise<number> {
   }
 }
 
-function alreadyRunning({ address, user, password, pid }: Running): number {
+function alreadyRunning({ pid, ...login }: Running): number {
   say(`The demo is already running (PID ${pid}).`)
-  if (address) say(`  Console   ${address}\n  Login     ${user} / ${password}`)
+  if (login.address) say(loginOf(login))
   say(`Stop it with Ctrl-C in its terminal, or run: kill ${pid}`)
   return 1
 }
@@ -58,37 +59,42 @@ async function run(once: boolean, tell: (running: Omit<Running, 'pid'>) => Promi
         ? `Docker Engine ${engine.version} found.`
         : 'Tasks will run as plain processes, without isolation.',
     )
+    say('\n[1/4] Starting a cluster')
     fleet = await startFleet({ data, engine, signal: stop.signal, say })
     await tell({ address: fleet.address, user: fleet.user, password: fleet.password })
     const spec = await demoSpec(fleet.client, engine)
     await writeFile(fleet.demoFile, JSON.stringify({ spec }))
-    say(`\n  Console   ${fleet.address}\n  Login     ${fleet.user} / ${fleet.password}\n`)
-    const experiment = await fleet.client.call('experiments.create', { body: spec })
-    say(`Submitted experiment ${experiment.id}. Log output:\n`)
-    await follow(fleet.client, experiment.id, stop.signal, (line) => say(`  ${line}`))
+    say(loginOf(fleet))
+    const { client } = fleet
+
+    say('\n[2/4] Training a baseline that classifies penguins')
+    const body = { ...spec, name: 'baseline', project: 'penguins' }
+    const { id } = await client.call('experiments.create', { body })
+    await follow(client, id, stop.signal, (line) => isSkippedEpoch(line) || say(`  ${line}`))
     stop.signal.throwIfAborted()
-    const outcome = await outcomeOf(fleet.client, experiment.id, performance.now() - started)
-    say(`\n${outcome.state} on ${outcome.node} after ${outcome.seconds} s, accuracy ${outcome.accuracy}.`)
-    const good = outcome.state === 'Succeeded'
-    const served = good ? await serveModel(fleet.client, engine, experiment.id, stop.signal) : undefined
-    if (served)
-      say(
-        `The model is served as endpoint penguins. Its first predictions: ${served.predictions.join(', ')}.`,
-      )
-    if (served && !once) say(`\nTo call it:\n\n  ${served.curl}`)
-    if (!once && !stop.signal.aborted) {
-      say(
-        `\nThe cluster is running. Press Ctrl-C to stop it. Try these commands in another terminal:\n\n${fleet.cliHints}\n`,
-      )
+    const baseline = await outcomeOf(client, id, performance.now() - started)
+    if (baseline.state !== 'Succeeded') {
+      say(`The experiment did not succeed (${baseline.state}): ${baseline.reason ?? 'no reason given'}`)
+      if (once) console.log(JSON.stringify(baseline))
+      return 1
+    }
+
+    say('\n[3/4] Running a pipeline: sweep the parameters, register the best model, deploy it')
+    const tuned = await runPipeline(client, engine, stop.signal, (line) => say(`  ${line}`))
+
+    say('\n[4/4] Calling the endpoint with an Adelie and a Gentoo penguin')
+    const { curl, predictions } = await callModel(client, stop.signal)
+    say(`  Predictions: ${predictions.join(', ')}`)
+    if (once) say('\nTo explore these results in the console, run `npm run demo` without --once.')
+    else {
+      say(nextSteps(fleet, tuned, curl))
       await stop.promise
     }
-    say('Stopping…')
+    say('Stopping …')
     await fleet.stop()
     fleet = undefined
-    if (once) process.stdout.write(`${JSON.stringify({ ...outcome, predictions: served?.predictions })}\n`)
-    if (!good)
-      say(`The experiment did not succeed (${outcome.state}): ${outcome.reason ?? 'no reason given'}`)
-    return good ? 0 : 1
+    if (once) console.log(JSON.stringify({ ...baseline, ...tuned, predictions }))
+    return 0
   } catch (error) {
     if (!stop.signal.aborted) throw error
     say('\nStopped before the demo finished.')
@@ -98,6 +104,29 @@ async function run(once: boolean, tell: (running: Omit<Running, 'pid'>) => Promi
     stop.end()
   }
 }
+
+/** The terminal shows only every tenth epoch. */
+const isSkippedEpoch = (line: string) => /^epoch +\d*[1-9]\//.test(line)
+
+const loginOf = ({ address, user, password }: Omit<Running, 'pid'>) =>
+  `  Console   ${address}\n  Login     ${user} / ${password}`
+
+const nextSteps = (fleet: Fleet, ids: { pipeline: string; sweep: string }, curl: string) => `
+Try these commands in another terminal:
+
+  ${curl}
+  npm run submarine -- login ${fleet.address}
+  npm run submarine -- runs list --project penguins
+
+The cluster is running. Press Ctrl-C to stop it. See the results in the console:
+
+${loginOf(fleet)}
+  Runs      ${fleet.address}/projects?project=admin/penguins
+  Sweep     ${fleet.address}/experiments/${ids.sweep}
+  Pipeline  ${fleet.address}/experiments/${ids.pipeline}
+  Model     ${fleet.address}/models?model=admin/penguins&tab=lineage
+  Endpoint  ${fleet.address}/endpoints?endpoint=admin/penguins
+`
 
 /** An agent may have outlived its demo, or been started again by hand: its data is not thrown away under it. */
 async function refuseIfInUse(data: string): Promise<void> {

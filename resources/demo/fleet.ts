@@ -22,7 +22,6 @@ export interface Fleet {
   readonly password: string
   readonly client: Client
   readonly demoFile: string
-  readonly cliHints: string
   /** Stops the endpoints and experiments, then the agents; resolves when they are gone. */
   stop(): Promise<void>
 }
@@ -99,7 +98,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
     }
     await allReady(client, signal)
     for (const at of agents.keys()) restartOnExit(at)
-    say(`Started a cluster of three nodes: ${names.join(', ')}.`)
+    say(`  Nodes     ${names.join(', ')}`)
     const address = `http://localhost:${first.http}`
     return {
       address,
@@ -107,12 +106,6 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
       password,
       client,
       demoFile,
-      cliHints: [
-        `  npm run submarine -- login ${address}`,
-        '  npm run submarine -- node list',
-        '  npm run submarine -- experiment list',
-        '  npm run submarine -- endpoint get penguins',
-      ].join('\n'),
       stop: async () => {
         stopping = true
         await revive().catch(() => undefined)

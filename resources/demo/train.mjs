@@ -133,14 +133,13 @@ class Network {
   }
 }
 
-/** Sends metrics to the cluster. A failure never stops the training; unsent points are retried later. */
+/** Sends parameters and metrics to the cluster. A failure never stops the training; unsent points are retried later. */
 class Reporter {
-  constructor({
-    SUBMARINE_API: api,
-    SUBMARINE_EXPERIMENT_ID: experiment,
-    SUBMARINE_TOKEN: token,
-    SUBMARINE_CA: ca,
-  }) {
+  constructor(
+    { SUBMARINE_API: api, SUBMARINE_EXPERIMENT_ID: experiment, SUBMARINE_TOKEN: token, SUBMARINE_CA: ca },
+    params,
+  ) {
+    this.params = params
     this.url =
       api && experiment ? `${api.replace(/\/$/, '')}/api/v2/experiments/${experiment}/metrics` : undefined
     this.headers = { 'Content-Type': 'application/json', ...(token && { Authorization: `Bearer ${token}` }) }
@@ -159,7 +158,8 @@ class Reporter {
   async send() {
     if (!this.url || this.waiting.length === 0) return
     try {
-      await this.post(JSON.stringify({ points: this.waiting }))
+      await this.post(JSON.stringify({ points: this.waiting, params: this.params }))
+      this.params = undefined
       this.waiting = []
     } catch (error) {
       this.nextTry = performance.now() + 2000
@@ -193,7 +193,7 @@ const scale = scaleOf(penguins.training)
 const training = scaled(penguins.training, scale)
 const unseen = scaled(penguins.unseen, scale)
 const network = new Network(features.length, hiddenSize, species.length, draw)
-const reporter = new Reporter(process.env)
+const reporter = new Reporter(process.env, { learning_rate: `${options.rate}`, epochs: `${options.epochs}` })
 const task = process.env.SUBMARINE_TASK ?? '0'
 console.log(`task ${task}: ${training.length} training samples, ${unseen.length} test samples`)
 

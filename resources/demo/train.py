@@ -108,9 +108,10 @@ class Network:
 
 
 class Reporter:
-    """Sends metrics to the cluster. A failure never stops the training; unsent points are retried later."""
+    """Sends parameters and metrics to the cluster. A failure never stops the training; unsent points are retried later."""
 
-    def __init__(self):
+    def __init__(self, **params):
+        self.unsent = {"params": {name: str(value) for name, value in params.items()}}
         api, experiment = os.environ.get("SUBMARINE_API"), os.environ.get("SUBMARINE_EXPERIMENT_ID")
         self.url = f"{api.rstrip('/')}/api/v2/experiments/{experiment}/metrics" if api and experiment else None
         self.headers = {"Content-Type": "application/json"}
@@ -129,14 +130,14 @@ class Reporter:
     def send(self):
         if self.url is None or not self.waiting:
             return
-        body = json.dumps({"points": self.waiting}).encode()
+        body = json.dumps({"points": self.waiting, **self.unsent}).encode()
         try:
             # Connect directly, without a proxy, and trust the cluster's CA.
             context = ssl.create_default_context(cafile=os.environ.get("SUBMARINE_CA") or None)
             handlers = urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
             request = urllib.request.Request(self.url, data=body, headers=self.headers, method="POST")
             urllib.request.build_opener(*handlers).open(request, timeout=3).close()
-            self.waiting = []
+            self.waiting, self.unsent = [], {}
         except (OSError, ValueError, HTTPException) as error:
             self.next_try = time.monotonic() + 2
             if not self.complained:
@@ -151,7 +152,7 @@ def main():
     mean, deviation = scale_of(training)
     training, unseen = scaled(training, mean, deviation), scaled(unseen, mean, deviation)
     network = Network(len(FEATURES), HIDDEN, len(species), draw)
-    reporter = Reporter()
+    reporter = Reporter(learning_rate=options.learning_rate, epochs=options.epochs)
     task = os.environ.get("SUBMARINE_TASK", "0")
     print(f"task {task}: {len(training)} training samples, {len(unseen)} test samples", flush=True)
 

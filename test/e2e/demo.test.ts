@@ -1,4 +1,4 @@
-// `npm run demo` as a newcomer runs it: one command, an experiment on three agents, nothing left behind.
+// `npm run demo` as a newcomer runs it: one command, an experiment and a pipeline on three agents, nothing left behind.
 import { type ChildProcess, execSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, readdir, readFile, readlink, rm, symlink } from 'node:fs/promises'
@@ -35,11 +35,15 @@ class Demo {
   }
 
   async says(what: RegExp): Promise<string> {
-    await eventually(`the demo says ${String(what)}`, () => {
-      if (this.#child.exitCode !== null)
-        throw new Error(`it ended without saying ${String(what)}:\n${this.stderr}`)
-      return what.test(this.stderr)
-    })
+    await eventually(
+      `the demo says ${String(what)}`,
+      () => {
+        if (this.#child.exitCode !== null)
+          throw new Error(`it ended without saying ${String(what)}:\n${this.stderr}`)
+        return what.test(this.stderr)
+      },
+      150,
+    )
     return what.exec(this.stderr)?.[1] ?? ''
   }
 
@@ -101,6 +105,10 @@ const good = (runtime: string) => ({
   runtime,
   accuracy: expect.toSatisfy((accuracy: number) => accuracy > 0.9 && accuracy <= 1),
   artifacts: expect.arrayContaining(['model.json']),
+  runs: 7,
+  pipeline: expect.stringMatching(/^exp-/),
+  sweep: expect.stringMatching(/^exp-/),
+  model: { name: 'admin/penguins@1', params: { learning_rate: '0.002', epochs: '40' }, accuracy: 1 },
   predictions: ['Adelie', 'Gentoo'],
   seconds: expect.toSatisfy((seconds: number) => seconds > 0 && seconds < 180),
 })
@@ -116,11 +124,15 @@ describe('the demo', () => {
       onTestFinished(() => rm(bin, { recursive: true }))
       await symlink('/bin/false', path.join(bin, 'python3'))
       const demo = new Demo(['--once'], noEngine, `${bin}:${process.env.PATH}`)
-      await demo.says(/(Started a cluster of three nodes)/)
+      await demo.says(/(sub-1, sub-2, sub-3)/)
       expect((await leftovers()).length).toBeGreaterThanOrEqual(3)
       expect(await demo.ended(), demo.stderr).toBe(0)
       expect(outcomeOf(demo)).toEqual(good('process'))
-      expect(demo.stderr).toContain('without isolation')
+      expect(demo.stderr).toMatch(
+        /^Building the console …\nDocker Engine is not running.*\n.*without isolation/,
+      )
+      expect(demo.stderr).not.toMatch(/warn/i)
+      expect(demo.stderr.match(/Trial \d/g)).toHaveLength(6)
       expect(await leftovers()).toEqual([])
     })
 

@@ -55,8 +55,7 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
     async log(
       actor: Actor,
       ref: string,
-      { task: asked, points }: MetricBatch,
-      params?: Record<string, string>,
+      { task: asked, points, params }: MetricBatch,
     ): Promise<{ accepted: number }> {
       const row = await experimentFor(cluster, actor, 'metric:write', ref)
       const task = fenced(actor, taskToWrite(cluster, actor, row, asked))

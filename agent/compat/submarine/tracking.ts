@@ -124,12 +124,11 @@ export const trackingRoutes = {
     'metric:write',
     { ...entry, value: Scalar.transform(String).pipe(z.string().max(6000)) },
     async ({ id, workerIndex, key, value }, context) => {
-      await context.services.metrics.log(
-        context.actor,
-        id,
-        { task: writerOf(context, workerIndex), points: [] },
-        { [key]: value },
-      )
+      await context.services.metrics.log(context.actor, id, {
+        task: writerOf(context, workerIndex),
+        points: [],
+        params: { [key]: value },
+      })
       return true
     },
   ),
