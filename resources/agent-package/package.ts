@@ -75,12 +75,20 @@ export async function packageAgent(
   return { files: [...files, ...signatures, pub], packed, key }
 }
 
+/** Writes the agent for this machine into `tree`, without using the network. It has no micromamba and no release key. */
+export async function stageAgent(tree: string): Promise<void> {
+  const architecture = architectures.find(({ name }) => name === process.arch)
+  if (!architecture) throw new Error(`The agent does not run on ${process.arch}. Use x64 or arm64.`)
+  await stageCommon(tree, manifest.version)
+  await stageTree(tree, architecture)
+}
+
 /** What is the same on every architecture. */
-async function stageCommon(tree: string, version: string, releaseKey: string): Promise<void> {
+async function stageCommon(tree: string, version: string, releaseKey?: string): Promise<void> {
   const lib = path.join(tree, 'lib')
   const packages = (await bundleCode(lib, version)).union(await bundleConsole(path.join(tree, 'console')))
   await writeFile(path.join(lib, 'package.json'), `${JSON.stringify({ type: 'module', version })}\n`)
-  await writeFile(path.join(lib, 'release.pub'), releaseKey)
+  if (releaseKey) await writeFile(path.join(lib, 'release.pub'), releaseKey)
   await bundleStandaloneCli(path.join(lib, 'cli'), version)
   for (const name of ['install.sh', 'install.ps1'])
     await copyFile(path.join(root, 'resources/cli-installer', name), path.join(lib, 'cli', name))

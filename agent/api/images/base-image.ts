@@ -65,11 +65,27 @@ export async function openBaseImage(
   folder: string,
   wanted?: 'node',
 ): Promise<{ language: Language; archive: Readable }> {
-  if (process.platform !== 'linux') throw new Error('A base image can be built only on Linux.')
-  const { entries, language } = await collect(wanted)
+  const image = await collectBaseSystem()
+  const language = wanted !== 'node' && (await addPython(image)) ? 'python' : 'node'
+  if (language === 'node') await addNode(image)
+  const config = { Cmd: ['/bin/sh'], Labels: { [languageLabel]: language } }
+  return { language, archive: await packImage(image, folder, baseImageTag, config) }
+}
+
+/** The `config` object of the OCI image specification. */
+type ImageConfig = { Env?: string[] } & Record<string, unknown>
+
+/** Adds the shared libraries, and returns a `docker load` archive. `folder` must exist until the archive has been read. */
+export async function packImage(
+  image: Collection,
+  folder: string,
+  tag: string,
+  config: ImageConfig,
+): Promise<Readable> {
+  await addLibraries(image)
   const layer = path.join(folder, 'layer.tar')
-  const digest = await writeLayer(entries, layer)
-  return { language, archive: Readable.from(imageArchive({ layer, digest, language })) }
+  const digest = await writeLayer(image.entries, layer)
+  return Readable.from(imageArchive(layer, digest, tag, config))
 }
 
 /** Writes the image as a file. */
@@ -110,7 +126,9 @@ async function inspectBaseImage(docker: Docker) {
   }
 }
 
-async function collect(wanted: Language | undefined) {
+/** Collects the standard directories, a shell and the usual small commands. */
+export async function collectBaseSystem(): Promise<Collection> {
+  if (process.platform !== 'linux') throw new Error('A base image can be built only on Linux.')
   const image = new Collection()
   for (const folder of ['/bin', '/sbin', '/lib', '/lib64', '/usr/bin', '/usr/sbin', '/usr/lib'])
     await image.addFolder(folder)
@@ -126,10 +144,7 @@ async function collect(wanted: Language | undefined) {
     const file = findCommand(command)
     if (file) await image.add(file)
   }
-  const language = wanted !== 'node' && (await addPython(image)) ? 'python' : 'node'
-  if (language === 'node') await addNode(image)
-  await addLibraries(image)
-  return { entries: image.entries, language } as const
+  return image
 }
 
 /** Paths of this host gathered for the image, where they lie at the same place. */
@@ -173,7 +188,7 @@ class Collection {
 }
 
 /** The running parts of this host's Python, wherever it is installed; false where there is none. */
-async function addPython(image: Collection) {
+export async function addPython(image: Collection): Promise<boolean> {
   const script =
     'import json, sys, sysconfig; p = sysconfig.get_path; ' +
     'print(json.dumps([sys._base_executable, p("stdlib"), p("platstdlib")]))'
@@ -258,26 +273,22 @@ function parents(entries: Map<string, Entry>) {
 }
 
 /** What `docker load` reads: the layer, its configuration and a manifest. */
-async function* imageArchive({
-  layer,
-  digest,
-  language,
-}: {
-  layer: string
-  digest: string
-  language: Language
-}) {
+async function* imageArchive(
+  layer: string,
+  digest: string,
+  tag: string,
+  { Env = [], ...settings }: ImageConfig,
+) {
   const config = JSON.stringify({
     architecture: process.arch === 'x64' ? 'amd64' : process.arch,
     os: 'linux',
     config: {
-      Env: ['PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin', 'LANG=C.UTF-8'],
-      Cmd: ['/bin/sh'],
-      Labels: { [languageLabel]: language },
+      Env: ['PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin', 'LANG=C.UTF-8', ...Env],
+      ...settings,
     },
     rootfs: { type: 'layers', diff_ids: [digest] },
   })
-  const manifest = [{ Config: 'config.json', RepoTags: [baseImageTag], Layers: ['layer.tar'] }]
+  const manifest = [{ Config: 'config.json', RepoTags: [tag], Layers: ['layer.tar'] }]
   yield* packed('config.json', { type: 'Text', mode: 0o644, text: config })
   yield* packed('manifest.json', { type: 'Text', mode: 0o644, text: JSON.stringify(manifest) })
   yield* packed('layer.tar', { type: 'File', mode: 0o644, source: layer })
