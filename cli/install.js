@@ -19,9 +19,8 @@ export function firstStale(lock, installed) {
 
 /** Runs `npm ci` if it is needed, saying so. Throws where it fails. */
 export function ensureInstalled() {
-  const stale = firstStale(readJson('package-lock.json'), readJson('node_modules/.package-lock.json'))
-  if (stale === undefined) return
-  console.error(`Installing packages (npm ci), because ${stale} is missing or outdated …`)
+  if (!firstStale(readJson('package-lock.json'), readJson('node_modules/.package-lock.json'))) return
+  console.error('Installing packages (npm ci) …')
   const started = Date.now()
   // The npm that called us, if one did: there may be no other on the PATH.
   const npm = process.env.npm_execpath

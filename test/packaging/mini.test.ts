@@ -10,7 +10,7 @@ import { needs } from '../setup/needs.ts'
 
 const root = path.resolve(import.meta.dirname, '../..')
 const password = 'a password for the test'
-const inside = 'docker exec -i mini submarine'
+const inside = 'docker exec -i -e SUBMARINE_PATIENCE_SECONDS=170 mini submarine'
 const installed = '~/.local/bin/submarine'
 const patience = { timeout: 90_000, interval: 500 }
 
