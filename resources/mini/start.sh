@@ -25,7 +25,8 @@ start_engine() {
     for name in $(</sys/fs/cgroup/cgroup.controllers); do echo "+$name" >/sys/fs/cgroup/cgroup.subtree_control; done
   fi
   mount --make-rshared /
-  dockerd --data-root /data/docker --group root >/run/dockerd.log 2>&1 &
+  # The volume retains the engine's subnets. Docker's default ones could collide with the next container's network.
+  dockerd --data-root /data/docker --group root --default-address-pool base=10.231.0.0/16,size=24 >/run/dockerd.log 2>&1 &
   engine=$!
   until grep -qs 'API listen on' /run/dockerd.log; do
     kill -0 "$engine" 2>/dev/null || engine_failed
