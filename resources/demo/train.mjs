@@ -173,13 +173,13 @@ class Reporter {
   post(body) {
     return new Promise((resolve, reject) => {
       const ca = this.ca && readFileSync(this.ca)
-      const options = { method: 'POST', headers: this.headers, ca, timeout: 3000 }
+      const options = { method: 'POST', headers: this.headers, ca, timeout: 15_000 }
       const request = (this.url.startsWith('https:') ? https : http).request(this.url, options, (reply) => {
         reply.resume()
         if (reply.statusCode < 300) resolve()
         else reject(new Error(`HTTP ${reply.statusCode}`))
       })
-      request.on('timeout', () => request.destroy(new Error('timed out after 3 s')))
+      request.on('timeout', () => request.destroy(new Error('timed out after 15 s')))
       request.on('error', reject)
       request.end(body)
     })

@@ -136,7 +136,7 @@ class Reporter:
             context = ssl.create_default_context(cafile=os.environ.get("SUBMARINE_CA") or None)
             handlers = urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
             request = urllib.request.Request(self.url, data=body, headers=self.headers, method="POST")
-            urllib.request.build_opener(*handlers).open(request, timeout=3).close()
+            urllib.request.build_opener(*handlers).open(request, timeout=15).close()
             self.waiting, self.unsent = [], {}
         except (OSError, ValueError, HTTPException) as error:
             self.next_try = time.monotonic() + 2
