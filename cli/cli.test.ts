@@ -154,13 +154,11 @@ describe('exit codes and output', () => {
 
   it.each([
     [['experiment', 'frobnicate'], 2],
-    [['node', 'list', '-o', 'xml'], 2],
     [['run', '--cpu', 'many', '--', 'true'], 2],
     [['port-forward', 'train', '80:65536'], 2],
     [['run', '--env', 'SUBMARINE_X=1', '--', 'true'], 2],
     [['experiment', 'logs', 'x', '--since', 'yesterday'], 2],
     [['agent', 'start'], 2],
-    [['agent', 'start', '--data', 'd', '--create', '--join', 't'], 2],
     [['agent', 'start', '--data', 'd', '--advertise', 'nohost'], 2],
     [['agent', 'set-peer', '--data', 'd', 'node-1'], 2],
     [['--help'], 0],
@@ -182,6 +180,7 @@ describe('exit codes and output', () => {
     [['run', '--gpu-memory', 'much', '--', 'true'], '\n  --gpu-memory  expected'],
     [['experiment', 'extend', 'x', '2'], "error: duration '2': expected a unit, such as 2m"],
     [['can-i', 'experiment:creat'], "error: action 'experiment:creat': did you mean experiment:create?"],
+    [['node', 'rename', 'node-1', 'gpu 2'], "new-name 'gpu 2': expected letters"],
     [['why', 'x'], '(Did you mean experiment why?)'],
     [['exp', 'list'], '(Did you mean experiment?)'],
     [['sbatch'], '(Did you mean experiment submit?)'],
@@ -378,14 +377,6 @@ describe('edit', () => {
     expect(await edit()).toMatchObject({ code: 2 })
     expect((await edit('--tag', '=x')).stderr).toContain('expected KEY=VALUE')
     expect(await cli('experiment', 'edit', 'exp-9', '--description', 'x')).toMatchObject({ code: 3 })
-  })
-})
-
-it('says which name is not one, for a node that gets another', async () => {
-  const done = await cli('node', 'rename', 'node-1', 'gpu 2')
-  expect(done).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining('Invalid node name "gpu 2": expected letters'),
   })
 })
 

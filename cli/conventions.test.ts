@@ -43,6 +43,7 @@ it.each([
   ['logs', '--follow --tail'],
   ['share', '--with --without --level --visibility'],
   ['run sweep serve sql', '--name --cpu --memory --cluster --queue --team --project --wait --detach'],
+  ['rerun', '--cluster --queue --team --project --wait --detach'],
   ['run sweep serve', '--gpu --gpu-model --image --environment --env --secret --mount'],
 ])('%s: has %s', (verbs, flags) => {
   for (const flag of flags.split(' '))

@@ -1,4 +1,4 @@
-import { ProblemError, type ProblemCode, problems } from '../contract/api/problem.ts'
+import { ProblemError, type ProblemCode, problems, failedWith } from '../contract/api/problem.ts'
 import { HostError, type HostErrorCode } from '../onboarding/host-error.ts'
 import { fieldLine, fieldName } from './field.ts'
 
@@ -32,6 +32,11 @@ export class SpecError extends Error {
     this.lines = lines
     this.hint = hint
   }
+}
+
+/** For `.catch()`: turns a `not_found` error into undefined. */
+export function ifMissing(error: unknown): undefined {
+  if (!failedWith(error, 'not_found')) throw error
 }
 
 export const exitCode = {
@@ -101,15 +106,15 @@ const isRedundant = (error: unknown, fault: string): boolean =>
 function withListHint(
   message: string,
   hint: string | undefined,
-  lister: string | undefined,
+  listCommand: string | undefined,
 ): string | undefined {
-  if (!lister || hint !== problems.not_found[2]) return hint
+  if (!listCommand || hint !== problems.not_found[2]) return hint
   const [, kind] = /^(user|team|node|queue|secret|experiment) .*not found/.exec(message.toLowerCase()) ?? []
-  return `See \`${kind ? `submarine ${kind} list` : lister}\`.`
+  return `See \`${kind ? `submarine ${kind} list` : listCommand}\`.`
 }
 
 /** Formats an error for stderr: the message, any field errors, and a hint. */
-export function describeFailure(error: unknown, nameOf = fieldName, lister?: string): string {
+export function describeFailure(error: unknown, nameOf = fieldName, listCommand?: string): string {
   if (error instanceof Exit) return error.message ? `${error.message}\n` : ''
   const message = error instanceof Error ? error.message : String(error)
   const faults = error instanceof ProblemError ? (error.errors ?? []) : []
@@ -127,7 +132,7 @@ export function describeFailure(error: unknown, nameOf = fieldName, lister?: str
       ? error.hint
       : undefined
   // The API names a query parameter; not every verb has the option that stands for it.
-  const hint = given?.includes('consistency=local') ? noLeaderHint : withListHint(message, given, lister)
+  const hint = given?.includes('consistency=local') ? noLeaderHint : withListHint(message, given, listCommand)
   if (hint) lines.push(`hint: ${hint}`)
   if (error instanceof HostError && error.command) lines.push(`run:  ${error.command}`)
   return lines.join('\n') + '\n'

@@ -45,7 +45,7 @@ export function optionForField(command: Command, pointer: string): string {
 export const fieldLine = ({ pointer, message }: FieldError, nameOf = fieldName): string =>
   `${nameOf(pointer)}  ${message}`
 
-const keysOf = (pointer: string): string[] =>
+export const keysOf = (pointer: string): string[] =>
   pointer
     .split('/')
     .slice(1)

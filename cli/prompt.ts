@@ -68,7 +68,14 @@ export const askText = async (terminal: Terminal, question: string): Promise<str
 export const askPassword = (terminal: Terminal, question: string): Promise<string> =>
   ask(terminal, question, true)
 
-/** Questions go to stderr: stdout belongs to data. What is typed in secret is not echoed. */
+/** Reads a password from stdin if --password-stdin is given, or prompts for it. Throws UsageError without a terminal. */
+export async function readPassword(terminal: Terminal, question: string, fromStdin = false): Promise<string> {
+  if (fromStdin) return readLine(terminal)
+  if (terminal.interactive) return askPassword(terminal, question)
+  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
+}
+
+/** Prompts on stderr, because stdout is for data. A secret is not echoed. */
 async function ask(terminal: Terminal, question: string, secret: boolean): Promise<string> {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() })
   const output = secret ? nowhere : (terminal.screen ?? nowhere)

@@ -1,6 +1,5 @@
 import { message, render, verbatim } from '../../contract/messages/hosts.ts'
 import type { Client } from '../../contract/api/client.ts'
-import { ProblemError } from '../../contract/api/problem.ts'
 import {
   type Bundle,
   type Host,
@@ -14,6 +13,7 @@ import {
 } from '../../onboarding/index.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
+import { ifMissing } from '../failure.ts'
 
 export interface InstallOptions {
   readonly bundles: ReadonlyMap<string, Bundle>
@@ -72,12 +72,7 @@ export async function joinMode(client: Client): Promise<InstallMode> {
     cluster: id,
     token: async () => (await client.call('joinTokens.create', {})).token,
     ready: async (node) => {
-      const found = await client
-        .call('nodes.get', { params: { node }, query: {} })
-        .catch((error: unknown) => {
-          if (error instanceof ProblemError && error.code === 'not_found') return undefined
-          throw error
-        })
+      const found = await client.call('nodes.get', { params: { node } }).catch(ifMissing)
       return found?.liveness === 'ready'
     },
   }

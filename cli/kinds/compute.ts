@@ -37,6 +37,7 @@ export const computeCommand: KindCommand<'compute'> = {
   ],
   omitted: ['VERSION', 'TEAM'],
   uniqueNames: true,
+  listFooter: (client) => client.call('computeDefault.get', {}).then(defaultText, () => ''),
   addVerbs(group, tool, show) {
     setOptions(verb(group, 'add', 'Register a compute cluster (admins only)')).action(
       (compute: string, options: SetOptions) =>
@@ -175,6 +176,8 @@ function checkVerb(group: Command, tool: Tool): void {
     )
 }
 
+const defaultText = ({ cluster }: { cluster: string }) => `Default compute cluster: ${plain(cluster)}\n`
+
 function defaultVerb(group: Command, tool: Tool): void {
   verb(group, 'default', 'Show or set your default compute cluster')
     .argument('[name]', 'Name of the compute cluster, or "local"')
@@ -183,12 +186,7 @@ function defaultVerb(group: Command, tool: Tool): void {
         const chosen = await (cluster
           ? client.call('computeDefault.set', { body: { cluster } })
           : client.call('computeDefault.get', {}))
-        print(
-          tool.terminal,
-          options.output,
-          chosen,
-          () => `Default compute cluster: ${plain(chosen.cluster)}\n`,
-        )
+        print(tool.terminal, options.output, chosen, () => defaultText(chosen))
       }),
     )
 }

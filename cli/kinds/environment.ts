@@ -2,7 +2,6 @@ import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import { type Command, Option } from 'commander'
 import { stringify } from 'yaml'
-import { ProblemError } from '../../contract/api/problem.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import { checkDefinition, type Definition, formatDefinition } from '../../contract/kernels/definition.ts'
@@ -10,7 +9,7 @@ import { countPackages, lockFile } from '../../contract/kernels/kernel.ts'
 import { type PresetName, presets } from '../../contract/kernels/presets.ts'
 import { type Environment, environmentKind } from '../../contract/kinds/environment.ts'
 import type { Connection } from '../connection/open.ts'
-import { Exit, exitCode, UsageError } from '../failure.ts'
+import { Exit, exitCode, UsageError, ifMissing } from '../failure.ts'
 import { followBuild } from '../kernels/follow.ts'
 import type { PackOptions } from '../kernels/pack.ts'
 import { readDefinition } from '../kernels/project.ts'
@@ -104,9 +103,7 @@ function setVerb(group: Command, tool: Tool, show: Show): void {
       ) =>
         connected(tool, options, async ({ client }) => {
           const { name: environment, ...fields } = await definitionOf(tool.terminal, given, options)
-          const before = await client
-            .call('environments.get', { params: { environment } })
-            .catch(undefinedIfMissing)
+          const before = await client.call('environments.get', { params: { environment } }).catch(ifMissing)
           const all = { ...(before && environmentKind.spec.parse(before)), ...fields, team: options.team }
           for (const key of ['vm-image', 'cuda', 'driver'] as const) if (all[key] === '') delete all[key]
           if (!options.kernel) delete all.kernel
@@ -239,9 +236,4 @@ function defaultVerb(group: Command, tool: Tool): void {
         )
       })
     })
-}
-
-function undefinedIfMissing(error: unknown): undefined {
-  if (error instanceof ProblemError && error.code === 'not_found') return undefined
-  throw error
 }

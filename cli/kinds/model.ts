@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
 import {
@@ -6,7 +6,6 @@ import {
   type ModelSource,
   modelStages,
   type ModelVersion,
-  parseModelMount,
   splitModelRef,
 } from '../../contract/kinds/model.ts'
 import { UsageError } from '../failure.ts'
@@ -65,13 +64,6 @@ export const modelCommand: KindCommand<'model'> = {
         }),
     })
   },
-}
-
-/** Validates and collects the values of `--model`. */
-export function modelOption(text: string, before: string[] | undefined): string[] {
-  const mount = parseModelMount(text)
-  if ('error' in mount) throw new InvalidArgumentError(`${mount.error}.`)
-  return repeated(text, before)
 }
 
 function sourceText(source: ModelSource): string {

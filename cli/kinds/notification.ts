@@ -5,10 +5,9 @@ import {
   notificationEvents,
   type NotificationSettings,
 } from '../../contract/kinds/notification.ts'
-import { Exit, UsageError } from '../failure.ts'
+import { Exit, UsageError, ifMissing } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'
-import { ifMissing } from '../serving/sources.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { repeated } from '../verbs/options.ts'
 import type { KindCommand } from './kind-command.ts'

@@ -1,18 +1,16 @@
-import path from 'node:path'
 import { Option } from 'commander'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { overlapPolicies, type Schedule, pauseRequest } from '../../contract/kinds/schedule.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
-import { UsageError } from '../failure.ts'
+import { UsageError, ifMissing } from '../failure.ts'
 import { plain } from '../output/table.ts'
-import { listDirectory } from '../pack/listing.ts'
-import { showListing, warnOfRemovedCode } from '../pack/notices.ts'
-import { uploadDirectory, withFields } from '../pack/upload.ts'
-import { ifMissing } from '../serving/sources.ts'
+import { warnOfRemovedCode } from '../pack/notices.ts'
+import { withFields } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import type { KindCommand } from './kind-command.ts'
+import { uploadCode } from '../pack/code.ts'
 
 const nameArgument = ['<name>', 'Name of the schedule (NAME or OWNER/NAME)'] as const
 
@@ -46,7 +44,7 @@ export const scheduleCommand: KindCommand<'schedule'> = {
       .argument(...nameArgument)
       .option('-f, --file <file>', 'Spec, pipeline, sweep or template call to submit')
       .option('--code <dir>', 'Upload a directory as the code of every run')
-      .option('--force-upload', 'Upload the directory even if it is very large')
+      .option('--force-upload', 'Upload the directory even if it is your home directory or /')
       .option('--cron <expression>', 'Times to run, such as "0 2 * * *" or @daily')
       .option('--time-zone <zone>', 'Time zone, such as Europe/Berlin (default: UTC)')
       .addOption(
@@ -89,15 +87,8 @@ async function set({ terminal }: Tool, connection: Connection, schedule: string,
   let experiment = file?.input ?? before.experiment
   if (!cron || !experiment) throw new UsageError('A new schedule needs --cron and --file.')
   if (options.code !== undefined) {
-    const listing = await listDirectory(
-      terminal,
-      path.resolve(terminal.cwd, options.code),
-      options.forceUpload,
-    )
-    showListing(terminal, listing, options)
-    experiment = withFields(experiment as ExperimentInput, {
-      code: await uploadDirectory(terminal, connection, listing),
-    })
+    const code = await uploadCode(terminal, connection, options.code, options)
+    experiment = withFields(experiment as ExperimentInput, { code })
   }
   const body = { cron, time_zone, overlap, paused: before.paused, experiment, description }
   const saved = await client.call('schedules.put', { params: { schedule }, body }).catch((error: unknown) => {

@@ -27,7 +27,7 @@ const secret = (args: string[], input = '') =>
     input,
   })
 
-it('set takes a line or a file, says what it has done, and never what it was given', async () => {
+it('set reads a line or a file, and never prints the value', async () => {
   const line = await secret(['set', 's3', '--value-stdin', '--kind', 's3'], 'hunter2\n')
   expect(line, line.stderr).toMatchObject({ code: 0 })
   expect(line.stdout).toMatch(/^NAME .*\nadmin\/s3 +s3 +1 +- +private /)
@@ -47,7 +47,7 @@ it('set takes a line or a file, says what it has done, and never what it was giv
   }
 })
 
-it('a principal makes it a keytab; realms are named, said anew and forgotten', async () => {
+it('a principal makes it a keytab; realms are added, replaced and deleted', async () => {
   const env = {
     SUBMARINE_ADDRESS: served.origin,
     SUBMARINE_TOKEN: served.world.logIn(),
@@ -78,7 +78,7 @@ it('without a value, or with a file that is not there, it says what would be rig
   ])
 })
 
-it('delete takes it away, once', async () => {
+it('delete fails the second time', async () => {
   await secret(['set', 'old', '--value-stdin'], 'x\n')
   expect((await secret(['delete', 'old'])).stdout).toBe('Deleted secret old.\n')
   expect(served.world.log.state.resources.has('secret:admin/old')).toBe(false)

@@ -8,8 +8,7 @@ import {
   storageTypes,
   storageUrlExamples,
 } from '../../contract/kinds/storage.ts'
-import { ifMissing } from '../serving/sources.ts'
-import { UsageError } from '../failure.ts'
+import { UsageError, ifMissing } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'

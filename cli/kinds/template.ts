@@ -6,19 +6,18 @@ import { typeOf } from '../../contract/flows/parameters.ts'
 import { escapePlaceholders } from '../../contract/flows/placeholders.ts'
 import type { BuiltinTemplate, TemplateParameter } from '../../contract/kinds/template.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
-import { UsageError } from '../failure.ts'
+import { UsageError, ifMissing } from '../failure.ts'
 import { kernelField } from '../kernels/project.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { uploadCode } from '../pack/code.ts'
 import { warnOfRemovedCode } from '../pack/notices.ts'
-import { ifMissing } from '../serving/sources.ts'
-import { parseSpecText, textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { withDownloads } from '../verbs/data-options.ts'
-import { follow, type RunOptions, runOptions, specOf } from '../verbs/run.ts'
+import { follow, type RunOptions, runOptions, specOf, distributedOptions } from '../verbs/run.ts'
 import type { KindCommand } from './kind-command.ts'
 import { listAll } from '../verbs/pages.ts'
+import { readYaml } from '../spec/read.ts'
 
 const nameHelp = 'Name of the template (NAME, OWNER/NAME or NAME@VERSION)'
 const summary: Column<BuiltinTemplate> = {
@@ -40,15 +39,12 @@ export const templateCommand: KindCommand<'template'> = {
   columns: [summary],
   omitted: ['USED BY'],
   addVerbs(group, tool, show) {
-    runOptions(
-      valueOptions(
-        verb(
-          group,
-          'run',
-          "Run a template\n\nOptions such as --gpu override the template's values. The working directory is not uploaded.",
-        ).argument('<name>', nameHelp),
-      ),
-    )
+    const run = verb(
+      group,
+      'run',
+      "Run a template\n\nOptions such as --gpu override the template's values. The working directory is not uploaded.",
+    ).argument('<name>', nameHelp)
+    distributedOptions(runOptions(valueOptions(run)))
       .option('--code <dir>', "Upload this directory instead of the template's code")
       .addHelpText(
         'after',
@@ -100,12 +96,7 @@ function readVerbs(group: Command, tool: Tool): void {
     .action((name: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const { author, description, parameters, experiment } = await find(client, name, options)
-        print(
-          terminal,
-          options.output === 'table' ? 'yaml' : options.output,
-          { author, description, parameters, experiment },
-          () => '',
-        )
+        print(terminal, options.output, { author, description, parameters, experiment })
       }),
     )
 }
@@ -156,7 +147,7 @@ async function set(
 }
 
 async function readDocument({ terminal }: Tool, name: string) {
-  const file = parseSpecText(await textOf(terminal, name), name)
+  const file = await readYaml(terminal, name)
   if (isDocument(file.input)) return file
   throw new UsageError(`${name} does not contain fields.`, 'Expected lines of the form "name: value".')
 }
@@ -202,8 +193,7 @@ export async function runTemplate(
     const expanded = await client.call('templates.expand', { params: { template }, body: call })
     const document = omitFields(expanded, options.kernel === false ? ['kernel'] : []) as ExperimentInput
     await client.call('experiments.create', { query: { dry_run: '1' }, body: document })
-    if (options.dryRun)
-      return print(terminal, options.output === 'table' ? 'yaml' : options.output, document, () => '')
+    if (options.dryRun) return print(terminal, options.output, document)
     if (options.code) document.code = await uploadCode(terminal, connection, options.code, options)
     const body = await withDownloads(terminal, client, document)
     await follow(terminal, connection, await client.call('experiments.create', { body }), options)

@@ -1,6 +1,6 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
-import { parseVolumeMount, type Volume } from '../../contract/kinds/volume.ts'
+import type { Volume } from '../../contract/kinds/volume.ts'
 import type { Connection } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
@@ -8,7 +8,7 @@ import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
 import { confirmIfInteractive, yesOption } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
-import { bytesOption, integerOption, repeated } from '../verbs/options.ts'
+import { bytesOption, integerOption } from '../verbs/options.ts'
 import { collect } from '../verbs/pages.ts'
 import type { KindCommand } from './kind-command.ts'
 import { downloadTo, fileColumns, trimmed } from './tree-files.ts'
@@ -56,13 +56,6 @@ export const volumeCommand: KindCommand<'volume'> = {
     conflictVerbs(group, tool)
     storageVerb(group, tool)
   },
-}
-
-/** Validates and collects the values of `--volume`. */
-export function volumeOption(text: string, before: string[] | undefined): string[] {
-  const mount = parseVolumeMount(text)
-  if ('error' in mount) throw new InvalidArgumentError(`${mount.error}.`)
-  return repeated(text, before)
 }
 
 /** Says so if the volume may have newer files than the ones that can be read. */

@@ -4,10 +4,10 @@ import type { Terminal } from '../terminal.ts'
 export const formats = ['table', 'json', 'yaml'] as const
 export type Format = (typeof formats)[number]
 
-/** Prints a value in the requested format. JSON and YAML show the API's objects unchanged. */
-export function print(terminal: Terminal, format: Format, value: unknown, asTable: () => string): void {
+/** Prints a value in the requested format. JSON and YAML show it unchanged. Without `asTable`, the default is YAML. */
+export function print(terminal: Terminal, format: Format, value: unknown, asTable?: () => string): void {
   if (format === 'json') terminal.out(JSON.stringify(value, null, 2) + '\n')
-  else if (format === 'yaml') terminal.out(stringify(value))
+  else if (format === 'yaml' || !asTable) terminal.out(stringify(value))
   else terminal.out(asTable())
 }
 

@@ -1,6 +1,7 @@
 import type { Client } from '../../contract/api/client.ts'
 import { formatAmount, type Replication } from '../../contract/cluster/data.ts'
 import { counted } from '../../contract/grammar/counted.ts'
+import type { Terminal } from '../terminal.ts'
 
 export function replicationText(status: Replication | null): string {
   if (!status) return 'replication unknown'
@@ -14,19 +15,23 @@ export function replicationText(status: Replication | null): string {
   return `${parts.filter(Boolean).join(', ')}, of ${counted(total.items, 'item')}`
 }
 
-/** Says whether all stored data stays available without a node. */
-export async function dataSafetyText(
+/** Prints and returns whether all stored data stays available without a node. */
+export async function checkDataSafety(
+  terminal: Terminal,
   client: Client,
   id: string,
   action: 'remove' | 'power off',
-): Promise<string> {
+): Promise<boolean> {
   const nodes = (await client.call('cluster.replication', {}).catch(() => undefined))?.nodes
-  if (!nodes) return `warning: Could not check whether this node's data has other replicas.\n`
-  const only = nodes.find((node) => node.id === id)?.only_replica
-  if (!only?.items)
-    return 'Stored data is safe: everything on this node has a replica on another reachable node.\n'
-  const advice = nodes.every((node) => node.reachable === (node.id === id))
+  const only = nodes?.find((node) => node.id === id)?.only_replica
+  const advice = nodes?.every((node) => node.reachable === (node.id === id))
     ? 'Start or add another node first.'
     : 'Wait until `submarine cluster status` shows full replication.'
-  return `warning: Not safe to ${action}: no other reachable node has ${formatAmount(only)} of this node's data. ${advice}\n`
+  if (!nodes) terminal.err(`warning: Could not check whether this node's data has other replicas.\n`)
+  else if (only?.items)
+    terminal.err(
+      `warning: Not safe to ${action}: no other reachable node has ${formatAmount(only)} of this node's data. ${advice}\n`,
+    )
+  else terminal.err('Stored data is safe: everything on this node has a replica on another reachable node.\n')
+  return !!nodes && !only?.items
 }

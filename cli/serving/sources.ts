@@ -2,10 +2,9 @@ import { existsSync, statSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import type { Client } from '../../contract/api/client.ts'
-import { ProblemError } from '../../contract/api/problem.ts'
 import { ModelRef, splitModelRef } from '../../contract/kinds/model.ts'
 import { encodeName } from '../../contract/trees/path.ts'
-import { UsageError } from '../failure.ts'
+import { UsageError, ifMissing } from '../failure.ts'
 import { isLocalPath, loggedModelPrefix } from '../kinds/register-model.ts'
 import { listDirectory, type Listing } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
@@ -15,17 +14,22 @@ import { nameFrom } from '../verbs/run.ts'
 /** A registered model (`ref`), or a source to register under `name` (`from`). A local source is an absolute path. */
 export type ModelSource = { name: string } & ({ ref: string; from?: never } | { from: string; ref?: never })
 
-/** Works out what the argument of `submarine serve` refers to. Throws UsageError if it is ambiguous. */
+/**
+ * Resolves the argument of `submarine serve`. The output of a run has no name of its own, so it is named after the
+ * `endpoint`, if given. Throws UsageError if the argument is ambiguous.
+ */
 export async function findModelSource(
   { cwd }: Terminal,
   client: Client,
   given: string,
+  endpoint?: string,
 ): Promise<ModelSource> {
   if (given.startsWith('hf://'))
     return { name: nameFrom(given.slice(5).split(/[/@:]/)[1] ?? 'model'), from: given }
   if (loggedModelPrefix.test(given))
     return {
-      name: nameFrom(`model-${given.replace(loggedModelPrefix, '').replace(/^m-/, '').slice(0, 8)}`),
+      name:
+        endpoint ?? nameFrom(`model-${given.replace(loggedModelPrefix, '').replace(/^m-/, '').slice(0, 8)}`),
       from: given,
     }
   if (given.startsWith('models:/')) {
@@ -47,12 +51,8 @@ export async function findModelSource(
     return { name: nameFrom(isFile ? path.parse(local).name : local), from: local }
   }
   const isOutput = !isRegistered && given.includes('/') && !(isRef && given.includes('@'))
-  if (isOutput) return { name: nameFrom(given.split('/')[0] ?? ''), from: given }
+  if (isOutput) return { name: endpoint ?? nameFrom(given.split('/')[0] ?? ''), from: given }
   return { name: path.posix.basename(model), ref: given }
-}
-
-export function ifMissing(error: unknown): undefined {
-  if (!(error instanceof ProblemError) || error.code !== 'not_found') throw error
 }
 
 /** Lists the code to upload, without the files of a local model. Throws UsageError if the script is not included. */

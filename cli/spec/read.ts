@@ -1,10 +1,11 @@
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
+import type { ZodType } from 'zod'
 import { isNode, LineCounter, parseDocument, type Document, type YAMLParseError } from 'yaml'
-import type { FieldError } from '../../contract/api/problem-schema.ts'
+import { type FieldError, fieldErrors } from '../../contract/api/problem-schema.ts'
 import { keepEnvText } from '../../contract/grammar/env-text.ts'
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
-import { fieldLine } from '../field.ts'
+import { fieldLine, keysOf } from '../field.ts'
 import { SpecError, UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
@@ -21,8 +22,8 @@ export interface SpecFile {
 
 /** Reads and validates a spec from a YAML or JSON file, or from stdin for `-`. Throws UsageError or SpecError. */
 export async function readSpecFile(terminal: Terminal, file: string): Promise<SpecFile> {
-  const spec = parseSpecText(await textOf(terminal, file), file === '-' ? 'stdin' : file)
-  // What YAML finds in a file with nothing in it, or nothing but comments.
+  const spec = await readYaml(terminal, file)
+  // YAML reads a file that is empty or has only comments as null.
   if (spec.input === null) throw new UsageError(`${file} is empty.`, 'A spec needs at least a command.')
   if (typeof spec.input !== 'object' || Array.isArray(spec.input))
     throw new UsageError(
@@ -39,6 +40,18 @@ export async function readSpecFile(terminal: Terminal, file: string): Promise<Sp
 /** Reads a text file, or stdin for `-`. Throws UsageError above 1 MiB. */
 export const textOf = (terminal: Terminal, file: string): Promise<string> =>
   file === '-' ? readStdin(terminal) : readText(terminal, file)
+
+/** Validates the settings that were read from a file. Throws SpecError. */
+export function checkSettings<T>(schema: ZodType<T>, input: unknown, file: string): T {
+  const parsed = schema.safeParse(input ?? {})
+  if (parsed.success) return parsed.data
+  const lines = fieldErrors(parsed.error).map((error) => fieldLine(error))
+  throw new SpecError(`The settings in ${file} are not valid.`, lines)
+}
+
+/** Reads a YAML or JSON file, or stdin for `-`, without validating its fields. */
+export const readYaml = async (terminal: Terminal, file: string): Promise<SpecFile> =>
+  parseSpecText(await textOf(terminal, file), file === '-' ? 'stdin' : file)
 
 export function parseSpecText(text: string, name: string): SpecFile {
   const lines = new LineCounter()
@@ -90,10 +103,9 @@ const faultOf = ({ code, message }: YAMLParseError): string =>
     ? 'multiple YAML documents are not supported; use one file for each'
     : (message.split('\n')[0] ?? '')
 
-/** Where the value of a pointer begins; where it is missing, its nearest parent. */
+/** Returns the offset of a field, or of its nearest parent if the field is missing. */
 function offsetOf(document: Document, pointer: string): number {
-  const path = pointer.split('/').slice(1)
-  const keys = path.map((part) => part.replaceAll('~1', '/').replaceAll('~0', '~'))
+  const keys = keysOf(pointer)
   for (let length = keys.length; length >= 0; length--) {
     const node = length === 0 ? document.contents : document.getIn(keys.slice(0, length), true)
     if (isNode(node) && node.range) return node.range[0]

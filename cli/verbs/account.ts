@@ -6,7 +6,7 @@ import { actions } from '../../contract/api/actions.ts'
 import type { Action } from '../../contract/api/permission.ts'
 import { Exit, exitCode, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
-import { askPassword, readLines } from '../prompt.ts'
+import { readLines, readPassword } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { userDetails } from './user.ts'
@@ -26,7 +26,7 @@ export function accountVerbs(program: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const [old, next] = options.passwordStdin
           ? await passwordLines(terminal)
-          : [await promptPassword(terminal, 'Current password: '), await newPassword(terminal)]
+          : [await readPassword(terminal, 'Current password: '), await newPassword(terminal)]
         await client.call('me.set_password', { body: { old, new: next } })
         terminal.err('Password changed. Your other logins were revoked.\n')
       }),
@@ -74,7 +74,7 @@ function readAction(text: string): Action {
   const kinds = [...new Set(actions.map((action) => action.split(':')[0] ?? ''))]
   const said = text.split(/[:\s]/)[0] ?? ''
   const kind = kinds.includes(said) ? said : nearest(said, kinds)
-  // `can-i create experiment`, as elsewhere: the verb comes first.
+  // Users of kubectl type the verb first: `can-i create experiment`.
   const some = actions.filter((action) => action.startsWith(`${kind}:`) || action.endsWith(`:${said}`))
   throw new InvalidArgumentError(
     some.length
@@ -99,14 +99,9 @@ function refuseShort(password: string): void {
 
 /** Prompts twice for a new password. Throws UsageError if it is too short or the entries differ. */
 export async function newPassword(terminal: Terminal): Promise<string> {
-  const first = await promptPassword(terminal, `New password (at least ${shortestPassword} characters): `)
+  const first = await readPassword(terminal, `New password (at least ${shortestPassword} characters): `)
   refuseShort(first)
-  if ((await promptPassword(terminal, 'Confirm new password: ')) !== first)
+  if ((await readPassword(terminal, 'Confirm new password: ')) !== first)
     throw new UsageError('The passwords do not match.', 'Nothing was changed. Try again.')
   return first
-}
-
-function promptPassword(terminal: Terminal, question: string): Promise<string> {
-  if (terminal.interactive) return askPassword(terminal, question)
-  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
 }

@@ -15,29 +15,15 @@ import {
   integerOption,
 } from './options.ts'
 
-export interface StartOptions {
-  data: string
+export interface StartOptions extends Omit<AgentOptions, 'create' | 'processRuntime'> {
   create?: boolean
   clusterName?: string
-  join?: string
-  name?: string
-  advertise?: string
-  bind?: string
-  gatewayPort?: number
   shareCpu?: number
   shareMemory?: number
   shareGpus?: string
   shareGpu?: string[]
-  foreignGpuMemory?: number
-  submitterDir?: string
-  trustComputeCredentials?: boolean
-  defaultImage?: string
-  dockerSocket?: string
-  docker: boolean
   processRuntime?: boolean
-  httpLoopback?: number
   replaceVoterAfter?: number
-  logLevel: string
 }
 
 export function agentVerbs(program: Command, tool: Tool): void {
@@ -149,33 +135,19 @@ export function readStartOptions(options: StartOptions, cwd: string): AgentOptio
   if (options.clusterName && !options.create) throw new UsageError('--cluster-name requires --create.')
   if (options.dockerSocket && !options.docker)
     throw new UsageError('--docker-socket and --no-docker cannot be used together.')
-  const { name, advertise, bind, defaultImage, dockerSocket, httpLoopback, join, replaceVoterAfter } = options
-  const share = shareOf(options)
+  const { clusterName, shareCpu, shareMemory, shareGpus, shareGpu, replaceVoterAfter, ...rest } = options
   return {
+    ...rest,
     data: path.resolve(cwd, options.data),
-    ...(options.create ? { create: { clusterName: options.clusterName ?? 'submarine' } } : {}),
-    ...(join ? { join } : {}),
-    ...(name ? { name } : {}),
-    ...(advertise ? { advertise } : {}),
-    ...(bind ? { bind } : {}),
-    ...(options.gatewayPort === undefined ? {} : { gatewayPort: options.gatewayPort }),
-    ...(share ? { share } : {}),
-    ...(options.shareGpu ? { sharedGpus: options.shareGpu } : {}),
-    ...(options.foreignGpuMemory === undefined ? {} : { foreignGpuMemory: options.foreignGpuMemory }),
-    ...(options.submitterDir ? { submitterDir: options.submitterDir } : {}),
-    ...(options.trustComputeCredentials ? { trustComputeCredentials: true } : {}),
-    ...(defaultImage ? { defaultImage } : {}),
-    ...(dockerSocket ? { dockerSocket } : {}),
-    docker: options.docker,
+    create: options.create ? { clusterName: clusterName ?? 'submarine' } : undefined,
+    share: shareOf(shareCpu, shareMemory, shareGpus),
+    sharedGpus: shareGpu,
     processRuntime: options.processRuntime ?? false,
-    ...(httpLoopback === undefined ? {} : { httpLoopback }),
-    ...(replaceVoterAfter === undefined ? {} : { replaceVoterAfterMs: replaceVoterAfter * 1000 }),
-    logLevel: options.logLevel,
+    replaceVoterAfterMs: replaceVoterAfter && replaceVoterAfter * 1000,
   }
 }
 
-function shareOf(options: StartOptions): AgentOptions['share'] {
-  const { shareCpu: cpu, shareMemory: memory, shareGpus } = options
+function shareOf(cpu?: number, memory?: number, shareGpus?: string): AgentOptions['share'] {
   const gpus = shareGpus?.split(',').map((uuid) => uuid.trim())
   const bad = gpus?.find((uuid) => !/^[A-Za-z0-9-]{1,100}$/.test(uuid))
   if (bad !== undefined)
@@ -187,7 +159,7 @@ function shareOf(options: StartOptions): AgentOptions['share'] {
   return { ...(cpu && { cpu }), ...(memory && { memory }), ...(gpus && { gpus }) }
 }
 
-/** Given once or several times. */
+/** Parses a repeatable, comma-separated list of GPUs. */
 function gpusOption(value: string, before: string[] = []): string[] {
   const gpus = value.split(',').map((gpu) => gpu.trim())
   const bad = gpus.find((gpu) => !/^(all|\d{1,3}|(GPU|MIG)-[A-Za-z0-9-/:.]{1,100})$/.test(gpu))

@@ -7,16 +7,16 @@ import { table } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { integerOption } from './options.ts'
-import { collect } from './pages.ts'
 import { printNewToken, tokenColumns } from './token.ts'
 import { deleteVerb } from './standard.ts'
+import { listAll } from './pages.ts'
 
 const scopes = ['endpoint:call']
 const retainedTokens = 20
 const columns = tokenColumns.filter(({ title }) => !['KIND', 'SCOPES'].includes(title))
 
-async function listKeys(client: Client, whose: { user?: string } = {}, wanted = scopes) {
-  const page = await collect((query) => client.call('tokens.list', { query: { ...query, ...whose } }))
+async function listKeys(client: Client, filter: { user?: string } = {}, wanted = scopes) {
+  const page = await listAll(client, 'tokens.list', {}, filter)
   return { ...page, items: page.items.filter((token) => token.scopes.join() === wanted.join()) }
 }
 
@@ -59,7 +59,7 @@ export function apiKeyVerbs(program: Command, tool: Tool): void {
     .option('--user <name>', 'List another user\'s keys, or "*" for all users (admins only)')
     .action(({ user, ...options }: CommonOptions & { user?: string }) =>
       connected(tool, options, async ({ client }) => {
-        const page = await listKeys(client, user === undefined ? {} : { user })
+        const page = await listKeys(client, { user })
         print(terminal, options.output, page, () => table(columns, page.items))
       }),
     )

@@ -23,9 +23,9 @@ import { hostVerbs } from './hosts.ts'
 import { monitoringVerbs } from './monitoring.ts'
 import { publicAccessVerb } from './public-access.ts'
 import { recoveryVerbs } from './recovery.ts'
-import { dataSafetyText } from '../output/replication.ts'
 import { listVerb } from './standard.ts'
 import { listAll } from './pages.ts'
+import { checkDataSafety } from '../output/replication.ts'
 
 export function clusterVerbs(program: Command, tool: Tool): void {
   const cluster = program.command('cluster').description('Create and manage the cluster')
@@ -118,7 +118,7 @@ export function nodeVerbs(program: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         // Look the node up first: after a lost response, a retry would no longer find it.
         const found = await client.call('nodes.get', { params: { node: name } })
-        tool.terminal.err(await dataSafetyText(client, found.id, 'remove'))
+        await checkDataSafety(tool.terminal, client, found.id, 'remove')
         const ends = found.tasks ? ` and fail its ${counted(found.tasks, 'task')}` : ''
         const question = () =>
           confirm(tool.terminal, `Permanently remove ${plain(found.name)} (${found.id})${ends}?`)
@@ -139,7 +139,6 @@ export function nodeVerbs(program: Command, tool: Tool): void {
     )
   describeArguments(node, {
     name: 'Node name or ID',
-    'new-name': 'New name',
     labels: 'KEY=VALUE to set a label, or KEY= to remove it',
   })
 }
@@ -206,9 +205,9 @@ export function eventVerbs(program: Command, tool: Tool): void {
           printItem(terminal, options.output, item, () => eventLine(item))
         items.forEach(show)
         const seen = new Set(items.map((item) => item.id))
-        const isSought = eventSearch(options.search ?? '')
+        const matches = eventSearch(options.search ?? '')
         for await (const item of watchEvents(client, page.resource_version, seen))
-          if (isSought(item)) show(item)
+          if (matches(item)) show(item)
       }),
     )
 }

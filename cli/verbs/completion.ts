@@ -5,9 +5,9 @@ import { summaryOf } from './help.ts'
 export const shells = ['bash', 'zsh', 'fish'] as const
 type Shell = (typeof shells)[number]
 
-/** A place in the command tree: what may be typed there. */
-interface Place {
-  /** Words leading here, joined by a space; empty at the top. */
+/** The words that can follow one command. */
+interface Completions {
+  /** The command, such as `node list`, or "" for the top level. */
   path: string
   words: { text: string; about: string }[]
   /** Choices of options that take one of a few values. */
@@ -27,12 +27,12 @@ export function completionVerb(program: Command, tool: Tool): void {
 }
 
 export function completionScript(program: Command, shell: Shell): string {
-  const places = placesOf(program, '')
-  if (shell === 'fish') return fishScript(places)
-  return shell === 'bash' ? bashScript(places) : zshScript(places)
+  const commands = completionsOf(program, '')
+  if (shell === 'fish') return fishScript(commands)
+  return shell === 'bash' ? bashScript(commands) : zshScript(commands)
 }
 
-function placesOf(command: Command, path: string): Place[] {
+function completionsOf(command: Command, path: string): Completions[] {
   const options = [...command.options.filter((o) => !o.hidden), { flags: '-h, --help', long: '--help' }]
   const words = [
     ...command.commands.map((c) => ({ text: c.name(), about: summaryOf(c) })),
@@ -44,14 +44,14 @@ function placesOf(command: Command, path: string): Place[] {
   const values = command.options.flatMap((o) =>
     o.argChoices ? [{ flags: [o.short, o.long].filter((f) => f !== undefined), choices: o.argChoices }] : [],
   )
-  const below = command.commands.flatMap((c) => placesOf(c, path ? `${path} ${c.name()}` : c.name()))
+  const below = command.commands.flatMap((c) => completionsOf(c, path ? `${path} ${c.name()}` : c.name()))
   return [{ path, words, values }, ...below]
 }
 
-/** Works out the place from the words before the cursor, then offers its words; else the shell's own files. */
-function bashScript(places: Place[]): string {
-  const cases = places.map((p) => `    '${p.path}') words='${p.words.map((w) => w.text).join(' ')}' ;;`)
-  const values = places.flatMap((p) =>
+/** The script finds the command before the cursor and offers its words. It falls back to file names. */
+function bashScript(commands: Completions[]): string {
+  const cases = commands.map((p) => `    '${p.path}') words='${p.words.map((w) => w.text).join(' ')}' ;;`)
+  const values = commands.flatMap((p) =>
     p.values.flatMap((v) =>
       v.flags.map((flag) => `    '${p.path}:${flag}') words='${v.choices.join(' ')}' ;;`),
     ),
@@ -64,7 +64,7 @@ _submarine() {
     [[ $word == -- ]] && return
     [[ $word == -* ]] && continue
     try=\${path:+$path }$word
-    case $try in ${places
+    case $try in ${commands
       .filter((p) => p.path)
       .map((p) => `'${p.path}'`)
       .join('|')}) path=$try ;; esac
@@ -81,12 +81,12 @@ complete -o default -F _submarine submarine
 `
 }
 
-const zshScript = (places: Place[]) =>
-  `#compdef submarine\nautoload -U +X bashcompinit && bashcompinit\n${bashScript(places).replace('for bash', 'for zsh')}`
+const zshScript = (commands: Completions[]) =>
+  `#compdef submarine\nautoload -U +X bashcompinit && bashcompinit\n${bashScript(commands).replace('for bash', 'for zsh')}`
 
-function fishScript(places: Place[]): string {
+function fishScript(commands: Completions[]): string {
   const quote = (text: string) => `'${text.replaceAll(/[\\']/g, '\\$&')}'`
-  const lines = places.flatMap((p) => {
+  const lines = commands.flatMap((p) => {
     const at = p.path ? `__submarine_at ${p.path}` : '__submarine_at'
     const words = p.words.map(({ text, about }) => {
       const word = text.startsWith('--') ? `-l ${text.slice(2)}` : `-f -a ${text}`

@@ -1,15 +1,14 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { type Code, FetchRequest } from '../../contract/data/sources.ts'
-import { parseDatasetMount } from '../../contract/kinds/dataset.ts'
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
 import { ProgressLine } from '../output/progress.ts'
 import { plain } from '../output/table.ts'
 import { withFields } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
-import { repeated } from './options.ts'
+import { repeated, datasetOption } from './options.ts'
 import { pickFields, unwrap } from '../../contract/flows/document.ts'
 
 export interface DataOptions {
@@ -43,12 +42,6 @@ export const dataOptions = (command: Command): Command =>
       datasetOption,
     )
     .option('--storage <name>', 'Use a storage with your credentials (repeatable)', repeated)
-
-function datasetOption(text: string, before: string[] | undefined): string[] {
-  const mount = parseDatasetMount(text)
-  if ('error' in mount) throw new InvalidArgumentError(`${mount.error}.`)
-  return repeated(text, before)
-}
 
 export function codeOf({ git, archive }: DataOptions): Code | undefined {
   if (git !== undefined) return { sync_mode: 'git', url: git }

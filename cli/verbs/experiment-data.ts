@@ -29,8 +29,8 @@ function metricsVerb(experiment: Command, tool: Tool): void {
     )
 }
 
-/** A point every ten seconds at the most: enough for the sums of weeks. */
-const usePoints = 10_000
+/** Enough points to summarize weeks of usage. */
+const usagePoints = 10_000
 
 function usageVerb(experiment: Command, tool: Tool): void {
   verb(experiment, 'usage <id>', "Show an experiment's resource usage compared with its requests").action(
@@ -39,7 +39,7 @@ function usageVerb(experiment: Command, tool: Tool): void {
         const found = await findExperiment(client, id)
         const { series } = await client.call('experiments.metrics', {
           params: { experiment: found.id },
-          query: { source: 'node', max_points: usePoints },
+          query: { source: 'node', max_points: usagePoints },
         })
         const tasks = summariesOf(series)
         print(tool.terminal, options.output, { tasks }, () => resourceUsageTable(found, tasks))

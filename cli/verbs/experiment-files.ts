@@ -15,6 +15,7 @@ import { downloadOutputs } from '../transfer/download.ts'
 import { collect } from './pages.ts'
 import { findExperiment, findResult, findTask } from './resolve.ts'
 import { nameFrom } from './run.ts'
+import { ifMissing } from '../failure.ts'
 
 interface ArtifactOptions extends CommonOptions {
   to?: string
@@ -63,12 +64,8 @@ export function experimentFileVerbs(experiment: Command, tool: Tool): void {
 }
 
 async function readDiff(client: Client, experiment: string): Promise<string> {
-  try {
-    return await (await client.raw('experiments.code_diff', { params: { experiment } })).text()
-  } catch (error) {
-    if (error instanceof ProblemError && error.code === 'not_found') return ''
-    throw error
-  }
+  const response = await client.raw('experiments.code_diff', { params: { experiment } }).catch(ifMissing)
+  return response?.text() ?? ''
 }
 
 async function artifacts(

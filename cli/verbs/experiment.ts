@@ -195,7 +195,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
     (id: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const spec = await documentOf(client, await findExperiment(client, id, consistencyOf(options)))
-        print(terminal, options.output === 'table' ? 'yaml' : options.output, spec, () => '')
+        print(terminal, options.output, spec)
       }),
   )
 }

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { limits } from '../../contract/api/limits.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { unwrap } from '../../contract/flows/document.ts'
+import { unwrap, pickFields } from '../../contract/flows/document.ts'
 import { parseDistribution, sweepAlgorithms } from '../../contract/flows/sweep.ts'
 import { UsageError } from '../failure.ts'
 import { runTemplate, type TemplateRunOptions, valueOptions } from '../kinds/template.ts'
@@ -12,7 +12,7 @@ import { readSpecFile } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { integerOption } from './options.ts'
 import { findExperiment } from './resolve.ts'
-import { follow, run, runOptions } from './run.ts'
+import { follow, run, runOptions, distributedOptions } from './run.ts'
 
 /** Adds `experiment children` and `experiment retry`. */
 export function flowVerbs(experiment: Command, tool: Tool): void {
@@ -110,36 +110,18 @@ export function sweepVerb(program: Command, tool: Tool): void {
       "Environment that has Optuna (default: install it in the trials' environment)",
     )
     .option('--template <name>', 'Search the parameters of a template instead of running a command')
-  runOptions(valueOptions(command))
+  distributedOptions(runOptions(valueOptions(command)))
     .addHelpText(
       'after',
       "\nExample:\n  submarine sweep --param lr=loguniform:1e-5:1e-1 --minimize val/loss \\\n    --trials 40 -- python train.py --lr '{{lr}}'",
     )
     .passThroughOptions()
     .action((words: string[], options: SweepOptions) => {
-      const {
-        param,
-        minimize,
-        maximize,
-        algorithm,
-        trials,
-        parallel,
-        seed,
-        earlyStopping,
-        samplerEnvironment,
-        template,
-      } = options
+      const { earlyStopping, samplerEnvironment, template } = options
       const sweep = {
-        ...{
-          parameters: param,
-          minimize,
-          maximize,
-          algorithm,
-          trials,
-          parallel,
-          seed,
-          max_gpu_hours: options.maxGpuHours,
-        },
+        ...pickFields({ ...options }, ['minimize', 'maximize', 'algorithm', 'trials', 'parallel', 'seed']),
+        parameters: options.param,
+        max_gpu_hours: options.maxGpuHours,
         ...(earlyStopping && { early_stopping: { min_step: earlyStopping } }),
         ...(samplerEnvironment && { sampler: { environment: samplerEnvironment } }),
       }

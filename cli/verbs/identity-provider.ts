@@ -4,17 +4,14 @@ import {
   type ProviderCheck,
   ProviderSettings,
 } from '../../contract/cluster/identity.ts'
-import { fieldErrors } from '../../contract/api/problem-schema.ts'
-import { fieldLine } from '../field.ts'
-import { Exit, exitCode, SpecError, UsageError } from '../failure.ts'
+import { Exit, exitCode, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, properties, table } from '../output/table.ts'
-import { askPassword, readLine } from '../prompt.ts'
-import { parseSpecText, textOf } from '../spec/read.ts'
-import type { Terminal } from '../terminal.ts'
+import { readLine, readPassword } from '../prompt.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { deleteVerb, listVerb } from './standard.ts'
+import { checkSettings, readYaml } from '../spec/read.ts'
 
 interface SetOptions extends CommonOptions {
   file: string
@@ -67,7 +64,8 @@ function changeVerbs(providers: Command, tool: Tool): void {
           '--secret-stdin and --file - cannot be used together.',
           'Put the settings in a file.',
         )
-      const settings = readSettings(await textOf(terminal, options.file), options.file)
+      const { input } = await readYaml(terminal, options.file)
+      const settings = checkSettings(ProviderSettings, input, options.file)
       const secret = options.secretStdin
         ? { secret: await readLine(terminal) }
         : options.secret
@@ -89,65 +87,43 @@ function changeVerbs(providers: Command, tool: Tool): void {
   })
 }
 
+type CheckOptions = CommonOptions & { user?: string; password?: true; passwordStdin?: true }
+
 function checkVerb(providers: Command, tool: Tool): void {
   const { terminal } = tool
   verb(providers, 'check <name>', 'Test the connection to an identity provider')
     .option('--user <name>', 'Also look up this user (LDAP only)')
     .option('--password', "Prompt for the user's password and test the login")
     .option('--password-stdin', "Read the user's password from stdin and test the login")
-    .action(
-      (
-        name: string,
-        options: CommonOptions & { user?: string; password?: boolean; passwordStdin?: boolean },
-      ) =>
-        connected(tool, options, async ({ client }) => {
-          const { user } = options
-          const password = await passwordFor(terminal, options)
-          const body = { ...(user === undefined ? {} : { user }), ...password }
-          const found = await client.call('identityProviders.check', { params: { provider: name }, body })
-          print(terminal, options.output, found, () => checkText(found))
-          return found.ok
-        }).then((ok) => {
-          if (!ok) throw new Exit(exitCode.failure)
-        }),
+    .action((name: string, { user, ...options }: CheckOptions) =>
+      connected(tool, options, async ({ client }) => {
+        const password =
+          (options.password ?? options.passwordStdin) &&
+          (await readPassword(terminal, `Password for ${user}: `, options.passwordStdin))
+        const body = { user, password }
+        const found = await client.call('identityProviders.check', { params: { provider: name }, body })
+        print(terminal, options.output, found, () => checkText(found))
+        if (!found.ok) throw new Exit(exitCode.failure)
+      }),
     )
-}
-
-async function passwordFor(
-  terminal: Terminal,
-  options: { user?: string; password?: boolean; passwordStdin?: boolean },
-): Promise<{ password?: string }> {
-  if (options.passwordStdin) return { password: await readLine(terminal) }
-  if (!options.password) return {}
-  if (terminal.interactive) return { password: await askPassword(terminal, `Password for ${options.user}: `) }
-  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
-}
-
-function readSettings(text: string, file: string): ProviderSettings {
-  const parsed = ProviderSettings.safeParse(parseSpecText(text, file).input ?? {})
-  if (parsed.success) return parsed.data
-  throw new SpecError(
-    `The settings in ${file} are not valid.`,
-    fieldErrors(parsed.error).map((fault) => fieldLine(fault)),
-  )
 }
 
 const columns: Column<IdentityProvider>[] = [
   { title: 'NAME', cell: ({ name }) => plain(name) },
   { title: 'KIND', cell: ({ settings }) => settings.kind },
-  { title: 'URL', cell: ({ settings }) => plain(placeOf(settings)) },
+  { title: 'URL', cell: ({ settings }) => plain(urlsOf(settings)) },
   { title: 'ENABLED', cell: ({ settings }) => (settings.enabled ? 'yes' : 'no') },
   { title: 'ADDED', cell: ({ added_at, added_by }) => `${added_at} by ${plain(added_by)}` },
 ]
 
-const placeOf = (settings: ProviderSettings): string =>
+const urlsOf = (settings: ProviderSettings): string =>
   settings.kind === 'ldap' ? settings.urls.join(', ') : settings.issuer
 
 const details = ({ name, settings, secret, added_at, added_by }: IdentityProvider): string =>
   properties([
     ['name', plain(name)],
     ['kind', settings.kind],
-    ['url', plain(placeOf(settings))],
+    ['url', plain(urlsOf(settings))],
     ['secret', secret ? 'set (hidden)' : 'none'],
     ['enabled', settings.enabled ? 'yes' : 'no'],
     ['default role', settings.role],

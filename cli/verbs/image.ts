@@ -16,7 +16,7 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { durationOption, repeated } from './options.ts'
-import { collect, listAll } from './pages.ts'
+import { listAll } from './pages.ts'
 import { deleteVerb } from './standard.ts'
 
 export function imageVerbs(program: Command, tool: Tool): void {
@@ -35,7 +35,7 @@ export function imageVerbs(program: Command, tool: Tool): void {
   })
     .option('--node <name>', "Delete the image only from this node's Docker Engine (repeatable)", repeated)
     .option('--engines', 'Delete the image only from the Docker Engines of all nodes')
-  collectVerb(image, tool)
+  gcVerb(image, tool)
   policyVerb(image, tool)
   describeArguments(image, {
     name: 'Image name or digest',
@@ -82,10 +82,8 @@ function listVerbs(image: Command, tool: Tool): void {
     .option('--imported', 'Show only imported images')
     .action((options: CommonOptions & { imported?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        const imported = options.imported ? { imported: '1' as const } : {}
-        const page = await collect((query) =>
-          client.call('images.list', { query: { ...query, ...imported, ...consistencyOf(options) } }),
-        )
+        const imported = options.imported ? '1' : undefined
+        const page = await listAll(client, 'images.list', options, { imported })
         print(tool.terminal, options.output, page, () => imageTable(page.items))
       }),
     )
@@ -157,7 +155,7 @@ const sums = (pulls: readonly Image['nodes'][number]['pull'][]): [number, number
   pulls.reduce((sum, pull) => sum + (pull?.total ?? 0), 0),
 ]
 
-function collectVerb(image: Command, tool: Tool): void {
+function gcVerb(image: Command, tool: Tool): void {
   const { terminal } = tool
   verb(
     image,
@@ -196,7 +194,6 @@ function collectedText({ engines, cluster, kept }: CallOutput<'images.collect'>,
   return (rows.length ? table(columns, rows) : 'No images to remove\n') + staying
 }
 
-/** `14 days`, or `never`. */
 const ageOption = (text: string): number | null => (text === 'never' ? null : durationOption(text))
 
 function policyVerb(image: Command, tool: Tool): void {

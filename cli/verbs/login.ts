@@ -16,7 +16,7 @@ import { type CaCertificate, readCa } from '../connection/trust.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'
-import { askPassword, askText, readLine } from '../prompt.ts'
+import { askText, readPassword } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
 import { contextVerbs } from './context.ts'
@@ -106,7 +106,10 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
     ssh: options.ssh ?? before?.ssh,
     public_origin: authority.public_origin,
   }
-  const password = options.provider === undefined ? await passwordOf(terminal, user, options) : ''
+  const password =
+    options.provider === undefined
+      ? await readPassword(terminal, `Password for ${user}: `, options.passwordStdin)
+      : ''
   const { transport, client } = connect(terminal, target)
   try {
     const version = await client.call('version.get', {})
@@ -172,12 +175,6 @@ async function chosePassword(terminal: Terminal, client: Client, old: string): P
   terminal.err('You logged in with a one-time password. Choose a new password.\n')
   await client.call('me.set_password', { body: { old, new: await newPassword(terminal) } })
   return true
-}
-
-async function passwordOf(terminal: Terminal, user: string, options: LoginOptions): Promise<string> {
-  if (options.passwordStdin) return readLine(terminal)
-  if (terminal.interactive) return askPassword(terminal, `Password for ${user}: `)
-  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
 }
 
 async function logout(tool: Tool, name: string | undefined): Promise<void> {

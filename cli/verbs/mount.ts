@@ -1,9 +1,8 @@
-import { type Command, InvalidArgumentError } from 'commander'
-import { type AllowedMount, parseMount } from '../../contract/cluster/policy.ts'
+import type { Command } from 'commander'
+import type { AllowedMount } from '../../contract/cluster/policy.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool } from '../tool.ts'
-import { repeated } from './options.ts'
 
 export function mountVerbs(program: Command, tool: Tool): void {
   const mount = program.command('mount').description('Show the host directories that you can mount')
@@ -28,10 +27,3 @@ const columns: Column<AllowedMount>[] = [
   { title: 'ACCESS', cell: ({ read_only }) => (read_only ? 'read-only' : 'read-write') },
   { title: 'NODES', cell: ({ nodes }) => plain(nodes.join(', ')) || '-' },
 ]
-
-/** Validates and collects the values of `--mount`. */
-export function mountOption(text: string, before: string[] | undefined): string[] {
-  const mount = parseMount(text)
-  if ('error' in mount) throw new InvalidArgumentError(`${mount.error}.`)
-  return repeated(text, before)
-}

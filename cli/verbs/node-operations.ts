@@ -4,15 +4,16 @@ import { counted } from '../../contract/grammar/counted.ts'
 import { type LoadPoint, LoadSpan, type Node } from '../../contract/cluster/nodes.ts'
 import type { Constraint } from '../../contract/workload/scheduling.ts'
 import { isFinal, runStates } from '../../contract/workload/states.ts'
-import { UsageError } from '../failure.ts'
+import { UsageError, Exit, exitCode } from '../failure.ts'
 import { confirmDownHint } from '../output/describe.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { durationOption, graceOption, nameOption } from './options.ts'
-import { collect, listAll } from './pages.ts'
-import { dataSafetyText } from '../output/replication.ts'
+import { listAll } from './pages.ts'
+import { checkDataSafety } from '../output/replication.ts'
+import type { Terminal } from '../terminal.ts'
 
 /** Adds `node load`. */
 export function loadVerb(node: Command, tool: Tool): void {
@@ -103,7 +104,7 @@ function drainVerbs(node: Command, tool: Tool): void {
       'Drain a node for maintenance\n\nCordons the node. Tasks that are still running at the deadline are stopped and requeued.',
     ),
   )
-    .option('--power-off', "Prepare for power-off: hand over the node's data and its voter and leader roles")
+    .option('--power-off', "Hand over the node's data and its vote; exit with 1 while that is not safe")
     .action((name: string, options: DrainOptions) =>
       connected(tool, options, async ({ client }) => {
         const request = { ...body(options), power_off: options.powerOff ?? false }
@@ -111,8 +112,10 @@ function drainVerbs(node: Command, tool: Tool): void {
         print(tool.terminal, options.output, done, () => `${drainText(done)}\n`)
         if (done.tasks && done.liveness === 'unreachable')
           tool.terminal.err(`warning: The node is unreachable. ${confirmDownHint(done.name)}\n`)
-        if (request.power_off) tool.terminal.err(await dataSafetyText(client, done.id, 'power off'))
-        if (request.power_off && done.role === 'voter') tool.terminal.err(await noSpareVoterWarning(client))
+        if (!request.power_off) return
+        const isSafe = await checkDataSafety(tool.terminal, client, done.id, 'power off')
+        const keepsQuorum = done.role !== 'voter' || (await checkQuorum(tool.terminal, client, done.id))
+        if (!isSafe || !keepsQuorum) throw new Exit(exitCode.failure)
       }),
     )
   drainOptions(
@@ -129,13 +132,17 @@ function drainVerbs(node: Command, tool: Tool): void {
   )
 }
 
-async function noSpareVoterWarning(client: Client): Promise<string> {
+/** Returns whether the cluster can work without a voter. Warns if no learner can replace it. */
+async function checkQuorum(terminal: Terminal, client: Client, voter: string): Promise<boolean> {
   const { members, may_fail } = await client.call('cluster.get', {})
-  if (members.some(({ role, reachable }) => role === 'learner' && reachable !== false)) return ''
-  const then = may_fail
-    ? `the cluster tolerates ${counted(may_fail - 1, 'more node failure')}`
-    : 'the cluster cannot accept changes'
-  return `warning: No other node can take over as voter. While this node is off, ${then}.\n`
+  if (members.some(({ role, reachable }) => role === 'learner' && reachable !== false)) return true
+  const isDown = members.some(({ node, reachable }) => node === voter && reachable === false)
+  const spare = isDown ? may_fail : may_fail - 1
+  const then = spare < 0 ? 'cannot accept changes' : `tolerates ${counted(spare, 'more node failure')}`
+  terminal.err(
+    `warning: No other node can take over as voter. While this node is off, the cluster ${then}.\n`,
+  )
+  return spare >= 0
 }
 
 const drainText = ({ name, tasks, cordon }: Node) =>
@@ -152,9 +159,7 @@ async function constrainedBy(client: Client, node: string): Promise<string[]> {
     .filter(({ constraints }) => names(constraints))
     .map(({ name }) => `queue ${name}`)
   for (const state of runStates.filter((one) => !isFinal(one))) {
-    const { items } = await collect((query) =>
-      client.call('experiments.list', { query: { ...query, state } }),
-    )
+    const { items } = await listAll(client, 'experiments.list', {}, { state })
     for (const { id } of items) {
       // It may have been deleted since it was listed.
       const whole = await client
@@ -167,10 +172,11 @@ async function constrainedBy(client: Client, node: string): Promise<string[]> {
 }
 
 function nameVerbs(node: Command, tool: Tool): void {
-  verb(node, 'rename <name> <new-name>', 'Rename a node (its ID does not change)').action(
-    (name: string, to: string, options: CommonOptions) =>
+  verb(node, 'rename <name>', 'Rename a node (its ID does not change)')
+    .argument('<new-name>', 'New name', nameOption)
+    .action((name: string, to: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
-        const body = { name: newName(to) }
+        const body = { name: to }
         const before = await client.call('nodes.get', { params: { node: name } })
         const done = await client.call('nodes.edit', { params: { node: before.id }, body })
         print(tool.terminal, options.output, done, () => `${done.id} renamed to ${plain(done.name)}\n`)
@@ -180,7 +186,7 @@ function nameVerbs(node: Command, tool: Tool): void {
             `warning: Constraints still refer to the old name ${plain(before.name)} in: ${plain(left.join(', '))}\n`,
           )
       }),
-  )
+    )
   verb(node, 'label <name> <labels...>', 'Set or remove node labels').action(
     (name: string, given: string[], options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
@@ -190,16 +196,6 @@ function nameVerbs(node: Command, tool: Tool): void {
         print(tool.terminal, options.output, done, () => `${plain(now.join(' ')) || 'No labels'}\n`)
       }),
   )
-}
-
-/** Validates the new name, which Commander does not do for this argument. */
-function newName(text: string): string {
-  try {
-    return nameOption(text)
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
-    throw new UsageError(`Invalid node name ${JSON.stringify(text)}: ${why}`)
-  }
 }
 
 function labelOf(text: string): [string, string | null] {

@@ -5,6 +5,10 @@ import { parseCpu, parseGpu } from '../../contract/grammar/resources.ts'
 import { parseSince, sinceExpected } from '../../contract/grammar/since.ts'
 import { Name } from '../../contract/grammar/text.ts'
 import { isHostPort } from '../connection/address.ts'
+import { parseMount } from '../../contract/cluster/policy.ts'
+import { parseModelMount } from '../../contract/kinds/model.ts'
+import { parseVolumeMount } from '../../contract/kinds/volume.ts'
+import { parseDatasetMount } from '../../contract/kinds/dataset.ts'
 
 // Parsers for option values. Commander turns their errors into usage errors that name the option.
 
@@ -77,3 +81,13 @@ export const sharedWith = (who: string, before: string[] | undefined): string[] 
 
 /** Collects the values of a repeatable option. */
 export const repeated = (text: string, before: string[] | undefined): string[] => [...(before ?? []), text]
+
+/** Like `repeated`, but first validates each value with `parse`. */
+export const repeatedValid = (parse: (text: string) => object) => (text: string, before?: string[]) => {
+  reader(parse)(text)
+  return repeated(text, before)
+}
+export const datasetOption = repeatedValid(parseDatasetMount)
+export const modelOption = repeatedValid(parseModelMount)
+export const mountOption = repeatedValid(parseMount)
+export const volumeOption = repeatedValid(parseVolumeMount)

@@ -1,12 +1,10 @@
 import { Argument, type Command } from 'commander'
 import { ContainerPolicy, infinibandDirectory } from '../../contract/cluster/policy.ts'
-import { fieldErrors } from '../../contract/api/problem-schema.ts'
-import { fieldLine } from '../field.ts'
-import { SpecError, UsageError } from '../failure.ts'
+import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
-import { parseSpecText, textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
+import { checkSettings, readYaml } from '../spec/read.ts'
 
 export function policyVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
@@ -29,7 +27,7 @@ export function policyVerbs(program: Command, tool: Tool): void {
     .action(
       async (given: string | undefined, { file = given, ...options }: CommonOptions & { file?: string }) => {
         if (!file) throw new UsageError('No policy specified.', 'Use --file.')
-        const body = readPolicy(await textOf(terminal, file), file)
+        const body = checkSettings(ContainerPolicy, (await readYaml(terminal, file)).input, file)
         await connected(tool, options, async ({ client }) => {
           const now = await client.call('policy.set', { body })
           print(terminal, options.output, now, () => policyText(now))
@@ -54,15 +52,6 @@ function allowing(policy: ContainerPolicy, access: string, subject: string): Con
   const rules = policy.devices.filter(({ path }) => path === infinibandDirectory)
   const rule = { path: infinibandDirectory, for: added(rules.flatMap((one) => one.for)) }
   return { ...policy, devices: [...policy.devices.filter((one) => !rules.includes(one)), rule] }
-}
-
-function readPolicy(text: string, file: string): ContainerPolicy {
-  const parsed = ContainerPolicy.safeParse(parseSpecText(text, file).input ?? {})
-  if (parsed.success) return parsed.data
-  throw new SpecError(
-    `The policy in ${file} is not valid.`,
-    fieldErrors(parsed.error).map((fault) => fieldLine(fault)),
-  )
 }
 
 function policyText({ mounts, devices, capabilities, host_network, root }: ContainerPolicy): string {

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { formatConstraint, parseConstraint } from '../../contract/grammar/constraint.ts'
 import { formatDuration, parseDuration } from '../../contract/grammar/duration.ts'
 import type { QueueInput } from '../../contract/cluster/queues.ts'
@@ -10,16 +10,12 @@ import { plain, table } from '../output/table.ts'
 import { type CommonOptions, connected, readVerb, type Tool, verb } from '../tool.ts'
 import { type Limit, limitOrNull, limitOption, definedFields, nothingToChange } from './partial-update.ts'
 import { describeArguments } from './help.ts'
-import { repeated } from './options.ts'
 import { deleteVerb, listVerb } from './standard.ts'
 import { listAll } from './pages.ts'
+import { repeatedValid } from './options.ts'
 
 const runtimeOption = limitOption(parseDuration)
-const constraintOption = (text: string, before: string[] | undefined): string[] => {
-  const read = parseConstraint(text)
-  if ('error' in read) throw new InvalidArgumentError(read.error + '.')
-  return repeated(text, before)
-}
+const constraintOption = repeatedValid(parseConstraint)
 
 interface QueueOptions extends CommonOptions {
   priority?: PriorityClass

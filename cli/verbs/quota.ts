@@ -95,7 +95,7 @@ export function quotaVerbs(program: Command, tool: Tool): void {
         if (!Object.keys(body).length) throw nothingToChange()
         const done = await client.call('quotas.put', { params: { subject }, body })
         print(terminal, options.output, done, () => quotaTable([done]))
-        if (options.guaranteedGpu) terminal.err(await overpromised(client))
+        if (options.guaranteedGpu) terminal.err(await guaranteeWarning(client))
       }),
     )
   deleteVerb(quota, tool, {
@@ -112,7 +112,7 @@ export function quotaVerbs(program: Command, tool: Tool): void {
  * Only a warning, because nodes may be added later. A GPU counts for both a user and a team, so they are summed
  * separately.
  */
-async function overpromised(client: Client): Promise<string> {
+async function guaranteeWarning(client: Client): Promise<string> {
   const [quotas, nodes] = await Promise.all([client.call('quotas.list', {}), client.call('nodes.list', {})])
   const gpus = nodes.items.reduce((sum, { allocatable }) => sum + (allocatable?.gpu ?? 0), 0)
   const promised = (kind: string) =>
@@ -144,7 +144,7 @@ function quotaChange(options: QuotaOptions): QuotaInput {
 }
 
 type LimitKind = keyof NonNullable<QuotaUse['use']>
-/** `4/8`: used of allowed; a line without either is left empty. */
+/** Formats usage and limit as `4/8`, or as `-` if there is neither. */
 function usedOf(
   { use, limits }: QuotaUse,
   kind: LimitKind,

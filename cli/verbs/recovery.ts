@@ -114,11 +114,11 @@ function restoredText(restored: Restored): string {
         .join(', ') || 'none',
     ],
     ['must rejoin', plain(restored.lost_nodes.join(', ')) || 'none'],
-    ['failed tasks', failedText(restored.failed_tasks)],
+    ['failed tasks', taskList(restored.failed_tasks)],
   ])
 }
 
-const failedText = (tasks: readonly string[]) => plain(tasks.join(', ')) || 'none'
+const taskList = (tasks: readonly string[]) => plain(tasks.join(', ')) || 'none'
 
 async function recover(tool: Tool, options: RecoverOptions): Promise<void> {
   const { terminal } = tool
@@ -157,8 +157,8 @@ function planText(plan: RecoveryPlan): string {
     ['last write', plan.last_written],
     ['log', `ends at entry ${plan.index} of term ${plan.term}`],
     ['contents', `${counted(plan.users, 'user')}, ${counted(plan.experiments, 'experiment')}`],
-    ['tasks that continue', failedText(plan.running_here)],
-    ['tasks that will fail', failedText(plan.running_elsewhere)],
+    ['tasks that continue', taskList(plan.running_here)],
+    ['tasks that will fail', taskList(plan.running_elsewhere)],
   ])
   const list = table(
     [
@@ -195,7 +195,7 @@ function recoveredText(recovered: Recovered): string {
     ['cluster', `${plain(cluster.name)} (${cluster.id})`],
     ['only member', `${plain(recovered.name)} (${recovered.node})`],
     ['removed nodes', plain(recovered.lost_nodes.join(', ')) || 'none'],
-    ['failed tasks', failedText(recovered.failed_tasks)],
+    ['failed tasks', taskList(recovered.failed_tasks)],
     ['previous data', plain(recovered.aside)],
   ])
 }

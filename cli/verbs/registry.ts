@@ -4,11 +4,10 @@ import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
-import { askPassword, readLine } from '../prompt.ts'
-import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { deleteVerb, listVerb } from './standard.ts'
+import { readPassword } from '../prompt.ts'
 
 interface SetOptions extends CommonOptions {
   user?: string
@@ -29,9 +28,9 @@ export function registryVerbs(program: Command, tool: Tool): void {
       const { user, insecure } = options
       if (options.passwordStdin && user === undefined)
         throw new UsageError('--password-stdin requires --user.')
-      const ca = options.ca === undefined ? {} : { ca: String(await readInputFile(terminal, options.ca)) }
-      const secret = user === undefined ? {} : { user, password: await passwordOf(terminal, options) }
-      const body = { host, ...secret, ...ca, ...(insecure ? { insecure } : {}) }
+      const ca = options.ca && String(await readInputFile(terminal, options.ca))
+      const password = user && (await readPassword(terminal, 'Password: ', options.passwordStdin))
+      const body = { host, user, password, ca, insecure }
       await connected(tool, options, async ({ client }) => {
         const added = await client.call('registries.add', { body })
         print(terminal, options.output, added, () => registryTable([added]))
@@ -42,12 +41,6 @@ export function registryVerbs(program: Command, tool: Tool): void {
     remove: (client, name) => client.call('registries.remove', { params: { host: name } }),
   })
   describeArguments(registry, { host: 'HOST or HOST:PORT, as it appears in image names' })
-}
-
-async function passwordOf(terminal: Terminal, options: SetOptions): Promise<string> {
-  if (options.passwordStdin) return readLine(terminal)
-  if (terminal.interactive) return askPassword(terminal, 'Password: ')
-  throw new UsageError('Cannot prompt for a password without a terminal.', 'Use --password-stdin.')
 }
 
 function registryTable(registries: readonly Registry[]): string {

@@ -26,12 +26,12 @@ const timeOption = (text: string): string => {
   const span = /^\+/.test(text) ? parseDuration(text.slice(1)) : undefined
   if (typeof span === 'object') throw new InvalidArgumentError(span.error + '.')
   if (span !== undefined) return new Date(Date.now() + span * 1000).toISOString()
-  // A day begins at midnight here, as hours without a zone are hours here.
+  // A date or time without a zone is in the local time zone.
   const isDay = /^\d{4}-\d\d-\d\d$/.test(text)
   const at = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(isDay ? `${text}T00:00` : text) : NaN
   if (Number.isNaN(at))
     throw new InvalidArgumentError('expected a time such as 2026-01-31T12:00:00Z, or +2h from now.')
-  // Date makes the 2nd of March of the 30th of February.
+  // `Date` accepts February 30, and reads it as March 2.
   const day = text.slice(0, 10)
   if (new Date(day).getUTCDate() !== Number(day.slice(8)))
     throw new InvalidArgumentError(`${day} is not a valid date.`)

@@ -33,12 +33,12 @@ export function resourceVerbs(program: Command, tool: Tool, kind: KindName): voi
   const lacks = (verb: string) => !group.commands.some((added) => added.name() === verb)
   if (lacks('list'))
     readVerb(group, 'list', `List ${plural}`).action((options: CommonOptions) =>
-      connected(tool, options, async (connection) =>
-        showAll(
-          await collect((query) => api(connection).list({ ...query, ...consistencyOf(options) })),
-          options,
-        ),
-      ),
+      connected(tool, options, async (connection) => {
+        const list = await collect((query) => api(connection).list({ ...query, ...consistencyOf(options) }))
+        showAll(list, options)
+        if (command.listFooter && options.output === 'table' && !options.local)
+          terminal.err(await command.listFooter(connection.client))
+      }),
     )
   if (lacks('get'))
     readVerb(group, 'get', `Show ${one}`)

@@ -8,8 +8,6 @@ import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts
 import type { Connection } from '../connection/open.ts'
 import { Exit } from '../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/project.ts'
-import { modelOption } from '../kinds/model.ts'
-import { volumeOption } from '../kinds/volume.ts'
 import { experimentDetails } from '../output/describe.ts'
 import { explanationText } from '../output/explain.ts'
 import { print } from '../output/print.ts'
@@ -20,7 +18,7 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { attachToEnd } from './attach.ts'
 import { exitOf, followToEnd } from './follow.ts'
-import { durationOption, integerOption, nameOption, repeated } from './options.ts'
+import { durationOption, integerOption, nameOption, repeated, modelOption, volumeOption } from './options.ts'
 import { schedulingOf, type SchedulingOptions, schedulingOptions } from './scheduling-options.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
 import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, withDownloads } from './data-options.ts'
@@ -68,7 +66,14 @@ export function runVerb(program: Command, tool: Tool): void {
   )
     .argument('[command...]', "Command to run, with its arguments (default: the image's CMD)")
     .usage('[options] [-- CMD [ARG…]]')
-  runOptions(command)
+  distributedOptions(runOptions(command))
+    .addHelpText('after', examples)
+    .passThroughOptions()
+    .action((command: string[], options: RunOptions) => run(tool, command, options))
+}
+
+export const distributedOptions = (command: Command): Command =>
+  command
     .optionsGroup('Distributed options:')
     .option(
       '--nodes <n>',
@@ -82,10 +87,6 @@ export function runVerb(program: Command, tool: Tool): void {
       ).choices([...distributedTypes, 'script']),
     )
     .optionsGroup('Options:')
-    .addHelpText('after', examples)
-    .passThroughOptions()
-    .action((command: string[], options: RunOptions) => run(tool, command, options))
-}
 
 export function runOptions(command: Command): Command {
   command.option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
@@ -186,10 +187,10 @@ export async function follow(
   terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
   terminal.err(`Console: ${connection.transport.answering ?? ''}/experiments/${experiment.id}\n`)
   // When stdout carries JSON or YAML, the logs go to stderr.
-  const told = output === 'table' ? terminal : { ...terminal, out: terminal.err }
+  const logTerminal = output === 'table' ? terminal : { ...terminal, out: terminal.err }
   const final = experiment.spec.interactive
-    ? await attachToEnd(told, connection, experiment)
-    : await followToEnd(told, connection, experiment, true)
+    ? await attachToEnd(logTerminal, connection, experiment)
+    : await followToEnd(logTerminal, connection, experiment, true)
   if (output !== 'table') print(terminal, output, final, () => experimentDetails(terminal, final))
   const code = exitOf(final)
   if (code !== 0) throw new Exit(code)
@@ -210,7 +211,7 @@ export function demoVerb(program: Command, tool: Tool): void {
     )
 }
 
-/** Nothing is uploaded: where it goes does not depend on its files. */
+/** Shows the placement. Uploads nothing, because the placement does not depend on the files. */
 async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): Promise<void> {
   const { terminal } = tool
   await connected(tool, options, async ({ client }) => {

@@ -1,15 +1,13 @@
 import type { Command } from 'commander'
-import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { type ServingRuntime, ServingRuntimeInput } from '../../contract/serving/runtimes.ts'
-import { SpecError } from '../failure.ts'
-import { fieldLine } from '../field.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
-import { parseSpecText, textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { definedFields, nothingToChange } from './partial-update.ts'
 import { deleteVerb } from './standard.ts'
+import { checkSettings, readYaml } from '../spec/read.ts'
+import { omitFields } from '../../contract/flows/document.ts'
 
 type SetOptions = CommonOptions & { image?: string; gpuImage?: string; environment?: string; file?: string }
 
@@ -27,7 +25,7 @@ export function runtimeVerbs(program: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const query = consistencyOf(options)
         const found = await client.call('servingRuntimes.get', { params: { runtime: name }, query })
-        print(terminal, options.output === 'table' ? 'yaml' : options.output, found, () => '')
+        print(terminal, options.output, found)
       }),
   )
   verb(
@@ -41,7 +39,8 @@ export function runtimeVerbs(program: Command, tool: Tool): void {
     .option('-f, --file <file>', 'Read the settings from a YAML or JSON file, or - for stdin')
     .action((name: string, { file, image, gpuImage, environment, ...options }: SetOptions) =>
       connected(tool, options, async ({ client }) => {
-        const read = file === undefined ? {} : parseSettings(await textOf(terminal, file), file)
+        const input = file ? { ...(await readYaml(terminal, file)).input } : {}
+        const read = checkSettings(ServingRuntimeInput, omitFields(input, ['name', 'origin']), file ?? '')
         const body = { ...read, ...definedFields({ image, gpu_image: gpuImage, environment }) }
         if (!Object.keys(body).length) throw nothingToChange()
         const done = await client.call('servingRuntimes.put', { params: { runtime: name }, body })
@@ -57,16 +56,6 @@ export function runtimeVerbs(program: Command, tool: Tool): void {
     },
   })
   describeArguments(runtime, { name: 'Runtime name' })
-}
-
-function parseSettings(text: string, file: string): ServingRuntimeInput {
-  const { name: _, origin: __, ...fields }: Record<string, unknown> = { ...parseSpecText(text, file).input }
-  const { data, error } = ServingRuntimeInput.safeParse(fields)
-  if (data) return data
-  throw new SpecError(
-    `The runtime in ${file} is not valid.`,
-    fieldErrors(error).map((one) => fieldLine(one)),
-  )
 }
 
 const runtimeTable = (runtimes: readonly ServingRuntime[]) =>

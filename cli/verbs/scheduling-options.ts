@@ -1,7 +1,8 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { priorityClasses, restartPolicies, type RestartPolicy } from '../../contract/workload/scheduling.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
-import { durationOption, graceOption, repeated } from './options.ts'
+import { durationOption, graceOption, repeated, integerOption } from './options.ts'
+import { definedFields } from './partial-update.ts'
 
 /** The scheduling options of `run`. */
 export interface SchedulingOptions {
@@ -21,11 +22,6 @@ export interface SchedulingOptions {
   even?: boolean
   lossPolicy?: string
   idleStop?: number
-}
-
-const retriesOption = (text: string): number => {
-  if (/^\d{1,3}$/.test(text) && Number(text) <= 100) return Number(text)
-  throw new InvalidArgumentError('expected a whole number of retries from 0 to 100.')
 }
 
 /** Adds the scheduling options that `run` and `serve` share. */
@@ -56,7 +52,7 @@ export function schedulingOptions(command: Command): Command {
     )
     .option('--no-preemptible', 'Do not allow preemption, even at low priority')
     .option('--grace <duration>', 'Time between SIGTERM and SIGKILL, such as 2m (default: 10s)', graceOption)
-    .option('--retries <n>', 'Maximum number of retries (default: 0)', retriesOption)
+    .option('--retries <n>', 'Maximum number of retries (default: 0)', integerOption(0, 100))
     .addOption(
       new Option('--restart <policy>', 'Restart policy for long-running tasks; the default is never').choices(
         restartPolicies,
@@ -106,5 +102,5 @@ export function schedulingOf(options: SchedulingOptions): Partial<ExperimentInpu
     loss_policy: options.lossPolicy,
     idle_stop: options.idleStop,
   }
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined))
+  return definedFields(fields)
 }

@@ -100,7 +100,7 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
   if (!model && !(body.environment ?? body.command ?? script ?? body.runtime))
     throw new UsageError('No model specified.', 'Specify a model, or use --image to run your own server.')
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
-    const source = model ? await findModelSource(terminal, connection.client, model) : undefined
+    const source = model ? await findModelSource(terminal, connection.client, model, options.name) : undefined
     const remote = codeOf(options)
     if (remote) body.code = await download(terminal, connection.client, { code: remote })
     const listing =

@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
-import { mountOption } from './mount.ts'
-import { bytesOption, cpuOption, gpuOption, repeated } from './options.ts'
+import { bytesOption, cpuOption, gpuOption, repeated, mountOption } from './options.ts'
+import { definedFields } from './partial-update.ts'
 
 /** The options that `run` and `serve` share. */
 export interface TaskOptions {
@@ -69,8 +69,8 @@ export function taskFieldsOf(terminal: Terminal, options: TaskOptions) {
   }
 }
 
-function resourcesOf({ cpu, memory, disk, gpu, ...of }: TaskOptions): Record<string, string | number> {
-  const given = {
+function resourcesOf({ cpu, memory, disk, gpu, ...of }: TaskOptions) {
+  return definedFields({
     cpu,
     memory,
     disk,
@@ -79,10 +79,7 @@ function resourcesOf({ cpu, memory, disk, gpu, ...of }: TaskOptions): Record<str
     'gpu.memory': of.gpuMemory,
     'gpu.mig': of.gpuMig,
     'gpu.share': of.gpuShare,
-  }
-  return Object.fromEntries(
-    Object.entries(given).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
-  )
+  })
 }
 
 function readEnv(terminal: Terminal, entry: string): [string, string] {

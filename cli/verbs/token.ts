@@ -7,8 +7,8 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
 import { repeated, integerOption } from './options.ts'
-import { collect } from './pages.ts'
 import { deleteVerb } from './standard.ts'
+import { listAll } from './pages.ts'
 
 export function tokenVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
@@ -17,8 +17,7 @@ export function tokenVerbs(program: Command, tool: Tool): void {
     .option('--user <name>', 'List another user\'s tokens, or "*" for all users (admins only)')
     .action(({ user, ...options }: CommonOptions & { user?: string }) =>
       connected(tool, options, async ({ client }) => {
-        const whose = user === undefined ? {} : { user }
-        const page = await collect((query) => client.call('tokens.list', { query: { ...query, ...whose } }))
+        const page = await listAll(client, 'tokens.list', {}, { user })
         print(terminal, options.output, page, () => table(tokenColumns, page.items))
       }),
     )
@@ -29,11 +28,11 @@ export function tokenVerbs(program: Command, tool: Tool): void {
       repeated,
     )
     .option('--days <n>', 'Number of days until the token expires (default: 90)', integerOption(1, 3660))
-    .addHelpText('after', () => `\nScopes (KIND:ACTION):\n${allowed()}`)
+    .addHelpText('after', () => `\nScopes (KIND:ACTION):\n${scopesText()}`)
     .action(
       (name: string, { scope, days, ...options }: CommonOptions & { scope?: string[]; days?: number }) =>
         connected(tool, options, async ({ client }) => {
-          const body = { name, ...(scope ? { scopes: scope } : {}), ...(days ? { days } : {}) }
+          const body = { name, scopes: scope, days }
           printNewToken(terminal, options, await client.call('tokens.create', { body }), 'token')
         }),
     )
@@ -56,8 +55,8 @@ export function printNewToken(
   )
 }
 
-/** `experiment  read create edit …`, a line for each kind of object. */
-function allowed(): string {
+/** Lists the actions of each kind, such as `experiment  read create edit`. */
+function scopesText(): string {
   const verbs = new Map<string, string[]>()
   for (const action of actions) {
     const [kind = '', what = ''] = action.split(':')

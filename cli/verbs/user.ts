@@ -9,6 +9,7 @@ import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb
 import { describeArguments } from './help.ts'
 import { integerOption } from './options.ts'
 import { deleteVerb, listVerb } from './standard.ts'
+import { definedFields } from './partial-update.ts'
 
 interface Profile {
   role?: User['role']
@@ -55,13 +56,8 @@ const withProfile = (command: Command): Command =>
       (text) => (text.match(/[^\s,]+/g) ?? []).map(integerOption(100, 2_147_483_646)),
     )
 
-const profileOf = ({ role, displayName, email, uid, groups }: Profile): UserPatch => ({
-  ...(role ? { role } : {}),
-  ...(displayName === undefined ? {} : { display_name: displayName }),
-  ...(email === undefined ? {} : { email }),
-  ...(uid === undefined ? {} : { uid }),
-  ...(groups ? { groups } : {}),
-})
+const profileOf = ({ role, displayName, email, uid, groups }: Profile): UserPatch =>
+  definedFields({ role, display_name: displayName, email, uid, groups })
 
 function createAndEdit(user: Command, tool: Tool): void {
   const { terminal } = tool

@@ -130,8 +130,9 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
 
   it('serves the output of an experiment, and a command without a model', async () => {
     await ok('run --name fit --cpu 0.1 --', `echo '{"weights": [1]}' > $SUBMARINE_OUTPUT/model.json`)
-    await ok('serve fit/model.json --script serve.py --cpu 0.1')
-    expect(await predict('fit')).toEqual({ predictions: [1] })
+    await ok('serve fit/model.json --name fitted --script serve.py --cpu 0.1')
+    await ok('model get fitted')
+    expect(await predict('fitted')).toEqual({ predictions: [1] })
     await ok('serve --name files --code . --cpu 0.1 -- python3 -m http.server {port}')
     expect(await ok('endpoint call files --path serve.py')).toBe(script)
     await ok('endpoint list')

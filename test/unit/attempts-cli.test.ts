@@ -90,3 +90,16 @@ test('`rerun --failed` of what is no array is refused', async () => {
     stderr: expect.stringContaining('--failed applies only to job arrays') as string,
   })
 })
+
+test('`rerun` applies scheduling options', async () => {
+  const { id } = await running()
+  const again = await cli('experiment', 'rerun', id, '--priority', 'low', '-o', 'json')
+  expect(JSON.parse(again.stdout)).toMatchObject({ spec: { priority: 'low' } })
+  expect((await cli('experiment', 'rerun', id, '--cluster', 'big')).stderr).toContain('cluster big not found')
+})
+
+test('`sweep` has distributed trials', async () => {
+  const line = 'sweep -d --no-upload -p x=int:1:2 --minimize loss --nodes 2 -- train {{x}}'
+  const { stdout, stderr } = await cli(...line.split(' '))
+  expect((await cli('experiment', 'spec', stdout.trim())).stdout, stderr).toContain('nodes: 2')
+})

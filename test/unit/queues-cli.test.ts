@@ -172,6 +172,10 @@ describe('the command line asks, and says what it waits for', () => {
     await cli('node', 'uncordon', 'host-2')
   })
 
+  it('names the default compute cluster', async () => {
+    expect((await cli('compute', 'list')).stderr).toBe('Default compute cluster: local\n')
+  })
+
   it('before a node is removed: without a terminal only --yes does', async () => {
     expect(await cli('node', 'remove', 'host-3')).toMatchObject({
       code: 2,

@@ -168,11 +168,13 @@ export class Sandboxes {
       const names = able.map((id) => state.nodes.get(id)?.name).slice(0, 5)
       const cause = this.#local
         ? `does not have the directory ${rootOf(input)}`
-        : 'has no Docker, which isolates downloads and previews'
+        : 'has no Docker, which is needed to test storages and to download or preview data'
+      const remedy = this.#local ? 'Mount the directory on a node' : 'Ask an admin to add a node with Docker'
+      const alternative = operation === 'check' ? '' : ', or upload the files from your computer'
       throw new ProblemError('conflict', `Node ${name} ${cause}.`, {
         hint: names.length
           ? `Log in to one of these nodes: ${names.join(', ')}.`
-          : 'No other node can do it either. Upload the files from your computer instead.',
+          : `No other node can do it either. ${remedy}${alternative}.`,
       })
     }
     options.signal.throwIfAborted()
