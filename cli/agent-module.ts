@@ -1,6 +1,7 @@
 import type { BackupRequest } from '../contract/api/objects.ts'
 import type { BackupFile, FullBackup } from '../contract/cluster/backup.ts'
 import type { StorageCredentials, StorageSpec } from '../contract/kinds/storage.ts'
+import type { BackupSummary, Restored, RecoveryPlan, Recovered } from '../contract/cluster/recovery.ts'
 
 /** The part of the agent that the CLI calls. `agent/main.ts` exports it. */
 export interface AgentModule {
@@ -8,7 +9,7 @@ export interface AgentModule {
   /** Writes new member addresses to an agent's data directory. */
   readonly setPeers: (dataDir: string, entries: readonly PeerAddress[]) => Promise<void>
   /** Derives the key for one backup from a passphrase, and returns it with the derivation parameters. */
-  readonly newPassphraseKey: (passphrase: string) => Promise<{ key: Uint8Array; kdf: BackupKdf }>
+  readonly newPassphraseKey: (passphrase: string) => Promise<{ key: Uint8Array; kdf: BackupRequest['kdf'] }>
   /** Checks the integrity of a backup file. With the passphrase, also checks its contents. */
   readonly verifyBackup: (
     path: string,
@@ -53,77 +54,10 @@ export interface RestoreOptions extends BackupReadOptions {
   newCluster: boolean
 }
 
-export interface Restored {
-  readonly cluster: { readonly id: string; readonly name: string }
-  readonly node: string
-  readonly name: string
-  readonly taken_at: string
-  readonly users: number
-  readonly experiments: number
-  readonly lost_nodes: readonly string[]
-  readonly failed_tasks: readonly string[]
-  readonly same_authority: boolean
-  readonly missing: Readonly<Record<string, number>>
-}
-
 export interface Recovery {
   readonly plan: RecoveryPlan
   readonly carryOut: () => Promise<Recovered>
   readonly close: () => Promise<void>
-}
-
-export interface RecoveryPlan {
-  readonly data: string
-  readonly cluster: { readonly id: string; readonly name: string }
-  readonly node: string
-  readonly name: string
-  readonly role: string
-  readonly index: number
-  readonly term: number
-  readonly uncertain: number
-  readonly last_written: string
-  readonly members: readonly {
-    readonly node: string
-    readonly name: string
-    readonly address: string
-    readonly role: string
-    readonly here: boolean
-  }[]
-  readonly users: number
-  readonly experiments: number
-  readonly running_here: readonly string[]
-  readonly running_elsewhere: readonly string[]
-  readonly same_authority: boolean
-  /** Credentials that must be set again, because this host does not have the key that encrypts them. */
-  readonly set_again: readonly string[]
-}
-
-export interface Recovered {
-  readonly cluster: { readonly id: string; readonly name: string }
-  readonly node: string
-  readonly name: string
-  readonly aside: string
-  readonly lost_nodes: readonly string[]
-  readonly failed_tasks: readonly string[]
-}
-
-export interface BackupKdf {
-  name: 'argon2id'
-  salt: string
-  memory: number
-  passes: number
-  parallelism: number
-}
-
-export interface BackupSummary {
-  readonly path: string
-  readonly bytes: number
-  readonly sha256: string
-  readonly cluster: { readonly id: string; readonly name: string }
-  readonly index: number
-  readonly taken_at: string
-  readonly agent: string
-  readonly contents: Readonly<Record<string, number>> | null
 }
 
 export interface AgentOptions {

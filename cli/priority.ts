@@ -11,7 +11,7 @@ export function raiseCpuPriority(): void {
   try {
     // On Linux each thread has its own.
     for (const thread of readdirSync('/proc/self/task')) os.setPriority(Number(thread), agentPriority)
-    // Where no service says more, the cores are shared out among sessions before any priority counts
+    // Outside a systemd service, Linux divides the CPU between sessions before it applies priorities
     // (sched(7), "The autogroup feature"). A terminal's session is not the agent's alone.
     if (!hasTerminal()) writeFileSync('/proc/self/autogroup', '-10')
   } catch {

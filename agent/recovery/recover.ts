@@ -39,48 +39,7 @@ import {
 } from './new-group.ts'
 import { regroup } from './regroup.ts'
 import { beginSwap, commitSwap, resumeSwap } from './swap.ts'
-
-/** A summary of a recovery, for the admin to confirm. */
-export interface RecoveryPlan {
-  readonly data: string
-  readonly cluster: { readonly id: string; readonly name: string }
-  readonly node: string
-  readonly name: string
-  readonly address: string
-  readonly role: 'voter' | 'learner' | 'not a member yet'
-  /** The last log index. All entries up to it are treated as committed. */
-  readonly index: number
-  readonly term: number
-  /** The number of entries that this member did not know to be committed. */
-  readonly uncertain: number
-  /** When this member last wrote to its log. */
-  readonly last_written: string
-  readonly members: readonly {
-    readonly node: string
-    readonly name: string
-    readonly address: string
-    readonly role: string
-    readonly here: boolean
-  }[]
-  readonly users: number
-  readonly experiments: number
-  readonly running_here: readonly string[]
-  readonly running_elsewhere: readonly string[]
-  /** Whether the CA stays the same. It is false on a learner, and clients must then trust a new CA. */
-  readonly same_authority: boolean
-  /** The items that cannot be decrypted without the cluster key, and must be set again. */
-  readonly set_again: readonly string[]
-}
-
-export interface Recovered {
-  readonly cluster: { readonly id: string; readonly name: string }
-  readonly node: string
-  readonly name: string
-  /** The directory that the old log and identity are moved to. */
-  readonly aside: string
-  readonly lost_nodes: readonly string[]
-  readonly failed_tasks: readonly string[]
-}
+import type { RecoveryPlan, Recovered } from '../../contract/cluster/recovery.ts'
 
 export interface Recovery {
   readonly plan: RecoveryPlan

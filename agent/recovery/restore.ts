@@ -18,6 +18,7 @@ import {
 } from './new-group.ts'
 import { regroup, type Regrouped } from './regroup.ts'
 import { findBackup, type ReadOptions, saverFor } from './restore-files.ts'
+import type { Restored } from '../../contract/cluster/recovery.ts'
 
 export interface Restore extends ReadOptions {
   readonly file: string
@@ -30,21 +31,6 @@ export interface Restore extends ReadOptions {
   /** Whether to create an independent copy, with its own CA and no logins. */
   readonly newCluster: boolean
   readonly now?: Date
-}
-
-export interface Restored {
-  readonly cluster: { readonly id: string; readonly name: string }
-  readonly node: string
-  readonly name: string
-  readonly taken_at: string
-  readonly users: number
-  readonly experiments: number
-  /** The names of the nodes that must join again. */
-  readonly lost_nodes: readonly string[]
-  readonly failed_tasks: readonly string[]
-  readonly same_authority: boolean
-  /** The number of stored items that were not restored, by category. */
-  readonly missing: Readonly<Record<string, number>>
 }
 
 /**

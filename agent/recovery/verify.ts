@@ -2,24 +2,12 @@ import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { ProblemError } from '../../contract/index.ts'
 import { tableNames } from '../state/transaction.ts'
-import { type BackupHeader, checkBackup } from './backup-file.ts'
+import { checkBackup } from './backup-file.ts'
 import type { OpenedBackup } from './content.ts'
 import { describeItems } from './full-backup.ts'
 import { findBackup, type ReadOptions } from './restore-files.ts'
 import { sizes } from './new-group.ts'
-
-/** A summary of a backup. Without the passphrase, only the header and checksum are checked. */
-export interface BackupSummary {
-  readonly path: string
-  readonly bytes: number
-  readonly sha256: string
-  readonly cluster: BackupHeader['cluster']
-  readonly index: number
-  readonly taken_at: string
-  readonly agent: string
-  /** Object counts by kind, or null if the backup was not decrypted. */
-  readonly contents: Readonly<Record<string, number>> | null
-}
+import type { BackupSummary } from '../../contract/cluster/recovery.ts'
 
 /** Reads every file of a full backup, and throws ProblemError `invalid_request` unless all are intact. */
 export async function verifyBackup(

@@ -8,7 +8,7 @@ import { limits } from '../../contract/api/limits.ts'
 import { BackupJobInput, defaultRetainedBackups } from '../../contract/cluster/backup.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
-import type { AgentModule, BackupSummary } from '../agent-module.ts'
+import type { AgentModule } from '../agent-module.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
@@ -24,6 +24,7 @@ import {
   takeFullBackup,
   withBackupSource,
 } from './full-backup.ts'
+import type { BackupSummary } from '../../contract/cluster/recovery.ts'
 
 export interface PassphraseOptions {
   passphraseFile?: string
@@ -136,7 +137,7 @@ async function save(
     await download(response, draft)
     const summary = await agent.verifyBackup(draft, passphrase)
     await rename(draft, file)
-    await syncFolder(path.dirname(file))
+    await syncDirectory(path.dirname(file))
     return { ...summary, path: file }
   } finally {
     await rm(draft, { force: true })
@@ -160,7 +161,7 @@ async function download(response: Response, draft: string): Promise<void> {
   }
 }
 
-async function syncFolder(folder: string): Promise<void> {
+async function syncDirectory(folder: string): Promise<void> {
   const handle = await open(folder, 'r')
   try {
     await handle.sync()

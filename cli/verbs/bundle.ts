@@ -37,7 +37,7 @@ function publicKey(pem: Buffer, name: string): KeyObject {
     const key = createPublicKey(pem)
     if (key.asymmetricKeyType === 'ed25519') return key
   } catch {
-    // Said below.
+    // An unreadable key gets the same error as a key of another type.
   }
   throw new UsageError(
     `${name} is not an Ed25519 public key.`,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import path from 'node:path'
 import { counted } from '../../contract/grammar/counted.ts'
-import type { Recovered, RecoveryPlan, Restored } from '../agent-module.ts'
+import type { Recovered, RecoveryPlan, Restored } from '../../contract/cluster/recovery.ts'
 import { print } from '../output/print.ts'
 import { plain, properties, table } from '../output/table.ts'
 import { requireConfirmation, confirmByTyping, confirmationRequired, yesOption } from '../prompt.ts'

@@ -166,9 +166,18 @@ describe('the command line asks, and says what it waits for', () => {
   })
 
   it('when a voter is to be switched off and nobody can take its vote', async () => {
-    expect((await cli('node', 'drain', 'host-2', '--power-off')).stderr).toContain(
-      'No other node can take over as voter',
-    )
+    const drain = () => cli('node', 'drain', 'host-2', '--power-off')
+    expect(await drain()).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('No other node can take over as voter') as string,
+    })
+    const { liveness } = served.world.log
+    liveness.set('node-3', { liveness: 'unreachable', silent_ms: 60_000, usage: null })
+    expect(await drain()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('cannot accept changes') as string,
+    })
+    liveness.set('node-3', { liveness: 'ready', silent_ms: 0, usage: null })
     await cli('node', 'uncordon', 'host-2')
   })
 
