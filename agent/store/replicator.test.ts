@@ -3,7 +3,7 @@ import path from 'node:path'
 import { Readable } from 'node:stream'
 import { pino } from 'pino'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { dataSafetyText } from '../../cli/output/replication.ts'
+import { checkDataSafety } from '../../cli/output/replication.ts'
 import type { Client } from '../../contract/index.ts'
 import { createNodes } from '../api/cluster/nodes.ts'
 import { admin, World } from '../api/testing/world.ts'
@@ -142,7 +142,9 @@ test('copies data off a node before its power-off, the most endangered first', a
   const [two, one, leaving] = [await upload('x', a, b), await upload('yy', a), await upload('zzz', b)]
   const client = { call: () => status.read() } as unknown as Client
   powerOff(b)
-  expect(await dataSafetyText(client, b, 'power off')).toMatch(/Not safe to power off.* 1 item \(3 B\)/)
+  const err = vi.fn<(text: string) => void>()
+  expect(await checkDataSafety({ err }, client, b, 'power off')).toBe(false)
+  expect(err.mock.lastCall?.[0]).toMatch(/Not safe to power off.* 1 item \(3 B\)/)
   const asked = vi.spyOn(scrubber, 'ensureOn')
   await replicator.repair()
   expect(asked.mock.calls.slice(0, 3).map(([, item]) => item.sha256)).toEqual([leaving, one, two])

@@ -17,7 +17,7 @@ export function replicationText(status: Replication | null): string {
 
 /** Prints and returns whether all stored data stays available without a node. */
 export async function checkDataSafety(
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'err'>,
   client: Client,
   id: string,
   action: 'remove' | 'power off',

@@ -14,7 +14,7 @@ export function listAll<K extends ListRoute>(
   filter?: CallInput<K>['query'],
 ): Promise<CallOutput<K>> {
   const fetchPage = (page: object) =>
-    client.call(route, { query: { ...page, ...consistencyOf(options), ...filter } } as never)
+    client.call(route, { query: Object.assign({}, page, consistencyOf(options), filter) } as never)
   return collect(fetchPage as (page: object) => Promise<CallOutput<K> & AnyPage>, options.limit)
 }
 
