@@ -21,8 +21,7 @@ files:
   - renderer/dist/**
   - '!node_modules/**'
 asar: true
-# Beside the archive, for it is run by its own Node: the agent that "Try it on this computer" starts, on Linux alone.
-# Electron's own binary cannot run it, because runAsNode is off below. Packed, with its signature, it goes to hosts over SSH.
+# The agent of the local cluster, with its own Node.js (Linux only), and the signed packages that the app installs on hosts.
 extraResources:
   - from: dist/desktop-agent
     to: agent
@@ -32,8 +31,7 @@ extraResources:
 protocols:
   - name: Submarine
     schemes: [submarine]
-# Switches inside Electron's own binary. The binary cannot be used as a Node interpreter or be debugged from outside,
-# and loads this app only; cookies on disk are encrypted; file:// pages are nothing special.
+# The binary loads only this app, and cannot be used as Node.js.
 electronFuses:
   runAsNode: false
   enableNodeOptionsEnvironmentVariable: false
@@ -44,6 +42,8 @@ electronFuses:
   enableEmbeddedAsarIntegrityValidation: true
   loadBrowserProcessSpecificV8Snapshot: false
   grantFileProtocolExtraPrivileges: false
+  # Changing fuses breaks Electron's signature, and Apple silicon runs no program without a valid one.
+  resetAdHocDarwinSignature: true
 linux:
   # deb first: Ubuntu 24.04 forbids unprivileged user namespaces, and only a package can install the AppArmor profile
   # that lets Chromium's sandbox run. An AppImage would start without sandbox or not at all there.
@@ -62,8 +62,10 @@ linux:
   # The cluster hands it out under this name, so no spaces.
   artifactName: submarine-console_${version}_${arch}.${ext}
 deb:
-  # Not the name of the repository, which the agent's package is nearer to.
   packageName: submarine-console
+appImage:
+  # The default adds --no-sandbox to the menu entry.
+  executableArgs: []
 win:
   target:
     - target: nsis

@@ -1,4 +1,4 @@
-// Bundles the desktop app into main/out: index.js for the main process, preload.cjs for the page's door to it.
+// Bundles the desktop app into main/out: index.js for the main process, preload.cjs for the bridge.
 import { cp, rm } from 'node:fs/promises'
 import { builtinModules } from 'node:module'
 import path from 'node:path'
@@ -8,7 +8,7 @@ import { build } from 'vite'
 const here = path.dirname(fileURLToPath(import.meta.url))
 const builtins = [...builtinModules, ...builtinModules.map((name) => `node:${name}`)]
 
-/** ssh2 goes on without its compiled accelerators; which of them were built here must not show. */
+/** Leaves out the optional native modules of ssh2, so that the bundle is the same on every machine. */
 const noBindings = {
   name: 'no-bindings',
   enforce: 'pre',
@@ -16,7 +16,7 @@ const noBindings = {
   load: (id) => (id === '\0no-binding' ? `throw new Error('not part of the app')` : null),
 }
 
-/** One bundle of one entry with everything in it but Electron and Node itself. */
+/** Bundles an entry point with all its imports, except Electron and Node's own modules. */
 function bundle(entry, output, outDir) {
   return build({
     configFile: false,
@@ -24,7 +24,7 @@ function bundle(entry, output, outDir) {
     publicDir: false,
     logLevel: 'warn',
     plugins: [noBindings],
-    // Older packages ask where they stand.
+    // CommonJS packages use these.
     define: { __dirname: 'import.meta.dirname', __filename: 'import.meta.filename' },
     ssr: { noExternal: true },
     build: {
@@ -42,11 +42,10 @@ function bundle(entry, output, outDir) {
   })
 }
 
-/** Builds everything; tests build into a folder of their own. */
 export async function buildDesktop(outDir = path.join(here, 'out')) {
   await rm(outDir, { recursive: true, force: true })
   await bundle('index.ts', { format: 'es', entryFileNames: 'index.js' }, outDir)
-  // A sandboxed preload is loaded by `require`, and may require next to nothing: one CommonJS file.
+  // A sandboxed preload script must be a single CommonJS file.
   await bundle('electron/preload.ts', { format: 'cjs', entryFileNames: 'preload.cjs' }, outDir)
   await cp(path.join(here, '../resources/icons/tray.png'), path.join(outDir, 'tray.png'))
 }

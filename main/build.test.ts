@@ -93,6 +93,7 @@ describe('electron-builder.yml', () => {
       asar: true,
       publish: null,
       npmRebuild: false,
+      appImage: { executableArgs: [] },
       electronFuses: {
         runAsNode: false,
         enableNodeOptionsEnvironmentVariable: false,

@@ -12,6 +12,7 @@ import { followLink, holdLinks, linkIn, linkScheme } from './desktop/deep-links.
 import { diagnostics } from './desktop/diagnostics.ts'
 import { Journal } from './desktop/journal.ts'
 import { LocalCluster, localHandlers } from './desktop/local-cluster.ts'
+import { gatewayHandlers } from './desktop/local-gateway.ts'
 import { menuTemplate } from './desktop/menu.ts'
 import {
   watchNotifications,
@@ -19,6 +20,7 @@ import {
   type NotificationPorts,
 } from './desktop/notifications.ts'
 import { ProfileStore } from './desktop/profiles.ts'
+import { sessionHandlers } from './desktop/session-windows.ts'
 import { shippedWith } from './desktop/shipped.ts'
 import { trayNotice, hasTray, trayOf } from './desktop/tray.ts'
 import { createUpdateCheck, updateHandlers } from './desktop/update.ts'
@@ -35,14 +37,14 @@ import { dialogs } from './electron/dialogs.ts'
 import { ipc } from './electron/ipc.ts'
 import { keyring } from './electron/keyring.ts'
 import { notify } from './electron/notify.ts'
-import { serveScheme, setPermissions } from './electron/session.ts'
+import { isolatePartition, serveScheme, setPermissions } from './electron/session.ts'
 import { openTray } from './electron/tray.ts'
-import { type ConsoleWindow, openWindow } from './electron/window.ts'
+import { type AppWindow, openWindow } from './electron/window.ts'
 
-/** Built, this file is main/out/index.js. */
+/** The bundle runs as main/out/index.js. */
 const here = import.meta.dirname
 const consoleFolder = path.join(here, '../../renderer/dist')
-/** Agents for hosts lie beside the packed app, or where `npm run package:agent` puts them. */
+/** The directories with agent packages: in an installed app, and in a checkout. */
 const agents = [path.join(here, '../../../agents'), path.join(here, '../../dist')]
 
 /** Must run before any await: macOS delivers the launching link before the app is ready. */
@@ -50,6 +52,8 @@ const takeLinks = holdLinks(app.onLink)
 
 async function start(): Promise<void> {
   await app.whenReady()
+  // The same as appId in electron-builder.yml.
+  if (process.platform === 'win32') app.setAppId('io.github.submarine-docker-cluster.console')
   const parts = await openParts()
   const { store, vault, cluster, local, installed, journal } = parts
   const hosts = openHosts(app.dataFolder(), agents, store, cluster)
@@ -60,6 +64,8 @@ async function start(): Promise<void> {
     ...localHandlers(local),
     ...updateHandlers(cluster, installed, app.downloadsFolder()),
     ...hostHandlers(hosts),
+    ...gatewayHandlers(cluster),
+    ...sessionHandlers(cluster, { ...dialogs, openWindow, isolatePartition }),
   }
   serveBridge(ipc, bridge)
   const proxy = createApiProxy(cluster, () => learnMembers(store, cluster), journal.write)
@@ -67,11 +73,14 @@ async function start(): Promise<void> {
   setPermissions(allowsPermission)
 
   const openOutside = (url: string) => void bridge['links.open']({ url }).catch(() => undefined)
-  const window = openWindow(windowOptions(path.join(here, 'preload.cjs')), guardNavigation, openOutside)
+  const preload = path.join(here, 'preload.cjs')
+  const window = openWindow(windowOptions({ preload }), guardNavigation, openOutside)
   const go = (page: string) => {
     window.load(consoleOrigin + page)
     window.toFront()
   }
+  // Disconnecting closes the windows of sessions, which must not outlive the console.
+  window.onClosed(() => void cluster.select(undefined))
   app.onAllWindowsClosed(app.quit)
   app.onActivate(window.toFront)
   const hide = () => {
@@ -100,7 +109,7 @@ async function start(): Promise<void> {
 }
 
 /** A marker file records that the notice has been shown. */
-function showTrayNoticeOnce(window: ConsoleWindow): void {
+function showTrayNoticeOnce(window: AppWindow): void {
   writeFile(path.join(app.dataFolder(), 'tray-notice-shown'), '', { flag: 'wx' }).then(
     () => notify(trayNotice, window.toFront),
     () => undefined,
@@ -131,7 +140,7 @@ async function openParts() {
 }
 
 /** Sets the application menu and registers the link scheme. */
-function setUpMenu(parts: Parts, window: ConsoleWindow, go: (page: string) => void): void {
+function setUpMenu(parts: Parts, window: AppWindow, go: (page: string) => void): void {
   const versions = { app: app.version(), ...process.versions }
   const saveDiagnostics = async () => {
     const file = await dialogs.askWhereToSave('submarine-diagnostics.txt')
@@ -150,7 +159,7 @@ function setUpMenu(parts: Parts, window: ConsoleWindow, go: (page: string) => vo
 function notificationPorts(
   parts: Parts,
   bridge: Handlers,
-  window: ConsoleWindow,
+  window: AppWindow,
   go: (page: string) => void,
 ): NotificationPorts {
   const { cluster, journal } = parts

@@ -7,7 +7,7 @@ import { findElectron, howToGetElectron } from './electron-binary.js'
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const node24 = path.join(root, 'cli/node24.js')
 
-/** Runs a tool on the pinned Node; ends with it if it fails. */
+/** Runs a tool on the pinned Node, and exits if it fails. */
 function run(...args) {
   const { status } = spawnSync(process.execPath, [node24, ...args], { cwd: root, stdio: 'inherit' })
   if (status !== 0) process.exit(status ?? 1)

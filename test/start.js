@@ -4,15 +4,15 @@
 //   npm run test:system [-- --full] [FILTER]    real agents, Docker Engines and a browser; --full adds the slow files
 //   npm run test:interop [-- NAME… | --quick]   other projects' programs against ours; the default is every suite
 //   npm run test:proofs [-- FILTER]             long simulations and the model check
-//   npm run smoke:electron                      the console in Electron, if its binary is installed
+//   npm run smoke:electron                      the console in Electron; without its binary, --required fails instead of skipping
 //
 // --setup (or CI=true) installs missing Debian packages, as root. All other arguments go to Vitest.
-import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildConsole } from '../cli/build-console.js'
 import { ensureInstalled } from '../cli/install.js'
 import { become, findScript, orFail } from '../cli/node24.js'
+import { findElectron, howToGetElectron } from '../main/electron-binary.js'
 import { chooseSuites } from './interop/suites.js'
 import { installPackages, systemPackages, wantsSetup } from './setup/packages.js'
 
@@ -44,7 +44,7 @@ const tiers = {
   electron: (args) => ({
     packages: systemPackages,
     console: true,
-    vitest: ['--project', 'electron', ...args],
+    vitest: ['--project', 'electron', ...without(args, '--required')],
   }),
 }
 
@@ -56,7 +56,8 @@ orFail(() => {
   const tier = tiers[name](without(args, '--setup'))
   if (tier.alwaysInstall || wantsSetup(args)) installPackages(tier.packages, args.includes('--setup'))
   ensureInstalled()
-  if (name === 'electron' && !hasElectron()) {
+  if (name === 'electron' && !findElectron(process.env, path.join(root, 'node_modules'))) {
+    if (args.includes('--required')) throw new Error(howToGetElectron)
     console.log(
       'Skipped: Electron is not installed. Run "node node_modules/electron/install.js" to download it.',
     )
@@ -66,10 +67,3 @@ orFail(() => {
   if (tier.console) buildConsole()
   become(findScript('vitest'), ['run', ...tier.vitest])
 })
-
-/** Electron's package writes path.txt after it has downloaded the binary. */
-function hasElectron() {
-  return (
-    !!process.env.ELECTRON_OVERRIDE_DIST_PATH || existsSync(path.join(root, 'node_modules/electron/path.txt'))
-  )
-}

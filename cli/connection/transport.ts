@@ -1,12 +1,11 @@
 import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Agent, fetch, Pool } from 'undici'
+import { type Agent, fetch } from 'undici'
 import type { Send } from '../../contract/api/client.ts'
 import { imagePartBytes } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
-import { tlsOptions } from './trust.ts'
+import { pinnedAgent } from '../../onboarding/tls.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]
@@ -36,8 +35,6 @@ const defaultPatienceMs = 15_000
 const reportWaitAfterMs = 3000
 /** Request timeouts in milliseconds. Uploads and commits may take longer than reads. */
 const patience = { read: 10_000, write: 60_000 }
-/** Streams carry periodic keep-alive comments, so a stream that is idle for this long is dead. */
-const streamIdleTimeoutMs = 45_000
 
 /** Sends requests to any agent of a cluster, with a pinned CA, failover, backoff and idempotent retries. */
 export class Transport {
@@ -225,19 +222,6 @@ async function fetchInTime(
   } finally {
     clearTimeout(timer)
   }
-}
-
-/** Returns a dispatcher that verifies servers as `tlsOptions` says. */
-export function pinnedAgent(ca: string | undefined, ssh?: string, publicOrigin?: string): Agent {
-  return new Agent({
-    factory(origin, options) {
-      const tls = tlsOptions(String(origin), ca, publicOrigin)
-      const connect = connectThrough(ssh, { timeout: 3000, ...tls })
-      return new Pool(origin, { ...options, connect })
-    },
-    headersTimeout: 120_000,
-    bodyTimeout: streamIdleTimeoutMs,
-  })
 }
 
 /** Every POST carries a key, so a retry through another agent finds the first one's outcome. */

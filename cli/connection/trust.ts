@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
-import { getCACertificates } from 'node:tls'
 import { Agent, fetch } from 'undici'
 import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
+import { systemCas } from '../../onboarding/tls.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { UsageError } from '../failure.ts'
 
@@ -11,17 +11,6 @@ export interface CaCertificate {
   sha256: string
   /** The address that the certificate came from, if the system's CAs verified it. */
   public_origin?: string | undefined
-}
-
-export const systemCas = () => [...getCACertificates('default'), ...getCACertificates('system')]
-
-/**
- * Returns how to verify the server at `url`. With the cluster's CA, host names are not checked: it signs only this
- * cluster's agents, and addresses change. Asking for `localhost` keeps an agent from presenting the site's certificate.
- */
-export function tlsOptions(url: string, ca: string | undefined, publicOrigin: string | undefined) {
-  if (publicOrigin && new URL(url).origin === new URL(publicOrigin).origin) return { ca: systemCas() }
-  return ca ? { ca: [ca], servername: 'localhost', checkServerIdentity: () => undefined } : {}
 }
 
 /** Fetches the cluster's CA certificate from a server that the system's CAs verify. Returns undefined for any other. */

@@ -10,6 +10,8 @@ interface Channel {
 const address = z.string().min(1).max(300)
 const fingerprint = z.string().regex(/^[0-9a-f]{64}$/)
 const id = z.string().min(1).max(100)
+/** Whether the system's CAs verify the server. The fingerprint then proves nothing. */
+const isPublic = z.boolean().optional()
 const nothing = z.strictObject({})
 
 /** A saved cluster as the page sees it, without its token or certificate. */
@@ -40,14 +42,14 @@ export type LocalState = z.infer<typeof LocalState>
 
 const connections = z.strictObject({ connections: z.array(Connection) })
 
-/** What goes over each channel; arguments are checked at run time, unknown keys are refused. */
+/** The argument and result of each channel. Arguments are validated at run time. */
 export const channels = {
   'connections.list': { in: nothing, out: connections },
   'connections.inspect': {
     in: z.strictObject({ address }),
-    out: z.strictObject({ address, cluster: z.string(), version: z.string(), fingerprint }),
+    out: z.strictObject({ address, cluster: z.string(), version: z.string(), fingerprint, isPublic }),
   },
-  'connections.add': { in: z.strictObject({ address, fingerprint }), out: connections },
+  'connections.add': { in: z.strictObject({ address, fingerprint, isPublic }), out: connections },
   /** `starts` is true if it is the local cluster and is still starting. */
   'connections.use': { in: z.strictObject({ id }), out: z.strictObject({ starts: z.boolean() }) },
   'connections.remove': { in: z.strictObject({ id }), out: connections },
@@ -55,6 +57,8 @@ export const channels = {
     in: z.strictObject({ url: z.string().max(2000) }),
     out: z.strictObject({ opened: z.boolean() }),
   },
+  'sessions.open': { in: z.strictObject({ session: id, notebook: id.optional() }), out: nothing },
+  'gateway.listen': { in: nothing, out: z.strictObject({ url: z.string() }) },
   ...hostChannels,
   'vault.state': { in: nothing, out: vault },
   'vault.protect': { in: z.strictObject({ passphrase }), out: vault },
@@ -84,7 +88,7 @@ export interface BridgeError {
   readonly message: string
   readonly hint: string
 }
-/** Errors travel as values: what is thrown across the bridge arrives as a message alone. */
+/** Errors are values, because Electron passes on only the message of a thrown error. */
 export type Answer<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: BridgeError }
 

@@ -6,6 +6,8 @@ export const channelNames = [
   'connections.use',
   'connections.remove',
   'links.open',
+  'sessions.open',
+  'gateway.listen',
   'hosts.watch',
   'hosts.begin',
   'hosts.add',

@@ -1,4 +1,5 @@
 import { ProblemError } from '../../contract/api/problem.ts'
+import { isConsole } from '../desktop/window-policy.ts'
 import { type Answer, type BridgeError, channels, type In, type Out } from './contract.ts'
 import { channelNames, type ChannelName } from './names.ts'
 
@@ -27,7 +28,7 @@ async function answer(
   event: IpcEvent,
   argument: unknown,
 ): Promise<Answer<unknown>> {
-  if (!isOurPage(event))
+  if (event.senderFrame?.parent !== null || !isConsole(event.senderFrame.url))
     return refuse('forbidden', 'Permission denied: only the console can make this request.')
   const parsed = channels[name].in.safeParse(argument)
   if (!parsed.success) {
@@ -43,13 +44,6 @@ async function answer(
   } catch (error) {
     return { ok: false, error: errorOf(error) }
   }
-}
-
-/** The top frame of app://console, compared part by part: a prefix would let app://console.evil pass. */
-function isOurPage({ senderFrame }: IpcEvent): boolean {
-  if (!senderFrame || senderFrame.parent !== null) return false
-  const url = URL.parse(senderFrame.url)
-  return url?.protocol === 'app:' && url.host === 'console'
 }
 
 const refuse = (code: string, message: string): Answer<never> => ({

@@ -15,8 +15,9 @@ export function originOf(input: string): string {
     throw refused(`Invalid address ${JSON.stringify(input)}.`)
   if (url.protocol === 'http:' && !isLoopback(url.hostname))
     throw refused(`Plain HTTP is allowed only for localhost, not for ${url.hostname}.`)
-  // URL drops a port that is the scheme's own; ours differs, so it is read from the text.
-  const port = /:(\d+)$/.exec(host)?.[1] ?? (url.protocol === 'http:' ? 80 : defaultPort)
+  // URL drops the standard ports, so the port is read from the text.
+  const standard = url.protocol === 'http:' ? 80 : 443
+  const port = /:(\d+)$/.exec(host)?.[1] ?? (host.includes('://') ? standard : defaultPort)
   return `${url.protocol}//${url.hostname}:${port}`
 }
 

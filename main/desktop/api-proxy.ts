@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers'
 import type { DeviceLogin } from '../../contract/cluster/identity.ts'
 import type { LoginReply } from '../../contract/api/objects.ts'
-import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 import { liveStream, readBody } from './body.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 import type { CurrentCluster } from './current-cluster.ts'
@@ -79,41 +79,44 @@ async function forward(
   onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
   const { upstream } = cluster
-  // An agent's address would read a backslash as a slash, and leave /api/ by it.
+  // An https: URL treats a backslash as a slash, which could lead out of /api/.
   if (request.url.includes('\\')) throw new ProblemError('not_found')
   if (!upstream)
     throw new ProblemError('no_leader', 'No cluster is selected.', { hint: 'Connect to a cluster first.' })
   const url = new URL(request.url)
   const path = url.pathname + url.search
   // The page can cancel in two ways: by its signal, or by no longer reading.
-  const left = new AbortController()
-  const letGo = () => left.abort()
-  request.signal.addEventListener('abort', letGo, { once: true })
-  if (request.signal.aborted) letGo()
+  const cancelled = new AbortController()
+  const cancel = () => cancelled.abort()
+  request.signal.addEventListener('abort', cancel, { once: true })
+  if (request.signal.aborted) cancel()
   const headers = headersFor(request, cluster.token)
+  // A logout must also work while the cluster is unreachable.
+  if (url.pathname === loginPath && request.method === 'DELETE') cluster.loggedOut()
   const answer = await upstream.send({
     method: request.method,
     path,
     headers,
     body: await readBody(request.body),
-    signal: left.signal,
+    signal: cancelled.signal,
   })
-  if (url.pathname === loginPath) return loginReply(request.method, answer, cluster, onLoggedIn)
+  if (url.pathname === loginPath && request.method === 'POST' && answer.status < 300)
+    return passwordLogin(answer, cluster, onLoggedIn)
   if (devicePath.test(url.pathname) && answer.status < 300) return deviceLogin(answer, cluster, onLoggedIn)
-  // Before that, a one-time password allows nothing else.
+  // A login with a one-time password is usable only from now on.
   if (url.pathname === passwordPath && answer.status === 204) await onLoggedIn()
-  const bare = request.method === 'HEAD' || answer.status === 204 || answer.status === 304
+  const isEmpty = request.method === 'HEAD' || answer.status === 204 || answer.status === 304
   const onCancel = () => {
-    // That this names the request matters: a collected Request no longer passes its abortion on.
-    request.signal.removeEventListener('abort', letGo)
-    letGo()
+    // This reference keeps the Request alive. Once garbage-collected, it would no longer signal an abort.
+    request.signal.removeEventListener('abort', cancel)
+    cancel()
   }
-  const body = bare ? null : liveStream(answer.body, onCancel)
+  const body = isEmpty ? null : liveStream(answer.body, onCancel)
   return new Response(body, { status: answer.status, headers: headersOf(answer) })
 }
 
 function headersFor(request: Request, token: string | undefined): Record<string, string> {
-  // Nobody between here and the page would undo a compression.
+  // Electron does not decompress the responses of a protocol handler.
   const headers: Record<string, string> = { 'accept-encoding': 'identity' }
   for (const name of forwardedHeaders) {
     const value = request.headers.get(name)
@@ -131,22 +134,16 @@ function headersOf(answer: Incoming): Headers {
   return headers
 }
 
-/** Handles login and logout. The token stays in this process; the page only learns the user. */
-async function loginReply(
-  method: string,
+/** The token stays in this process. The page only learns the user. */
+async function passwordLogin(
   answer: Incoming,
   cluster: CurrentCluster,
   onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
-  const content = await text(answer.body)
+  const reply = JSON.parse(await text(answer.body)) as LoginReply
   const headers = headersOf(answer)
   headers.delete('content-length')
-  const good = answer.status >= 200 && answer.status < 300
-  if (good && method === 'DELETE') cluster.loggedOut()
-  if (!good || method !== 'POST')
-    return new Response(answer.status === 204 ? null : content, { status: answer.status, headers })
-  const reply = JSON.parse(content) as { token?: unknown }
-  if (typeof reply.token === 'string') cluster.loggedIn(reply.token)
+  cluster.loggedIn(reply.token)
   await onLoggedIn()
   return Response.json({ ...reply, token: '' }, { status: answer.status, headers })
 }
@@ -169,11 +166,12 @@ async function deviceLogin(
 }
 
 export function problemResponse(error: unknown): Response {
-  const code: ProblemCode = 'internal'
   const problem =
     error instanceof ProblemError
       ? error
-      : new ProblemError(code, error instanceof Error ? error.message : String(error), { hint: 'Try again.' })
+      : new ProblemError('internal', error instanceof Error ? error.message : String(error), {
+          hint: 'Try again.',
+        })
   return Response.json(problem.toProblem(), {
     status: problem.status,
     headers: { ...securityHeaders, 'content-type': 'application/problem+json' },

@@ -1,6 +1,6 @@
 import type { MessageBoxSyncOptions } from 'electron'
 
-/** The window and app functions that `stayWhenClosed` needs. */
+/** The window and app functions that `hideOnClose` needs. */
 export interface ClosingPorts {
   onQuitting(listener: () => void): void
   onClose(listener: (event: Pick<Event, 'preventDefault'>) => void): void
@@ -11,14 +11,17 @@ export interface ClosingPorts {
 }
 
 /** Electron shows no dialog when a page prevents unloading, so the app shows its own. */
-const leaveQuestion = {
-  type: 'question',
-  message: 'Leave this page?',
-  detail: 'An upload or batch operation is in progress. Leaving this page cancels it.',
-  buttons: ['Stay', 'Leave'],
-  defaultId: 0,
-  cancelId: 0,
-} satisfies MessageBoxSyncOptions
+export function confirmLeaving(
+  window: Pick<ClosingPorts, 'onPreventUnload' | 'ask'>,
+  detail: string,
+  onStay?: () => void,
+): void {
+  const question = { message: 'Leave this page?', detail, buttons: ['Stay', 'Leave'] }
+  window.onPreventUnload((event) => {
+    if (window.ask({ ...question, type: 'question', defaultId: 0, cancelId: 0 }) === 1) event.preventDefault()
+    else onStay?.()
+  })
+}
 
 /**
  * Hides the window on close if the tray can restore it, unless the app is quitting. Asks before interrupting work in the
@@ -32,8 +35,6 @@ export function hideOnClose(window: ClosingPorts, hasTray: boolean): void {
     event.preventDefault()
     window.hide()
   })
-  window.onPreventUnload((event) => {
-    if (window.ask(leaveQuestion) === leaveQuestion.buttons.indexOf('Leave')) event.preventDefault()
-    else quitting = false
-  })
+  const detail = 'An upload or batch operation is in progress. Leaving this page cancels it.'
+  confirmLeaving(window, detail, () => (quitting = false))
 }

@@ -4,9 +4,12 @@ import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import os from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { pipeline } from 'node:stream'
+import tls from 'node:tls'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { makeAuthority } from '../../cli/testing/certificates.ts'
 import { DoubleAgent, DoubleCluster } from '../../cli/testing/double-agent.ts'
+import { clientOf } from './client.ts'
 import { createConnections, learnMembers, createSwitcher } from './connections.ts'
 import { CurrentCluster } from './current-cluster.ts'
 import { type Profile, ProfileStore } from './profiles.ts'
@@ -55,6 +58,32 @@ describe('connections', () => {
     expect(cluster.profile?.ca).toContain('BEGIN CERTIFICATE')
     expect((await stat(file())).mode & 0o777).toBe(0o600)
     expect((await ProfileStore.open(file())).current).toEqual(store.current)
+  })
+
+  it("work through a proxy that the system's CAs verify, which gets no saved token", async () => {
+    const company = await makeAuthority('company')
+    const proxy = tls.createServer(await company.issue('localhost'), (socket) => {
+      const agent = tls.connect(+new URL(origin()).port, '127.0.0.1', { rejectUnauthorized: false })
+      pipeline(socket, agent, socket, () => undefined)
+    })
+    await once(proxy.listen(0, '127.0.0.1'), 'listening')
+    const trusted = tls.getCACertificates()
+    onTestFinished(() => {
+      tls.setDefaultCACertificates(trusted)
+      proxy.close()
+    })
+    const { port } = proxy.address() as AddressInfo
+    const inspect = (host: string) => bridge['connections.inspect']({ address: `${host}:${port}` })
+    await expect(inspect('localhost')).rejects.toThrow('certificate')
+    tls.setDefaultCACertificates([company.ca])
+    await expect(inspect('127.0.0.1')).rejects.toThrow('certificate')
+    const found = await inspect('localhost')
+    await expect(bridge['connections.add']({ ...found, isPublic: false })).rejects.toThrow('certificate')
+    await add()
+    cluster.loggedIn('known-token')
+    await bridge['connections.add'](found)
+    expect(cluster.token).toBeUndefined()
+    expect(await clientOf(cluster.upstream!).call('version.get', {})).toMatchObject({ cluster: { id: 'c1' } })
   })
 
   it('are refused when the agent shows another certificate than the confirmed one', async () => {

@@ -7,8 +7,8 @@ import { originOf } from './address.ts'
 import { clientOf } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 import type { Profile, ProfileStore } from './profiles.ts'
-import { fetchUnverifiedAuthority, readAuthority } from './trust.ts'
-import { Upstream } from './upstream.ts'
+import { fetchCa, readCa } from './trust.ts'
+import { type Route, Upstream } from './upstream.ts'
 import { allowsLink } from './window-policy.ts'
 
 /** The operating system functions that the bridge needs. */
@@ -40,23 +40,29 @@ export function createConnections(
   links: LinkOpener,
   switchCluster: SwitchCluster,
 ): HandlersOf<'connections' | 'links'> {
-  const listed = () => ({ connections: store.all.map((p) => shown(p, store.current)) })
+  const listed = () => ({ connections: store.all.map((p) => toConnection(p, store.current)) })
   return {
     'connections.list': () => Promise.resolve(listed()),
     'connections.inspect': async ({ address }) => {
       const origin = originOf(address)
-      const { pem, fingerprint } = await fetchUnverifiedAuthority(origin)
-      const version = await readVersion({ addresses: [origin], ca: pem })
-      return { address: origin, cluster: version.cluster.name, version: version.version, fingerprint }
+      const unverified = await fetchCa(origin, false)
+      const verified = origin.startsWith('https:') && (await fetchCa(origin, true).catch(() => undefined))
+      const { pem, fingerprint } = verified || unverified
+      const isPublic = Boolean(verified)
+      const { cluster, version } = await readVersion(routeTo(origin, pem, isPublic))
+      return { address: origin, cluster: cluster.name, version, fingerprint, isPublic }
     },
-    'connections.add': async ({ address, fingerprint }) => {
+    'connections.add': async ({ address, fingerprint, isPublic = false }) => {
       const origin = originOf(address)
-      const authority = await fetchUnverifiedAuthority(origin)
-      if (authority.fingerprint !== fingerprint) throw otherFingerprint()
-      const version = await readVersion({ addresses: [origin], ca: authority.pem })
+      const ca = await fetchCa(origin, isPublic)
+      if (ca.fingerprint !== fingerprint) throw otherFingerprint()
+      const route = routeTo(origin, ca.pem, isPublic)
+      const version = await readVersion(route)
       if (version.ca_sha256 !== fingerprint) throw otherFingerprint()
       const { id, name } = version.cluster
-      await store.put({ id, name, addresses: [origin], ca: authority.pem, fingerprint }, true)
+      // Any server can claim a saved cluster's ID, and must not get its token.
+      cluster.forget(id)
+      await store.put({ id, name, ...route, fingerprint }, true)
       await cluster.select(store.current)
       return listed()
     },
@@ -80,7 +86,13 @@ export function createConnections(
   }
 }
 
-const shown = ({ id, name, addresses, fingerprint }: Profile, current: Profile | undefined) => ({
+const routeTo = (origin: string, ca: string, isPublic: boolean): Route => ({
+  addresses: [origin],
+  ca,
+  ...(isPublic && { publicOrigin: origin }),
+})
+
+const toConnection = ({ id, name, addresses, fingerprint }: Profile, current: Profile | undefined) => ({
   id,
   name,
   addresses,
@@ -97,8 +109,8 @@ const otherFingerprint = () =>
     },
   )
 
-async function readVersion(profile: Pick<Profile, 'addresses' | 'ca'>): Promise<Version> {
-  const upstream = new Upstream(profile, { retryForMs: 0 })
+async function readVersion(route: Route): Promise<Version> {
+  const upstream = new Upstream(route, { retryForMs: 0 })
   try {
     return await clientOf(upstream).call('version.get', {})
   } finally {
@@ -113,23 +125,25 @@ export async function learnMembers(store: ProfileStore, cluster: CurrentCluster)
   const client = clientOf(upstream, token)
   const { members } = await client.call('cluster.get', { query: { consistency: 'local' } })
   upstream.learn(members.map((m) => originOf(`https://${m.address}`)))
-  const authority = await presentAuthority(client, profile)
+  const rotated = await rotatedCa(client, profile)
   // The user may have switched clusters meanwhile.
-  await store.put({ ...profile, ...authority, addresses: [...upstream.addresses] }, false)
+  await store.put({ ...profile, ...rotated, addresses: [...upstream.addresses] }, false)
 }
 
 /**
  * Follows a CA rotation. The new CA is fetched over a connection that the saved CA still verifies, and replaces it from the
  * next start on.
  */
-async function presentAuthority(
+async function rotatedCa(
   client: Client,
   { ca, fingerprint }: Profile,
 ): Promise<Pick<Profile, 'ca' | 'fingerprint'>> {
   if (ca === undefined) return {}
   const { ca_sha256 } = await client.call('version.get', {})
   if (ca_sha256 === fingerprint) return {}
-  const told = readAuthority(await (await client.raw('ca.get', {})).text())
-  const isNewer = new X509Certificate(told.pem).validFromDate > new X509Certificate(ca).validFromDate
-  return told.fingerprint === ca_sha256 && isNewer ? { ca: told.pem, fingerprint: told.fingerprint } : {}
+  const current = readCa(await (await client.raw('ca.get', {})).text())
+  const isNewer = new X509Certificate(current.pem).validFromDate > new X509Certificate(ca).validFromDate
+  return current.fingerprint === ca_sha256 && isNewer
+    ? { ca: current.pem, fingerprint: current.fingerprint }
+    : {}
 }

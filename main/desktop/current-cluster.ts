@@ -1,3 +1,4 @@
+import { ProblemError } from '../../contract/api/problem.ts'
 import type { Profile } from './profiles.ts'
 import { Upstream } from './upstream.ts'
 
@@ -8,6 +9,13 @@ export interface LoginTokens {
   delete(cluster: string): unknown
 }
 
+export interface Login {
+  readonly upstream: Upstream
+  readonly token: string
+  /** Aborts when the user logs out, logs in again or switches clusters. */
+  readonly ended: AbortSignal
+}
+
 /** The selected cluster, its connection and its login. Tokens are stored here, never in the page. */
 export class CurrentCluster {
   readonly #tokens: LoginTokens
@@ -16,6 +24,8 @@ export class CurrentCluster {
   /** The identity provider's pages for a device login in progress. They may be opened although they are outside the cluster. */
   loginPages: readonly string[] = []
   #open: { profile: Profile; upstream: Upstream } | undefined
+  #login: Login | undefined
+  #ending = new AbortController()
 
   constructor(
     tokens: LoginTokens = new Map<string, string>(),
@@ -33,6 +43,13 @@ export class CurrentCluster {
   }
   get token(): string | undefined {
     return this.#open && this.tokenOf(this.#open.profile.id)
+  }
+
+  /** Returns the same object until the login ends. Throws ProblemError `unauthenticated`. */
+  login(): Login {
+    const { upstream, token } = this
+    if (!upstream || !token) throw new ProblemError('unauthenticated')
+    return (this.#login ??= { upstream, token, ended: this.#ending.signal })
   }
 
   /** Returns the login token of any saved cluster. */
@@ -68,6 +85,11 @@ export class CurrentCluster {
   }
 
   #changed(): void {
+    if (this.#login?.upstream !== this.upstream || this.#login?.token !== this.token) {
+      this.#ending.abort()
+      this.#ending = new AbortController()
+      this.#login = undefined
+    }
     for (const listener of this.#listeners) listener()
   }
 }

@@ -41,11 +41,11 @@ export async function diagnostics({ versions, store, vault, journal }: Diagnosti
 
 /** Queries each agent separately, because failover would hide an agent that is down. */
 async function stateOf(
-  { id, name, addresses, ca, ssh, fingerprint }: Profile,
+  { id, name, addresses, ca, ssh, publicOrigin, fingerprint }: Profile,
   isCurrent: boolean,
 ): Promise<string> {
   const answers = addresses.map(async (address) => {
-    const upstream = new Upstream({ addresses: [address], ca, ssh }, { retryForMs: 0 })
+    const upstream = new Upstream({ addresses: [address], ca, ssh, publicOrigin }, { retryForMs: 0 })
     const began = performance.now()
     try {
       const { version } = await clientOf(upstream).call('version.get', {})

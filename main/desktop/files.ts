@@ -41,7 +41,7 @@ export async function serveFile(folder: string, pathname: string): Promise<Respo
   }
 }
 
-/** The path below the folder; undefined when it is no text or hides a slash or NUL in an escape. */
+/** Returns the decoded relative path, or undefined if it is malformed or contains NUL. */
 function decoded(pathname: string): string | undefined {
   try {
     const text = decodeURIComponent(pathname.slice(1))

@@ -116,5 +116,5 @@ async function save(body: ReadableStream<Uint8Array>, to: string, { bytes, sha25
   })
 }
 
-/** For a shell. An absolute path, so that apt takes it for a file and not for a package's name. */
+/** Quotes a path for a shell. The path is absolute, or apt would read it as a package name. */
 const quoted = (file: string) => (/^[\w./-]+$/.test(file) ? file : `'${file.replaceAll("'", `'\\''`)}'`)

@@ -30,7 +30,7 @@ export class Journal {
         renameSync(this.#file, `${this.#file}.1`)
       appendFileSync(this.#file, text, { mode: 0o600 })
     } catch {
-      // A full disk is no reason to stop.
+      // A full disk must not stop the app.
     }
   }
 

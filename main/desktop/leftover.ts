@@ -48,7 +48,7 @@ function signal(pid: number, name: NodeJS.Signals): void {
 function startOf(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    // The name before these may hold spaces.
+    // The process name can contain spaces.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     return fields[0] === 'Z' ? '' : `${boot}:${fields[19] ?? ''}`

@@ -66,7 +66,7 @@ export async function stopAgent({ process: child }: LocalAgent): Promise<void> {
   if (hasExited(child)) return
   const gone = once(child, 'exit')
   child.kill('SIGTERM')
-  // In a checkout it is the child of a child.
+  // In a checkout, the agent is a grandchild process.
   const hard = setTimeout(() => process.kill(-(child.pid ?? 0), 'SIGKILL'), 30_000)
   await gone
   clearTimeout(hard)

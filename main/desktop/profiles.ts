@@ -7,10 +7,12 @@ const Profile = z.strictObject({
   id: z.string().min(1),
   name: z.string(),
   addresses: z.array(z.string()).min(1),
-  /** PEM; the only authority trusted for this cluster. Absent for plain HTTP on this machine. */
+  /** The cluster's CA certificate (PEM). Absent for plain HTTP on this machine. */
   ca: z.string().optional(),
   /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
   ssh: z.string().optional(),
+  /** The only address that is verified with the system's CAs instead, such as a reverse proxy. */
+  publicOrigin: z.string().optional(),
   fingerprint: z.string().optional(),
 })
 export type Profile = z.infer<typeof Profile>

@@ -23,9 +23,8 @@ export function shippedWith(
   const program = resources
     ? [path.join(resources, 'agent/bin/submarine')]
     : ['node', path.join(checkout, 'cli/start.js')]
-  // Beside the agents for hosts, which every app has.
   const key = resources && path.join(resources, 'agents/submarine-release.pub')
-  // Packed agents are for Linux alone.
+  // Packaged agents run only on Linux.
   const runs = existsSync(program.at(-1) ?? '') && (!resources || platform === 'linux')
   return {
     program: runs ? program : undefined,

@@ -1,26 +1,29 @@
 import { X509Certificate } from 'node:crypto'
 import { Agent, request } from 'undici'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
+import { systemCas } from '../../onboarding/tls.ts'
 
-export interface Authority {
+interface CaCertificate {
   pem: string
   fingerprint: string
 }
 
 /**
- * Fetches an agent's CA certificate without verification. No secret is sent, and the result must not be trusted until the
- * user has confirmed its fingerprint. Throws ProblemError `node_unreachable`.
+ * Fetches the cluster's CA certificate. With `isPublic`, the system's CAs must verify the server. Otherwise nothing is
+ * verified, and the user must confirm the fingerprint. Throws ProblemError `node_unreachable`.
  */
-export async function fetchUnverifiedAuthority(origin: string): Promise<Authority> {
-  const dispatcher = new Agent({ connect: { rejectUnauthorized: false, timeout: 5000 } })
+export async function fetchCa(origin: string, isPublic: boolean): Promise<CaCertificate> {
+  const tls = isPublic ? { ca: systemCas() } : { rejectUnauthorized: false }
+  const dispatcher = new Agent({ connect: { ...tls, timeout: 5000 } })
   try {
     const signal = AbortSignal.timeout(10_000)
     const { statusCode, body } = await request(`${origin}/api/v2/ca.pem`, { dispatcher, signal })
     const text = (await body.text()).slice(0, 64 * 1024)
+    if (statusCode === 421) throw new ProblemError('foreign_host')
     if (statusCode !== 200) throw new Error(`HTTP ${statusCode}`)
-    return readAuthority(text)
+    return readCa(text)
   } catch (cause) {
+    if (cause instanceof ProblemError) throw cause
     const [message, hint] = explainFailure(new URL(origin), cause as NodeJS.ErrnoException)
     throw new ProblemError('node_unreachable', message, { hint, cause })
   } finally {
@@ -51,25 +54,8 @@ function explainFailure(
   ]
 }
 
-export function readAuthority(text: string): Authority {
+export function readCa(text: string): CaCertificate {
   const certificate = new X509Certificate(text)
   const fingerprint = certificate.fingerprint256.replaceAll(':', '').toLowerCase()
   return { pem: certificate.toString(), fingerprint }
-}
-
-/**
- * Trusts certificates of this CA and of nothing else. Names are not compared: the CA signs agents of this one
- * cluster only, any of which may answer any request, and hosts change their addresses.
- */
-export function pinnedAgent(ca: string | undefined, ssh?: string): Agent {
-  return new Agent({
-    connect: connectThrough(ssh, {
-      timeout: 3000,
-      // Under a public name, the agent would present the site's certificate.
-      servername: 'localhost',
-      ...(ca ? { ca: [ca], checkServerIdentity: () => undefined } : {}),
-    }),
-    // Streams send keep-alive comments, so a longer pause means that the peer is dead.
-    bodyTimeout: 45_000,
-  })
 }

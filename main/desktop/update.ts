@@ -5,7 +5,7 @@ import type { CurrentCluster } from './current-cluster.ts'
 import type { DesktopNotification } from './notifications.ts'
 import { fetchOffer, findOffer, type Installed, type Offer } from './installer.ts'
 
-/** An installer may take a while over a slow line. */
+/** Long enough for a slow connection. */
 const downloadTimeoutMs = 60 * 60_000
 
 /**

@@ -4,9 +4,12 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Dispatcher, request } from 'undici'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { pinnedAgent } from '../../onboarding/tls.ts'
 import type { Body } from './body.ts'
 import type { Profile } from './profiles.ts'
-import { pinnedAgent } from './trust.ts'
+
+/** How to reach and verify a cluster's agents. */
+export type Route = Pick<Profile, 'addresses' | 'ca' | 'ssh' | 'publicOrigin'>
 
 export interface Outgoing {
   method: string
@@ -41,11 +44,11 @@ export class Upstream {
   #at = 0
   #closed = false
   constructor(
-    profile: Pick<Profile, 'addresses' | 'ca' | 'ssh'>,
+    { addresses, ca, ssh, publicOrigin }: Route,
     { retryForMs = 10_000, note = () => undefined }: UpstreamOptions = {},
   ) {
-    this.#addresses = [...profile.addresses]
-    this.#dispatcher = pinnedAgent(profile.ca, profile.ssh)
+    this.#addresses = [...addresses]
+    this.#dispatcher = pinnedAgent(ca, ssh, publicOrigin)
     this.#retryForMs = retryForMs
     this.#note = note
   }
@@ -58,7 +61,7 @@ export class Upstream {
     this.#addresses = [...new Set([...this.#addresses, ...addresses])]
   }
 
-  /** Ends every request still open. */
+  /** Aborts all open requests. */
   close(): Promise<void> {
     this.#closed = true
     return this.#dispatcher.destroy()
@@ -67,7 +70,7 @@ export class Upstream {
   async send(outgoing: Outgoing): Promise<Incoming> {
     if (outgoing.body.kind === 'stream') return this.#sendOnce(outgoing)
     const headers = { ...outgoing.headers }
-    // With a key, a repeat through another agent finds the first one's outcome.
+    // The key makes a retry through another agent safe.
     if (outgoing.method === 'POST') headers['idempotency-key'] ??= randomUUID()
     const deadline = Date.now() + this.#retryForMs
     let failure: unknown
@@ -87,10 +90,10 @@ export class Upstream {
         if (isCertificateError(error)) untrusted++
         this.#note(`${this.#addressAt(at)} did not respond: ${String(error)}`)
       }
-      // Others may have turned to the next agent already.
+      // A concurrent request may have switched to the next agent already.
       if (this.#at === at) this.#at++
       if (tries % this.#addresses.length !== 0) continue
-      // Waiting does not turn another cluster's certificate into ours.
+      // Certificate errors are permanent.
       if (this.#closed || Date.now() > deadline || untrusted === this.#addresses.length)
         throw unreachable(failure)
       untrusted = 0
@@ -98,17 +101,16 @@ export class Upstream {
     }
   }
 
-  /** A stream cannot be sent twice: a harmless request first finds an agent that answers. */
+  /** Finds an agent that responds, for a request that must not be sent twice. Throws ProblemError if there is none. */
+  async findAgent(signal: AbortSignal): Promise<{ origin: string; dispatcher: Dispatcher }> {
+    const body = { kind: 'whole', bytes: undefined } as const
+    await text((await this.send({ method: 'GET', path: '/api/v2/version', headers: {}, body, signal })).body)
+    return { origin: this.#addressAt(this.#at), dispatcher: this.#dispatcher }
+  }
+
   async #sendOnce(outgoing: Outgoing): Promise<Incoming> {
     const { signal } = outgoing
-    const probe: Outgoing = {
-      method: 'GET',
-      path: '/api/v2/version',
-      headers: {},
-      body: { kind: 'whole', bytes: undefined },
-      signal,
-    }
-    await text((await this.send(probe)).body)
+    await this.findAgent(signal)
     try {
       return await this.#request(outgoing)
     } catch (error) {
@@ -126,12 +128,12 @@ export class Upstream {
   async #request({ method, path, headers, body, signal }: Outgoing): Promise<Incoming> {
     const origin = this.#addressAt(this.#at)
     const answer = await request(origin + path, {
-      method: method,
+      method,
       headers,
       body: body.kind === 'whole' ? (body.bytes ?? null) : Readable.from(body.chunks),
       signal,
       dispatcher: this.#dispatcher,
-      // A read that is not answered soon has a dead agent; a write may wait for copies to be durable.
+      // A write may have to wait for replication.
       headersTimeout: method === 'GET' ? 15_000 : 60_000,
     })
     return { status: answer.statusCode, headers: answer.headers, body: answer.body }

@@ -71,7 +71,7 @@ export class Vault {
     if (this.#secrets.delete(name)) this.#saveSoon()
   }
 
-  /** Resolves when the file holds all that was set. */
+  /** Resolves when all changes are written. */
   saved(): Promise<void> {
     return this.#saving
   }

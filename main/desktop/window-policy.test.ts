@@ -15,7 +15,7 @@ import {
 
 describe('the window', () => {
   it('is closed in by every switch there is', () => {
-    expect(windowOptions('/preload.cjs').webPreferences).toMatchObject({
+    expect(windowOptions({ preload: '/preload.cjs' }).webPreferences).toMatchObject({
       contextIsolation: true,
       sandbox: true,
       nodeIntegration: false,

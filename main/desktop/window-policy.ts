@@ -8,8 +8,10 @@ export const consoleScheme: CustomScheme = {
   privileges: { standard: true, secure: true, supportFetchAPI: true, stream: true },
 }
 
-/** Several are Electron's defaults; they are stated so that a change of defaults changes nothing here. */
-export function windowOptions(preload: string): BrowserWindowConstructorOptions {
+/** The console has a preload script, and a session has a partition. Security settings are stated even if they are defaults. */
+export function windowOptions(
+  own: { preload: string } | { partition: string },
+): BrowserWindowConstructorOptions {
   return {
     width: 1360,
     height: 880,
@@ -17,9 +19,9 @@ export function windowOptions(preload: string): BrowserWindowConstructorOptions 
     minHeight: 480,
     show: false,
     autoHideMenuBar: true,
-    backgroundColor: '#101418',
+    backgroundColor: 'preload' in own ? '#101418' : '#ffffff',
     webPreferences: {
-      preload,
+      ...own,
       contextIsolation: true,
       sandbox: true,
       nodeIntegration: false,
@@ -29,12 +31,13 @@ export function windowOptions(preload: string): BrowserWindowConstructorOptions 
       allowRunningInsecureContent: false,
       experimentalFeatures: false,
       webviewTag: false,
+      safeDialogs: true,
       spellcheck: false,
     },
   }
 }
 
-/** Is a URL part of the console? Compared part by part, never as a prefix. */
+/** Returns whether a URL belongs to the console. A prefix test would accept app://console.evil. */
 export function isConsole(address: string): boolean {
   const url = URL.parse(address)
   return url?.protocol === 'app:' && url.host === 'console' && url.username === '' && url.password === ''
@@ -44,6 +47,10 @@ export function isConsole(address: string): boolean {
 export function guardNavigation(event: { readonly url: string; preventDefault(): void }): void {
   if (!isConsole(event.url)) event.preventDefault()
 }
+
+/** Keeps a session's page from local files and from unencrypted services, such as other ports of this computer. */
+export const allowsSessionRequest = (url: string, ownHost: string): boolean =>
+  !/^(http|ws|file):/.test(url) || URL.parse(url)?.host === ownHost
 
 const allowedPermissions = new Set(['clipboard-sanitized-write', 'notifications'])
 

@@ -3,6 +3,11 @@ import { app, Menu, protocol, type CustomScheme, type MenuItemConstructorOptions
 /** Does the set-up that must precede the ready event. Returns false in a second instance, which must quit. */
 export function prepareApp(scheme: CustomScheme): boolean {
   app.enableSandbox()
+  // By default, Electron gives the user's first client certificate to any server that asks.
+  app.on('select-client-certificate', (event, _contents, _url, _list, select) => {
+    event.preventDefault()
+    select()
+  })
   protocol.registerSchemesAsPrivileged([scheme])
   return app.requestSingleInstanceLock()
 }
@@ -39,6 +44,8 @@ export const onQuit = (finish: () => Promise<unknown>): void =>
     event.preventDefault()
     void finish().finally(() => app.exit())
   })
+/** Sets the ID under which Windows shows notifications (Windows only). */
+export const setAppId = (id: string): void => app.setAppUserModelId(id)
 export const onAllWindowsClosed = (listener: () => void): void => void app.on('window-all-closed', listener)
 export const setMenu = (template: MenuItemConstructorOptions[]): void =>
   Menu.setApplicationMenu(Menu.buildFromTemplate(template))

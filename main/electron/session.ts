@@ -6,11 +6,21 @@ export const serveScheme = (scheme: string, handler: (request: PageRequest) => P
   protocol.handle(scheme, (request) => handler(request))
 
 /** Sets the handlers for permission requests and permission checks, and denies all devices. */
-export function setPermissions(allows: (permission: string, origin: string) => boolean): void {
-  const { defaultSession } = session
-  defaultSession.setPermissionRequestHandler((_contents, permission, done, details) => {
+export function setPermissions(
+  allows: (permission: string, origin: string) => boolean,
+  target = session.defaultSession,
+): void {
+  target.setPermissionRequestHandler((_contents, permission, done, details) => {
     done(allows(permission, details.requestingUrl))
   })
-  defaultSession.setPermissionCheckHandler((_contents, permission, origin) => allows(permission, origin))
-  defaultSession.setDevicePermissionHandler(() => false)
+  target.setPermissionCheckHandler((_contents, permission, origin) => allows(permission, origin))
+  target.setDevicePermissionHandler(() => false)
+}
+
+/** Denies all permissions in a partition and filters its requests. Returns a function that clears its data. */
+export function isolatePartition(partition: string, allowsRequest: (url: string) => boolean): () => void {
+  const isolated = session.fromPartition(partition)
+  setPermissions(() => false, isolated)
+  isolated.webRequest.onBeforeRequest(({ url }, done) => done({ cancel: !allowsRequest(url) }))
+  return () => void isolated.clearData().catch(console.error)
 }

@@ -31,6 +31,10 @@ export const t = texts({
     'Your password will be sent to this cluster. Check this fingerprint with your admin, or against the output of `submarine login` on a computer that is already connected:',
     '您的密码将发送到该集群，因此请核对以下指纹是否与管理员提供的一致，或与已连接的计算机上 `submarine login` 显示的一致：',
   ],
+  publicAddress: [
+    'Your password will be sent to this address. This computer trusts its certificate, so check only the name:',
+    '您的密码将发送到以下地址。本机信任其证书，因此只需核对名称：',
+  ],
   trust: ['Trust and connect', '信任并连接'],
   reject: ['Reject', '拒绝'],
   rejected: [

@@ -66,6 +66,7 @@ export const t = texts({
   client: ['Client code', '客户端代码'],
   logs: ['Logs', '日志'],
   url: ['URL', '地址'],
+  localUrl: ['Local URL', '本机地址'],
   replica: ['Replica', '副本'],
   replicas: ['Replicas', '副本'],
   noReplicas: ['No replicas', '没有副本'],

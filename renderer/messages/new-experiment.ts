@@ -73,9 +73,15 @@ export const t = texts({
 
   code: ['Code directory', '代码目录'],
   codeHint: [
-    'Uploaded to /code when you submit. Files listed in .gitignore or .submarineignore, .env files and private keys are excluded.',
-    '提交时上传到 /code。不包含 .gitignore 或 .submarineignore 中的文件、.env 文件和私钥。',
+    'Choose a directory, or drop it on this page. It is uploaded to /code when you submit. Files listed in .gitignore or .submarineignore, .env files and private keys are excluded.',
+    '选择目录，或将其拖放到本页。提交时上传到 /code。不包含 .gitignore 或 .submarineignore 中的文件、.env 文件和私钥。',
   ],
+  reading: [
+    (files: number) => `Reading the directory: ${count(files, 'file')}`,
+    (files) => `正在读取目录：${files} 个文件`,
+  ],
+  notRead: ['Could not read the directory', '无法读取目录'],
+  dropOne: ['Drop a single directory.', '请拖放单个目录。'],
   notUploaded: [(names: string) => `Excluded: ${names}`, (names) => `已排除：${names}`],
   choose: ['Choose directory', '选择目录'],
   folder: [

@@ -2,13 +2,14 @@
 // binary is (ELECTRON_OVERRIDE_DIST_PATH, or node_modules/electron/dist) and .deb or dir is asked for.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { globSync } from 'node:fs'
 import { copyFile, mkdir, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { extract } from 'tar'
 import { findNode, findScript } from '../../cli/node24.js'
 import { buildDesktop } from '../../main/build.js'
-import { findElectron, howToGetElectron } from '../../main/electron-binary.js'
+import { findElectron } from '../../main/electron-binary.js'
 import { bundleConsole, modules, root } from '../agent-package/code.ts'
 import { packageAgent } from '../agent-package/package.ts'
 
@@ -19,14 +20,14 @@ export interface ConsolePackageOptions {
   /** Folder of an unpacked Electron for that architecture; without one electron-builder downloads it. */
   readonly electron?: string | undefined
   readonly outDir: string
-  /** What package:agent made: the app installs it on other hosts, and runs the one for its own architecture. */
+  /** The output of package:agent. The app installs these on other hosts, and runs the one for its own architecture. */
   readonly agents: readonly string[]
 }
 
 /** Paths of the packages, or of the folder for `dir`. */
 export async function packageConsole(options: ConsolePackageOptions): Promise<string[]> {
   const { targets, arch, electron, agents, outDir } = options
-  // What was made for another version would go into the next release.
+  // Packages of another version would end up in the next release.
   await rm(outDir, { recursive: true, force: true })
   await buildDesktop()
   await bundleConsole(path.join(root, 'renderer/dist'))
@@ -50,11 +51,11 @@ export async function packageConsole(options: ConsolePackageOptions): Promise<st
     env,
     stdio: ['ignore', 'pipe', 'pipe'],
   })
-  const said: string[] = []
+  const output: string[] = []
   for (const stream of [builder.stdout, builder.stderr])
-    stream.setEncoding('utf8').on('data', (text: string) => said.push(text))
+    stream.setEncoding('utf8').on('data', (text: string) => output.push(text))
   const [code] = (await once(builder, 'close')) as [number | null]
-  if (code !== 0) throw new Error(`electron-builder exited with code ${code}:\n${said.join('')}`)
+  if (code !== 0) throw new Error(`electron-builder exited with code ${code}:\n${output.join('')}`)
   const made = await readdir(outDir)
   return made
     .filter((name) => /\.(deb|AppImage|gz|exe|dmg|zip)$|-unpacked$/.test(name))
@@ -66,7 +67,7 @@ export function systemOf(targets: readonly string[]): 'win' | 'mac' | 'linux' {
   return targets.some((target) => ['dmg', 'zip'].includes(target)) ? 'mac' : 'linux'
 }
 
-/** Where electron-builder.yml looks for them: as they are, and the one that runs beside the app unpacked, if any does. */
+/** Copies the agent packages to where electron-builder.yml expects them, and unpacks the one for the local cluster. */
 async function stageAgents(agents: readonly string[], arch: string | undefined): Promise<void> {
   const [packed, unpacked] = [path.join(root, 'dist/desktop-agents'), path.join(root, 'dist/desktop-agent')]
   for (const folder of [packed, unpacked]) {
@@ -81,13 +82,27 @@ async function stageAgents(agents: readonly string[], arch: string | undefined):
 if (import.meta.main) {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { arch: { type: 'string', default: process.arch }, key: { type: 'string' } },
+    options: {
+      arch: { type: 'string', default: process.arch },
+      key: { type: 'string' },
+      agents: { type: 'string' },
+    },
   })
   const arch = values.arch === 'arm64' ? 'arm64' : 'x64'
-  const binary = findElectron(process.env, modules)
-  if (!binary) console.log(`${howToGetElectron}\n\nelectron-builder will now try to download it.`)
-  const electron = binary && arch === process.arch ? path.dirname(binary) : undefined
-  const { files } = await packageAgent(path.join(root, 'dist'), values.key)
+  // Without a local binary for this target, electron-builder downloads one.
+  const binary = process.platform === 'linux' && arch === process.arch && findElectron(process.env, modules)
+  const electron = binary && systemOf(positionals) === 'linux' ? path.dirname(binary) : undefined
+  const built = values.agents
+  if (!built && process.platform !== 'linux')
+    throw new Error(
+      'Agents are built only on Linux. Run "npm run package:agent" there, and use --agents DIR.',
+    )
+  const files = built
+    ? globSync(['submarine-agent-*', 'submarine-release.pub'], { cwd: built }).map((name) =>
+        path.join(built, name),
+      )
+    : (await packageAgent(path.join(root, 'dist'), values.key)).files
+  if (!files.length) throw new Error(`No agent packages found in ${built}.`)
   const agents = files.filter((file) => !/\.deb(\.sig)?$/.test(file))
   const targets = positionals.length ? positionals : ['deb']
   const made = await packageConsole({

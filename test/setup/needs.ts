@@ -5,7 +5,6 @@
 //   test('in a browser on real containers', allOf(needs.engine, needs.chromium), () => { … })
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import path from 'node:path'
 
 declare module 'vitest' {
@@ -84,11 +83,6 @@ export const needs = {
   ),
   /** A file system that never answers. */
   fuse: need(existsSync('/dev/fuse'), { what: '/dev/fuse', remedy: 'load the fuse module' }),
-  electron: need(existsSync(electronBinary()), {
-    what: "Electron's binary",
-    remedy: 'run "node node_modules/electron/install.js" where github.com can be reached',
-    allowedInCi: true,
-  }),
   gpu: need(() => succeeds('nvidia-smi', ['-L']), {
     what: 'an NVIDIA GPU',
     remedy: 'run on a host with a GPU and its driver',
@@ -109,17 +103,6 @@ export function allOf(...all: Need[]): Need {
 /** Returns the path of Chromium: $CHROMIUM, or the one on the PATH. */
 export function chromium(): string | undefined {
   return process.env['CHROMIUM'] ?? onPath('chromium')
-}
-
-/** Returns the path that Electron's binary has once it is downloaded. */
-export function electronBinary(): string {
-  const folder = path.dirname(createRequire(import.meta.url).resolve('electron/package.json'))
-  const names: Partial<Record<NodeJS.Platform, string>> = {
-    darwin: 'Electron.app/Contents/MacOS/Electron',
-    win32: 'electron.exe',
-  }
-  const dist = process.env['ELECTRON_OVERRIDE_DIST_PATH'] ?? path.join(folder, 'dist')
-  return path.join(dist, names[process.platform] ?? 'electron')
 }
 
 function need(

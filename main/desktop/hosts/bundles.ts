@@ -25,7 +25,7 @@ export function bundlesIn(folders: readonly string[]): Bundles {
     if (known) return known
     const opening = keyBeside(file).then((key) => openBundle(file, [key]))
     opened.set(file, opening)
-    // One that could not be read may be there the next time.
+    // Do not cache failures.
     opening.catch(() => opened.delete(file))
     return opening
   }

@@ -4,7 +4,7 @@ import type { CreatedCluster } from '../../../onboarding/index.ts'
 import { clientOf } from '../client.ts'
 import type { CurrentCluster } from '../current-cluster.ts'
 import type { ProfileStore } from '../profiles.ts'
-import { readAuthority } from '../trust.ts'
+import { readCa } from '../trust.ts'
 import { Upstream } from '../upstream.ts'
 
 /**
@@ -41,7 +41,7 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
   return {
     selected: () => cluster.profile,
     logIn: async ({ cluster: { id, name }, origin, ca, ssh, user, password }) => {
-      const { fingerprint } = readAuthority(ca)
+      const { fingerprint } = readCa(ca)
       await store.put({ id, name, addresses: [origin], ca, ssh, fingerprint }, true)
       await cluster.select(store.current)
       const signal = AbortSignal.timeout(timeoutMs)
@@ -54,7 +54,7 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
       ask(id, (client) => client.call('joinTokens.create', { signal: AbortSignal.timeout(timeoutMs) })).then(
         ({ token }) => token,
       ),
-    // A cluster that has no leader for a moment, or another agent's older copy, does not know it yet.
+    // The node can be missing for a moment, during an election or on an agent that lags.
     ready: (id, node) =>
       ask(id, (client) => client.call('nodes.get', { params: { node } }))
         .then(({ liveness }) => liveness === 'ready')

@@ -1,7 +1,6 @@
 <script lang="ts">
   import { urlOf } from '../../../contract/api/client.ts'
   import { routes } from '../../../contract/api/routes.ts'
-  import type { GatewayUrls } from '../../../contract/api/routes/gateway.ts'
   import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
   import {
     apiKeyVariable,
@@ -16,7 +15,7 @@
   import Card from '../../ui/Card.svelte'
   import RichText from '../../ui/RichText.svelte'
 
-  const { endpoint, gateway }: { endpoint: Endpoint; gateway: GatewayUrls } = $props()
+  const { endpoint, gateway }: { endpoint: Endpoint; gateway: { url: string; needs_ca?: boolean } } = $props()
   const { api, notices } = getConsole()
   let key = $state<string>()
   const access = $derived({ gateway: gateway.url, ...(gateway.needs_ca && { ca: 'ca.pem' }) })

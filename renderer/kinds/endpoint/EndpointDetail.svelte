@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Snippet } from 'svelte'
   import type { Endpoint, EndpointPatch } from '../../../contract/kinds/endpoint.ts'
+  import { askDesktop, inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/endpoints.ts'
   import { t as common } from '../../messages/resources.ts'
@@ -27,6 +28,8 @@
   const params = $derived({ endpoint: id })
   const gateway = new Reading(() => api.call('gateway.get', {}))
   void gateway.refresh()
+  const local = new Reading(() => askDesktop('gateway.listen', {}))
+  if (inDesktop()) void local.refresh()
   const url = $derived((gateway.value?.url ?? '') + endpoint.path)
   const mayEdit = $derived(login.may('endpoints.edit', { ...endpoint, belongsToTeam: true }))
   const titles = $derived<Record<string, string>>({
@@ -50,6 +53,10 @@
   {#snippet beside()}<State state={endpoint.state} />{/snippet}
   {#snippet below()}
     <p class="plain-text"><code>{url}</code><CopyButton text={url} what={t.url} /></p>
+    {#if local.value}
+      {@const text = local.value.url + endpoint.path}
+      <p class="plain-text">{t.localUrl} <code>{text}</code><CopyButton {text} what={t.localUrl} /></p>
+    {/if}
     <p class="plain-text" role="status">
       {endpoint.reason ? sentence(endpoint.reason) : endpoint.description}
     </p>
@@ -74,6 +81,7 @@
     {:else if tab === 'chat'}<Chat {id} />
     {:else if tab === 'try'}<TryIt {endpoint} />
     {:else if tab === 'logs'}<ReplicaLog {endpoint} />
+    {:else if local.value}<ClientCode {endpoint} gateway={local.value} />
     {:else if gateway.value}<ClientCode {endpoint} gateway={gateway.value} />{/if}
   {/snippet}
 </DetailPage>

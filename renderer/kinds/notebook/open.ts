@@ -1,14 +1,16 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
+import { askDesktop, inDesktop } from '../../api/desktop.ts'
 import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/notebooks.ts'
 
-/** Opens a session in a new tab. The desktop app passes the link to the user's browser. */
+/** Opens a session in a new tab, or in a window of the desktop app. */
 export async function openSession(
   { api, notices }: Console,
   session: string,
   notebook?: string,
 ): Promise<void> {
   try {
+    if (inDesktop()) return void (await askDesktop('sessions.open', { session, notebook }))
     const { url, needs_forward } = await api.call('sessions.open', {
       params: { session },
       body: { notebook },

@@ -23,21 +23,21 @@
     busy = false
   }
 
-  const look = (event: SubmitEvent) => {
+  const inspect = (event: SubmitEvent) => {
     event.preventDefault()
     found = undefined
     isOther = false
     return attempt(async () => void (found = await askDesktop('connections.inspect', { address })))
   }
 
-  const trust = ({ address, fingerprint }: Out<'connections.inspect'>) =>
+  const trust = ({ address, fingerprint, isPublic }: Out<'connections.inspect'>) =>
     attempt(async () => {
-      await askDesktop('connections.add', { address, fingerprint })
+      await askDesktop('connections.add', { address, fingerprint, isPublic })
       location.replace('/')
     })
 </script>
 
-<form onsubmit={look}>
+<form onsubmit={inspect}>
   <TextField label={t.address} bind:value={address} example="gpu-server-1" required autofocus />
   <div>
     <Button kind={found ? 'plain' : 'primary'} type="submit" busy={busy && !found}>{t.connectButton}</Button>
@@ -47,14 +47,14 @@
 {#if found}
   <div class="found" role="status">
     <p><RichText text={t.found} cluster={found.cluster} /></p>
-    <p><RichText text={t.compare} /></p>
-    <code id="fingerprint">{fingerprint}</code>
+    <p><RichText text={found.isPublic ? t.publicAddress : t.compare} /></p>
+    <code id="fingerprint">{found.isPublic ? found.address : fingerprint}</code>
     {#if isOther}
       <p class="other" role="alert">{t.rejected}</p>
     {:else}
       <div class="toolbar">
         <Button kind="primary" {busy} onclick={() => found && void trust(found)}>{t.trust}</Button>
-        <Button onclick={() => (isOther = true)}>{t.reject}</Button>
+        {#if !found.isPublic}<Button onclick={() => (isOther = true)}>{t.reject}</Button>{/if}
       </div>
     {/if}
   </div>

@@ -40,7 +40,8 @@
           onchange={() => void picked()}
         />
         <Button icon={FolderUp} onclick={() => input?.click()}>{t.choose}</Button>
-        {#if form.folder}
+        {#if form.found}<span>{t.reading(form.found)}</span>
+        {:else if form.folder}
           <span>
             <b>{form.folder.name}</b>{t.folder(
               form.folder.entries.length,

@@ -22,6 +22,7 @@
   import { listed, maxCompared } from '../compare/chosen.ts'
   import { filterOf, filters, metricsOf, search, shows } from './experiments.ts'
   import SearchField from '../../ui/SearchField.svelte'
+  import DirectoryDrop from './DirectoryDrop.svelte'
   import ExperimentTable from './ExperimentTable.svelte'
   import OlderExperiments from './OlderExperiments.svelte'
   import Templates from './Templates.svelte'
@@ -68,6 +69,7 @@
   {@render newButton()}
 {/snippet}
 
+{#if mayCreate}<DirectoryDrop />{/if}
 <PageHead title={t.experiments} {...mayCreate ? { actions: newButtons } : {}} />
 {#if isSweepOpen}
   {#await import('../flows/SweepDialog.svelte') then { default: SweepDialog }}

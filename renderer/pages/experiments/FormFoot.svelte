@@ -18,7 +18,13 @@
   <FormResult {form} />
   {#if form.fetched !== undefined}<p role="status">{source.fetching(bytes(form.fetched))}</p>{/if}
   <div class="toolbar">
-    <Button kind="primary" type="submit" icon={Send} busy={form.busy === 'submit' || form.busy === 'upload'}>
+    <Button
+      kind="primary"
+      type="submit"
+      disabled={form.found !== undefined}
+      icon={Send}
+      busy={form.busy === 'submit' || form.busy === 'upload'}
+    >
       {form.busy ? doing[form.busy] : t.submit}
     </Button>
     <Button busy={form.busy === 'check'} onclick={check}>{t.check}</Button>

@@ -10,6 +10,7 @@
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
   import PageHead from '../../ui/PageHead.svelte'
+  import DirectoryDrop from './DirectoryDrop.svelte'
   import FormBasics from './FormBasics.svelte'
   import FormFoot from './FormFoot.svelte'
   import FormResources from './FormResources.svelte'
@@ -65,6 +66,7 @@
   }
 </script>
 
+<DirectoryDrop {form} />
 <PageHead title={t.newExperiment} parent={{ title: t.experiments, href: href('experiments') }}>
   {#snippet below()}{#if form.isDraft}<p class="draft">{t.draft}</p>{/if}{/snippet}
   {#snippet actions()}

@@ -1,3 +1,4 @@
+import pMap from 'p-map'
 import { holdsKey, largestKeyFile, UploadRules } from '../../../contract/workload/upload-rules.ts'
 import { t } from '../../messages/new-experiment.ts'
 
@@ -27,7 +28,10 @@ interface PickedFile extends Blob {
  * Selects the files to upload from a picked directory, applying the ignore rules. Returns undefined if no
  * files were picked.
  */
-export async function folderOf(files: readonly PickedFile[]): Promise<PickedFolder | undefined> {
+export async function folderOf(
+  files: readonly PickedFile[],
+  pruned: readonly string[] = [],
+): Promise<PickedFolder | undefined> {
   if (!files.length) return undefined
   const name = files[0]?.webkitRelativePath.split('/')[0] ?? ''
   const byPath = new Map(
@@ -35,7 +39,7 @@ export async function folderOf(files: readonly PickedFile[]): Promise<PickedFold
   )
   const rules = await rulesOf(byPath)
   const entries: PickedEntry[] = []
-  const skippedNames = new Set<string>()
+  const skippedNames = new Set(pruned)
   for (const [path, file] of byPath) {
     const isLeftOut =
       rules.exclusion(path, false) ?? (file.size <= largestKeyFile && holdsKey(await file.text()))
@@ -47,9 +51,47 @@ export async function folderOf(files: readonly PickedFile[]): Promise<PickedFold
     name: name || (entries.length === 1 ? (entries[0]?.path ?? '') : t.files(entries.length)),
     entries,
     bytes: entries.reduce((sum, { file }) => sum + file.size, 0),
-    skipped: files.length - entries.length,
+    skipped: files.length - entries.length + pruned.length,
     skippedNames: [...skippedNames],
   }
+}
+
+/** Lists a dropped directory for `folderOf`. Excluded directories can be huge, so they are not entered. */
+export async function droppedFolder(root: FileSystemDirectoryEntry, onFile: () => void) {
+  const files: PickedFile[] = []
+  const pruned: string[] = []
+  async function walk(directory: FileSystemDirectoryEntry, base: string, inherited?: UploadRules) {
+    const entries = await entriesOf(directory.createReader())
+    const textOf = async (name: string) => {
+      const entry = entries.find((one) => one.isFile && one.name === name)
+      return entry ? (await fileOf(entry)).text() : ''
+    }
+    const above = inherited ?? new UploadRules('', await textOf('.submarineignore'))
+    const gitignore = await textOf('.gitignore')
+    const rules = gitignore ? above.withGitignore(base, gitignore) : above
+    const visit = async (entry: FileSystemEntry) => {
+      const path = base + entry.name
+      if (entry.isFile) {
+        const value = `${root.name}/${path}`
+        files.push(Object.defineProperty(await fileOf(entry), 'webkitRelativePath', { value }))
+        onFile()
+      } else if (rules.exclusion(path, true)) pruned.push(`${path}/…`)
+      else await walk(entry as FileSystemDirectoryEntry, `${path}/`, rules)
+    }
+    // Each entry costs a round trip to the browser's main process.
+    await pMap(entries, visit, { concurrency: 16 })
+  }
+  await walk(root, '')
+  return folderOf(files, pruned)
+}
+
+const fileOf = (entry: FileSystemEntry) =>
+  new Promise<File>((resolve, reject) => (entry as FileSystemFileEntry).file(resolve, reject))
+
+/** A reader returns at most 100 entries per call. */
+async function entriesOf(reader: FileSystemDirectoryReader): Promise<FileSystemEntry[]> {
+  const batch = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject))
+  return batch.length ? batch.concat(await entriesOf(reader)) : batch
 }
 
 async function rulesOf(files: ReadonlyMap<string, Blob>): Promise<UploadRules> {

@@ -10,7 +10,7 @@ import { t } from '../../messages/new-experiment.ts'
 import type { Drafts } from '../../state/drafts.ts'
 import type { Uploads } from '../../state/uploads.svelte.ts'
 import type { Help } from '../../ui/yaml/schema.ts'
-import type { PickedFolder } from './folder.ts'
+import { droppedFolder, type PickedFolder } from './folder.ts'
 import { emptyForm, type FormValues, fromInput, fromPartial, toInput } from './form.ts'
 import { type PlacedErrors, placeErrors } from './form-errors.ts'
 import { errorsOf, patched, readSpec, withoutPin } from './spec-text.ts'
@@ -32,6 +32,8 @@ export class NewExperiment {
   #busy = $state<'upload' | 'submit' | 'check'>()
   /** Bytes fetched so far, while the cluster downloads a URL. */
   fetched = $state<number>()
+  /** Files found so far, while a dropped directory is read. */
+  found = $state<number>()
   readonly #left = new AbortController()
   #errors = $state.raw<PlacedErrors>(noErrors)
   #problem = $state.raw<ProblemError>()
@@ -122,6 +124,17 @@ export class NewExperiment {
       this.#text = withoutPin(text)
       this.#show()
     }
+  }
+
+  /** Uses a dropped directory as the code. */
+  async readDirectory(directory: FileSystemDirectoryEntry): Promise<void> {
+    if (this.found !== undefined) return
+    this.found = 0
+    const onFile = () => this.found !== undefined && this.found++
+    const folder = await droppedFolder(directory, onFile).finally(() => (this.found = undefined))
+    this.folder = folder
+    this.values.code = null
+    this.touched()
   }
 
   /** Stops a download, so that nothing is submitted after the user has left the page. */

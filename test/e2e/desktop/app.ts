@@ -1,7 +1,7 @@
 // The desktop app as a process, in Electron or in its double, and its window as Playwright's page.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
-import { readdir, readFile, readlink } from 'node:fs/promises'
+import { chown, mkdir, readdir, readFile, readlink } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
@@ -38,11 +38,16 @@ export class DesktopApp {
 
   static async start({ home, electron, args = [], env = {} }: AppOptions): Promise<DesktopApp> {
     const program = electron
-      ? [electron, root, '--no-sandbox']
+      ? [electron, root]
       : [process.execPath, '--import', register, path.join(root, 'main/out/index.js')]
     const all = [...program.slice(1), '--remote-debugging-port=0', `--user-data-dir=${home}`, ...args]
+    // Chromium's sandbox does not run as root.
+    const nobody = electron && process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined
+    await mkdir(home, { recursive: true })
+    if (nobody) await chown(home, nobody.uid, nobody.gid)
     const child = spawn(program[0] ?? '', all, {
-      env: { ...process.env, ...env },
+      ...nobody,
+      env: { ...process.env, ...(nobody && { HOME: home }), ...env },
       stdio: ['ignore', 'inherit', 'pipe', electron ? 'ignore' : 'ipc'],
     })
     const said: string[] = []
@@ -66,6 +71,15 @@ export class DesktopApp {
       "new Promise((loaded) => document.readyState === 'complete' ? loaded() : addEventListener('load', () => loaded()))",
     )
     return new DesktopApp(child, browser, page, said)
+  }
+
+  /** Clicks the button that opens a session, and returns the new window. */
+  async openSession(name: string): Promise<Page> {
+    const [window] = await Promise.all([
+      this.page.context().waitForEvent('page'),
+      this.page.getByRole('button', { name }).click(),
+    ])
+    return window.on('dialog', () => undefined)
   }
 
   /** All that it wrote to its standard error so far. */

@@ -6,10 +6,12 @@ import { buildDesktop } from '../../../main/build.js'
 import { needs } from '../../setup/needs.ts'
 import { DesktopApp } from './app.ts'
 import { journeys } from './journeys.ts'
+import { workloadJourneys } from './workloads.ts'
 
 describe('the desktop app, in a double of Electron', needs.chromium, () => {
   beforeAll(() => buildDesktop())
-  journeys()
+  describe('console', () => journeys())
+  describe('workloads', needs.engine, () => workloadJourneys())
 
   describe('of which a frame in the page has the preload, too', () => {
     let home: string

@@ -33,7 +33,7 @@ export class Shell {
     return this.page.getByRole('dialog')
   }
 
-  async go(title: 'Overview' | 'Experiments' | 'Nodes' | 'Events' | 'Settings'): Promise<void> {
+  async go(title: string): Promise<void> {
     await this.page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: title }).click()
     await this.page.getByRole('heading', { level: 1, name: title }).waitFor()
   }

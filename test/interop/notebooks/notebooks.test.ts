@@ -2,10 +2,15 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { Browser, Page } from 'playwright'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { Session } from '../../../contract/notebooks/session.ts'
+import { buildDesktop } from '../../../main/build.js'
 import { password } from '../../cluster/lab.ts'
 import { launch } from '../../e2e/browser.ts'
+import { DesktopApp } from '../../e2e/desktop/app.ts'
+import { connect } from '../../e2e/desktop/journeys.ts'
+import { LoginPage } from '../../e2e/pages/login.ts'
+import { Shell } from '../../e2e/pages/shell.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
 import { presetPack } from '../environments/packs.ts'
 import { nodes, ServingCluster } from '../serving/cluster.ts'
@@ -102,6 +107,29 @@ describe(
       await writeFile(path.join(cluster.shared, 'go'), '')
       await ana.cli('cp', path.join(cluster.shared, 'go'), 'notebook:/tmp/go')
       await expect.poll(() => ana.stored('study'), slow).toContain('survived')
+    })
+
+    it('opens in a window of the desktop app, and downloads a notebook there', async () => {
+      await buildDesktop()
+      const app = await DesktopApp.start({ home: path.join(cluster.shared, 'desktop') })
+      onTestFinished(() => app.stop())
+      app.page.setDefaultTimeout(120_000)
+      const version = await ana.context.request.get('/api/v2/version')
+      await connect(app.page, consoleUrl, ((await version.json()) as { ca_sha256: string }).ca_sha256)
+      await new LoginPage(app.page).logIn('ana', password)
+      await new Shell(app.page).go('Notebooks')
+      const window = await app.openSession('Open notebook')
+      window.setDefaultTimeout(120_000)
+      const file = window.locator('.jp-DirListing-item', { hasText: 'study.ipynb' })
+      await file.dblclick()
+      // The document arrives over a WebSocket.
+      await new LabPage(window).output('answer 42')
+      await file.click({ button: 'right' })
+      const [saved] = await Promise.all([
+        app.told('downloaded'),
+        window.getByText('Download', { exact: true }).click(),
+      ])
+      expect(await readFile(String(saved), 'utf8')).toContain('answer 42')
     })
 
     it('is edited together in a shared session, whose page cannot reach the console or another session', async () => {

@@ -4,6 +4,7 @@ import { EventEmitter } from 'node:events'
 import { app, person, tell, trackWindows } from './app.ts'
 import { BrowserWindow } from './window.ts'
 
+export { session } from './session.ts'
 export { ipcMain, protocol } from './window.ts'
 export { app, BrowserWindow }
 
@@ -49,15 +50,6 @@ export const safeStorage = {
   getSelectedStorageBackend: () => process.env['DOUBLE_KEYRING'] ?? 'basic_text',
   encryptStringAsync: async (text: string) => Buffer.from([...text].toReversed().join('')),
   decryptStringAsync: async (data: Buffer) => ({ result: [...data.toString()].toReversed().join('') }),
-}
-
-const ignored = () => undefined
-export const session = {
-  defaultSession: {
-    setPermissionRequestHandler: ignored,
-    setPermissionCheckHandler: ignored,
-    setDevicePermissionHandler: ignored,
-  },
 }
 
 /** A call that blocks cannot wait for a message: the person has decided before. */

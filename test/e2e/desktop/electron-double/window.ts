@@ -1,10 +1,16 @@
 // A double of BrowserWindow and ipcMain: the window is a page of Chromium.
 import { EventEmitter } from 'node:events'
 import { readFile } from 'node:fs/promises'
-import { type CDPSession, chromium as engine, type Dialog, type Page } from 'playwright'
+import { type BrowserContext, type CDPSession, chromium as engine, type Dialog, type Page } from 'playwright'
 import { chromium } from '../../../setup/needs.ts'
 import { app, person, tell } from './app.ts'
 import { type Handler, serveScheme, toApp, toChromium } from './scheme.ts'
+import { session } from './session.ts'
+
+interface Preferences {
+  preload?: string
+  partition?: string
+}
 
 type Listener = (event: unknown, argument: unknown) => Promise<unknown>
 const channels = new Map<string, Listener>()
@@ -32,40 +38,51 @@ export class BrowserWindow extends EventEmitter {
   #loading = ''
   #focused = false
 
-  constructor(options: { webPreferences: { preload: string } }) {
+  constructor(options: { webPreferences: Preferences }) {
     super()
     BrowserWindow.#all.add(this)
     person.on('close', () => void this.close())
     person.on('look away', () => (this.#focused = false))
-    this.#devtools = this.#open(options.webPreferences.preload)
+    this.#devtools = this.#open(options.webPreferences)
   }
 
-  async #open(preload: string): Promise<CDPSession> {
-    const page = await startChromium(await serveScheme(scheme))
+  async #open({ preload, partition }: Preferences): Promise<CDPSession> {
+    const own = partition ? session.fromPartition(partition) : session.defaultSession
+    const isFirst = !session.defaultSession.context
+    const main = await (session.defaultSession.context ??= serveScheme(scheme).then(startChromium))
+    const context = await (own.context ??= main.browser()!.newContext())
+    const page = isFirst ? context.pages()[0]! : await context.newPage()
+    page.on('popup', (popup) => void popup.close())
+    if (partition) page.on('download', (file) => void file.path().then((path) => tell('downloaded', path)))
     this.#page = page
     page.on('dialog', (dialog) => void this.#asksToStay(dialog))
-    await page.exposeBinding('toMain', ({ frame }, channel: string, argument: unknown) => {
-      const senderFrame = { url: toApp(frame.url()), parent: frame.parentFrame() }
-      return channels.get(channel)?.({ senderFrame }, argument)
-    })
-    await page.addInitScript(inPage(await readFile(preload, 'utf8')))
+    if (preload)
+      await page.exposeBinding('toMain', ({ frame }, channel: string, argument: unknown) => {
+        const senderFrame = { url: toApp(frame.url()), parent: frame.parentFrame() }
+        return channels.get(channel)?.({ senderFrame }, argument)
+      })
+    if (preload) await page.addInitScript(inPage(await readFile(preload, 'utf8')))
     const devtools = await page.context().newCDPSession(page)
     const { frameTree } = await devtools.send('Page.getFrameTree')
     devtools.on('Page.windowOpen', ({ url }) => this.webContents.openHandler({ url: toApp(url) }))
-    devtools.on('Fetch.requestPaused', ({ requestId, request, frameId }) => {
-      const isStopped = this.#stops(request.url, frameId === frameTree.frame.id)
-      if (isStopped) void devtools.send('Fetch.failRequest', { requestId, errorReason: 'Aborted' })
-      else void devtools.send('Fetch.continueRequest', { requestId })
+    devtools.on('Fetch.requestPaused', ({ requestId, request, frameId, resourceType }) => {
+      let isStopped = resourceType === 'Document' && this.#stops(request.url, frameId === frameTree.frame.id)
+      own.filter(request, ({ cancel }) => (isStopped ||= cancel))
+      const sent = isStopped
+        ? devtools.send('Fetch.failRequest', { requestId, errorReason: 'Aborted' })
+        : devtools.send('Fetch.continueRequest', { requestId })
+      // The page may have closed.
+      sent.catch(() => undefined)
     })
     await devtools.send('Page.enable')
-    await devtools.send('Fetch.enable', { patterns: [{ resourceType: 'Document' }] })
+    await devtools.send('Fetch.enable', { patterns: [partition ? {} : { resourceType: 'Document' }] })
     return devtools
   }
 
   /** Whether the app prevents that a frame goes there. */
   #stops(url: string, isTop: boolean): boolean {
     let stopped = false
-    const event = { url: toApp(url), preventDefault: () => (stopped = true) }
+    const event = { url: toApp(url), isMainFrame: isTop, preventDefault: () => (stopped = true) }
     const isOwn = this.#loading === url
     this.#loading = ''
     if (!isOwn && isTop) this.webContents.emit('will-navigate', event)
@@ -101,6 +118,7 @@ export class BrowserWindow extends EventEmitter {
    * cancel the close". Answers whether the window closed.
    */
   async closes(): Promise<boolean> {
+    if (!BrowserWindow.#all.has(this)) return true
     let stays = false
     this.emit('close', { preventDefault: () => (stays = true) })
     if (stays) return false
@@ -111,11 +129,19 @@ export class BrowserWindow extends EventEmitter {
     })
     await this.#page?.close({ runBeforeUnload: true })
     if (!(await closed)) return false
-    return BrowserWindow.#all.delete(this)
+    this.destroy()
+    return true
+  }
+
+  /** Closes the window without asking its page. */
+  destroy(): void {
+    if (!BrowserWindow.#all.delete(this)) return
+    void this.#devtools.then(() => this.#page?.close())
+    this.emit('closed')
   }
 
   async close(): Promise<void> {
-    if (await this.closes()) app.emit('window-all-closed')
+    if ((await this.closes()) && !BrowserWindow.#all.size) app.emit('window-all-closed')
   }
   /** electron.d.ts, show: "Shows and gives focus to the window". */
   show = () => {
@@ -131,7 +157,7 @@ export class BrowserWindow extends EventEmitter {
   isFocused = () => this.#focused
 }
 
-async function startChromium(args: readonly string[]): Promise<Page> {
+async function startChromium(args: readonly string[]): Promise<BrowserContext> {
   const home = app.getPath('userData')
   const context = await engine.launchPersistentContext(home, {
     executablePath: chromium(),
@@ -143,7 +169,7 @@ async function startChromium(args: readonly string[]): Promise<Page> {
   // As Chromium in Electron says it, too: whoever started this can look at the page.
   const [port, address] = (await readFile(`${home}/DevToolsActivePort`, 'utf8')).split('\n')
   console.error(`DevTools listening on ws://127.0.0.1:${port}${address}`)
-  return context.pages()[0]!
+  return context
 }
 
 /** Runs in each frame before any script of its own, and leaves there what the preload exposes, alone. */

@@ -1,0 +1,87 @@
+// Notebooks and TensorBoard run their users' scripts, so each opens in an isolated window. The window loads a loopback port
+// that works like `submarine port-forward`: this process verifies TLS, and the gateway checks the window's cookie.
+import { randomUUID } from 'node:crypto'
+import { createServer, type Socket } from 'node:net'
+import { pipeline } from 'node:stream'
+import { portForwardProtocol } from '../../contract/api/port-forward.ts'
+import type { HandlersOf } from '../bridge/serve.ts'
+import type { isolatePartition } from '../electron/session.ts'
+import type { openWindow } from '../electron/window.ts'
+import { clientOf } from './client.ts'
+import { confirmLeaving } from './closing.ts'
+import type { LinkOpener } from './connections.ts'
+import type { CurrentCluster, Login } from './current-cluster.ts'
+import { listenOnLoopback } from './loopback.ts'
+import { allowsSessionRequest, windowOptions } from './window-policy.ts'
+
+interface Desktop extends LinkOpener {
+  readonly openWindow: typeof openWindow
+  readonly isolatePartition: typeof isolatePartition
+}
+
+/** Electron has no pop-up blocker. */
+const maxWindows = 10
+
+export const sessionHandlers = (cluster: CurrentCluster, desktop: Desktop): HandlersOf<'sessions'> => ({
+  'sessions.open': async ({ session, notebook }) => {
+    const login = cluster.login()
+    const client = clientOf(login.upstream, login.token)
+    const { url } = await client.call('sessions.open', { params: { session }, body: { notebook } })
+    const { tasks } = await client.call('experiments.get', { params: { experiment: session } })
+    const closed = new AbortController()
+    login.ended.throwIfAborted()
+    login.ended.addEventListener('abort', () => closed.abort(), { signal: closed.signal })
+    const server = createServer({ noDelay: true }, (socket) => void tunnel(login, tasks[0]?.id ?? '', socket))
+    const origin = await listenOnLoopback(server, closed.signal)
+    openIsolated(desktop, new URL(origin + new URL(url).pathname), closed)
+    return {}
+  },
+})
+
+async function tunnel({ upstream, token, ended: signal }: Login, task: string, socket: Socket) {
+  try {
+    const { origin, dispatcher } = await upstream.findAgent(signal)
+    const target = { origin, path: `/gateway/tasks/${task}/ports/session`, protocol: portForwardProtocol }
+    const remote = await dispatcher.upgrade({ ...target, headers: { authorization: `Bearer ${token}` } })
+    pipeline(socket, remote.socket, socket, () => undefined)
+  } catch {
+    const head = 'HTTP/1.1 502 Bad Gateway\r\ncontent-type: text/plain\r\n\r\n'
+    socket.resume().end(`${head}The session has ended or is unreachable. Check its state in the console.`)
+  }
+}
+
+/** Opens `link` in a new partition. `closed` closes all its windows, and is aborted when the last one closes. */
+function openIsolated(desktop: Desktop, link: URL, closed: AbortController): void {
+  // Without the prefix "persist:", nothing is written to disk.
+  const partition = randomUUID()
+  const clear = desktop.isolatePartition(partition, (url) => allowsSessionRequest(url, link.host))
+  const isOwn = (url: string) => url.startsWith(`${link.origin}/`)
+  const windows = new Set<{ destroy(): void }>()
+  closed.signal.addEventListener('abort', () => {
+    for (const window of windows) window.destroy()
+    clear()
+  })
+
+  let isAsking = false
+  async function openInBrowser(url: string) {
+    if (isAsking || !url.startsWith('https://')) return
+    isAsking = true
+    if (await desktop.confirmLink(url).finally(() => (isAsking = false))) await desktop.openLink(url)
+  }
+
+  function open(url: string): void {
+    if (!isOwn(url)) return void openInBrowser(url).catch(() => undefined)
+    if (windows.size >= maxWindows) return
+    const window = desktop.openWindow(
+      windowOptions({ partition }),
+      (event) => void (event.isMainFrame && !isOwn(event.url) && event.preventDefault()),
+      open,
+    )
+    windows.add(window)
+    confirmLeaving(window, 'Unsaved changes will be lost.')
+    window.onClosed(() => windows.delete(window) && !windows.size && closed.abort())
+    window.load(url)
+    window.toFront()
+  }
+  open(link.href)
+}

@@ -1,0 +1,24 @@
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { condaEnvironment } from '../../setup/conda.ts'
+import { commands } from '../../setup/needs.ts'
+
+const workflow = readFileSync('.github/workflows/ci.yml', 'utf8')
+
+it('passes actionlint and ShellCheck', { ...commands('micromamba'), timeout: 600_000 }, () => {
+  const bin = `${condaEnvironment('actionlint=1.7.12', 'shellcheck=0.11.0')}/bin`
+  const lint = (input: string) =>
+    spawnSync(`${bin}/actionlint`, ['-shellcheck', `${bin}/shellcheck`, '-'], { input, encoding: 'utf8' })
+  expect(lint(workflow)).toMatchObject({ status: 0, stdout: '' })
+  // actionlint passes if it cannot find ShellCheck.
+  expect(lint(workflow.replace('run: npm ci', 'run: npm ci $UNQUOTED')).stdout).toContain('SC2086')
+})
+
+it("fails its smoke test if Electron's binary is missing", () => {
+  const [command = ''] = /npm run smoke:electron.*/.exec(workflow) ?? []
+  const env = { ...process.env, CI: '', ELECTRON_OVERRIDE_DIST_PATH: '/nonexistent' }
+  const { status, stderr } = spawnSync(command, { shell: true, env, encoding: 'utf8' })
+  expect(stderr).toContain('Electron binary not found')
+  expect(status).toBe(1)
+})
