@@ -68,6 +68,9 @@ def main():
     (work / "requirements.txt").write_text(requirements)
     (work / "constraints.txt").write_text(os.environ.get("KERNEL_CONSTRAINTS", ""))
     install = ["install", "--no-warn-script-location", "-r", "requirements.txt", "-c", "constraints.txt"]
+    if lent_pip and os.environ.get("KERNEL_PACK"):
+        # A kernel on top of this one needs pip to check its requirements, and cannot download it.
+        install.append("pip")
     if subprocess.call(pip + install, cwd=str(work)):
         sys.exit(1)
     own, others = installed()
