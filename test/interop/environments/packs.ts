@@ -15,11 +15,12 @@ export async function pack(args: string[], more: Record<string, string> = {}): P
   if (code !== 0) throw new Error(stderr)
 }
 
-/** Returns the path of a cached pack of a preset for `pythonImage`. */
-export async function presetPack(name: PresetName): Promise<string> {
-  const file = path.join(cache, `${hash('sha256', JSON.stringify(presets[name])).slice(0, 16)}.tar`)
+/** Returns the path of a pack for `pythonImage`, which is cached until `key` changes. */
+export async function cachedPack(key: unknown, args: string[]): Promise<string> {
+  const file = path.join(cache, `${hash('sha256', JSON.stringify(key)).slice(0, 16)}.tar`)
   await mkdir(cache, { recursive: true })
-  if (!existsSync(file))
-    await pack(['--preset', name, '--image', pythonImage, '--without-image', '--to', file])
+  if (!existsSync(file)) await pack([...args, '--image', pythonImage, '--without-image', '--to', file])
   return file
 }
+
+export const presetPack = (name: PresetName): Promise<string> => cachedPack(presets[name], ['--preset', name])
