@@ -11,7 +11,7 @@ import { root } from './code.ts'
 import { packageAgent } from './package.ts'
 
 /** The oldest version that can be upgraded to this one. */
-const upgradesFrom = '0.1.0'
+export const upgradesFrom = '0.2.0'
 /** Installers of the console as electron-builder.yml names them. */
 const installer = /^submarine-console_(?<version>[^_]+)_(?!\w+_portable\.)\w+\.(?:AppImage|deb|exe|dmg)$/
 

@@ -1,4 +1,5 @@
 // Packaged agents, started as their service starts them, are upgraded while tasks run and writes continue.
+// The cluster starts from the data directory that the oldest supported release wrote.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -12,8 +13,10 @@ import { clientOf as desktopClient } from '../../main/desktop/client.ts'
 import { fetchOffer, findOffer } from '../../main/desktop/installer.ts'
 import { Upstream } from '../../main/desktop/upstream.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
-import { packageRelease } from '../../resources/agent-package/release.ts'
+import { packageRelease, upgradesFrom } from '../../resources/agent-package/release.ts'
 import { endTasksIn, eventually, freePorts, password } from '../cluster/lab.ts'
+import { faketime, needs } from '../setup/needs.ts'
+import { extractFrozen, type Frozen, verifyFrozen } from './frozen-release.ts'
 
 const run = promisify(execFile)
 const newer = '7.1.0'
@@ -29,7 +32,9 @@ interface Host {
 let folder: string
 let supervise: string
 const hosts: Host[] = []
-let token = ''
+let frozen: Frozen
+/** The agents' clocks continue from the frozen time, so that no certificate or token expires with the calendar. */
+let clockOffset: string
 const releases = new Map<string, string>()
 
 /** Returns a client that uses the first host that responds. */
@@ -37,10 +42,7 @@ function clientOf(urls: () => readonly string[]): Client {
   return createClient(async (at, init) => {
     for (const end = performance.now() + 30_000; ;) {
       for (const url of urls()) {
-        const headers = {
-          ...(init.headers as object),
-          ...(token ? { authorization: `Bearer ${token}` } : {}),
-        }
+        const headers = { ...(init.headers as object), authorization: `Bearer ${frozen.token}` }
         const response = await fetch(url + at, { ...init, headers }).catch(() => undefined)
         if (response && response.status !== 503) return response
       }
@@ -51,7 +53,8 @@ function clientOf(urls: () => readonly string[]): Client {
 }
 const client = clientOf(() => hosts.map(({ url }) => url))
 
-async function startHost(name: string, how: string): Promise<void> {
+/** Starts an agent, and returns its address. */
+async function startHost(name: string, how: string): Promise<string> {
   const [tls, http] = await freePorts(2)
   const data = path.join(folder, name)
   const settings = path.join(folder, `${name}.env`)
@@ -64,11 +67,14 @@ async function startHost(name: string, how: string): Promise<void> {
     SUBMARINE_SETTINGS: settings,
     SUBMARINE_DATA: data,
     SUBMARINE_TRIAL_SECONDS: '60',
-    SUBMARINE_ADMIN_PASSWORD: password,
+    LD_PRELOAD: faketime,
+    FAKETIME: clockOffset,
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
   }
   const log = path.join(folder, `${name}.log`)
   const service = spawn('sh', ['-c', `exec "$0" >>"$1" 2>&1`, supervise, log], { env, stdio: 'ignore' })
   hosts.push({ name, data, url: `http://127.0.0.1:${http}`, service })
+  return `127.0.0.1:${tls}`
 }
 
 const versions = async () =>
@@ -111,15 +117,14 @@ beforeAll(async () => {
   await mkdir(path.join(outDir, 'desktop'), { recursive: true })
   await writeFile(path.join(outDir, 'desktop', installer), 'a stand-in for the desktop app')
   releases.set(newer, await packageRelease({ outDir, keyFile: key, version: newer, say: () => undefined }))
-  await startHost('host-1', '--create --cluster-name lab')
-  await eventually('signed in', async () => {
-    const body = { user: 'admin', password }
-    token = await client.call('login.create', { body }).then(
-      (made) => made.token,
-      () => '',
-    )
-    return token
-  })
+  frozen = await extractFrozen(upgradesFrom, folder)
+  const seconds = Math.ceil((frozen.time - Date.now()) / 1000)
+  clockOffset = seconds < 0 ? String(seconds) : `+${seconds}`
+  const address = await startHost('host-1', '')
+  await eventually(
+    'the node has announced its new address',
+    async () => (await client.call('cluster.get', {})).members[0]?.address === address,
+  )
   for (const name of ['host-2', 'host-3'])
     await startHost(name, `--join ${(await client.call('joinTokens.create', {})).token}`)
   await eventually('three nodes vote', async () => {
@@ -129,7 +134,7 @@ beforeAll(async () => {
     )
     return ready.length === 3
   })
-}, 180_000)
+}, 600_000)
 
 afterAll(async () => {
   for (const { service } of hosts) {
@@ -203,11 +208,22 @@ async function differences(): Promise<string[]> {
   return found
 }
 
-describe('a rolling upgrade', () => {
+async function verifyEachHost(): Promise<void> {
+  for (const { url } of hosts)
+    await verifyFrozen(
+      clientOf(() => [url]),
+      url,
+      frozen,
+    )
+}
+
+describe('a rolling upgrade', needs.faketime, () => {
   it('begins with all agents on the installed version', async () => {
     const { stdout } = await run(path.join(path.dirname(supervise), 'submarine'), ['--version'])
     expect([...new Set(await versions())]).toEqual([stdout.trim()])
   })
+
+  it(`has all data that release ${upgradesFrom} wrote`, verifyEachHost)
 
   it('brings three agents to a newer version; half-way both keep one state, tasks go on in their first attempt, and every write is taken', async () => {
     const response = await client.raw('releases.import', {}, await openAsBlob(releases.get(newer) ?? ''))
@@ -251,11 +267,13 @@ describe('a rolling upgrade', () => {
     expect(tasks.map(({ state, attempt }) => [state, attempt])).toEqual(Array(3).fill(['Running', 1]))
   }, 240_000)
 
+  it('still has that data after the upgrade', verifyEachHost)
+
   it('has the installer of the desktop app, which an older app is offered, and believes', async () => {
     const releaseKey = await readFile(path.join(folder, 'new/submarine-release.pub'), 'utf8')
-    const app = { version: '0.1.0', platform: 'linux-x64', appImage: undefined, releaseKey }
+    const app = { version: upgradesFrom, platform: 'linux-x64', appImage: undefined, releaseKey }
     const upstream = new Upstream({ addresses: hosts.map(({ url }) => url) })
-    const desktop = desktopClient(upstream, token)
+    const desktop = desktopClient(upstream, frozen.token)
     const offer = await findOffer(desktop, app)
     expect(offer).toMatchObject({ version: newer, file: { name: installer } })
     if (!offer) return

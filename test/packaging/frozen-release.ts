@@ -1,0 +1,131 @@
+// Freezes the data directory of a one-node cluster, so that later versions can show that they read what this one wrote.
+// Run it for a release:  node cli/node24.js test/packaging/frozen-release.ts
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { create, extract } from 'tar'
+import { expect } from 'vitest'
+import { agentVersion } from '../../agent/version.ts'
+import { type Client, isFinal } from '../../contract/index.ts'
+import { kinds } from '../../contract/kinds/index.ts'
+import { eventually, Lab, password } from '../cluster/lab.ts'
+import { seedData, type Seeded, verifyData } from '../cluster/stored-data.ts'
+
+export interface Frozen {
+  /** When the agent stopped, in milliseconds since the epoch. */
+  readonly time: number
+  /** An API token of the admin. */
+  readonly token: string
+  readonly seeded: Seeded[]
+  /** The API's replies at that time, by path. */
+  readonly replies: Record<string, object>
+}
+
+const archiveOf = (version: string) => path.join(import.meta.dirname, `releases/${version}.tar.gz`)
+const resources = 'cpu=0.1, memory=64Mi'
+
+async function send(url: string, token: string, route: string, body?: object): Promise<object> {
+  const response = await fetch(`${url}/api/v2/${route}`, {
+    method: body ? 'PUT' : 'GET',
+    headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  })
+  if (!response.ok) throw new Error(`${route}: ${await response.text()}`)
+  return (await response.json()) as object
+}
+
+/** Stores one of everything, and returns the API paths of the objects that do not change by themselves. */
+async function fill(lab: Lab, url: string, { name, experiment, run }: Seeded): Promise<string[]> {
+  const client = lab.client()
+  await client.call('users.create', { body: { name: 'ana', password } })
+  await client.call('teams.put', { params: { team: 'bio' }, body: {} })
+  await client.call('teams.set_member', { params: { team: 'bio', user: 'ana' }, body: { role: 'member' } })
+  await client.call('secrets.put', { params: { secret: 'word' }, body: { value: 'sesame', kind: 'generic' } })
+  const command = 'python3 -m http.server {port} --bind {host} --directory "$SUBMARINE_MODEL"'
+  await client.call('endpoints.put', {
+    params: { endpoint: 'files' },
+    body: { model: name, command, resources },
+  })
+  const routes = ['teams/bio', `experiments/${experiment}`, `runs/${run}`, `models/${name}/versions/1`]
+
+  // The examples of these two kinds need Docker and YARN.
+  const { endpoint: _, compute: __, ...others } = kinds
+  for (const { plural, examples } of Object.values(others)) {
+    for (const example of examples) await send(url, lab.token, `${plural}/example`, example)
+    routes.push(`${plural}/example`)
+  }
+
+  const steps = [
+    { name: 'write', command: 'echo 1 > $SUBMARINE_OUTPUT/number' },
+    { name: 'read', command: 'cat $SUBMARINE_INPUTS/write/number', needs: ['write'] },
+  ]
+  const sweep = { parameters: { x: [1, 2] }, algorithm: 'grid', minimize: 'loss' } as const
+  for (const flow of [
+    { name: 'pipeline', type: 'pipeline' as const, steps },
+    { name: 'sweep', sweep, command: `python3 -c "import submarine; submarine.log_metric('loss', {{x}})"` },
+  ]) {
+    const { id } = await lab.submit({ ...flow, resources })
+    expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded' })
+    routes.push(`experiments/${id}`, `experiments/${id}/children`)
+  }
+  return routes
+}
+
+async function freeze(lab: Lab): Promise<void> {
+  const agent = await lab.leader()
+  const { token } = await lab.client().call('tokens.create', { body: { name: 'frozen' } })
+  const frozen: Frozen = { time: 0, token, seeded: await seedData(lab), replies: {} }
+  for (const route of await fill(lab, agent.url, frozen.seeded[0] as Seeded))
+    frozen.replies[route] = await send(agent.url, token, route)
+  await verifyFrozen(lab.client(), agent.url, frozen)
+  await agent.kill('SIGTERM')
+  await writeFile(path.join(lab.folder, 'frozen.json'), JSON.stringify({ ...frozen, time: Date.now() }))
+  const file = archiveOf(agentVersion)
+  await mkdir(path.dirname(file), { recursive: true })
+  // Leave out the reserved disk space, and the files of running processes.
+  const filter = (name: string) => !/^host-1\/(reserve|processes|tasks)$/.test(name)
+  await create({ file, cwd: lab.folder, gzip: true, portable: true, filter }, [agent.name, 'frozen.json'])
+  console.log(path.relative(process.cwd(), file))
+}
+
+/** Extracts the data directory of a release to `directory`/host-1. */
+export async function extractFrozen(version: string, directory: string): Promise<Frozen> {
+  await extract({ file: archiveOf(version), cwd: directory, noMtime: true })
+  const text = await readFile(path.join(directory, 'frozen.json'), 'utf8')
+  // These fields change when the data is replicated to new nodes.
+  const changing = ['copies', 'resource_version']
+  return JSON.parse(text, (key, value: unknown) => (changing.includes(key) ? undefined : value)) as Frozen
+}
+
+/** Checks that the agent at `url` has all frozen data, and that the password, the secret and the endpoint work. */
+export async function verifyFrozen(
+  client: Client,
+  url: string,
+  { token, seeded, replies }: Frozen,
+): Promise<void> {
+  await verifyData(client, seeded)
+  for (const [route, reply] of Object.entries(replies))
+    expect(await send(url, token, route), route).toMatchObject(reply)
+  await client.call('login.create', { body: { user: 'ana', password } })
+
+  const body = {
+    name: 'secret',
+    command: 'grep -qx sesame $SUBMARINE_SECRETS/word',
+    secrets: ['word'],
+    resources,
+  }
+  const params = { experiment: (await client.call('experiments.create', { body })).id }
+  const state = async () => (await client.call('experiments.get', { params })).state
+  await eventually('the experiment ends', async () => isFinal(await state()))
+  expect(await state()).toBe('Succeeded')
+
+  const gateway = await client.call('gateway.get', {})
+  const served = await fetch(`${gateway.url}/endpoints/admin/files/model.pt`, {
+    headers: { 'x-api-key': token },
+  })
+  expect(await served.text()).toBe(`weights ${seeded[0]?.text}`)
+}
+
+if (import.meta.main) {
+  const lab = await Lab.start({ agents: 1 })
+  await freeze(lab).finally(() => lab.stop())
+}
