@@ -4,6 +4,7 @@ import { targetKinds } from '../../contract/api/routes/users.ts'
 import { shortestPassword } from '../../contract/cluster/users.ts'
 import { actions } from '../../contract/api/actions.ts'
 import type { Action } from '../../contract/api/permission.ts'
+import { refreshMembers } from '../connection/refresh-members.ts'
 import { Exit, exitCode, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { readLines, readPassword } from '../prompt.ts'
@@ -23,12 +24,14 @@ export function accountVerbs(program: Command, tool: Tool): void {
   verb(program, 'passwd', 'Change your password\n\nYour other logins are revoked.')
     .option('--password-stdin', 'Read the current and the new password from the first two lines of stdin')
     .action((options: CommonOptions & { passwordStdin?: boolean }) =>
-      connected(tool, options, async ({ client }) => {
+      connected(tool, options, async (connection) => {
         const [old, next] = options.passwordStdin
           ? await passwordLines(terminal)
           : [await readPassword(terminal, 'Current password: '), await newPassword(terminal)]
-        await client.call('me.set_password', { body: { old, new: next } })
+        await connection.client.call('me.set_password', { body: { old, new: next } })
         terminal.err('Password changed. Your other logins were revoked.\n')
+        // A login with a one-time password could not list the other nodes for failover.
+        await refreshMembers(terminal, connection).catch(() => undefined)
       }),
     )
   verb(
