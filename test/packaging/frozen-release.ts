@@ -58,12 +58,12 @@ async function fill(lab: Lab, url: string, { name, experiment, run }: Seeded): P
     { name: 'write', command: 'echo 1 > $SUBMARINE_OUTPUT/number' },
     { name: 'read', command: 'cat $SUBMARINE_INPUTS/write/number', needs: ['write'] },
   ]
-  const sweep = { parameters: { x: [1, 2] }, algorithm: 'grid', minimize: 'loss' } as const
+  const sweep = { parameters: { x: [1, 2] }, algorithm: 'grid' as const, minimize: 'loss' }
   for (const flow of [
     { name: 'pipeline', type: 'pipeline' as const, steps },
     { name: 'sweep', sweep, command: `python3 -c "import submarine; submarine.log_metric('loss', {{x}})"` },
   ]) {
-    const { id } = await lab.submit({ ...flow, resources })
+    const { id } = await client.call('experiments.create', { body: { ...flow, resources } })
     expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded' })
     routes.push(`experiments/${id}`, `experiments/${id}/children`)
   }
