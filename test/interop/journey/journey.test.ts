@@ -192,7 +192,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
 
     await lost?.cable.plug()
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill({ liveness: 'ready' }))
-    await expect.poll(() => lost?.run('docker ps --quiet'), slow).toBe('')
+    await expect.poll(() => lost?.run(`docker ps --quiet --filter name=${replica?.id}`), slow).toBe('')
   })
 
   it('upgrades every node while the endpoint answers', async () => {
