@@ -42,6 +42,7 @@ import type { Wire } from './peers.ts'
 import { OutputMover } from '../store/output-mover.ts'
 import { notificationController } from '../kinds/notification/delivery-controller.ts'
 import { scheduleController } from '../kinds/schedule/submission-controller.ts'
+import { resetRequestedPassword } from './password-reset.ts'
 
 /** Starts the background work, after all parts have been created. */
 export async function start(
@@ -64,6 +65,9 @@ export async function start(
   )
   const founded = found(folder, cluster)
   founded.catch(onFatal)
+  resetRequestedPassword(folder.path, cluster, services.users).catch((err: unknown) =>
+    log.error({ err }, 'failed to reset the password'),
+  )
   started.add(keepFresh(confirm), (it) => it.stop())
   const { replaceVoterAfterMs: replaceAfterMs } = options
   const membership = { cluster, raft, handOverKey: (node: string) => handover.give(node), log }

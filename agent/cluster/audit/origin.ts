@@ -13,7 +13,11 @@ export const withOrigin = <T>(origin: Origin, act: () => T): T => current.run(or
 export const currentOrigin = (): Origin | undefined => current.getStore()
 
 /** Commands that come from outside the cluster although no user sends them. */
-const fromOutside: ReadonlySet<Command['type']> = new Set<Command['type']>(['cluster.create', 'node.join'])
+const fromOutside: ReadonlySet<Command['type']> = new Set<Command['type']>([
+  'cluster.create',
+  'node.join',
+  'user.password',
+])
 
 /** Returns the origin to store with a command, or undefined for the cluster's own commands, which are not audited. */
 export function originOf(command: Command, actor: Actor): Origin | undefined {
