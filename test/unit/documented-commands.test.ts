@@ -1,0 +1,58 @@
+// The CLI parses every command that the documentation and the console suggest. The `guide` interop suite runs the tutorials.
+import { globSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { CommanderError } from 'commander'
+import { expect, test } from 'vitest'
+import { createProgram } from '../../cli/program.ts'
+import { processTerminal } from '../../cli/terminal.ts'
+import { codeBlocks } from '../setup/markdown.ts'
+
+const root = path.join(import.meta.dirname, '../..')
+const read = (file: string) => readFileSync(path.join(root, file), 'utf8')
+
+/** Splits a line as a shell does, up to the end of its first command. */
+function wordsOf(line: string): string[] {
+  const words = [...(line.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? []), '#']
+  const end = words.findIndex((word) => /^[#|<>&;]/.test(word))
+  return words.slice(0, end).map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
+}
+
+/** Returns the errors of the lines that the CLI refuses. The lines lack the leading `submarine`. */
+function refusals(lines: string[]): string[] {
+  const terminal = { ...processTerminal(), out: () => {}, err: () => {} }
+  return [...new Set(lines)].flatMap((line) => {
+    const program = createProgram({ terminal, loadAgent: () => Promise.reject(new Error('unused')) }, '0')
+    program.hook('preAction', () => {
+      throw new CommanderError(0, 'parsed', 'The command must not run.')
+    })
+    try {
+      program.parse(wordsOf(line), { from: 'user' })
+      return []
+    } catch (error) {
+      return error instanceof CommanderError && error.exitCode === 0 ? [] : `${line}: ${String(error)}`
+    }
+  })
+}
+
+test('finds a wrong command, option and value', () => {
+  expect(refusals(['nodde list', 'ps --nope', 'ps -o xml', 'ps -o json | jq . # fine'])).toHaveLength(3)
+})
+
+test('the console', () => {
+  const source = globSync('renderer/**/*.svelte', { cwd: root }).map(read).join('\n')
+  const lines = [...source.matchAll(/(["'])submarine (.+?)\1/g)].map((found) =>
+    found[2]!.replaceAll(/\{.*?\}/g, 'name'),
+  )
+  expect(refusals(lines)).toEqual([])
+})
+
+test.each(globSync(['README.md', '{docs/guide,docs/admin,examples}/**/*.md'], { cwd: root }))(
+  '%s',
+  (file) => {
+    const shell = codeBlocks(read(file), 'sh').join('\n').replaceAll('\\\n', ' ')
+    expect(refusals(shell.match(/(?<=(?:^|\| |sudo )submarine ).*/gm) ?? [])).toEqual([])
+    // Commands in the text may be incomplete, and have placeholders.
+    const mentions = read(file).match(/(?<=`submarine )[^`…]+(?=`)/g) ?? []
+    expect(refusals(mentions).filter((error) => /unknown (command|option)/.test(error))).toEqual([])
+  },
+)
