@@ -1,7 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { UserService } from '../api/users/users.ts'
+import type { Services } from '../api/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 /**
@@ -11,7 +11,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 export async function resetRequestedPassword(
   data: string,
   cluster: Cluster,
-  users: UserService,
+  users: Services['users'],
 ): Promise<void> {
   const [request, result] = [join(data, 'reset-password'), join(data, 'one-time-password')]
   await rm(result, { force: true })

@@ -80,7 +80,7 @@ describe('the console', needs.chromium, () => {
     const topOf = async (name: string) =>
       Math.abs((await article.getByRole('heading', { name, exact: true }).boundingBox())?.y ?? NaN)
     await page.getByRole('link', { name: 'Help', exact: true }).click()
-    await article.getByRole('img').evaluate((image: HTMLImageElement) => image.decode())
+    await article.getByRole('img').evaluate((image: { decode(): Promise<void> }) => image.decode())
     expect(await axe(page, 'documentation')).toEqual([])
 
     await page.getByRole('link', { name: 'API keys', exact: true }).first().click()

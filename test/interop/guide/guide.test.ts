@@ -85,8 +85,8 @@ describe('the documentation', { ...requirements, timeout: 900_000 }, () => {
   })
 
   it('your first training run', async () => {
-    // Logging in needs a terminal.
-    const page = read('docs/guide/first-training-run.md').replace('submarine login\n', '')
+    // Logging in needs a terminal, and the run has finished before it could be stopped.
+    const page = read('docs/guide/first-training-run.md').replace(/^submarine (login|stop).*/gm, '')
     const files = { 'circle/train.py': codeBlocks(page, 'python')[0] }
     expect(await follow('first', page, '.', files)).toMatch(/epoch 10: loss.*^10$/ms)
   })
