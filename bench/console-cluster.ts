@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { GiB, type World } from '../agent/api/testing/world.ts'
 import { usage } from '../renderer/testing/objects.ts'
@@ -7,7 +8,7 @@ const gpusOf = (node: string) => Array.from({ length: 8 }, (_, index) => `GPU-${
 /** Reports new usage for every node. */
 export function heartbeat(world: World): void {
   for (const { id, gpus: uuids } of world.log.state.nodes.values()) {
-    const percent = Math.random() * 100
+    const percent = randomInt(101)
     const gpu = { utilization_percent: percent, memory_used: 40 * GiB, temperature_c: 68, power_w: 262 }
     const gpus = uuids.map((uuid) => ({ uuid, ...gpu }))
     const now = usage({ at: new Date().toISOString(), cpu_percent: percent, gpus })

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { failedWith, ProblemError, type TreeEntry } from '../../../contract/index.ts'
+import { failedWith, type ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { continuedFrom } from '../../state/rules/attempts.ts'
 import { withoutPrevious } from '../../state/rules/outputs.ts'

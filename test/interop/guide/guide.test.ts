@@ -97,7 +97,7 @@ describe('the documentation', { ...requirements, timeout: 900_000 }, () => {
     ).toContain('seed 4')
   })
 
-  it.each(globSync('*/README.md', { cwd: path.join(root, 'examples') }).map(path.dirname))(
+  it.each(globSync('*/README.md', { cwd: path.join(root, 'examples') }).map((file) => path.dirname(file)))(
     'examples/%s',
     async (name) => {
       expect(await follow(name, read(`examples/${name}/README.md`), `examples/${name}`)).toMatch(
