@@ -46,7 +46,7 @@ export function search(query: string) {
 export const render =
   (block: Token, address: string): Attachment =>
   (element) => {
-    element.replaceChildren(DOMPurify.sanitize(marked.parser([block]), { RETURN_DOM_FRAGMENT: true }))
+    element.replaceChildren(DOMPurify.sanitize(marked.parser([block]), { RETURN_DOM_FRAGMENT: true }) ?? '')
     for (const link of element.querySelectorAll('a')) {
       const { protocol, pathname, hash } = new URL(link.getAttribute('href') ?? '', `file://${address}`)
       if (protocol !== 'file:') Object.assign(link, { target: '_blank', rel: 'noreferrer' })

@@ -54,16 +54,31 @@
 <FormDialog title={t.hourlyPrices} {close} {save} {lacking}>
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
   <p>{t.pricesHint}</p>
-  <TextField label={t.currency} at="/currency"  bind:value={currency} example="EUR"  />
-  <TextField label={t.perGpu} at="/gpu" error={wrong(gpu)} hint={t.perGpuHint}  inputmode="decimal" bind:value={gpu}  />
+  <TextField label={t.currency} at="/currency" bind:value={currency} example="EUR" />
+  <TextField
+    label={t.perGpu}
+    at="/gpu"
+    error={wrong(gpu)}
+    hint={t.perGpuHint}
+    inputmode="decimal"
+    bind:value={gpu}
+  />
   <TextField
     label={t.gpuModels}
     at="/gpu_models"
     optional
     hint={t.gpuModelsHint}
     error={'wrong' in byModel ? t.invalidPrice(byModel.wrong) : undefined}
-    rows={3} bind:value={models}  example="A100=1.50"
-       />
-  <TextField label={t.perCpu} at="/cpu" error={wrong(cpu)}  inputmode="decimal" bind:value={cpu}  />
-  <TextField label={t.perGib} at="/memory_gib" error={wrong(memory)}  inputmode="decimal" bind:value={memory}  />
+    rows={3}
+    bind:value={models}
+    example="A100=1.50"
+  />
+  <TextField label={t.perCpu} at="/cpu" error={wrong(cpu)} inputmode="decimal" bind:value={cpu} />
+  <TextField
+    label={t.perGib}
+    at="/memory_gib"
+    error={wrong(memory)}
+    inputmode="decimal"
+    bind:value={memory}
+  />
 </FormDialog>

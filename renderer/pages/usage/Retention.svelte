@@ -74,7 +74,13 @@
     close={() => (editing = undefined)}
   >
     {#each limits as key (key)}
-      <TextField label={t[key]} hint={t[`${key}_hint`]} at="/{editing}/{key}" optional  bind:value={form[key]}   />
+      <TextField
+        label={t[key]}
+        hint={t[`${key}_hint`]}
+        at="/{editing}/{key}"
+        optional
+        bind:value={form[key]}
+      />
     {/each}
     {#if preview && isPreviewed}
       <div role="status">
