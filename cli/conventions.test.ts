@@ -43,7 +43,7 @@ it.each([
   ['logs', '--follow --tail'],
   ['share', '--with --without --level --visibility'],
   ['run sweep serve sql', '--name --cpu --memory --cluster --queue --team --project --wait --detach'],
-  ['rerun', '--cluster --queue --team --project --wait --detach'],
+  ['rerun', '--cpu --memory --timeout --cluster --queue --team --project --wait --detach'],
   ['run sweep serve', '--gpu --gpu-model --image --environment --env --secret --mount'],
 ])('%s: has %s', (verbs, flags) => {
   for (const flag of flags.split(' '))
@@ -53,6 +53,15 @@ it.each([
         .map(pathOf),
       flag,
     ).toEqual([])
+})
+
+it('can create every kind for a team', () => {
+  const setters = named('set').filter(({ parent }) => kindNames.some((kind) => kind === parent?.name()))
+  expect(setters.filter((command) => !has(command, '--team')).map(pathOf)).toEqual([])
+})
+
+it('does not read `create` as `set`, which would replace an existing object', () => {
+  expect(() => withoutSynonyms(program, ['secret', 'create', 'a'])).toThrow('Unknown command "secret create"')
 })
 
 it('deletes several objects with one command', () => {
@@ -80,7 +89,7 @@ it('has at most 10 commands in a section of the help', () => {
 it.each([
   ['nodes ls', 'node list'],
   ['registries rm ls', 'registry delete ls'],
-  ['secret create rm', 'secret set rm'],
+  ['secret update rm', 'secret set rm'],
   ['storage retention show', 'storage retention get'],
   ['experiment artifacts x', 'experiment files x'],
   ['team remove a b', 'team remove a b'],

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { UsageError } from './failure.ts'
 
 /** Maps the verbs that users know from other tools to ours. The first one that a group has is used. */
 const synonyms = new Map([
@@ -40,5 +41,11 @@ export function findSubcommand({ commands }: Command, word: string): Command | u
 export function withoutSynonyms(group: Command, args: readonly string[]): readonly string[] {
   const [word = '', ...rest] = args
   const command = group.registeredArguments.length ? undefined : findSubcommand(group, word)
+  // Someone who types `create` does not expect to replace an existing secret.
+  if (command?.name() === 'set' && ['create', 'add'].includes(word))
+    throw new UsageError(
+      `Unknown command "${group.name()} ${word}".`,
+      `Use \`${group.name()} set\`, which creates or updates.`,
+    )
   return command ? [command.name(), ...withoutSynonyms(command, rest)] : args
 }

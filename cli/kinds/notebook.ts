@@ -68,15 +68,21 @@ function writeVerbs(group: Command, tool: Tool, show: Show): void {
       'Replace the default parameters for jobs (repeatable)',
       parameterOption,
     )
+    .option('--team <name>', 'Let the members of a team read the new notebook')
     .option('--description <text>', 'Description')
-    .action((notebook: string, options: CommonOptions & { param?: string[]; description?: string }) =>
-      connected(tool, options, async ({ client }) => {
-        const body = {
-          description: options.description,
-          parameters: options.param && parseParameters(options.param),
-        }
-        show(await client.call('notebooks.put', { params: { notebook }, body }), options)
-      }),
+    .action(
+      (
+        notebook: string,
+        options: CommonOptions & { param?: string[]; team?: string; description?: string },
+      ) =>
+        connected(tool, options, async ({ client }) => {
+          const body = {
+            team: options.team,
+            description: options.description,
+            parameters: options.param && parseParameters(options.param),
+          }
+          show(await client.call('notebooks.put', { params: { notebook }, body }), options)
+        }),
     )
   verb(group, 'import', 'Store an .ipynb file as a notebook, or as a new version of one')
     .argument('<file>', 'Path of the file')

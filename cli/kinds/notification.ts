@@ -19,6 +19,7 @@ interface SetOptions extends CommonOptions {
   webhook?: string
   email?: boolean
   on?: NotificationEvent[]
+  team?: string
   description?: string
 }
 
@@ -48,12 +49,13 @@ export const notificationCommand: KindCommand<'notification'> = {
       .addOption(
         new Option('--on <events...>', 'Events to report (default: end)').choices(notificationEvents),
       )
+      .option('--team <name>', 'Let the members of a team see the new notification')
       .option('--description <text>', 'Description')
       .action((notification: string, options: SetOptions) =>
         connected(tool, options, async ({ client }) => {
           const params = { notification }
           const before = await client.call('notifications.get', { params }).catch(ifMissing)
-          const { webhook, email, on: events = before?.events, description } = options
+          const { webhook, email, on: events = before?.events, team, description } = options
           const type = webhook ? 'webhook' : email ? 'email' : before?.type
           if (!type) throw new UsageError('A new notification needs --webhook or --email.')
           const url = webhook === '-' ? await readValue(terminal.stdin) : webhook
@@ -61,7 +63,7 @@ export const notificationCommand: KindCommand<'notification'> = {
           show(
             await client.call('notifications.put', {
               params,
-              body: { type, events, url, signing_key, description },
+              body: { type, events, url, signing_key, team, description },
             }),
             options,
           )

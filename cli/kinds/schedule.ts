@@ -21,6 +21,7 @@ interface SetOptions extends CommonOptions {
   cron?: string
   timeZone?: string
   overlap?: Schedule['overlap']
+  team?: string
   description?: string
 }
 
@@ -52,6 +53,7 @@ export const scheduleCommand: KindCommand<'schedule'> = {
           overlapPolicies,
         ),
       )
+      .option('--team <name>', 'Let the members of a team see the new schedule')
       .option('--description <text>', 'Description')
       .action((schedule: string, options: SetOptions) =>
         connected(tool, options, async (connection) =>
@@ -82,6 +84,7 @@ async function set({ terminal }: Tool, connection: Connection, schedule: string,
     cron = before.cron,
     timeZone: time_zone = before.time_zone,
     overlap = before.overlap,
+    team,
     description,
   } = options
   let experiment = file?.input ?? before.experiment
@@ -90,7 +93,7 @@ async function set({ terminal }: Tool, connection: Connection, schedule: string,
     const code = await uploadCode(terminal, connection, options.code, options)
     experiment = withFields(experiment as ExperimentInput, { code })
   }
-  const body = { cron, time_zone, overlap, paused: before.paused, experiment, description }
+  const body = { cron, time_zone, overlap, paused: before.paused, experiment, team, description }
   const saved = await client.call('schedules.put', { params: { schedule }, body }).catch((error: unknown) => {
     if (!file || !(error instanceof ProblemError) || error.code !== 'invalid_spec' || !error.errors)
       throw error

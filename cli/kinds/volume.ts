@@ -44,12 +44,14 @@ export const volumeCommand: KindCommand<'volume'> = {
     )
       .argument(...volumeArgument)
       .option('--size <size>', 'Size limit, such as 50Gi (default for a new volume: 10Gi)', bytesOption)
+      .option('--team <name>', 'Let the members of a team read the new volume')
       .option('--description <text>', 'Description')
-      .action((volume: string, options: CommonOptions & { size?: number; description?: string }) =>
-        connected(tool, options, async ({ client }) => {
-          const body = { size: options.size, description: options.description }
-          show(await client.call('volumes.put', { params: { volume }, body }), options)
-        }),
+      .action(
+        (volume: string, options: CommonOptions & { size?: number; team?: string; description?: string }) =>
+          connected(tool, options, async ({ client }) => {
+            const body = { size: options.size, team: options.team, description: options.description }
+            show(await client.call('volumes.put', { params: { volume }, body }), options)
+          }),
       )
     filesVerb(group, tool)
     downloadVerb(group, tool)

@@ -72,5 +72,5 @@ export async function downloadArchive(
 
 const replaced = () =>
   new ProblemError('conflict', 'The task saved newer files during the download.', {
-    hint: 'Run the command again, or use --to, which continues with the newer files.',
+    hint: 'Run the command again, or download to a directory with --to instead of --archive.',
   })

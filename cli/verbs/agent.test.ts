@@ -58,7 +58,7 @@ describe('submarine agent', () => {
       '1500m',
       '--share-memory',
       '2Gi',
-      '--share-gpus',
+      '--visible-gpus',
       'GPU-1, GPU-2',
       '--default-image',
       'base:1',
@@ -107,7 +107,7 @@ describe('submarine agent', () => {
   it.each([
     { create: true, join: 't' },
     { clusterName: 'lab' },
-    { shareGpus: 'GPU-1,,' },
+    { visibleGpus: 'GPU-1,,' },
     { dockerSocket: '/x', docker: false },
   ])('refuses %j', (options) => {
     const base = { data: 'd', docker: true, logLevel: 'info' }

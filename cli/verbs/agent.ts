@@ -20,7 +20,7 @@ export interface StartOptions extends Omit<AgentOptions, 'create' | 'processRunt
   clusterName?: string
   shareCpu?: number
   shareMemory?: number
-  shareGpus?: string
+  visibleGpus?: string
   shareGpu?: string[]
   processRuntime?: boolean
   replaceVoterAfter?: number
@@ -80,7 +80,7 @@ function startOptions(command: Command): Command {
       'Limit the memory that the cluster may use on this host, such as 64Gi',
       bytesOption,
     )
-    .option('--share-gpus <uuids>', 'Limit the cluster to these GPUs (comma-separated UUIDs)')
+    .option('--visible-gpus <uuids>', 'Limit the cluster to these GPUs (comma-separated UUIDs)')
     .option(
       '--share-gpu <gpus>',
       'Let several tasks share these GPUs by requested memory, without isolation (comma-separated UUIDs or indexes, or "all")',
@@ -135,24 +135,24 @@ export function readStartOptions(options: StartOptions, cwd: string): AgentOptio
   if (options.clusterName && !options.create) throw new UsageError('--cluster-name requires --create.')
   if (options.dockerSocket && !options.docker)
     throw new UsageError('--docker-socket and --no-docker cannot be used together.')
-  const { clusterName, shareCpu, shareMemory, shareGpus, shareGpu, replaceVoterAfter, ...rest } = options
+  const { clusterName, shareCpu, shareMemory, visibleGpus, shareGpu, replaceVoterAfter, ...rest } = options
   return {
     ...rest,
     data: path.resolve(cwd, options.data),
     create: options.create ? { clusterName: clusterName ?? 'submarine' } : undefined,
-    share: shareOf(shareCpu, shareMemory, shareGpus),
+    share: shareOf(shareCpu, shareMemory, visibleGpus),
     sharedGpus: shareGpu,
     processRuntime: options.processRuntime ?? false,
     replaceVoterAfterMs: replaceVoterAfter && replaceVoterAfter * 1000,
   }
 }
 
-function shareOf(cpu?: number, memory?: number, shareGpus?: string): AgentOptions['share'] {
-  const gpus = shareGpus?.split(',').map((uuid) => uuid.trim())
+function shareOf(cpu?: number, memory?: number, visibleGpus?: string): AgentOptions['share'] {
+  const gpus = visibleGpus?.split(',').map((uuid) => uuid.trim())
   const bad = gpus?.find((uuid) => !/^[A-Za-z0-9-]{1,100}$/.test(uuid))
   if (bad !== undefined)
     throw new UsageError(
-      `Invalid GPU UUID ${JSON.stringify(bad)} in --share-gpus.`,
+      `Invalid GPU UUID ${JSON.stringify(bad)} in --visible-gpus.`,
       'List the UUIDs with `nvidia-smi -L`.',
     )
   if (cpu === undefined && memory === undefined && gpus === undefined) return undefined

@@ -25,8 +25,8 @@ export function imageVerbs(program: Command, tool: Tool): void {
   listVerbs(image, tool)
   pullVerb(image, tool)
   deleteVerb(image, tool, {
-    names:
-      'Image names or digests; the last name or the digest of an imported image also deletes its replicas',
+    names: 'Image names or digests',
+    note: 'Without --node or --engines, an imported image that has no other name is deleted permanently. A digest selects all names.',
     remove: async (client, name, options: OnNodes & { engines?: boolean }) => {
       if (!options.node && !options.engines) return client.call('images.remove', { params: { image: name } })
       const { nodes } = await client.call('images.evict', { body: { image: name, nodes: options.node } })

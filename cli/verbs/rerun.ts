@@ -10,6 +10,15 @@ import { withDownloads } from './data-options.ts'
 import { merge } from '../../contract/flows/document.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from './scheduling-options.ts'
+import { bytesOption, cpuOption } from './options.ts'
+import { definedFields } from './partial-update.ts'
+import { taskFieldsOf, type TaskOptions } from './task-options.ts'
+
+interface RerunOptions extends CommonOptions, SchedulingOptions, Pick<TaskOptions, 'cpu' | 'memory'> {
+  timeout?: string
+  failed?: boolean
+  wait?: boolean
+}
 
 /** Adds `experiment rerun`. */
 export function rerunVerb(experiment: Command, tool: Tool): void {
@@ -19,15 +28,29 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
     'Resubmit an experiment with the same spec and code\n\nOptions that you omit keep their values from the spec.',
   )
   queueOptions(command)
+    .option('--cpu <cpus>', 'Number of CPUs, such as 4, 0.5 or 500m', cpuOption)
+    .option('--memory <size>', 'Memory, such as 8Gi or 2048M', bytesOption)
+    .option('--timeout <duration>', 'Time limit, such as 30m or 12h')
     .option('--failed', 'Rerun only the array tasks that failed or were stopped')
     .option('--wait', 'Stream the logs until the experiment finishes, and exit with its exit code')
-    .action((id: string, options: CommonOptions & SchedulingOptions & { failed?: boolean; wait?: boolean }) =>
+    .action((id: string, options: RerunOptions) =>
       connected(tool, options, async (connection) => {
         const found = await findExperiment(connection.client, id)
         const input = options.failed
           ? specToInput(failedPart(found))
           : await documentOf(connection.client, found)
-        const changed = merge(input, schedulingOf(options)) as ExperimentInput
+        const { resources } = taskFieldsOf(tool.terminal, options)
+        // Steps and roles have their own resources, which would take precedence.
+        if (
+          resources &&
+          ('steps' in input || Object.values(input.roles ?? {}).some((role) => role.resources))
+        )
+          throw new UsageError(
+            `Cannot change the resources of ${found.id}: they are set for each role or step.`,
+            `Edit the output of \`submarine experiment spec ${found.id}\`, and submit it.`,
+          )
+        const limits = definedFields({ resources, timeout: options.timeout })
+        const changed = merge(input, { ...schedulingOf(options), ...limits }) as ExperimentInput
         const body = await withDownloads(tool.terminal, connection.client, changed)
         const made = await connection.client.call('experiments.create', { body })
         await follow(tool.terminal, connection, made, {

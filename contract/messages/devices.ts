@@ -77,9 +77,9 @@ export const devices = templates({
   ],
   'gpu.owned': [
     ({ uuid, owner }: Args<'uuid' | 'owner'>) =>
-      `${uuid} is not allocatable on this node: ${owner} reported it first. Two agents on one host each need --share-gpus.`,
+      `${uuid} is not allocatable on this node: ${owner} reported it first. Two agents on one host each need --visible-gpus.`,
     ({ uuid, owner }) =>
-      `${uuid} 在此节点上不可分配：${owner} 已先上报它。同一主机上的两个 Agent 都需要 --share-gpus。`,
+      `${uuid} 在此节点上不可分配：${owner} 已先上报它。同一主机上的两个 Agent 都需要 --visible-gpus。`,
   ],
   'gpu.busy': [
     ({ uuid, owner }: Args<'uuid' | 'owner'>) =>

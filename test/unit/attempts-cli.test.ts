@@ -91,6 +91,20 @@ test('`rerun --failed` of what is no array is refused', async () => {
   })
 })
 
+test('`rerun` changes only the specified limits', async () => {
+  const { id } = await running('--cpu', '2')
+  const again = await cli('experiment', 'rerun', id, '--memory', '2Gi', '--timeout', '1h', '-o', 'json')
+  expect(JSON.parse(again.stdout)).toMatchObject({
+    spec: { timeout_seconds: 3600, roles: { worker: { resources: { cpu: 2, memory: 2 * 1024 ** 3 } } } },
+  })
+})
+
+test('`rerun` refuses resources that the roles would override', async () => {
+  const stdin = 'name: two\ncommand: "true"\nroles: { ps: {}, worker: {} }'
+  await runCli(['experiment', 'submit', '-f', '-'], { env, stdin })
+  expect((await cli('experiment', 'rerun', 'two', '--cpu', '2')).stderr).toContain('set for each role')
+})
+
 test('`rerun` applies scheduling options', async () => {
   const { id } = await running()
   const again = await cli('experiment', 'rerun', id, '--priority', 'low', '-o', 'json')

@@ -58,7 +58,7 @@ test('what is wrong with devices is said in words, and no more once their owner 
   )
   expect(faults).toEqual([
     'GPU 0 (L4, b): it broke.',
-    'a is not allocatable on this node: host-1 reported it first. Two agents on one host each need --share-gpus.',
+    'a is not allocatable on this node: host-1 reported it first. Two agents on one host each need --visible-gpus.',
   ])
   expect(deviceFaults({ ...emptyState, nodes: nodes(row(1), second) }, second)).toHaveLength(1)
 })

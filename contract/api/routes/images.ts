@@ -36,7 +36,7 @@ export const imageRoutes = {
     status: 200, reply: pageOf(Image), problems: [],
   },
   'images.get': { method: 'GET', path: '/images/{image*}', summary: 'Get an image by name or digest', access: 'image:read', query: z.object(consistency), status: 200, reply: Image, problems: ['not_found'] },
-  'images.remove': { method: 'DELETE', path: '/images/{image*}', summary: 'Remove an image name; removing the last name or the digest deletes the imported image', access: 'image:delete', status: 204, problems: ['not_found', 'conflict', 'outcome_unknown'] },
+  'images.remove': { method: 'DELETE', path: '/images/{image*}', summary: 'Remove one name of an image, or all names by digest; an imported image without a name is deleted', access: 'image:delete', status: 204, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'images.pull': { method: 'POST', path: '/image-pulls', summary: 'Pull an image on nodes in advance', access: 'image:create', body: ImageJob, status: 201, reply: Started, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'images.evict': { method: 'POST', path: '/image-evictions', summary: 'Remove an image from Docker on nodes', access: 'image:delete', body: ImageJob, status: 201, reply: Started, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'imagePolicy.get': { method: 'GET', path: '/image-policy', summary: 'Get the retention policy for unused images', access: 'image:read', query: z.object(consistency), status: 200, reply: ImagePolicy, problems: [] },
