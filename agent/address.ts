@@ -22,7 +22,7 @@ export function addressesOf(options: Pick<AgentOptions, 'bind' | 'advertise' | '
 
 const isAny = (host: string) => host === '0.0.0.0' || host === '::'
 
-/** The first address that other hosts could reach; a laptop without a network has only its loopback. */
+/** Returns the first non-loopback address, or the loopback address if there is none. */
 function ownAddress(): string {
   const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
   return all.find(({ family, internal }) => family === 'IPv4' && !internal)?.address ?? '127.0.0.1'

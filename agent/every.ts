@@ -1,4 +1,4 @@
-/** What is done at one rhythm, and the timer for all of it. */
+/** The jobs that have the same interval, and their shared timer. */
 interface Rhythm {
   readonly timer: NodeJS.Timeout
   readonly work: Set<() => void>
@@ -11,7 +11,7 @@ const rhythms = new Map<number, Rhythm>()
  */
 export function every(ms: number, work: () => void): () => void {
   const rhythm = rhythms.get(ms) ?? begin(ms)
-  // Another function each time, so that the same one can be asked for twice.
+  // The wrapper lets the same function be registered twice.
   const turn = () => work()
   rhythm.work.add(turn)
   return () => {

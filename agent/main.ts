@@ -119,7 +119,7 @@ async function run(options: AgentOptions, root: Logger, recent: RecentLog) {
   return { agent, restartWanted: restart.promise }
 }
 
-/** Why the agent's storage cannot be used, and the way out. A member that may have forgotten what it promised must not vote. */
+/** Converts a start-up error to a ProblemError with a hint. A member with a damaged Raft log must not vote again. */
 function refusal(error: unknown, data: string, name: string): unknown {
   if (error instanceof StateDamaged)
     return new ProblemError('conflict', error.message, { hint: error.hint, cause: error })
@@ -136,7 +136,7 @@ async function exitForUpgrade(agent: RunningAgent, log: Logger): Promise<void> {
   log.flush(() => process.exit(0))
 }
 
-/** Its node was removed: it says so and ends, and the mark in its folder keeps it from starting again. */
+/** Exits after this node was removed. A marker in the data directory prevents a restart. */
 async function leave(agent: RunningAgent, data: string, log: Logger): Promise<void> {
   const { message, hint } = removedFrom(data, agent.folder.identity)
   log.warn(message)
@@ -184,7 +184,7 @@ export async function setPeers(
   for (const { node, address } of entries) await setPeer(data, members.get(node) ?? 0, address)
 }
 
-/** The nodes of the stopped agent's own copy of the state; undefined while the agent runs, which keeps it to itself. */
+/** Reads the nodes from the state on disk. Returns undefined if a running agent has locked it. */
 async function nodesIn(data: string): Promise<readonly NodeRow[] | undefined> {
   const folder = await openFolder(data).catch((error: unknown) => {
     if (error instanceof FolderInUse) return undefined
@@ -196,7 +196,7 @@ async function nodesIn(data: string): Promise<readonly NodeRow[] | undefined> {
     const { state } = await db.load().finally(() => db.close())
     return [...state.nodes.values()]
   } catch (error) {
-    // A damaged copy is made anew at the next start; until then ids do.
+    // The next start rebuilds a corrupt state. Until then, nodes must be given by ID.
     if (error instanceof StateDamaged) return undefined
     throw error
   } finally {
@@ -204,7 +204,7 @@ async function nodesIn(data: string): Promise<readonly NodeRow[] | undefined> {
   }
 }
 
-/** A node's member by its id or name; beside a running agent, and before the first copy of the state, ids are believed. */
+/** Returns the member ID for a node ID or name. Without `rows`, IDs are accepted unchecked. */
 function memberOf(rows: readonly NodeRow[] | undefined, node: string): number {
   const member = Number(/^(?:node-)?(\d+)$/.exec(node)?.[1])
   if (member && !rows?.length) return member

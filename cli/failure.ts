@@ -131,7 +131,7 @@ export function describeFailure(error: unknown, nameOf = fieldName, listCommand?
     error instanceof HostError
       ? error.hint
       : undefined
-  // The API names a query parameter; not every verb has the option that stands for it.
+  // The API's hint suggests a query parameter, but not every command has the matching --local option.
   const hint = given?.includes('consistency=local') ? noLeaderHint : withListHint(message, given, listCommand)
   if (hint) lines.push(`hint: ${hint}`)
   if (error instanceof HostError && error.command) lines.push(`run:  ${error.command}`)

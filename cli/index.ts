@@ -2,7 +2,7 @@ import { restartWithLowMemory } from './low-memory.ts'
 import { raiseCpuPriority } from './priority.ts'
 
 const startsAgent = process.argv[2] === 'agent' && ['start', 'init', 'join'].includes(process.argv[3] ?? '')
-// Before the rest is loaded, or it would be loaded twice.
+// Re-execute before importing the rest of the CLI, so that it is loaded only once.
 if (startsAgent) {
   restartWithLowMemory()
   raiseCpuPriority()

@@ -17,12 +17,12 @@ export function firstStale(lock, installed) {
   return undefined
 }
 
-/** Runs `npm ci` if it is needed, saying so. Throws where it fails. */
+/** Runs `npm ci` if node_modules is out of date. Throws if it fails. */
 export function ensureInstalled() {
   if (!firstStale(readJson('package-lock.json'), readJson('node_modules/.package-lock.json'))) return
   console.error('Installing packages (npm ci) …')
   const started = Date.now()
-  // The npm that called us, if one did: there may be no other on the PATH.
+  // Prefer the npm that started this script, because there may be none on the PATH.
   const npm = process.env.npm_execpath
   const [command, args] = npm?.endsWith('.js') ? [process.execPath, [npm]] : ['npm', []]
   const { status, error } = spawnSync(command, [...args, 'ci', '--loglevel=error'], {

@@ -52,7 +52,7 @@ export function findScript(tool) {
 
 /** Runs a script on the pinned Node, forwards signals to it, and exits with its status. */
 export function become(script, args) {
-  // Compiled code is kept between runs, by us and by all that we start: it halves the CPU that a start takes.
+  // The compile cache, which child processes inherit, halves the CPU time of a start.
   const env = { NODE_COMPILE_CACHE: path.join(modules, '.cache/compiled'), ...process.env }
   const child = spawn(findNode(), [script, ...args], { stdio: 'inherit', env })
   const ofTerminal = process.stdin.isTTY || process.stdout.isTTY
@@ -63,14 +63,14 @@ export function become(script, args) {
   child.on('error', (error) => fail(error))
   child.on('exit', (code, signal) => {
     if (!signal) process.exit(code ?? 1)
-    // Die of what the child died of; where that is impossible, exit as a shell would report it.
+    // Re-raise the child's signal. If this process survives, exit with 128 + the signal number, as shells do.
     process.removeAllListeners(signal)
     process.kill(process.pid, signal)
     setTimeout(() => process.exit(128 + (os.constants.signals[signal] ?? 0)), 1000)
   })
 }
 
-/** Runs a job, ending the process with a plain sentence if it cannot even start. */
+/** Runs a job. If it throws, prints the error message and exits. */
 export function orFail(job) {
   try {
     return job()

@@ -9,13 +9,13 @@ const agentPriority = os.constants.priority.PRIORITY_ABOVE_NORMAL
  */
 export function raiseCpuPriority(): void {
   try {
-    // On Linux each thread has its own.
+    // On Linux, the priority is set per thread.
     for (const thread of readdirSync('/proc/self/task')) os.setPriority(Number(thread), agentPriority)
     // Outside a systemd service, Linux divides the CPU between sessions before it applies priorities
     // (sched(7), "The autogroup feature"). A terminal's session is not the agent's alone.
     if (!hasTerminal()) writeFileSync('/proc/self/autogroup', '-10')
   } catch {
-    // Only root may, and not every kernel has sessions that share.
+    // This requires root, and not every kernel supports autogroups.
   }
 }
 

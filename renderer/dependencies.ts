@@ -56,7 +56,7 @@ export function dependenciesOf(root: string, bundled: ReadonlySet<string> = new 
   )
 }
 
-/** As older packages state it, where the lockfile does not. */
+/** Reads the licence from package.json, for older packages that have none in the lockfile. */
 function licenceIn(at: string): string | undefined {
   try {
     const { license, licenses } = Manifest.parse(
@@ -64,7 +64,7 @@ function licenceIn(at: string): string | undefined {
     )
     return license ?? licenses?.map(({ type }) => type).join(' OR ')
   } catch {
-    // One that this platform does not need is not installed.
+    // Packages for other platforms are not installed.
     return undefined
   }
 }

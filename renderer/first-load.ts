@@ -2,8 +2,8 @@ import { gzipSync } from 'node:zlib'
 import type { Plugin } from 'vite'
 
 /**
- * Nearly all of it runs before anything is seen: the browser compiles it while it comes, instead of function by function
- * while the page waits (V8's explicit compile hints).
+ * V8's explicit compile hint. Nearly all of the entry script runs before the first render, so it is faster to compile it
+ * during the download than lazily, one function at a time.
  */
 const hint = '//# allFunctionsCalledOnLoad\n'
 

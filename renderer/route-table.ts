@@ -6,7 +6,7 @@ import { routes } from '../contract/api/routes.ts'
  * schemas would dominate the console's start-up time.
  */
 export function routeTable(): Plugin {
-  // By what is left out: a field that is new is there too.
+  // List the fields to drop, so that new fields are included by default.
   const dropped = new Set(['query', 'body', 'reply', 'summary', 'problems', 'status', 'upload'])
   const called = Object.entries(routes).map(([id, route]) => [
     id,

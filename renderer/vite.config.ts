@@ -30,9 +30,9 @@ export default defineConfig({
     // The documentation is one large file that loads on demand. `firstLoad` limits the first page.
     chunkSizeWarningLimit: 1500,
     modulePreload: { polyfill: false },
-    // What the first page needs is one file: each further one delays it.
+    // Bundle the first page's code into one file, because each extra request delays it.
     rolldownOptions: {
-      // Whoever builds it on a slow machine need not read which plugin took how long.
+      // Suppress the plugin timing warnings that appear on slow machines.
       checks: { pluginTimings: false },
       output: {
         codeSplitting: { groups: [{ name: 'first', test: /app\/main\.ts$/ }] },

@@ -1,5 +1,5 @@
-// Takes the place of `zod` in the console. It tries out whether it may compile its parsers; our content security policy
-// would refuse that and report it. Whoever makes a schema imports this first, so that it is said in time.
+// Replaces `zod` in the console. Zod tests whether it can compile parsers at run time, which violates our Content Security
+// Policy. Every schema imports this module, so compilation is disabled before the first schema is created.
 import { config } from 'zod/v4'
 
 config({ jitless: true })

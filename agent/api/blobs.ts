@@ -198,7 +198,7 @@ export function limited(body: Readable, most: number, check?: (bytes: number) =>
   const idle = setTimeout(() => counter.destroy(new ProblemError('too_slow')), idleMs).unref()
   counter.once('close', () => clearTimeout(idle))
   body.once('error', (error) => counter.destroy(error))
-  // A client that leaves half-way must not leave half a file that looks whole.
+  // A client that disconnects must not leave a truncated file that looks complete.
   const closed = () => body.readableEnded || counter.destroy(new Error('the upload was interrupted'))
   // The error is thrown to whoever reads the stream, also if that begins later.
   counter.on('error', () => undefined)

@@ -40,7 +40,7 @@ export function changesOf(
     const [left, taken] = [holderOf(was), holderOf(is)]
     if (left !== taken) for (const node of [left, taken]) if (node !== null) nodes.add(node)
   }
-  // Where its rows lie is nobody's business: to those who watch it is as it was.
+  // A move to or from the archive is not a change for watchers.
   for (const id of archived ?? []) experiments.delete(id)
   for (const workload of silenced(changed.get('nodes'), before, after)) experiments.add(workload)
   return [
@@ -70,7 +70,7 @@ export function changesOf(
   ]
 }
 
-/** What runs on a node that fell silent or is back: its tasks say so. */
+/** Returns the workloads with tasks on a node whose reachability changed, because task views show it. */
 function silenced(nodes: ReadonlySet<string> | undefined, before: State, after: State): string[] {
   const since = (state: State, id: string) => state.nodes.get(id)?.unreachable_since ?? null
   const turned = [...(nodes ?? [])].filter((id) => since(before, id) !== since(after, id))
@@ -88,6 +88,6 @@ function compared<R>(was: R | undefined, is: R | undefined, before: State, after
     const type = was === undefined ? ('ADDED' as const) : ('MODIFIED' as const)
     return { type, row: is, state: after }
   }
-  // What is gone is shown as it last was.
+  // A deleted object is shown in its last state.
   return was === undefined ? undefined : { type: 'DELETED' as const, row: was, state: before }
 }

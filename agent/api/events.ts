@@ -19,8 +19,8 @@ const Position = z.strictObject({ version: z.int().min(0), after: z.string().max
 
 export function createEvents({ cluster }: ServiceDeps) {
   /**
-   * What they look for and may see, of so many looks at the log: where that is little, a page is short, and is gone on
-   * with all the same.
+   * Returns the matching events that the actor may see. The scan is bounded, so a page can be short and still have a next
+   * page token.
    */
   async function seenBy(actor: Actor, query: SearchQuery): Promise<Page<Event>> {
     const isSought = eventSearch(query.search ?? '')
@@ -37,7 +37,7 @@ export function createEvents({ cluster }: ServiceDeps) {
     }
     return { ...(found ?? (await page(query, { order: 'newest' }))), items }
   }
-  /** With the experiments that the events are about, or whose tasks these are. */
+  /** Returns a state that includes the experiments of these events, even if they are archived. */
   async function stateOf(events: readonly Event[]): Promise<State> {
     const state = cluster.state()
     const { tasks } = state

@@ -37,7 +37,7 @@ export interface WatchQuery {
   readonly after?: number | undefined
 }
 
-/** Changes kept to resume after, about. Each keeps the state that it led to: 10,000 would take 25 MiB of every agent. */
+/** About this many changes are retained for resuming. Each retains its state, so 10,000 would take 25 MiB. */
 const mostKept = 2_000
 const bytesPerChange = 32 * 1024
 const mostWaiting = 2000
@@ -175,7 +175,7 @@ export class Watch {
     for (const each of this.#subscriptions) if (each.oldest <= this.#from && each.isStalled) each.end()
   }
 
-  /** The state was replaced as a whole: nobody can say what changed, so everyone lists again. */
+  /** After a snapshot restore, the changes are unknown, so all clients must list again. */
   #startOver(index: number): void {
     this.#ring = []
     this.#count = 0
@@ -183,7 +183,7 @@ export class Watch {
     for (const each of this.#subscriptions) each.end()
   }
 
-  /** What they see is not what they saw, though nothing of it changed: they list again. */
+  /** Ends the watches of users whose permissions have changed, so that they list again. */
   #moved(names: readonly string[], index: number): void {
     for (const name of names) this.#movedAt.set(name, index)
     if (names.length > 0)
@@ -217,7 +217,7 @@ function countOf({ changed, events }: Applied, before: State): number {
 }
 
 interface Watcher {
-  /** A change as they see it; undefined when they do not. */
+  /** Returns the change as the reader may see it, or undefined if it is hidden. */
   readonly sees: (change: Change) => Change | undefined
   readonly usage: boolean
   readonly most: number
@@ -226,7 +226,7 @@ interface Watcher {
   readonly actor: Actor
 }
 
-/** One reader. What waits for it is bounded: newer changes of an object replace older ones, and past that it ends. */
+/** One reader's bounded queue. Newer changes of an object replace older ones, and an overflow ends the stream. */
 class Subscription {
   readonly #cluster: Cluster
   /** The watching user, or undefined for other actors. */
@@ -255,7 +255,7 @@ class Subscription {
     this.name = name
   }
 
-  /** The version of the oldest change that waits. */
+  /** The version of the oldest queued change. */
   get oldest(): number {
     return (this.#missed.at(-1) ?? this.#waiting.values().next().value)?.index ?? Infinity
   }
@@ -264,7 +264,7 @@ class Subscription {
     return this.#busySince !== undefined && performance.now() - this.#busySince > stalledMs
   }
 
-  /** Changes from before it subscribed, the oldest first. */
+  /** Queues the changes from before the subscription, oldest first. */
   catchUp(missed: readonly Change[]): void {
     this.#missed = missed.toReversed()
   }
@@ -327,7 +327,7 @@ class Subscription {
     return { data: usageOf(this.#cluster, this.#actor) }
   }
 
-  /** Nothing waits, so everything this agent applied has been told. */
+  /** The queue is empty, so the reader has received everything that this agent has applied. */
   #bookmark(): WatchItem {
     this.#bookmarkDue = false
     const { applied, leader } = this.#cluster.status()
@@ -336,7 +336,7 @@ class Subscription {
     return { id: String(this.#reached), data: { kind: 'bookmark', type: 'BOOKMARK', object } }
   }
 
-  /** Of several changes of one version only the last carries it: whoever resumes in between gets the rest again. */
+  /** Only the last change of a version has it as its ID, so a client that resumes in between misses nothing. */
   #item(change: Change, next: Change | undefined): WatchItem {
     const told = next?.index === change.index ? change.index - 1 : change.index
     this.#reached = Math.max(this.#reached, told)
@@ -351,7 +351,7 @@ function readKinds(text: string): Set<ChangeKind | 'usage'> {
   throw invalidField('/query/kinds', `expected one or more of: ${kinds.join(', ')}`)
 }
 
-/** A change as this actor sees it: what they may know of no longer is gone for them, and what they now may is new. */
+/** Filters a change for the actor. Losing access appears as a deletion, and gaining access as an addition. */
 function seenBy(actor: Actor, change: Change): Change | undefined {
   if (change.kind === 'node') return permits(actor, 'node:read') ? change : undefined
   if (change.kind === 'event') return mayReadEvent(actor, change.state, change.event) ? change : undefined
@@ -400,7 +400,7 @@ const summariesIn = memoize((state: State) =>
   memoize((row: WorkloadRow) => summaryOf(experimentView(state, row))),
 )
 
-/** What is gone is shown as it last was; that it went is newer than that. */
+/** A deleted object is shown in its last state, but with the version of the deletion. */
 function withVersion<T extends object>(object: T, type: Change['type'], index: number): T {
   return type === 'DELETED' ? { ...object, resource_version: index } : object
 }

@@ -5,8 +5,8 @@ import type { Roster } from './roster.ts'
 import type { PeerWire } from '../peers/peers.ts'
 
 /**
- * Some election timeouts: members that have not heard of the removal yet can learn it from the removed one, should
- * their leader die just now (raft/README.md, "Requirements for callers").
+ * A removed member stays for a few election timeouts, so that others can learn of the removal from it if the leader fails
+ * (raft/README.md, "Requirements for callers").
  */
 const lingerMs = 3_000
 
@@ -24,7 +24,7 @@ export async function departure({ folder, roster, peers, endTasks, log }: Depart
     roster.onGone((member) => member === folder.identity.member && resolve())
     peers.onRemoved(resolve)
   })
-  // First: whatever happens from here on, it does not take part again.
+  // Write the marker first, so that the node cannot take part again after a crash.
   await markRemoved(folder)
   log.warn('this node was removed from the cluster; stopping its tasks')
   await Promise.all([endTasks(), pause(lingerMs)])

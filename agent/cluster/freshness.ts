@@ -8,7 +8,7 @@ export class Freshness {
   readonly #clock: () => number
   readonly #applied: () => number
   #asOf: number | undefined
-  /** What a leader told and is not applied here yet. */
+  /** A confirmation from the leader whose index has not been applied locally yet. */
   #told: { readonly asOf: number; readonly index: number } | undefined
 
   /** `clock` returns monotonic milliseconds, and `applied` the last applied index. */
@@ -49,7 +49,7 @@ export function keepFresh(confirm: () => Promise<void>): { stop(): void } {
   const stop = every(1_000, () => {
     if (busy) return
     busy = true
-    // Without a leader the age grows: that is the answer.
+    // Failures are ignored, because the growing age already reports them.
     void confirm()
       .catch(() => undefined)
       .finally(() => (busy = false))

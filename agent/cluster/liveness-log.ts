@@ -5,11 +5,11 @@ import { type CommandOf, system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'
 import { judgement } from '../peers/liveness.ts'
 
-/** A leader that lasts this long is told of: a row of failed elections is not. */
+/** A leader is recorded only after this long, so that a series of failed elections adds no events. */
 const steadyMs = 2_000
-/** A new leader has heard nobody yet and takes all for alive; by then it knows who is not. */
+/** A new leader assumes that all nodes are alive, and needs this long to detect unreachable ones. */
 const hearingMs = judgement.unreachableMs + 2_000
-/** A node that comes and goes falls silent in the log at most so often. */
+/** A flapping node is recorded as unreachable at most once in this interval. */
 const flapMs = 60_000
 
 /** Runs on the leader, and writes changes of leadership and node reachability to the log. */
@@ -47,7 +47,7 @@ export class LivenessLog {
           this.#returned.set(command.node, this.#clock())
       }
     } catch (error) {
-      // Written by whoever leads then, or with the next heartbeat.
+      // The next heartbeat or the next leader retries.
       if (!(error instanceof ProblemError))
         this.#log.warn({ err: error }, 'failed to record a change in node health')
     } finally {
@@ -68,7 +68,7 @@ export class LivenessLog {
       const { liveness, silent_ms } = table.get(id) ?? { liveness: 'unknown', silent_ms: null }
       const known = (unreachable_since ?? null) !== null
       const flaps = now - (this.#returned.get(id) ?? -flapMs) < flapMs
-      // One that never reported is still on its way in.
+      // A node without an inventory is still joining.
       const fell = !known && liveness === 'unreachable' && inventory !== null && !flaps
       const back = known && liveness === 'ready' && now - leadsSince >= hearingMs
       if (!fell && !back) return []

@@ -13,9 +13,9 @@ import type { EventRow, State } from '../state/state.ts'
 
 const proposeTimeoutMs = 10_000
 const barrierTimeoutMs = 5_000
-/** An election is over sooner; where none succeeds for so long, waiting helps nobody. */
+/** Elections normally take less time. After this long without a leader, requests fail immediately. */
 const electionMs = 3_000
-/** A leader that comes just in time still needs some to answer. */
+/** Leaves time for a newly elected leader to respond. */
 const proposeWithoutLeaderMs = 5_000
 
 /** Implements `Cluster` with Raft, the replicated state and the peer connections. */
@@ -26,7 +26,7 @@ export class Member implements Cluster {
   readonly #machine: ClusterStateMachine
   readonly #clock: () => number
   readonly #freshness: Freshness
-  /** Since when no leader is known here; undefined while one is. */
+  /** When this agent lost its leader, or undefined while it has one. */
   #leaderless: number | undefined
 
   constructor(
@@ -73,7 +73,7 @@ export class Member implements Cluster {
     const timeoutMs = this.#patience(barrierTimeoutMs, electionMs, staleReadHint)
     const read = () => this.#raft.barrier({ timeoutMs })
     await this.#freshness.confirm(read).catch((error: unknown) => {
-      // Nothing was changed by a read, so its end is never unknown.
+      // A read changes nothing, so its error is never `outcome_unknown`.
       if (error instanceof RaftError && (error.code === 'timeout' || error.code === 'stopped'))
         throw new ProblemError('no_leader', 'A majority of the voters did not respond.', {
           cause: error,
@@ -107,14 +107,14 @@ export class Member implements Cluster {
         const { leader } = this.status()
         return leader === this.self.node ? undefined : (leader ?? undefined)
       } catch (error) {
-        // Who answers is counted anew now and then, and a moment later everybody has.
+        // Raft periodically resets which peers are active, so retry after they have responded again.
         if (!(error instanceof RaftError) || error.code !== 'not_ready' || tries >= 3) throw error
         await pause(150)
       }
     }
   }
 
-  /** How long to wait for the cluster, ms. Throws where there was no leader for too long already. */
+  /** Returns the request timeout in ms. Throws ProblemError `no_leader` if there has been no leader for too long. */
   #patience(usual: number, withoutLeader: number, hint?: string): number {
     if (this.#leaderless === undefined) return usual
     const silent = this.#clock() - this.#leaderless
@@ -183,7 +183,7 @@ function toStatus(status: Status, self: number): ClusterStatus {
   }
 }
 
-/** What the log refused, in the API's words. */
+/** Rethrows a Raft error as a ProblemError. */
 function throwProblem(error: unknown): never {
   if (!(error instanceof RaftError)) throw error
   switch (error.code) {

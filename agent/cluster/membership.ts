@@ -7,7 +7,7 @@ import { theCluster } from '../state/state.ts'
 import { type Candidate, nextStep, type Step } from './voters.ts'
 import { every } from '../every.ts'
 
-/** How far a learner may be behind the leader's log to be promoted, entries. */
+/** The maximum number of entries by which a learner may lag and still be promoted. */
 const nearlyAll = 100
 const lookEveryMs = 500
 
@@ -28,10 +28,10 @@ export class Membership {
   readonly #options: MembershipOptions
   readonly #silence: LastContact
   readonly #unsubscribe: () => void
-  /** Only while this agent leads: the others would wake up for nothing. */
+  /** The timer runs only on the leader, to avoid needless wake-ups on followers. */
   #stopTimer: (() => void) | undefined
   #busy = false
-  /** Settled when what keeps it busy has ended. */
+  /** Resolves when the operation in progress has finished. */
   #step: Promise<void> = Promise.resolve()
   #refusal = ''
 
@@ -92,7 +92,7 @@ export class Membership {
       if (step) await this.#take(step)
       this.#refusal = ''
     } catch (error) {
-      // A learner is away, or leadership was lost: looked at again in a moment, and said once.
+      // A learner is unreachable or leadership was lost. The step is retried soon, so log each error only once.
       const refusal = String(error)
       if (refusal !== this.#refusal) this.#options.log.warn({ err: error }, 'membership change failed')
       this.#refusal = refusal
@@ -104,7 +104,7 @@ export class Membership {
     const { progress, commit } = raft.status()
     return [...cluster.state().nodes.values()].map(({ member, cordon }) => {
       const peer = progress.get(member)
-      // A new member counts as active before it has answered, and in a young cluster nothing is nearly all.
+      // Require `match > 0`: a new member counts as active before it responds, and a short log passes the lag check.
       const ready = !!peer?.recentActive && peer.match > 0 && peer.match + nearlyAll >= commit
       return { member, ready, lost: this.#silence.isLost(member), leaving: cordon?.drain?.power_off ?? false }
     })

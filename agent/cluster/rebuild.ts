@@ -18,7 +18,7 @@ const markFile = 'rebuild.json'
 const waitMs = 30_000
 
 const Ids = z.array(z.int().positive())
-/** What an image of a healthy replica stands for. */
+/** The metadata of a snapshot from a healthy replica. */
 const Image = z.object({
   index: z.int().positive(),
   term: z.int().positive(),
@@ -60,7 +60,7 @@ export async function fetchImage(
   for (const node of right)
     try {
       const image = await fetchFrom(data, cluster, node)
-      // Our own log must hold the entry that the image ends with.
+      // The local log must contain the snapshot's last entry.
       for (const until = performance.now() + waitMs; raft.status().lastIndex < image.index; await delay(50))
         if (performance.now() > until) throw new Error(`entry ${image.index} did not reach this node`)
       return await writeFileDurably(join(data, markFile), JSON.stringify(image))

@@ -16,7 +16,7 @@ export async function recall(cluster: Cluster, id: string): Promise<void> {
     try {
       await cluster.propose({ type: 'workload.recall', record, read_at: archive.applied }, system)
     } catch (error) {
-      // Another one came back meanwhile, so this one has to be read again.
+      // Another workload was restored in the meantime, so the record must be read again.
       const again = failedWith(error, 'busy') && tries < mostTries
       if (!again) throw error
     }

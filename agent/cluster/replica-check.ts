@@ -97,7 +97,7 @@ export class ReplicaCheck {
     await Promise.all(
       others.map(async (node) => {
         const asked = cluster.peers.request(node, { method: 'POST', path: '/state-digest', body })
-        // Who is away is asked again next time.
+        // Unreachable nodes are checked in the next round.
         const answer = await asked
           .then(async (it) => Answer.parse(await json(it.body)))
           .catch(() => undefined)
@@ -119,12 +119,12 @@ export class ReplicaCheck {
     log.error({ right, wrong }, 'replicas have diverged from the majority and will rebuild their state')
     for (const node of wrong) await this.#note(node, true, message('replica.rebuilding'))
     const self = cluster.self.node
-    // The new leader will find it in its turn.
+    // The new leader will detect the divergence again.
     if (wrong.includes(self) && (await this.#options.handOver(right))) return
     for (const node of wrong) await (node === self ? this.#rebuild(right) : this.#order(node, right))
   }
 
-  /** Said once, when it changes. */
+  /** Records whether a replica differs, if that has changed. */
   async #note(node: string, differs: boolean, text: Message): Promise<void> {
     const { cluster } = this.#options
     const row = cluster.state().nodes.get(node)

@@ -15,7 +15,7 @@ import { oldestKept } from '../state/rules/event-days.ts'
 import type { Archived, EventRow, State } from '../state/state.ts'
 import { type ArchiveChange, tableNames } from '../state/transaction.ts'
 
-/** What `apply` answers, as it travels from the log to whoever proposed. */
+/** The result of `apply`, as it is returned to the proposer. */
 type Answer = { value: unknown } | { problem: Problem }
 
 /**
@@ -30,7 +30,7 @@ export class ClusterStateMachine implements StateMachine {
   #digests: DigestHistory
   /** Events LevelDB may not have yet; only the driver flushes, since its session rows belong in the same batch. */
   #unwritten: readonly StoredEvent[] = []
-  /** Likewise, without gaps. */
+  /** Audit records that LevelDB may not have yet, without gaps. */
   #unwrittenAudit: readonly StoredAuditRecord[] = []
   readonly #archive: NewestArchive
   readonly #sweep: EventSweep
@@ -209,7 +209,7 @@ export class ClusterStateMachine implements StateMachine {
   }
 }
 
-/** Whoever stops half-way, as a backup whose reader left, must not hold the database as it was then for good. */
+/** Closes the archive iterator even if the reader stops early, so that its database snapshot is released. */
 async function* closing(
   lines: AsyncIterable<Uint8Array>,
   archive: ReturnType<Archive['newestFirst']>,
@@ -245,7 +245,7 @@ async function* eventsBetween(
   for (const stored of unwritten) if (stored.event.id > last) yield stored
 }
 
-/** Events still on their way to LevelDB belong to the answer: whoever was acknowledged must see them. */
+/** Adds the events that are not in LevelDB yet, so that reads include every acknowledged write. */
 function withUnwritten(
   written: readonly EventRow[],
   unwritten: readonly StoredEvent[],

@@ -45,7 +45,7 @@ export function nextStep(
   if (!here) return succession(voters, spare)
   if (here.leaving) {
     const others = voters.filter(({ member, leaving }) => member !== self && !leaving)
-    // With nobody to follow it, it leads on: a cluster without a leader would be worse.
+    // Without a successor, this node remains the leader.
     const heir = succession(others, spare)
     if (heir) return heir
   }
@@ -54,7 +54,7 @@ export function nextStep(
   return changes.length ? { change: { changes } } : undefined
 }
 
-/** The leader's own host was removed or goes: another voter takes over, and there is one, before it does. */
+/** Returns the step that replaces a departing leader: a transfer, or first a promotion if there is no other voter. */
 function succession(voters: readonly Candidate[], spare: readonly Candidate[]): Step | undefined {
   const heir = voters.find(({ ready }) => ready)
   if (heir) return { handTo: heir.member }
@@ -83,7 +83,7 @@ function changesOf(
   const demoted = [...ranked.slice(wanted), ...replaced]
   const after = [...kept.filter((each) => !replaced.includes(each)), ...promoted]
   const answering = after.filter(({ ready, member }) => ready || member === self)
-  // A set that could decide nothing must not be entered: it could not be left either.
+  // Never enter a configuration without a reachable quorum, because it could not be changed again.
   if (answering.length <= after.length / 2) return []
   return [
     ...promoted.map(({ member }) => ({ type: 'voter' as const, id: member })),

@@ -24,12 +24,12 @@ import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 
-/** An idle agent does little but wake up for heartbeats, each of which costs it a millisecond with cold caches. */
+/** Heartbeats are the main cost of an idle agent, at about 1 ms of CPU each. */
 const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 
 /**
- * Raft keeps its log in memory, up to four times this for a large state. A task makes five entries of 350 bytes, each of
- * which takes as much again as an object.
+ * Raft keeps its log in memory, up to four times this size for a large state. A task adds five entries of 350 bytes, and
+ * object overhead doubles that.
  */
 const snapshotBytes = 2 << 20
 
@@ -62,7 +62,7 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
   const keys = new KeyRing(folder.clusterKeys, inUse, (all) => writeClusterKeys(folder.path, all))
   keepCurrent(cluster, keys, log)
   const handover = new KeyHandover(cluster, keys)
-  // Who makes voters begins later, when everything can be asked.
+  // The membership reconciler starts later, when its dependencies are ready.
   const voters: { membership?: Membership } = {}
   const rotation = new KeyRotation({
     cluster,
@@ -102,7 +102,7 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
   }
 }
 
-/** Before anybody is dialled a voter that was off for long has a new certificate; all others ask for theirs. */
+/** Starts certificate renewal. A voter that was offline for long renews its own first; other nodes request theirs. */
 async function keepCertified(
   { folder, log, started }: AgentContext,
   { self, addresses, listener, gate, held }: Wire,
@@ -142,7 +142,7 @@ async function keepCertified(
   started.add(certificates, (it) => it.stop()).start()
 }
 
-/** The leader first, if one is known; then whoever else votes, or is a member at all. */
+/** Returns all member IDs: the leader first, then the voters, then the rest. */
 function votersOf(raft: RaftDriver, { nodes }: Pick<State, 'nodes'>): number[] {
   const { leader, conf } = raft.status()
   const all = [...nodes.values()].map(({ member }) => member)

@@ -39,9 +39,9 @@ import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 import { DockerSandbox } from '../node/docker/sandbox.ts'
 
-/** After so long without an answer to its heartbeats an agent asks by itself how old its copy of the state is. */
+/** After this long without a heartbeat response, a follower checks its state's age with a read barrier. */
 const heartbeatSilenceMs = 3_000
-/** Bytes that the metrics of all running tasks take of a heartbeat's answer, which tells every node of all others. */
+/** The maximum size of all running tasks' metrics in a heartbeat response, which covers every node. */
 const mostResultBytes = 2 ** 20
 
 /** Sets up the node's inventory, usage measurement and task runtimes. */
@@ -122,7 +122,7 @@ export async function openHost(
   let confirmed: { readonly at: number; readonly index: number } | undefined
   const confirm = async () => {
     const { isLeader } = cluster.status()
-    // Those who follow hear it with the answers to their heartbeats, and ask themselves only when they do not.
+    // Heartbeat responses confirm a follower's state, so it needs a barrier only when they stop.
     if (!isLeader && (cluster.staleMs() ?? Infinity) < heartbeatSilenceMs) return
     const asked = sinceBoot()
     await cluster.barrier()

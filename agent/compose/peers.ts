@@ -35,10 +35,10 @@ export async function openPeers({ folder, log, started, address }: AgentContext,
     dialled: new Set<TLSSocket>(),
     metNewer: () => gate.metNewer(),
   }
-  // A member that has just joined knows the others by their ids alone.
+  // A member that has just joined knows the others only by ID.
   const memberOf = (node: string) => nodes().get(node)?.member ?? memberIn(node)
   const nameOf = (node: string) => nodes().get(node)?.name
-  // Asked from the first connection on, and that is after the cluster is open.
+  // These placeholders are replaced before the first connection arrives.
   const gate = {
     admits: (_member: number): boolean => false,
     renew: (socket: TLSSocket): void => void socket.destroy(),

@@ -135,7 +135,7 @@ export async function start(
   return { founded, removed, replaced }
 }
 
-/** Called when another node leads, or none. Returns the way to stop. */
+/** Calls `changed` when the leader changes or is lost. Returns a function that unsubscribes. */
 function onLeader(cluster: Pick<Member, 'status' | 'onStatus'>, changed: () => void): () => void {
   let known = cluster.status().leader
   return cluster.onStatus(({ leader }) => {
@@ -145,7 +145,7 @@ function onLeader(cluster: Pick<Member, 'status' | 'onStatus'>, changed: () => v
   })
 }
 
-/** Best effort: without it the others elect a leader when they miss this one. */
+/** Transfers leadership. If that fails, the other nodes hold an election after their timeout. */
 async function handOver(cluster: Member, log: Logger): Promise<void> {
   const node = await cluster.handOver().catch((err: unknown) => {
     log.warn({ err }, 'failed to transfer leadership; the other nodes will elect a new leader')
@@ -154,7 +154,7 @@ async function handOver(cluster: Member, log: Logger): Promise<void> {
   if (node) log.info({ node }, `transferred leadership to ${name ?? node}`)
 }
 
-/** How a task reaches the API of its agent: by the name its container has for the host, or on this host itself. */
+/** Returns the URL at which a task reaches its agent's API. */
 function apiFor(
   runtime: RuntimeName,
   { host, port }: AgentContext['address'],
@@ -166,7 +166,7 @@ function apiFor(
   return `https://${formatAddress(here, port)}`
 }
 
-/** The founder puts the cluster into the log, once; a kill -9 before that is made good at the next start. */
+/** Commits the command that creates the cluster. After a crash, the next start retries it. */
 async function found(folder: DataFolder, cluster: Member): Promise<string | undefined> {
   const founding = await readFounding(folder.path)
   if (!founding) return undefined

@@ -24,7 +24,7 @@ export async function openStores({ folder, options, log, started }: AgentContext
   return { space, machine, damage, raftLog, nodes: () => machine.state.nodes }
 }
 
-/** A state that was damaged on disk is set aside: the log, which was not, has everything it was made of. */
+/** Opens the state machine. A corrupt state is moved aside and rebuilt from the Raft log. */
 async function openMachine(
   folder: string,
   log: Logger,

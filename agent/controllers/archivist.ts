@@ -73,8 +73,8 @@ export class Archivist {
   }
 
   /**
-   * Rows are looked at before the archive: a workload that moves there meanwhile had its upload named, and one that
-   * comes back, or is submitted, is seen when the command is applied.
+   * Deletes unused uploads. The live rows are read before the archive, so a workload that is archived in between is not
+   * missed. `apply` checks again for workloads that were restored or submitted since.
    */
   async #forgetUploads(): Promise<void> {
     const { cluster, now, uploadsEveryMs } = this.#options
@@ -98,7 +98,7 @@ export function surplus(state: State, keep: number): string[] {
     (row) => isFinal(row.state) && !row.build && !isInActiveFlow(state, row),
   )
   let many = over.reduce((sum, { tasks }) => sum + (tasks.length || 1), 0)
-  // A few at once: each command is an entry of the log.
+  // Archive in batches, because each command is a log entry.
   let bytes = over.reduce((sum, row) => sum + bytesOfRow(row), 0)
   if (many <= keep + atOnce && bytes <= keptFinished.bytes) return []
   const ids: string[] = []
@@ -136,7 +136,7 @@ function mayGo(state: State, workload: WorkloadRow): boolean {
   return !holdersIn({ workload, tasks }).some((key) => isLonely(state.nodes, key.split(',')))
 }
 
-/** One copy is left although there could be two. Of what nobody has any more none can be made. */
+/** Whether data has exactly one replica, although the cluster has nodes for two. */
 function isLonely(nodes: State['nodes'], holders: readonly string[]): boolean {
   return nodes.size > 1 && holders.filter((node) => nodes.has(node)).length === 1
 }

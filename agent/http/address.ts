@@ -13,7 +13,7 @@ const telling = new Set([
   'secret',
 ])
 const ours = /sdc_[\w-]{4,}/g
-/** What an identity provider sends back is for the callback alone. */
+/** Only login callbacks may have an identity provider's response in their URL. */
 const browserLogin = /^\/api\/v2\/login\//
 
 /**

@@ -40,7 +40,7 @@ export function auditDenial({ audit }: Services, problem: ProblemError, request:
   })
 }
 
-/** A password tried on an account is that account's business. */
+/** Returns the user name of a login request, so that a failure is recorded for that account. */
 function accountIn({ body, routeOptions }: FastifyRequest): string | undefined {
   if (routeOptions.config.route?.body !== LoginRequest) return undefined
   const { user } = (body ?? {}) as { user?: unknown }

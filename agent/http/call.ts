@@ -16,7 +16,7 @@ export interface Call<K extends RouteId> {
   readonly credential: Credential | undefined
   readonly params: Readonly<Record<ParamNames<Routes[K]['path']>, string>>
   readonly query: Routes[K] extends { query: infer Q } ? Out<Q> : unknown
-  /** A spec stays as it came: it is read by `parseSpec`, which knows the design's own spelling too. */
+  /** A spec is passed on unvalidated, because `parseSpec` also accepts the design document's syntax. */
   readonly body: K extends 'experiments.create'
     ? unknown
     : Routes[K] extends { body: infer B }

@@ -97,7 +97,7 @@ function frame({ id, data }: SentEvent): string {
   return `${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`
 }
 
-/** The status was sent long ago, so a failure is told as an event of its own; in plain text the stream breaks off. */
+/** The status is already sent, so a failure becomes an event. A plain-text stream is aborted instead. */
 function finish(request: FastifyRequest, out: ServerResponse, ended: unknown, isText: boolean): void {
   if (ended === undefined) {
     out.end()

@@ -51,7 +51,7 @@ async function sendPart(
   const { start, end } = range ?? { start: 0, end: bytes - 1 }
   if (range) reply.status(206).header('content-range', `bytes ${start}-${end}/${bytes}`)
   reply.type(file.type).header('content-length', end - start + 1)
-  // A stream even where there is nothing to send: for no payload Fastify would answer the length 0.
+  // Always send a stream, because Fastify sets Content-Length to 0 if there is no payload.
   const isEmpty = bytes === 0 || request.method === 'HEAD'
   return sendBody(reply, isEmpty ? Readable.from([]) : await file.open(range))
 }
@@ -66,7 +66,7 @@ function sendBody(reply: FastifyReply, body: Readable): unknown {
 /** The bit of range-parser's result code that marks a malformed header. */
 const invalidRange = 1
 
-/** RFC 9110 §14: one range is served; several, or units nobody knows, mean the whole file. */
+/** Parses a Range header (RFC 9110 §14). Multiple ranges or an unknown unit select the whole file. */
 function rangeOf(
   { headers, method }: FastifyRequest,
   bytes: number,

@@ -5,7 +5,7 @@ import { ProblemError } from '../../contract/index.ts'
 import type { Services } from '../api/index.ts'
 import { formatAddress } from '../host-port.ts'
 
-/** All but what is read by programs: the console's pages may be linked to from anywhere. */
+/** Matches the console's pages, which any site may link to, but not the API or the metrics. */
 const isPage = /^\/(?!(?:mlflow\/)?api(?:[/?]|$)|metrics(?:[/?]|$))/
 const changing = new Set(['POST', 'PUT', 'PATCH', 'DELETE'])
 
@@ -99,7 +99,7 @@ function checkOrigin({ headers }: FastifyRequest, own: readonly string[]): void 
     )
   if (site !== undefined && site !== 'same-origin' && site !== 'none')
     throw new ProblemError('foreign_origin')
-  // A browser sends the cookie by itself, so it proves nothing about who asks; programs send a bearer token.
+  // Browsers send cookies automatically, so unlike a bearer token, a cookie does not prove the user's intent.
   const byCookie = headers.cookie !== undefined && headers.authorization === undefined
   if (byCookie && origin === undefined && site !== 'same-origin')
     throw new ProblemError('foreign_origin', 'A request with a login cookie must have an Origin header.', {
@@ -107,7 +107,7 @@ function checkOrigin({ headers }: FastifyRequest, own: readonly string[]): void 
     })
 }
 
-/** Streams and handshakes too: another site's page reads nothing here, though its visitor's browser would ask for it. */
+/** Rejects cross-origin reads, including streams and handshakes. */
 function checkReader({ headers }: FastifyRequest, own: readonly string[]): void {
   const { origin } = headers
   if (origin !== undefined && !own.includes(origin.toLowerCase()))
@@ -116,7 +116,7 @@ function checkReader({ headers }: FastifyRequest, own: readonly string[]): void 
       `Cross-origin requests from ${origin.slice(0, 260)} are not allowed.`,
     )
   const site = headers['sec-fetch-site']
-  // Following a link, or coming back from an identity provider, gives the page that it was on nothing to read.
+  // A navigation, such as a link or a login redirect, does not expose the response to the other site.
   const isLink = headers['sec-fetch-mode'] === 'navigate'
   if (site !== undefined && site !== 'same-origin' && site !== 'none' && !isLink)
     throw new ProblemError('foreign_origin')

@@ -71,7 +71,7 @@ function sendThere({ reply, encrypted }: BrowserCall, { location, kept }: Begun)
   reply.header('location', location)
 }
 
-/** Whoever is on the way sees the console's own page in the end, with what went wrong; never bare JSON. */
+/** Runs a step of a browser login. A ProblemError is shown in the console instead of as raw JSON. */
 async function forBrowsers({ reply, request, encrypted }: BrowserCall, work: () => Promise<void>) {
   try {
     await work()

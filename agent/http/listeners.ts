@@ -44,7 +44,7 @@ export function httpServers({ head, idle, check }: Patience = patience): {
     response.statusCode = 503
     response.end()
   }
-  // An image may be on its way for hours: how long a body may take is for the routes to say.
+  // An image upload can take hours, so the routes set their own body timeouts.
   const http1 = createHttp1(
     {
       headersTimeout: head,

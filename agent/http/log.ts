@@ -16,11 +16,11 @@ const secrets = [
   'res.headers["set-cookie"]',
 ]
 
-/** Wherever in a line they stand, in the message of some error too: our tokens, and passwords in addresses. */
+/** Redacts tokens and URL passwords anywhere in a line, including in error messages. */
 const hideCredentials = (line: string): string =>
   line.replaceAll(/sdc_[\w-]+/g, 'sdc_[secret]').replaceAll(/:\/\/[^\s/"@]+@/g, '://[secret]@')
 
-/** What a query asks for by name; whoever puts a password or a code there has it kept nowhere. */
+/** Removes the values from a URL's query string, because they can contain passwords or login codes. */
 function withoutValues(url: unknown): unknown {
   if (typeof url !== 'string' || !url.includes('?')) return url
   const [path = '', query = ''] = url.split(/\?(.*)/s, 2)

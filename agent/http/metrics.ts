@@ -31,7 +31,7 @@ export function meterRequests(app: FastifyInstance, answered: (request: Answered
       isStream,
     })
   const isStream = ({ routeOptions }: FastifyRequest) => routeOptions.config.isStream ?? false
-  // Most streams end because their reader leaves: that is no response that was finished.
+  // Most streams end with a client disconnect, which does not trigger `onResponse`.
   app.addHook('onRequest', async (request, reply) => {
     if (isStream(request)) reply.raw.once('close', () => tell(request, reply, true))
   })

@@ -27,7 +27,7 @@ declare module 'fastify' {
     route?: Pick<Route, 'path' | 'access' | 'body' | 'upload' | 'stream'>
   }
   interface FastifyRequest {
-    /** Who asks, once that is known. */
+    /** The caller, once authenticated. */
     actor: Actor | null
   }
 }
@@ -157,7 +157,7 @@ function readerOf(id: RouteId, route: Route): (request: FastifyRequest) => Input
   const params = z.object(
     Object.fromEntries(names.map(({ name, rest }) => [name, line(rest ? 4096 : 200).min(1)])),
   )
-  // A misspelt parameter would be an answer to another question, but where others than our clients write them.
+  // Reject unknown query parameters to catch typos, except on routes that third parties call.
   const query = route.query?.def.catchall ? route.query : z.strictObject(route.query?.shape ?? {})
   const body = id === 'experiments.create' ? z.unknown() : (route.body ?? z.unknown())
   return (request) => {
@@ -178,7 +178,7 @@ function parse<T extends z.ZodType>(schema: T, value: unknown, prefix: readonly 
   throw new ProblemError('invalid_request', undefined, { errors: fieldErrors(parsed.error, prefix, schema) })
 }
 
-/** An answer from this agent's own copy says so, and how new it is. */
+/** Adds headers that mark a local read and show how stale it may be. */
 function markLocal({ cluster }: Services, reply: FastifyReply, query: Record<string, unknown>): void {
   if (query.consistency !== 'local') return
   reply

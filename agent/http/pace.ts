@@ -16,7 +16,7 @@ export function limitBodies(app: FastifyInstance, ms: number): void {
     const end = () => clearTimeout(timer)
     request.raw.once('end', end).once('close', end)
   })
-  // Whoever was answered and goes on sending has had time to read it.
+  // Disconnect a client that keeps sending after it has had time to read the response.
   app.addHook('onResponse', async ({ raw }) => {
     if (!raw.complete) setTimeout(() => hangUp(raw), 1000).unref()
   })

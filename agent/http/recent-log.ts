@@ -6,7 +6,7 @@ const mostCharacters = 1024 * 1024
 
 /** Retains the latest lines of the agent log, so that admins can read them through the API. */
 export class RecentLog {
-  /** Line numbers begin anew with the agent: by this an earlier one's are told from them. */
+  /** Line numbers restart with the agent. This ID distinguishes them from those of an earlier run. */
   readonly #run = randomUUID().slice(0, 8)
   #lines: string[] = []
   #characters = 0

@@ -63,7 +63,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
     genReqId: () => randomBytes(8).toString('hex'),
     routerOptions: { maxParamLength: 5000 },
     exposeHeadRoutes: false,
-    // The listeners stop taking requests; what came before is answered.
+    // The listeners stop accepting requests, and those already received are still served.
     return503OnClosing: false,
     frameworkErrors: (error, request, reply) => sendProblem(error, request, reply),
   })
@@ -98,7 +98,7 @@ function addHooks(app: FastifyInstance, deps: HttpDeps): void {
   })
   app.addHook('onResponse', async (request, reply) => {
     const { method, url } = request
-    // Whoever follows the agent's own log would read of nothing but that.
+    // Otherwise, following the agent log would fill it with these requests.
     if (/^\/api\/v\d\/nodes\/[^/]+\/log\b/.test(url)) return
     request.log.debug(
       { method, url, status: reply.statusCode, ms: Math.round(reply.elapsedTime) },
@@ -119,8 +119,8 @@ const mostDrained = 32 * 1024 * 1024
 const drainMs = 2000
 
 /**
- * Take what is still on its way before refusing it, within bounds: a connection closed while its client writes
- * shows the client a broken pipe instead of the reason.
+ * Reads a limited amount of the remaining body before an error response. Otherwise a client that is still writing would see
+ * a broken pipe instead of the error.
  */
 async function drained({ raw }: FastifyRequest): Promise<void> {
   if (raw.complete || raw.destroyed) return
@@ -143,7 +143,7 @@ async function drained({ raw }: FastifyRequest): Promise<void> {
   })
 }
 
-/** JSON (a merge patch is JSON too) and nothing else; uploads, which are streams, are mounted apart. */
+/** Accepts only JSON bodies, including merge patches. Upload routes are mounted separately. */
 function readBodies(app: FastifyInstance): void {
   app.removeAllContentTypeParsers()
   const parse = app.getDefaultJsonParser('error', 'error')
@@ -171,7 +171,7 @@ const hasTooManyValues = (json: string) =>
   json.length > limits.bodyValues &&
   json.replace(/"(?:[^"\\]|\\.)*(?:"|$)|[^",[{]+/gs, '').length > limits.bodyValues
 
-/** Python's json module writes NaN and the infinities bare, which JSON has not: as the texts that a MetricValue may be. */
+/** Quotes the bare NaN and Infinity that Python's json module writes, so that they parse as a MetricValue. */
 const numbersTold = (json: string) =>
   json.replace(/"(?:[^"\\]|\\.)*(?:"|$)|-?\b(?:NaN|Infinity)\b/gs, (part) =>
     part.startsWith('"') ? part : `"${part}"`,

@@ -46,7 +46,7 @@ export async function serveConsole(app: FastifyInstance, deps: ConsoleDeps): Pro
   })
 }
 
-/** Names under /assets/ hold their content's hash, so they never change; everything else is asked for again. */
+/** Files under /assets/ have hashed names and are immutable. All others must be revalidated. */
 async function sendPage(reply: FastifyReply, folder: string, path: string): Promise<unknown> {
   const file = safePath(path)
   const isAsset = file.startsWith('assets/')
@@ -58,7 +58,7 @@ async function sendPage(reply: FastifyReply, folder: string, path: string): Prom
   return reply.type('text/html; charset=utf-8').send(notBuilt)
 }
 
-/** Decoded, relative, without a way out of the folder and without hidden files; empty when it is not such a path. */
+/** Returns the decoded relative path, or an empty string if it leaves the directory or names a hidden file. */
 function safePath(path: string): string {
   let decoded: string
   try {

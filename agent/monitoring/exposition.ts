@@ -8,7 +8,7 @@ export const contentTypes: Record<Format, string> = {
   openmetrics: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
 }
 
-/** What an Accept header prefers; the plain text for whoever says nothing that we know. */
+/** Returns the format that an Accept header prefers. The default is plain text. */
 export function formatFor(accept: string | undefined): Format {
   let best: { format: Format; q: number } = { format: 'text', q: 0 }
   for (const range of (accept ?? '').split(',')) {
@@ -49,7 +49,7 @@ function labelsText(labels: Labels): string {
   return `{${pairs.map(([key, value]) => `${key}="${escaped(String(value)).replaceAll('"', '\\"')}"`).join(',')}}`
 }
 
-/** What ends a line or an escape is written as one. */
+/** Escapes backslashes and newlines. */
 const escaped = (text: string) => text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')
 
 function numberText(value: number): string {

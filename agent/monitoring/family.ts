@@ -41,7 +41,7 @@ export function counter(name: string, help: string) {
   }
 }
 
-/** How long something took, by bounds in seconds. */
+/** A histogram of durations, with bucket bounds in seconds. */
 export interface Histogram {
   observe(seconds: number, labels?: Labels): void
   family(): Family
@@ -49,7 +49,7 @@ export interface Histogram {
 
 interface Series {
   readonly labels: Labels
-  /** For each bound, how many were within it and beyond the one before; the last counts what exceeds all. */
+  /** The non-cumulative count of each bucket. The last one is the overflow bucket. */
   readonly counts: number[]
   sum: number
 }

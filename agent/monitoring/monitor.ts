@@ -118,7 +118,7 @@ function plannerMeter() {
   }
 }
 
-/** Events are counted by whoever leads, so that a sum over all agents counts each once. */
+/** Only the leader counts events, so that a sum over all agents counts each once. */
 function watchLog(cluster: Cluster) {
   const events = counter(
     'submarine_events_total',

@@ -4,7 +4,7 @@ import { type Family, family, gauge, histogram, type Histogram } from './family.
 import { every } from '../every.ts'
 
 const lagBounds = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
-/** At the rhythm of other work, so that an idle agent does not wake up for it. */
+/** This matches the interval of other jobs, so that it adds no wake-ups to an idle agent. */
 const lookEveryMs = 1000
 
 /** Measures event loop lag as the delay of a timer. */

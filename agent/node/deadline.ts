@@ -6,7 +6,7 @@ export async function within<T>(ms: number, promise: Promise<T>, who: string): P
   const late = delay(ms, undefined, { signal: answered.signal }).then(() => {
     throw new Error(`${who} did not respond within ${ms / 1000} s`)
   })
-  // Called off when the answer comes first.
+  // The timer is aborted if the promise settles first.
   late.catch(() => undefined)
   try {
     return await Promise.race([promise, late])

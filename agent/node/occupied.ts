@@ -39,6 +39,6 @@ export async function isOccupied(
   return false
 }
 
-/** What is not noted may be any. */
+/** An attempt whose GPUs were not recorded may be using any of them. */
 const onGpusOf = ({ gpus }: TaskRow, record: AttemptRecord | undefined) =>
   record?.gpus?.some((uuid) => gpus.includes(uuid)) ?? true

@@ -47,7 +47,7 @@ export interface ReconcilerOptions extends NodeServices {
   readonly api: { readonly url: (runtime: RuntimeName) => string; readonly caFile?: string }
   readonly nodeId: string
   readonly timing?: Partial<RunnerTiming>
-  /** Between passes that nothing asked for, ms. */
+  /** The interval between periodic passes, in ms. */
   readonly periodMs?: number
 }
 
@@ -81,7 +81,7 @@ export class NodeReconciler {
   readonly #runners = new Map<string, Running>()
   /** Ids of the tasks placed here. */
   readonly #mine = new Set<string>()
-  /** Runtimes that did not answer when they were asked last, and why. */
+  /** The last error of each runtime that is not responding. */
   readonly #silent = new Map<RuntimeName, string>()
   #unsubscribe: () => void = () => undefined
   #timer: NodeJS.Timeout | undefined
@@ -121,7 +121,7 @@ export class NodeReconciler {
     this.#sweeper = new Sweeper({ runtimes: options.runtimes, records, folders, onEnded, log })
   }
 
-  /** Resolves after the first pass: what ran before is taken over again. */
+  /** Resolves after the first pass, which reattaches to running tasks. */
   async start(): Promise<void> {
     const { cluster, periodMs = 10_000 } = this.#options
     await this.#records.open()
@@ -143,7 +143,7 @@ export class NodeReconciler {
     await this.#wake()
   }
 
-  /** Lets go of every task and leaves it running. */
+  /** Detaches from all tasks and leaves them running. */
   async stop(): Promise<void> {
     this.#stopped = true
     clearInterval(this.#timer)
@@ -160,12 +160,12 @@ export class NodeReconciler {
     await this.#freeing
   }
 
-  /** Its lease is over: the cluster may start it elsewhere. */
+  /** Stops an attempt whose lease has expired, because the cluster may start it elsewhere. */
   expire(task: string, attempt: number, graceSeconds: number): void {
     this.#runners.get(attemptKey(task, attempt))?.runner.stop({ cause: 'lease', graceSeconds })
   }
 
-  /** This node left the cluster: nobody will ask for its tasks again, so they end. What they wrote stays. */
+  /** Stops all tasks after this node has left the cluster. Their files are not deleted. */
   async endAll(): Promise<void> {
     await this.stop()
     const observed = await this.#observe()
@@ -179,7 +179,7 @@ export class NodeReconciler {
       await unpin(this.#folders.of(task, attempt).pins).catch(() => undefined)
   }
 
-  /** For how long it has looked after this host, ms. */
+  /** The reconciler's uptime, in ms. */
   get #age(): number {
     return performance.now() - this.#began
   }
@@ -218,7 +218,7 @@ export class NodeReconciler {
     else this.#mine.delete(id)
   }
 
-  /** Read afresh from the state each time: only the newest counts. */
+  /** Returns the attempts that the current state assigns to this node, by key. */
   #desired(): Map<string, Desired> {
     const { tasks, workloads } = this.#options.cluster.state()
     const desired = new Map<string, Desired>()
@@ -230,7 +230,7 @@ export class NodeReconciler {
     return desired
   }
 
-  /** Run a pass, or another one after the one under way. */
+  /** Starts a pass, or schedules another after the one in progress. */
   #wake(): Promise<void> {
     this.#woken = true
     this.#passing ??= this.#passes().finally(() => (this.#passing = undefined))
@@ -262,7 +262,7 @@ export class NodeReconciler {
     const missing = [...desired].filter(([key]) => !this.#runners.has(key))
     if (missing.length === 0 && !this.#sweepDue) return
     const unseen = await this.#unseen(missing, (key) => desired.has(key))
-    // They begin at once and side by side, however long the host takes to say what else it has.
+    // New attempts start concurrently, without waiting for the runtimes to list their existing ones.
     await Promise.all(unseen.map(([key, wanted]) => this.#take(key, wanted, noneOf(this.#options.runtimes))))
     const others = missing.filter(([key]) => !this.#runners.has(key))
     if (others.length === 0 && !this.#sweepDue) return
@@ -271,7 +271,7 @@ export class NodeReconciler {
     if (this.#sweepDue) await this.#sweep(observed)
   }
 
-  /** Of which nothing can be anywhere: no node has said it would start them, nor does this one have notes of them. */
+  /** Returns the attempts that certainly never started: no node has announced them, and this one has no record of them. */
   async #unseen(missing: readonly (readonly [string, Desired])[], wanted: (key: string) => boolean) {
     const first = missing.filter(
       ([, { task }]) => neverStarted(task) && !this.#silent.has(task.runtime ?? 'docker'),
@@ -297,7 +297,7 @@ export class NodeReconciler {
     return observed
   }
 
-  /** Once for each cause: a host without an engine is asked every few seconds. */
+  /** Logs only when the cause changes, because a missing engine is polled every few seconds. */
   #tellSilent(runtime: RuntimeName, why: string): void {
     if (this.#silent.get(runtime) === why) return
     this.#silent.set(runtime, why)
@@ -309,8 +309,8 @@ export class NodeReconciler {
     const known = this.#options.runtimes.find((one) => one.name === name)
     const record = await this.#records.get(task.id, task.attempt)
     const fresh = task.state === 'Starting' && !record
-    // What may already run is judged only by what its runtime says, and that may be away for a while. After a restart of
-    // the host nothing runs, whatever it would say.
+    // If the attempt may be running, wait for its runtime to respond. After a reboot nothing is running, so that wait is
+    // limited.
     const over = bootOf(task, record) !== bootId() && this.#age > this.#timing.startPatience
     if (!observed.has(name) && (known || !fresh) && !over) return
     const found = observed.get(name)?.find((one) => attemptKey(one.task, one.attempt) === key)
@@ -319,7 +319,7 @@ export class NodeReconciler {
       return
     }
     const { cluster } = this.#options
-    // It may be extended while it runs.
+    // The time limit can be extended while the task runs.
     const limitSeconds = () =>
       limitOf(cluster.state(), cluster.state().workloads.get(workload.id) ?? workload)
     const taken: Taken = {
@@ -333,10 +333,10 @@ export class NodeReconciler {
     this.#run(key, known ?? missingRuntime(name), taken)
   }
 
-  /** Something that is not wanted here any more ends first. */
+  /** Returns whether an abandoned attempt must end before this task can start. */
   async #mustWait(task: TaskRow, observed: Observed): Promise<boolean> {
     const desired = this.#desired()
-    // One that is let go of may be starting just now: what came of that the host tells only then.
+    // An abandoned attempt may still be starting, in which case the runtime does not list it yet.
     const leaving = [...this.#runners].some(
       ([key, { runner, gpus }]) =>
         !desired.has(key) && !runner.ending && gpus.some((uuid) => task.gpus.includes(uuid)),
@@ -371,7 +371,7 @@ export class NodeReconciler {
     if (order) runner.stop(order)
     const done = runner.run().finally(() => {
       this.#runners.delete(key)
-      // It may have been left, or have failed to clean up: look what there is to do now.
+      // The runner may have detached or failed to clean up, so reconcile again.
       this.#sweepDue = true
       if (!this.#stopped) void this.#wake()
     })
@@ -379,7 +379,7 @@ export class NodeReconciler {
     if (this.#stopped) runner.leave()
   }
 
-  /** Ends and forgets what nobody wants any more, but only as the newest state of the cluster says it. */
+  /** Stops and cleans up abandoned attempts. Does nothing unless the local state is confirmed to be current. */
   async #sweep(observed: Observed): Promise<void> {
     try {
       await this.#options.cluster.barrier()
@@ -408,7 +408,7 @@ export class NodeReconciler {
     )
   }
 
-  /** Why the cluster wants it to end, if it does: one that is stopped for good does not come back. */
+  /** Returns why the task must stop, if it must. A requested stop is final, so it takes precedence over an eviction. */
   #stopOrder({ task, workload }: Desired): StopOrder | undefined {
     const graceSeconds = workload.kill_requested ? 0 : graceOf(workload, this.#timing)
     if (!workload.stop_requested)

@@ -8,19 +8,19 @@ import type { LogBatch } from './log/spool.ts'
 export interface Runtime {
   readonly name: RuntimeName
   /**
-   * Create and start; what was created but not started by an agent that died is started, so a repeat starts nothing
-   * twice. Throws StartFailure when it can never start, anything else when it may work later.
+   * Creates and starts an attempt. It is idempotent, and completes a start that a killed agent left unfinished. Throws
+   * StartFailure if the attempt can never start. Other errors are transient.
    */
   start(launch: Launch, signal?: AbortSignal): Promise<Found>
   /** Every attempt of this cluster and node that the host still knows, running or ended. */
   list(): Promise<Found[]>
-  /** Resolves when it has ended, or when nothing is left of it (`failure`). */
+  /** Resolves when the attempt has ended. If it has disappeared, the result has a `failure`. */
   wait(found: Found, signal: AbortSignal): Promise<Exit>
   /** Resolves when a process of a running attempt has been killed for lack of memory. Throws if it cannot tell now. */
   untilOom?(found: Found, signal: AbortSignal): Promise<void>
-  /** What is wrong with the devices that a running attempt sees; absent where nothing keeps it from all of them. */
+  /** Returns a reason if a running attempt sees the wrong GPUs. Absent if the runtime does not isolate devices. */
   wrongDevices?(found: Found, gpus: readonly string[]): Promise<StoredReason | undefined>
-  /** What a running attempt has used since it began, and takes now; undefined when it has just ended. */
+  /** Returns the resource counters of a running attempt, or undefined if it has just ended. */
   counters?(found: Found): Promise<TaskCounters | undefined>
   /** Where an attempt can hold disk space outside its own directory. */
   footprint?(found: Found, signal: AbortSignal): Promise<Footprint>
@@ -38,14 +38,14 @@ export interface Runtime {
   pullOutputs?(found: Found, options: { stableMs: number; fillMs?: number | undefined }): Promise<string[]>
   /** SIGTERM, then SIGKILL after the grace; resolves when it has ended. */
   stop(found: Found, graceSeconds: number): Promise<void>
-  /** Forget an ended attempt: its container, its files outside the task folder. */
+  /** Removes an ended attempt's container, and its files outside the task's directory. */
   remove(found: Found): Promise<void>
   /**
    * Yields the lines after number `after` (0: all), until the attempt has ended. Lines may be deleted from the host once
    * the next batch is requested.
    */
   log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch>
-  /** Run one more command in a running attempt, as its user and within its limits; absent where nothing contains it. */
+  /** Runs another command in an attempt, as its user and within its limits. Absent if the runtime has no isolation. */
   exec?(found: Found, asked: ExecRequest): Promise<Execution>
 }
 
@@ -74,7 +74,7 @@ export interface Footprint {
 }
 
 export interface ExecRequest {
-  /** By which it is found again when it has to be ended: letters, digits and dashes. */
+  /** Identifies the command's processes so that they can be killed. Only letters, digits and dashes are allowed. */
   readonly id: string
   readonly command: readonly string[]
   /** null: no terminal. */
@@ -92,16 +92,16 @@ export interface Execution {
   write(bytes: Buffer): Promise<void>
   endInput(): void
   resize(window: WindowSize): Promise<void>
-  /** After `output` has ended. `attemptEnded`: not by itself, but with all that ran there. */
+  /** Call it after `output` has ended. `attemptEnded` means that the whole attempt has ended too. */
   exit(): Promise<{ readonly exitCode: number | null; readonly attemptEnded: boolean }>
-  /** SIGHUP to all that it began, SIGKILL to what stays. */
+  /** Sends SIGHUP to all of the command's processes, then SIGKILL to those that remain. */
   kill(): Promise<void>
 }
 
 /** The resource usage of an attempt, in bytes unless stated otherwise. Unavailable counters are absent. */
 export interface TaskCounters {
   readonly cpuSeconds: number
-  /** Held now, without what caches would give back. */
+  /** The current memory usage, without reclaimable caches. */
   readonly memory: number
   readonly received?: number | undefined
   readonly sent?: number | undefined
@@ -144,7 +144,7 @@ export interface Launch {
   readonly resources: Resources
   readonly gpus: readonly string[]
   readonly person: Person
-  /** It is one of several tasks, which may talk to each other. */
+  /** Whether the task is one of several that may connect to each other. */
   readonly gang?: boolean
   /** The names and addresses that the task must reach without a proxy. */
   readonly clusterHosts?: readonly string[]
@@ -154,14 +154,14 @@ export interface Launch {
   readonly processes?: number
   /** The command starts only when a user attaches, with `exec`. */
   readonly interactive?: boolean | undefined
-  /** What it is given and nobody is told; `folder` lies in memory. */
+  /** The task's secrets. `folder` is on tmpfs. */
   readonly secrets?: {
     readonly env: Readonly<Record<string, string>>
     readonly folder: string
-    /** A Kerberos ticket lies there. */
+    /** Whether the directory contains a Kerberos ticket. */
     readonly ticket?: boolean
   }
-  /** What of the host it asks for, and its owner was allowed. */
+  /** The host access that the task requests and its owner is allowed. */
   readonly asks: ContainerAsks
   /** Folders of this host: shown to the task as /code and /output, or as they are where there is no container. */
   readonly codeFolder: string
@@ -178,7 +178,7 @@ export interface Launch {
   readonly sandboxBinds?: readonly Bind[]
   /** The host directory of its owner's cache. */
   readonly cache?: string | undefined
-  /** A folder of this host for what the runtime makes for this attempt: its user's home, for one. */
+  /** A host directory for the files that the runtime creates for this attempt, such as the user's home. */
   readonly ownFolder: string
   /** The cluster's CA certificate, a file of this host that the task may read. */
   readonly caFile: string | null
@@ -186,7 +186,7 @@ export interface Launch {
   readonly onPending?: (reason: StoredReason) => void
   /** Completes the launch of a remote task, once the addresses of its gang are known, by task ID. */
   readonly withPeers?: (launch: Launch, addresses: ReadonlyMap<string, string>) => Promise<Launch>
-  /** Called when its image has to be brought to this host first, and then as it comes. */
+  /** Called when a pull of the image begins, and as it progresses. */
   readonly onPull?: (image: string, progress: { bytes: number; total: number | null }) => void
 }
 
@@ -197,7 +197,7 @@ export interface Found {
   readonly handle: string
   /** The directory in which a container's output waits for the agent. */
   readonly spool?: string
-  /** Digest of the image it was made of, as the engine names it. */
+  /** The engine's ID of the container's image. */
   readonly imageId?: string
   /** Set for a remote attempt, whose isolation depends on the engine. */
   readonly isolation?: 'container' | 'none'

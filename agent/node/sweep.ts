@@ -10,7 +10,7 @@ export interface SweeperOptions {
   readonly folders: AttemptFolders
   readonly log: Logger
   readonly graceSeconds?: number
-  /** Something that still ran has ended. */
+  /** Called after a leftover attempt that was still running has ended. */
   readonly onEnded?: () => void
 }
 
@@ -29,7 +29,7 @@ export class Sweeper {
     this.#options = options
   }
 
-  /** Begins with what `wanted` does not claim; returns before all of it is done. */
+  /** Starts cleaning up the attempts that are not `wanted`, without waiting for that to finish. */
   async sweep(observed: Observed, wanted: (key: string) => boolean): Promise<void> {
     for (const [key, leftover] of await this.#leftovers(observed)) {
       if (wanted(key) || this.#under.has(key)) continue
@@ -45,7 +45,7 @@ export class Sweeper {
     }
   }
 
-  /** Resolves when nothing is being ended. */
+  /** Resolves when the cleanups in progress have finished. */
   async settled(): Promise<void> {
     await Promise.all(this.#under.values())
   }
@@ -56,7 +56,7 @@ export class Sweeper {
     const add = (one: Leftover) => all.set(attemptKey(one.task, one.attempt), one)
     for (const { task, attempt } of await folders.all()) add({ task, attempt })
     for (const { task, attempt } of await records.all()) add({ task, attempt })
-    // Last, because they say the most.
+    // The runtimes' entries have the most information, so they overwrite the others.
     for (const runtime of runtimes)
       for (const found of observed.get(runtime.name) ?? [])
         add({ task: found.task, attempt: found.attempt, found: { runtime, found } })

@@ -38,7 +38,7 @@ export class TaskRunner {
   readonly #killed = new AbortController()
   readonly #scalars: ScalarCollector | undefined
   #following: Promise<void> | undefined
-  /** Resolves when it has ended. */
+  /** Resolves when the attempt has exited. */
   readonly #exited = Promise.withResolvers<void>()
 
   constructor(context: RunnerContext, taken: Taken) {
@@ -50,13 +50,13 @@ export class TaskRunner {
       this.#scalars = new ScalarCollector(this.#attempt, this.#context, context.tracking)
   }
 
-  /** Its end is known and will be told: it must not be given up for a change of the cluster's state. */
+  /** Whether the attempt has ended and is being reported. A change of the cluster's state must not interrupt that. */
   get ending(): boolean {
     const { phase } = this.#attempt.record
     return phase === 'ended' || phase === 'collected'
   }
 
-  /** It is to end here. What was ordered first stays. */
+  /** Stops the attempt. The first order takes precedence over later ones. */
   stop(order: StopOrder): void {
     this.#stop.abort(order)
     if (order.cause === 'lease') this.#skipDrain.abort()
@@ -70,7 +70,7 @@ export class TaskRunner {
     if (found && !this.ending) this.#context.runtime.stop(found, 0).catch(() => undefined)
   }
 
-  /** Let go of it as it is: `run` returns, the task goes on. */
+  /** Detaches from the attempt: `run` returns, and the task keeps running. */
   leave(): void {
     this.#left.abort()
   }
@@ -93,7 +93,7 @@ export class TaskRunner {
       }
   }
 
-  /** From wherever it stands to its end. */
+  /** Starts or resumes the attempt, and watches it until it ends. */
   async #live(signal: AbortSignal): Promise<void> {
     const attempt = this.#attempt
     try {
@@ -133,13 +133,13 @@ export class TaskRunner {
       if (attempt.savesOutputs) side.push(keepSynced(attempt, this.#context, watching))
       if (this.#scalars) side.push(this.#scalars.follow(watching))
       side.push(keepUse(attempt, found, this.#context, watching))
-      // Sent along the way: a final report does not wait for it.
+      // This report is sent in the background, so that it does not delay the final one.
       if (attempt.task.state !== 'Running') side.push(reports.send(attempt.runningReport(found), watching))
     }
-    // They end with the attempt, and what they throw then is that they were called off.
+    // These are aborted when the attempt ends, so their errors are ignored.
     const settled = Promise.allSettled(side)
     try {
-      // Also of one that has ended already: only the runtime tells whether it did so by itself.
+      // Wait even if it has already exited, because only the runtime knows whether it was stopped from outside.
       const exit = await runtime.wait(found, watching)
       this.#exited.resolve()
       // A task can fill the disk and exit between two readings.
@@ -218,7 +218,7 @@ export class TaskRunner {
       await appendNotes(this.#context, found.task, found.attempt, ['The end of this log could not be saved.'])
     }
     const following = collector.follow(found, either)
-    // Whatever is called off here was called off by us.
+    // Abort errors are expected here.
     await Promise.race([following, tooLate().catch(() => following)]).catch(() => undefined)
     over.abort()
     await following.catch(() => undefined)

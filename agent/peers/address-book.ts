@@ -30,7 +30,7 @@ export interface AddressBookOptions {
 export class AddressBook {
   readonly #options: AddressBookOptions
   readonly #learned: Map<number, readonly string[]>
-  /** What others say they learned: worth a try when nothing else answers. Not kept, since it is second-hand. */
+  /** Addresses reported by other members. They are tried last and are not saved. */
   readonly #hints = new Map<number, readonly string[]>()
   readonly #listeners = new Set<(member: number) => void>()
   #overrides: ReadonlyMap<number, string> = new Map()
@@ -45,7 +45,7 @@ export class AddressBook {
 
   static async open(options: AddressBookOptions): Promise<AddressBook> {
     const found = await read(join(options.data, learnedFile), Learned).catch((error: unknown) => {
-      // Only hints, learned again with the next connection.
+      // These addresses are only hints, and are learned again from the next connection.
       options.log.warn({ error: String(error) }, 'cannot read the saved peer addresses; discarding them')
     })
     const book = new AddressBook(options, byMember(found))
@@ -80,7 +80,7 @@ export class AddressBook {
     if (port === undefined) return
     const seen = from === undefined ? [] : [formatAddress(from.replace(/^::ffff:/, ''), port)]
     const known = this.#learned.get(member) ?? []
-    // A host with several addresses comes now from one, now from another: that is no news.
+    // A host with several addresses may alternate between them, which is not a change.
     if (known[0] === announced && seen.every((address) => known.includes(address))) return
     const addresses = [...new Set([announced, ...seen, ...known])].slice(0, 4)
     this.#learned.set(member, addresses)
@@ -106,7 +106,7 @@ export class AddressBook {
   hint(member: number, address: string): void {
     const hints = this.#hints.get(member) ?? []
     const known = [...hints, ...(this.#learned.get(member) ?? []), this.#options.state().get(member)]
-    // Several others may each say something else, again every second: only what is new is news.
+    // Members repeat their hints every second, so ignore known addresses.
     if (!parseAddress(address) || known.includes(address)) return
     this.#hints.set(member, [address, ...hints].slice(0, 3))
     for (const listener of this.#listeners) listener(member)
@@ -123,7 +123,7 @@ export class AddressBook {
     await this.#saving
   }
 
-  /** Writes follow each other, and what is learned meanwhile shares the next one. */
+  /** Writes are serialized. Changes during a write are batched into the next one. */
   #save(): void {
     if (this.#dirty) return
     this.#dirty = true
@@ -136,7 +136,7 @@ export class AddressBook {
     })
   }
 
-  /** `submarine agent set-peer` writes the file beside a running agent, which looks at it before each connection. */
+  /** Reloads the overrides before each connection, because `submarine agent set-peer` can change them at any time. */
   async #refresh(): Promise<void> {
     const path = join(this.#options.data, overridesFile)
     try {
@@ -177,7 +177,7 @@ async function read<T>(path: string, schema: z.ZodType<T>): Promise<T | undefine
 const byMember = <T>(record: Record<string, T> | undefined | void): Map<number, T> =>
   new Map(Object.entries(record ?? {}).map(([member, value]) => [Number(member), value]))
 
-/** Changes with every rename over the file, even within the clock's grain. */
+/** Includes the inode, so that a replaced file is detected even if its modification time is the same. */
 async function stampOf(path: string): Promise<string> {
   const found = await stat(path).catch(whenAbsent)
   return found ? `${found.ino}:${found.mtimeMs}:${found.size}` : ''

@@ -50,7 +50,7 @@ export class CallAround {
     const [all, voting] = [nodes(), voters()]
     const others = all.filter((node) => node !== self && node !== leader())
     const learners = others.filter((node) => !voting.includes(node))
-    // Each begins with another one, or all would ask the same.
+    // Each node starts at a different offset, so that they do not all probe the same learner.
     const learner = learners[(all.indexOf(self) + this.#rounds++) % learners.length]
     return others.filter((node) => node === learner || voting.includes(node))
   }

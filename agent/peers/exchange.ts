@@ -24,7 +24,7 @@ export async function exchange(
       return await attempt(sent, request)
     } catch (cause) {
       if (request.signal?.aborted) throw request.signal.reason
-      // A kept connection may have been closed by the other side just as it was used again.
+      // The peer may have closed a keep-alive connection just as it was reused.
       if (sent.reusedSocket && isRepeatable(request) && isReset(cause) && tries < 3) continue
       const reason = cause instanceof Error ? cause.message : String(cause)
       throw new ProblemError('node_unreachable', `Node ${node} is unreachable: ${reason}.`, { cause })
@@ -56,7 +56,7 @@ function attempt(sent: ClientRequest, request: PeerRequest): Promise<PeerRespons
   })
 }
 
-/** The body dies with the caller's signal, and the connection with it. */
+/** Destroys the response and its connection when the signal aborts. */
 function follow(response: IncomingMessage, signal: AbortSignal | undefined): Readable {
   if (!signal) return response
   const aborted = () =>
@@ -69,7 +69,7 @@ function follow(response: IncomingMessage, signal: AbortSignal | undefined): Rea
 
 function upload(sent: ClientRequest, { body }: PeerRequest): void {
   if (!(body instanceof Readable)) return void sent.end(body)
-  // Either side may end early: the other side's answer, or the failure of `sent`, tells the rest.
+  // Either side may close early. The caller then sees the peer's response or the request's error.
   pipeline(body, sent).catch((error: unknown) => {
     sent.destroy(error instanceof Error ? error : new Error(String(error)))
   })

@@ -76,7 +76,7 @@ export class Heartbeat {
   readonly #options: HeartbeatOptions
   /** Defined while this node leads. */
   #ledger: Ledger | undefined
-  /** Kept by every node, for whoever leads next. */
+  /** The deadlines of announced restarts. Every node tracks them, in case it becomes the leader. */
   readonly #restarting = new Map<string, number>()
   #table: ReadonlyMap<string, NodeLiveness> = new Map()
   #tableAt: number
@@ -84,7 +84,7 @@ export class Heartbeat {
   #usage: Usage | null = null
   readonly #around: CallAround
   #beating: Promise<void> | undefined
-  /** Ends what waits for a leader that is none any more. */
+  /** Aborts a pending heartbeat when the leader changes. */
   #asking = new AbortController()
   #stopTimer: (() => void) | undefined
   #stopped = false
@@ -135,13 +135,13 @@ export class Heartbeat {
 
   /** Announces a planned restart to every node, because any of them may become the leader in the meantime. */
   async announceRestart(): Promise<void> {
-    // A heartbeat after it would take it back.
+    // A later heartbeat would cancel the announcement.
     this.stop()
     const others = this.#options.nodes().filter((node) => node !== this.#options.self)
     await Promise.allSettled(others.map((node) => this.#tell(node, true)))
   }
 
-  /** Take up or lay down the ledger as leadership comes and goes, and notice that this process stood still. */
+  /** Creates or drops the ledger when leadership changes, and detects pauses of this process. */
   #lead(): void {
     const { leader, self, clock } = this.#options
     const now = clock()
@@ -161,7 +161,7 @@ export class Heartbeat {
     if (lease) this.#taken(lease.sinceBoot(), lease.office()?.ageMs ?? null)
   }
 
-  /** A leader deposed without knowing takes heartbeats too: it counts only as of when it was last confirmed. */
+  /** A deposed leader may still accept heartbeats, so leases are renewed only as of its last confirmation. */
   #taken(sentAt: number, officeAge: number | null): void {
     if (officeAge !== null) this.#options.lease?.heard(sentAt - officeAge)
   }
@@ -237,7 +237,7 @@ export class Heartbeat {
     this.#options.peers.setLiveness(table)
   }
 
-  /** Nobody judges: the last figures stay, but say nothing of now. */
+  /** Marks the liveness of all nodes as unknown while no leader reports it. Their last usage is retained. */
   #doubt(atOnce: boolean): void {
     if (!atOnce && this.#options.clock() - this.#tableAt < judgement.suspectMs) return
     const { self, nodes } = this.#options
@@ -250,7 +250,7 @@ export class Heartbeat {
     this.#options.peers.setLiveness(this.#table)
   }
 
-  /** Who says that it does not lead is there. */
+  /** Probes a node. An error response, such as that it is not the leader, also shows that it is reachable. */
   async #isThere(node: string): Promise<boolean> {
     try {
       await this.#tell(node, false)
@@ -260,7 +260,7 @@ export class Heartbeat {
     }
   }
 
-  /** Where measuring fails, the heartbeat goes on with the last figures. */
+  /** If measuring fails, heartbeats repeat the last usage. */
   #measure(): void {
     try {
       this.#usage = this.#options.usage()

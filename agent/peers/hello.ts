@@ -71,7 +71,7 @@ function encode(value: object): Buffer {
   return frame(text.length, (w) => w.raw(text))
 }
 
-/** One frame, and not a byte more: what follows stays in the stream for its next reader. */
+/** Reads exactly one frame, and leaves any further bytes in the stream. */
 function readFrame(socket: Duplex, timeoutMs: number): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const settle = (act: () => void) => {
@@ -86,7 +86,7 @@ function readFrame(socket: Duplex, timeoutMs: number): Promise<unknown> {
     let bytes = Buffer.alloc(0)
     const read = () => {
       try {
-        // Kept here, not put back, until it is whole: what is put back is readable again at once.
+        // Buffer a partial frame here. Unshifting it would make the socket readable again immediately.
         bytes = Buffer.concat([bytes, (socket.read() as Buffer | null) ?? Buffer.alloc(0)])
         const length = lengthOf(bytes)
         if (bytes.length < length) return

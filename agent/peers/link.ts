@@ -120,7 +120,7 @@ export class Link {
     this.#stream = stream
     this.#silentSeconds = 0
     stream.onMessage(() => (this.#silentSeconds = 0))
-    // Counted in ticks, not read from a clock: after this process itself was stopped, one tick has passed.
+    // Count ticks instead of reading a clock, so that a pause of this process does not look like a peer timeout.
     this.#stopWatch = every(1000, () => {
       if (++this.#silentSeconds > this.#limits.maxSilentSeconds)
         socket.destroy(new Error('the peer stopped responding'))
@@ -154,7 +154,7 @@ export class Link {
     socket?.destroy()
   }
 
-  /** The socket gets no more than it takes; the rest waits here, where it can be dropped. */
+  /** Writes until the socket's buffer is full. The rest stays in the queue, where it can still be dropped. */
   #flush(): void {
     while (this.#queue.length > 0 && this.#stream && this.#socket) {
       if (this.#socket.writableLength > this.#limits.maxBufferedBytes) return

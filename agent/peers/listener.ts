@@ -64,7 +64,7 @@ export class Listener {
       socket.once('close', () => this.#sockets.delete(socket))
     })
     this.#server.on('tlsClientError', (error, socket) => {
-      // A handshake that takes too long is only reported; the socket would stay.
+      // Node reports a handshake timeout, but does not close the socket.
       socket.destroy()
       options.log.debug({ error: error.message, remote: socket.remoteAddress }, 'TLS handshake failed')
     })
@@ -142,7 +142,7 @@ export class Listener {
   #refuse(socket: TLSSocket, protocol: WireProtocol, reason: string): void {
     const remote = socket.remoteAddress ?? 'unknown'
     socket.destroy()
-    // It will try again and again: said once, until the reason changes.
+    // The peer keeps retrying, so log only when the reason changes.
     if (this.#refusals.get(remote) === reason) return
     if (this.#refusals.size > 1000) this.#refusals.clear()
     this.#refusals.set(remote, reason)
@@ -151,8 +151,8 @@ export class Listener {
 }
 
 /**
- * The chain that is shown holds the CA too: a host that joins knows the cluster by the CA's hash alone. It comes last:
- * to whoever trusts an older one alone, a path that ends there would end too early.
+ * The chain includes the CA, because a joining host knows only the CA's hash. The CA comes last, so that a client that
+ * trusts only an older CA follows the cross-certificates first.
  */
 export const secureContext = ({ ca, cert, key }: Credentials) =>
   ({ ca, cert: bundle(cert, certificatesIn(ca)[0] ?? ''), key, minVersion: 'TLSv1.3' }) as const

@@ -10,7 +10,7 @@ export const judgement = {
   restartGraceMs: 60_000,
 } as const
 
-/** Fewer than so many may well be lost together. */
+/** The minimum number of suspect nodes for `unreachableTogetherMs` to apply. */
 const manyNodes = 3
 
 /**
@@ -27,7 +27,7 @@ export function judge(silentMs: number, restarting: boolean, together = false): 
 export class Ledger {
   readonly #heard = new Map<string, number>()
   readonly #usage = new Map<string, Usage | null>()
-  /** Those that fell silent with most others, until they are heard: the last to come back is not lost for being the last. */
+  /** The nodes that stopped responding together with most others. Each has the longer timeout until it responds. */
   readonly #together = new Set<string>()
 
   /** Starts with the usage from the previous leader's table, which is the latest available. */
@@ -38,7 +38,7 @@ export class Ledger {
   heard(node: string, now: number, usage: Usage | null): void {
     this.#heard.set(node, now)
     this.#together.delete(node)
-    // An agent that has just begun has not measured yet: what was known before it is the newest there is.
+    // A newly started agent has no measurement yet, so retain its previous usage.
     if (usage) this.#usage.set(node, usage)
   }
 
@@ -57,7 +57,7 @@ export class Ledger {
     return new Map(nodes.map((node) => [node, this.#row(node, now, restarting.get(node) ?? 0)]))
   }
 
-  /** When more than half of those that were there are suspect, it is likelier the leader that does not hear. */
+  /** If more than half of the reachable nodes become suspect, the fault is more likely on the leader's side. */
   #noteTogether(nodes: readonly string[], now: number): void {
     const silence = (node: string) => now - (this.#heard.get(node) ?? now)
     const there = nodes.filter((node) => silence(node) < judgement.unreachableMs)
@@ -67,7 +67,7 @@ export class Ledger {
   }
 
   #row(node: string, now: number, restartingUntil: number): NodeLiveness {
-    // A new leader could not have heard anybody before, nor anybody a node that just joined: their clocks begin now.
+    // After an election or a join there is no heartbeat yet, so the node's timer starts now.
     const at = this.#heard.get(node) ?? now
     this.#heard.set(node, at)
     const silent_ms = Math.max(0, Math.round(now - at))

@@ -18,7 +18,7 @@ export interface PeerWireOptions {
   readonly log: Log
 }
 
-/** Each request tells where its sender is reached now, so that a host that moved is found again. */
+/** Carries the sender's current address in each request, so that peers can find a host that has moved. */
 const addressHeader = 'submarine-address'
 /** The problem's code again, for answers without a body (HEAD). */
 const problemHeader = 'submarine-problem'
@@ -57,7 +57,7 @@ export class PeerWire implements Peers {
 
   async request(node: string, request: PeerRequest): Promise<PeerResponse> {
     const member = this.#options.memberOf(node)
-    // One that was removed could still answer, and must be told nothing more.
+    // A removed member may still be running, and must not receive any more data.
     if (member === undefined || this.#options.admits?.(member) === false)
       throw new ProblemError('node_unreachable', `Node ${node} is not in this cluster.`)
     const headers = { ...request.headers, [addressHeader]: this.#options.self.advertised() }
@@ -123,7 +123,7 @@ export class PeerWire implements Peers {
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // A caller that goes away in the middle is no failure of ours.
+    // A client that disconnects mid-request is not a server error.
     request.on('error', () => undefined)
     response.on('error', () => undefined)
     const member = this.#members.get(request.socket)
@@ -162,20 +162,20 @@ export class PeerWire implements Peers {
         { path: request.url, error: String(error) },
         'request from another agent failed',
       )
-    // Too late for an answer: only a broken stream tells the caller that this is not all.
+    // Once the headers are sent, only a broken connection can tell the caller that the response is incomplete.
     if (response.headersSent) return void response.destroy()
     const problem = (expected ? error : new ProblemError('internal', String(error))).toProblem()
     response.writeHead(problem.status, {
       'content-type': 'application/problem+json',
       [problemHeader]: problem.code,
-      // What is left of an upload is not wanted.
+      // Close the connection to discard the rest of the upload.
       ...(request.complete ? {} : { connection: 'close' }),
     })
     response.end(JSON.stringify(problem))
   }
 }
 
-/** The problem in an answer; anything else that is no success becomes `internal`. */
+/** Returns the problem in an error response, or `internal` if it contains none. */
 export async function problemIn(response: PeerResponse): Promise<ProblemError> {
   const text = await readWhole(response.body, 65_536)
   const bare = Problem.shape.code.safeParse(response.headers[problemHeader])
@@ -188,7 +188,7 @@ export async function problemIn(response: PeerResponse): Promise<ProblemError> {
   }
 }
 
-/** Connections to one member; where it is, is found out anew for each. */
+/** The connection pool for one member. The address is looked up again for each new connection. */
 class DialAgent extends Agent {
   readonly #connect: () => Promise<TLSSocket>
 

@@ -27,7 +27,7 @@ export interface RaftTransportOptions {
 const defaultTimeouts = {
   connectMs: 2_000,
   helloMs: 5_000,
-  /** Without a byte either way; long, for the receiver's disk may be slow at the end. */
+  /** The idle timeout of a snapshot transfer. It is long, because the receiver's final disk writes may be slow. */
   snapshotIdleMs: 60_000,
   pulseMs: 1_000,
 }
@@ -147,7 +147,7 @@ export class RaftTransport implements Transport {
   async #acceptStream(socket: TLSSocket, member: number): Promise<void> {
     const hello = await answerHello(socket, this.#hello(), member, this.#timeouts.helloMs)
     if (this.#closed) return void socket.destroy()
-    // The older one is a leftover of a host that vanished without a word.
+    // An existing connection is stale: the peer went away without closing it.
     this.#inbound.get(member)?.destroy()
     this.#inbound.set(member, socket)
     const stream = new PeerStream(socket)
@@ -169,7 +169,7 @@ export class RaftTransport implements Transport {
     this.#learn(member, hello, socket)
   }
 
-  /** A message that says nothing but that we still read: the dialling side looks at no other. */
+  /** Returns a keep-alive message. The connecting side ignores its content. */
   #pulse(to: number): Message {
     return { type: 'heartbeatReply', from: this.#options.self.member, to, term: 0, read: 0 }
   }
@@ -199,7 +199,7 @@ export class RaftTransport implements Transport {
     return { ...protocols, cluster, member, address: advertised() }
   }
 
-  /** What a member says of itself, and for a connection it made, where it came from. */
+  /** Records a member's announced address and the remote address of its connection. */
   #learn(member: number, hello: Hello, socket: TLSSocket): void {
     this.#options.addresses.learn(member, hello.address, socket.remoteAddress)
   }
@@ -209,7 +209,7 @@ export class RaftTransport implements Transport {
     this.#options.log.warn({ member, reason: String(error) }, 'dropped a connection from a member')
   }
 
-  /** A member that is down is tried for hours: said once, until the reason changes. */
+  /** Logs only when the reason changes, because a member that is down may be retried for hours. */
   #report(member: number, reason: string): void {
     if (this.#closed || this.#reasons.get(member) === reason) return
     this.#reasons.set(member, reason)

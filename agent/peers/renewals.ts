@@ -58,7 +58,7 @@ export interface RenewalsOptions {
   readonly timeoutMs?: number
 }
 
-/** Answers that took longer say too little of the moment of asking; far less than what a leader waits beyond a lease. */
+/** Slower responses are too stale to use. This is far below the margin that a leader waits after a lease expires. */
 const roundMs = 5_000
 
 /**
@@ -132,7 +132,7 @@ export class Renewals {
     if (key !== this.#confs.key) this.#confs = { key, since: this.#options.clock() }
   }
 
-  /** Each voter's answer; who gives none is left out. */
+  /** Returns the responses by voter, without the voters that did not respond. */
   async #ofVoters<T>(
     path: string,
     body: string,

@@ -36,17 +36,17 @@ export interface Self {
 /** The peer's authenticated member ID, or the reason why it was rejected. */
 export type Proof = { readonly member: number } | { readonly refused: string }
 
-/** Looked at once: on the side that dialled, Node gives the peer's certificate away the first time it is asked. */
+/** Caches peer certificates, because Node returns one only once on a client socket. */
 const shown = new WeakMap<TLSSocket, X509Certificate>()
 
 export function proofOf(socket: TLSSocket, cluster: string): Proof {
   const cert = socket.getPeerX509Certificate()
   if (!cert) return { refused: 'the peer presented no certificate' }
-  // Declared an Error, in fact the error's code.
+  // The type says Error, but the value is the error code.
   const why = String(socket.authorizationError)
   if (!socket.authorized)
     return { refused: `the peer’s certificate is not signed by this cluster’s CA (${why})` }
-  // A resumed session is not verified anew, so dates are looked at here.
+  // A resumed TLS session is not verified again, so check the expiry here.
   if (cert.validToDate.getTime() <= Date.now()) return { refused: 'the peer’s certificate has expired' }
   const named = memberOf(cert)
   if (!named) return { refused: 'the peer’s certificate has no member ID' }
@@ -85,7 +85,7 @@ export async function dial(self: Self, addresses: readonly string[], target: Tar
   throw new Error(reasons.join('; ') || 'no known address')
 }
 
-/** Reading keys and certificates takes longer than all else that this side does for a connection. */
+/** Cached, because parsing keys and certificates is the most expensive part of connecting. */
 const contextOf = memoize((credentials: Credentials) =>
   createSecureContext({ ...credentials, minVersion: 'TLSv1.3' }),
 )
@@ -99,7 +99,7 @@ async function dialOne(self: Self, address: string, target: Target): Promise<TLS
     checkServerIdentity: () => undefined,
   })
   socket.setNoDelay(true).setKeepAlive(true, 5_000)
-  // Whoever takes the socket over listens for its end; a reset before that is no reason to end the agent.
+  // Until the caller takes over the socket, a reset must not crash the agent.
   socket.on('error', () => undefined)
   try {
     await secured(socket, target)

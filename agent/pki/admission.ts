@@ -20,7 +20,7 @@ export interface Signer {
   readonly sha256Of: (secret: string) => string
 }
 
-/** Where the host that wants to join asked. */
+/** Forwards the origin of a join request to the leader. */
 const originHeader = 'submarine-origin'
 
 /**
@@ -58,7 +58,7 @@ export class Admission {
   }
 
   async #admitHere(request: JoinRequest): Promise<JoinReply> {
-    // Before the token is spent: a request that cannot be signed must not cost it.
+    // Validate first, so that an invalid request does not consume the token.
     await this.#signer.check(request.request)
     const { name, address } = request
     const { member, node } = await this.#cluster.propose(

@@ -28,12 +28,12 @@ interface Options {
   readonly voters: () => readonly number[]
   readonly addresses: Pick<AddressBook, 'of'>
   readonly signer: Pick<ClusterSigner, 'renew'>
-  /** On disk before it is used. */
+  /** Saves new credentials to disk before they are used. */
   readonly keep: (credentials: Credentials) => Promise<void>
-  /** Tells the cluster which certificate this node has; absent: it is not told. */
+  /** Reports this node's certificate to the cluster. */
   readonly report?: (certificate: Held) => Promise<unknown>
   readonly log: Log
-  /** Wall clock, ms: what certificates are about. */
+  /** Returns the wall-clock time in ms, for comparison with validity dates. */
   readonly now?: () => number
   readonly everyMs?: number
 }
@@ -122,13 +122,13 @@ export class Certificates {
 
   async #reconcile(): Promise<void> {
     if (this.#isInOrder()) return
-    // What changes from here on is for the next look.
+    // Changes after this point are handled by the next check.
     const seen = this.#seen()
     this.#trustAsTold()
     const { log } = this.#options
     try {
       if (this.#isDue()) await this.#renew()
-      // Until there was another certificate the old one's authority had to stay, for this folder to open.
+      // The old CA can be removed from disk once the certificate has been replaced.
       if (this.#forDisk(this.#credentials).ca !== this.#onDisk.ca) await this.#save(this.#credentials)
       if (this.#tell()) this.#inOrder = { seen, until: dueAt(this.#credentials.cert) }
       this.#failure = ''
@@ -200,7 +200,7 @@ export class Certificates {
     for (const listener of this.#listeners) listener(next, distrusts)
   }
 
-  /** On the disk the authority of the certificate that is there stays beside it. */
+  /** Retains the CA of the certificate that is on disk, so that the data directory can always be opened. */
   #forDisk(next: Credentials): Credentials {
     const { ca, cert } = this.#onDisk
     return { ...next, ca: bundle(next.ca, issuerOf(cert, certificatesIn(ca)) ?? '') }
@@ -273,10 +273,10 @@ export class Certificates {
   }
 }
 
-/** When a third of its life is left, ms. */
+/** Returns the time at which a third of a certificate's lifetime is left, in ms since the epoch. */
 function dueAt(pem: string): number {
   const { validFromDate, validToDate } = new X509Certificate(pem)
-  // What was renewed begins with its authority: its life is a year all the same.
+  // A renewed certificate is backdated to the start of its CA, so cap the lifetime at a year.
   const life = Math.min(validToDate.getTime() - validFromDate.getTime(), 365 * 24 * 3_600_000)
   return validToDate.getTime() - life / 3
 }

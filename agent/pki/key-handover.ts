@@ -4,7 +4,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { KeyRing } from './crypto/key-ring.ts'
 
 const keyBytes = 32
-/** One is left behind by each rotation that came to nothing. */
+/** Each failed rotation leaves one unused key. */
 const mostKeys = 100
 
 /**

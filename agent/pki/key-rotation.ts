@@ -18,12 +18,12 @@ interface Options {
   readonly cluster: Pick<Cluster, 'self' | 'peers' | 'status' | 'state' | 'propose' | 'barrier'>
   readonly keys: KeyRing
   readonly handover: Pick<KeyHandover, 'give'>
-  /** No voter is made between its having the keys and the new one's being among them. */
+  /** Blocks promotions during `work`, so that a new voter cannot miss the new key. */
   readonly alone: <T>(work: () => Promise<T>) => Promise<T>
 }
 
 const attempts = 3
-/** Every voter writes to its disk. */
+/** Allows time for every voter to write the key to disk. */
 const prepareMs = 30_000
 
 /**
@@ -64,7 +64,7 @@ export class KeyRotation {
     return JSON.parse(await textOf((await cluster.peers.request(leader, asked)).body)) as Rotate
   }
 
-  /** On the leader: a new key that all voters have, and the command that brings it into use. */
+  /** On the leader, distributes a new key to all voters and returns the command that activates it. */
   #prepare(): Promise<Rotate> {
     const { keys, alone } = this.#options
     return alone(async () => {

@@ -67,8 +67,8 @@ export class RenewalGate {
   }
 
   /**
-   * Its dates may be wrong, and an authority that counts no more may have signed it: whoever stole that one's key has not
-   * the key that the member is known by, and the caller has proven to hold it.
+   * Ignores validity dates. A certificate from an untrusted CA is accepted if it has the member's recorded key, which
+   * the caller has proven to hold. A stolen old CA key is therefore not enough.
    */
   #knows(cert: X509Certificate, row: ClusterRow, member: number): boolean {
     if (issuerOf(cert, certificatesIn(trustedBy(row))) !== undefined) return true

@@ -101,7 +101,7 @@ export class Sealer {
     })
   }
 
-  /** The leader first: it surely has the key. */
+  /** The leader comes first, because it always has the key. */
   #voters(): string[] {
     const { leader, voters } = this.#cluster.status()
     const { nodes } = this.#cluster.state()

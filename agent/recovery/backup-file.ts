@@ -40,7 +40,7 @@ const mostHeader = 16 << 10
 const digestBytes = 32
 const tag = { authTagLength: 16 } as const
 
-/** A frame's place is its nonce, so that none can be moved, repeated or left out; the header is bound to each. */
+/** The nonce is the frame's index, so frames cannot be reordered, repeated or skipped. Each authenticates the header. */
 function frameNonce(at: number): Buffer {
   const nonce = Buffer.alloc(12)
   nonce.writeBigUInt64BE(BigInt(at), 4)
@@ -155,7 +155,7 @@ export async function* readBackup(backup: CheckedBackup, key: Uint8Array): Async
     try {
       cipher.final()
     } catch (cause) {
-      // The file's own digest was right, so nothing was damaged on the way.
+      // The checksum was valid, so the cause is not corruption.
       throw wrongPassphrase(path, cause)
     }
     yield text
@@ -205,7 +205,7 @@ const wrongPassphrase = (path: string, cause: unknown) =>
     cause,
   })
 
-/** Takes pieces of a file in order and keeps the digest of what was taken. */
+/** Reads a file sequentially, and hashes the bytes that it returns. */
 class FileReader {
   readonly path: string
   readonly #chunks: AsyncIterator<Buffer>
@@ -238,7 +238,7 @@ class FileReader {
     return taken
   }
 
-  /** Of everything taken so far. */
+  /** Returns the digest of the bytes read so far. */
   digest(): Buffer {
     return this.#hash.copy().digest()
   }

@@ -146,7 +146,7 @@ export class Backups {
 
 const line = (value: object) => Buffer.from(JSON.stringify(value) + '\n')
 
-/** The last line says how many there are, so that a half of the content is never taken for the whole. */
+/** The last line holds the line count, so that truncated content is detected. */
 async function* contentOf(
   sealedKey: string,
   image: AsyncIterable<Uint8Array>,

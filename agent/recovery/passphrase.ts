@@ -21,7 +21,7 @@ export async function newPassphraseKey(passphrase: string): Promise<{ key: Buffe
 
 export function passphraseKey(passphrase: string, kdf: Kdf): Promise<Buffer> {
   const { memory, passes, parallelism, salt } = kdf
-  // Keyboards and systems write one letter in several ways.
+  // Normalize Unicode, because systems encode some letters in different ways.
   const message = Buffer.from(passphrase.normalize('NFC'))
   return derive('argon2id', {
     message,

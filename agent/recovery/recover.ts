@@ -82,7 +82,7 @@ export async function openRecovery(data: string): Promise<Recovery | { readonly 
   }
 }
 
-/** Nobody is missing: a second recovery of the same host would only give it another id. */
+/** Whether this voter is already the only member. A recovery would then only change its ID. */
 const isAlone = ({ members, role }: RecoveryPlan) => role === 'voter' && members.length === 1
 
 const alone = ({ name, cluster }: RecoveryPlan) =>
@@ -139,7 +139,7 @@ function planOf({ folder, machine, end, row, lastWritten }: Survivor): RecoveryP
   }
 }
 
-/** The authority's own key is made anew. */
+/** Returns the display name of an encrypted value. The CA key has none, because it is regenerated. */
 function nameOf(table: SealedPlace['table'], id: string): string | undefined {
   if (table === 'resources') return id.replace(':', ' ')
   if (table === 'publicAccess') return 'TLS certificate of the public URLs'
@@ -203,7 +203,7 @@ async function carryOut({ folder, machine, end, row }: Survivor, plan: RecoveryP
   return { cluster, node, name, aside, lost_nodes: group.lostNodes, failed_tasks: group.failedTasks }
 }
 
-/** The cluster's own where this member could open it: it was a voter. */
+/** Returns the existing CA if this member has the cluster key, or else a new one. */
 async function authorityOf(folder: DataFolder, row: ClusterRow): Promise<Authority> {
   const clusterKey = keyInUse(folder, row)
   if (!clusterKey) return newAuthority(row.name)

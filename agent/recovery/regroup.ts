@@ -60,7 +60,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   const member = row.next_member
   const node = nodeIdOf(member)
   const { former_ca: _, ca_links, retention, ...kept } = row
-  // Who trusts an older authority goes on to follow, unless this one has nothing to do with it.
+  // Retain the cross-certificates for clients that trust an older CA, unless the CA was replaced.
   const links = ca_links && row.ca === group.cluster.ca ? { ca_links } : {}
   // The original cluster may still be running, and its newer outputs must not be deleted as unused.
   const output_targets = row.output_targets?.map((one) => ({ ...one, state: 'frozen' as const }))
@@ -96,7 +96,7 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   return { state: next, events: stored, member, node, lostNodes, failedTasks, archived }
 }
 
-/** Lost hosts join again as new nodes, under their old names if they like. */
+/** Replaces all nodes with the new one. Lost hosts can join again as new nodes, and reuse their names. */
 function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: string): string[] {
   const old = group.survivor === undefined ? undefined : tx.get('nodes', group.survivor)
   const lost = [...tx.state.nodes.values()].filter((row) => row.id !== group.survivor)
@@ -119,7 +119,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
   return lost.map((row) => row.name)
 }
 
-/** Copies on lost hosts do not count any more; the survivor's are the new node's. */
+/** Returns functions that drop the replicas on lost hosts, and assign the survivor's to the new node. */
 function copiesHere({ survivor, restored }: NewGroup, node: string) {
   const nodeNow = (was: string | null) => (was !== null && was === survivor ? node : was)
   const holders = (were: readonly string[]) =>
@@ -160,7 +160,7 @@ function keepWhatIsHere(tx: Transaction, here: Here): void {
     if (holders.length) tx.put('blobs', key, { ...blob, holders })
     else tx.delete('blobs', key)
   }
-  // An image without copies keeps its name: engines may have it, and nobody else's is to be run instead.
+  // An image without replicas keeps its name: engines may still have it, and the name must not resolve to another image.
   for (const [key, image] of tx.state.images)
     tx.put('images', key, { ...image, holders: here.holdersOf({ ...image, sha256: hexOf(key) }) })
   for (const row of allModels(tx.state)) setHolders(tx, row, here.holdersOf)
@@ -179,7 +179,7 @@ function stopBackups(tx: Transaction): void {
     else tx.delete('backups', id)
 }
 
-/** What the survivor's engine has, and was asked for. A lost host's would never be done, and be waited for ever. */
+/** Retains the survivor's images and image jobs. The jobs of lost hosts are dropped, because they would never finish. */
 function keepEngine(tx: Transaction, here: Here): void {
   for (const [was, row] of tx.state.engineImages) {
     tx.delete('engineImages', was)
@@ -199,7 +199,7 @@ function keepReservations(tx: Transaction, here: Here): void {
   }
 }
 
-/** What is known of the archive, as its records will be. */
+/** Updates the archive's summary to match its converted records. */
 function keepArchive(tx: Transaction, here: Here, restored: [node: string, count: number][]): void {
   if (!tx.get('archive', theArchive)) return
   const archive = archiveOf(tx.state)
@@ -214,7 +214,7 @@ function keepArchive(tx: Transaction, here: Here, restored: [node: string, count
   tx.put('archive', theArchive, { ...archive, ...kept })
 }
 
-/** What ran on a lost host, and what waits for code that was only there, will never end by itself. */
+/** Fails the tasks that ran on a lost host or need code that was stored only there. They would never end otherwise. */
 function failLost(tx: Transaction, { event, survivor }: NewGroup, node: string): string[] {
   const failed: string[] = []
   for (const { id } of tx.state.tasks.values()) {

@@ -5,9 +5,9 @@ import { lockData, recoveryFolder } from '../store/data-directory/data-folder.ts
 import { writeFileDurably } from '../store/data-directory/files.ts'
 import { syncFolder, whenAbsent } from '../store/disk.ts'
 
-/** Written last: from then on the recovery counts, and only has to be put in place. */
+/** The commit marker, which is written last. Once it exists, the staged files only need to be moved into place. */
 const readyFile = 'ready'
-/** What belonged to the old group and is made anew at the next start. */
+/** Files of the old group that are recreated at the next start. */
 const dropped = ['state', 'peers.json', 'peers-learned.json']
 const replaced = ['log', 'tls', 'cluster.key', 'identity.json']
 
@@ -43,21 +43,21 @@ export async function resumeSwap(data: string): Promise<string | undefined> {
   }
 }
 
-/** Each step may have been done already, by a run that was cut off. */
+/** Every step is idempotent, because an interrupted run may have completed it. */
 async function putInPlace(data: string, name: string): Promise<string> {
   const made = join(data, recoveryFolder)
   const aside = join(data, name)
   await mkdir(aside, { recursive: true, mode: 0o700 })
   for (const part of dropped) await move(join(data, part), join(aside, part))
   for (const part of replaced) {
-    // What is not here any more stands in its place already, and is not the old one.
+    // A part that is no longer staged has been moved into place already.
     if (!existsSync(join(made, part))) continue
     if (!existsSync(join(aside, part))) await move(join(data, part), join(aside, part))
     await rename(join(made, part), join(data, part))
   }
   await syncFolder(aside)
   await syncFolder(data)
-  // At once: a half-removed one would look like a recovery that was never finished.
+  // Rename atomically, because a partly deleted staging directory would look like an uncommitted recovery.
   await rename(made, join(aside, recoveryFolder))
   await syncFolder(data)
   return aside

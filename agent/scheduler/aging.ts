@@ -1,11 +1,11 @@
 import { priorityClasses } from '../../contract/index.ts'
 import { before, type Entry, nextInLine, type Turn } from './lanes.ts'
 
-/** Who has waited so long may go before those whose turn it is by shares. */
+/** After waiting this long, a workload may go ahead of the fair-share order. */
 const longWaitMs = 12 * 3600_000
 /** After waiting this long, a workload is treated as one priority level higher. */
 export const liftAfterMs = 48 * 3600_000
-/** Where everybody waits long, more is asked for than there is, and shares decide. */
+/** Aging requires this multiple of the median wait, so that fair share still decides in an overloaded cluster. */
 const timesUsual = 1.5
 
 export const waitedLong = ({ waitingSince }: Entry, now: number): boolean => now - waitingSince >= longWaitMs
@@ -22,7 +22,7 @@ export const isNextInLine = (entry: Entry, now: number): boolean =>
  * one that has waited longest, if that is clearly longer than usual. Only one goes first at a time.
  */
 export class Aging {
-  /** Empty while nobody has waited long: every turn asks. */
+  /** Stays empty unless a workload has waited long, which keeps the check in every turn cheap. */
   readonly #byPriority: Turn[][] = []
   readonly #now: number
 
@@ -46,8 +46,8 @@ export class Aging {
   }
 
   /**
-   * After the eldest, the others wait for their turn by shares. Not after one that was next in line: when that starts,
-   * another would become so before the eldest was asked, and so on for days.
+   * After the longest-waiting workload has had its turn, the others return to fair-share order. A workload that was next in
+   * line does not count, or a series of those could starve the longest-waiting one.
    */
   hadTurn(turn: Turn): void {
     if (!this.#byPriority.length) return
@@ -56,7 +56,6 @@ export class Aging {
     else this.remove(turn)
   }
 
-  /** The one after it takes its place. */
   remove(turn: Turn): void {
     if (!this.#byPriority.length) return
     for (const aged of this.#byPriority) if (aged.includes(turn)) aged.splice(aged.indexOf(turn), 1)

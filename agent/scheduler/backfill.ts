@@ -12,20 +12,20 @@ import type { Bound, NodeCapacity } from './node-capacity.ts'
 
 /** Everything besides running tasks that limits where a gang can be placed. */
 export interface BackfillSlot {
-  /** Room that is kept for others. */
+  /** The limits from other workloads' holds. */
   readonly bounds: Bounds
   readonly calendar: Calendar
-  /** Placed in this pass, so that no row tells of them yet. */
+  /** This pass's placements, which are not in the state yet. */
   readonly placed: readonly Placed[]
 }
 
 export interface Placed {
   readonly takes: readonly Take[]
-  /** When it is over at the latest, ms; Infinity: it has no limit. */
+  /** The latest end in ms, or Infinity without a time limit. */
   readonly end: number
 }
 
-/** So many are tried, or taken back, in one step. */
+/** The number of endings that are simulated or reverted per step. */
 const endingsAtOnce = 32
 const hourMs = 3600_000
 
@@ -60,7 +60,7 @@ interface When {
   readonly at: number
   readonly certain: boolean
 }
-/** Nothing of either where a reservation ends. */
+/** The end of a task, of a tentative placement or, if neither is set, of a reservation. */
 interface Ending extends When {
   readonly task?: TaskRow
   readonly take?: Take
@@ -69,10 +69,10 @@ interface Found extends When {
   readonly takes: readonly Take[]
 }
 
-/** So often what is reserved is asked about node by node, which takes time. */
+/** The maximum number of exact per-node reservation checks, which are slow. */
 const mostAsked = 16
 
-/** Endings on a node are not worth trying before it could have GPUs enough for one task of the gang. */
+/** Defers the endings on a node until they free enough GPUs for one task of the gang. */
 class Aside {
   readonly #view: CapacityView
   readonly #least: number
@@ -83,7 +83,7 @@ class Aside {
     this.#least = leastGpus(gang)
   }
 
-  /** Puts it aside, or answers the node with all that is over there and was not answered yet. */
+  /** Adds an ending. Returns the node's deferred endings once they free enough GPUs. */
   add(ending: Ending): { nodeCap: NodeCapacity; endings: readonly Ending[] } | undefined {
     const { task, take } = ending
     const nodeCap = take?.nodeCap ?? this.#view.nodeCap(task?.node ?? '')
@@ -96,7 +96,7 @@ class Aside {
   }
 }
 
-/** Ends one running task after the other on the view until the gang is on it. */
+/** Simulates the end of one task after another until the gang fits. */
 function* firstRoom(
   context: PlaceContext,
   { view, releases, lanes }: ClusterIndex,
@@ -131,7 +131,7 @@ function* firstRoom(
   const aside = new Aside(view, gang)
   let looked = 0
   for (const ending of withEstimates(endings(releases.from(now), others), now, waited)) {
-    // All that ends together ends before anything is tried.
+    // Apply all simultaneous endings before trying a placement.
     if (last && ending.at > last.at) {
       const takes = attempt(last.at)
       if (takes) return found(takes)
@@ -184,7 +184,7 @@ function* withEstimates(all: Iterable<Ending>, now: number, waited: number): Gen
   yield* late.sort((a, b) => a.at - b.at)
 }
 
-/** What runs, among the other endings, all in order. */
+/** Merges the endings of running tasks with the others, in time order. */
 function* endings(running: Iterable<Ending>, others: readonly Ending[]): Generator<Ending> {
   const sorted = others.toSorted((a, b) => a.at - b.at)
   let next = 0
@@ -195,7 +195,7 @@ function* endings(running: Iterable<Ending>, others: readonly Ending[]): Generat
   yield* sorted.slice(next)
 }
 
-/** Made while the view stands as it will then, with the gang on it: what is left beside it is to spare. */
+/** Creates the hold. The view must still show the simulated placement, so that its free capacity is the spare part. */
 function holdOf(gang: Gang, { takes, at, certain }: Found): Hold {
   const owner = gang.workload
   return {

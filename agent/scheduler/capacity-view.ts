@@ -20,13 +20,13 @@ import type { Surroundings } from './surroundings.ts'
 interface Capacity {
   readonly of: number[]
   total: number
-  /** How well each node suits the shape, filled in by who asks; undefined when it changed since. */
+  /** Each node's score for the shape. Callers fill it in, and a change of the node clears it. */
   readonly suits: (number | undefined)[]
-  /** Changes of nodes that are accounted for. */
+  /** The position in the change list up to which the counts are current. */
   seen: number
-  /** Sites to be counted anew although no change tells of them: what was tried on them was taken back. */
+  /** The nodes that must be recounted because `rewind` has dropped their changes. */
   readonly stale: Set<number>
-  /** Whether the node as it is described could ever run the shape; by the row it was judged from. */
+  /** The cached result of `able` for each node, with the row that it was computed from. */
   readonly able: { row: NodeRow; able: boolean }[]
 }
 
@@ -35,11 +35,11 @@ export interface Take {
   readonly nodeCap: NodeCapacity
   readonly shape: Shape
   readonly gpus: readonly string[]
-  /** Of these, the ones that nobody had: a share may be of one that others share already. */
+  /** How many of these GPUs were unallocated before. A share can go to a GPU that is already in use. */
   readonly opened: number
 }
 
-/** A long enough list of changes is forgotten; who has not seen them counts anew. */
+/** The change list is cleared at this length. Counts that are behind are then recomputed in full. */
 const mostChanges = 100_000
 const mostOfOne = 2_000
 
@@ -67,7 +67,7 @@ export class CapacityView {
     } else this.#add(row)
   }
 
-  /** Sites stand in the order in which their nodes joined, whatever order the rows came in. */
+  /** Adds a node. Nodes are sorted by join order, regardless of the order of the calls. */
   #add(row: NodeRow): void {
     const nodeCap = newNodeCapacity(this.nodeCaps.length, row, this.#kindOf)
     this.#byId.set(row.id, nodeCap)
@@ -95,7 +95,7 @@ export class CapacityView {
     return this.#byId.get(node)
   }
 
-  /** `task` as it is now, when it holds resources. */
+  /** Updates a task's allocation. `task` is undefined if it holds no resources. */
   setTask(id: string, task: TaskRow | undefined): void {
     const before = this.#nodeOfTask.get(id)
     const held = before?.occupants.get(id)
@@ -119,12 +119,12 @@ export class CapacityView {
     this.#touch(nodeCap)
   }
 
-  /** Where something begins that is all undone by `rewind`. */
+  /** Returns the current position in the change list, for `rewind`. */
   mark(): number {
     return this.#forgotten + this.#changes.length
   }
 
-  /** Everything since is given back: only what was counted meanwhile has to be counted anew. */
+  /** Drops the change list after `mark`. The caller must already have undone those changes. */
   rewind(mark: number): void {
     if (mark < this.#forgotten) return
     const touched = new Set(this.#changes.slice(mark - this.#forgotten))
@@ -140,7 +140,7 @@ export class CapacityView {
     for (const nodeCap of this.nodeCaps) if (refresh(nodeCap, surroundings)) this.#touch(nodeCap)
   }
 
-  /** How many tasks of the shape each node takes, by its index; and all of them together. */
+  /** Returns how many tasks of the shape fit, by node index and in total. */
   capacity(shape: Shape): Pick<Capacity, 'suits' | 'total'> & { readonly of: readonly number[] } {
     let known = this.#capacities.get(shape)
     if (!known)
@@ -157,18 +157,18 @@ export class CapacityView {
       for (let at = known.seen; at < end; at++)
         this.#count(shape, known, this.#changes[at - this.#forgotten] ?? 0)
     }
-    // An empty set makes a new table, too, when it is cleared.
+    // Clearing a Set allocates a new table, even if it is empty.
     if (known.stale.size) known.stale.clear()
     known.seen = end
     return known
   }
 
-  /** The same for one node of which some is kept for others. */
+  /** Returns how many tasks of the shape fit on one node within a bound. */
   capacityWithin(shape: Shape, nodeCap: NodeCapacity, bound: Bound): number {
     return (this.capacity(shape).of[nodeCap.index] ?? 0) === 0 ? 0 : this.#room(shape, nodeCap, bound)
   }
 
-  /** Takes what a task needs; undefined when the node has no room for it. */
+  /** Tentatively allocates a task's resources. Returns undefined if it does not fit. */
   take(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): Take | undefined {
     if (this.#room(shape, nodeCap, bound) < 1) return undefined
     const gpus = this.#devices(shape, nodeCap, bound)
@@ -183,13 +183,13 @@ export class CapacityView {
     this.#touch(nodeCap)
   }
 
-  /** What was given back is taken as it was before. */
+  /** Reverts `giveBack`. */
   takeAgain({ nodeCap, shape, gpus }: Take): void {
     occupy(nodeCap, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, 1)
     this.#touch(nodeCap)
   }
 
-  /** For trying what would be if a task ended: give back what it holds (1), and take it again (-1). */
+  /** Simulates the end of a task (1), or reverts that (-1). */
   pretend(task: TaskRow, ended: 1 | -1): void {
     const nodeCap = this.#nodeOfTask.get(task.id)
     if (!nodeCap) return
@@ -197,13 +197,13 @@ export class CapacityView {
     this.#touch(nodeCap)
   }
 
-  /** The same as `able`, remembered. */
+  /** A cached version of `able`. */
   canEver(shape: Shape, nodeCap: NodeCapacity): boolean {
     this.capacity(shape)
     return this.#capacities.get(shape)?.able[nodeCap.index]?.able ?? false
   }
 
-  /** Could the node as it is described ever run the shape, empty? */
+  /** Whether the node could run the shape if it were empty. */
   able(shape: Shape, nodeCap: NodeCapacity): boolean {
     const { row } = nodeCap
     const { resources } = shape
@@ -216,7 +216,7 @@ export class CapacityView {
     return nodeCap.devices.filter((device) => this.#isUsable(shape, device)).length >= shape.gpu
   }
 
-  /** Free devices a task of the shape may have, and those that others have. */
+  /** Returns the devices that match the shape, grouped by availability. */
   devicesFor(shape: Shape, nodeCap: NodeCapacity): { free: Device[]; held: Device[]; blocked: Device[] } {
     const usable = nodeCap.devices.filter((device) => this.#isUsable(shape, device))
     const isFree = (device: Device) =>
@@ -265,7 +265,7 @@ export class CapacityView {
     return nodeCap.closed ? 0 : this.roomIfOpen(shape, nodeCap, bound)
   }
 
-  /** For how many tasks of the shape the node has enough free, whether or not it takes work now. */
+  /** Returns how many tasks of the shape fit on the node, even if it accepts no tasks now. */
   roomIfOpen(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
     const cpu = bound ? Math.min(bound.cpu, nodeCap.cpu) : nodeCap.cpu
     const memory = bound ? Math.min(bound.memory, nodeCap.memory) : nodeCap.memory
@@ -291,7 +291,7 @@ export class CapacityView {
     return Math.floor(Math.min(count, nodeCap.gpu, bound?.gpu ?? Infinity) / shape.gpu)
   }
 
-  /** The same question for all devices of one kind, asked once. */
+  /** Whether a device matches the shape. Cached per kind of device. */
   #isUsable(shape: Shape, device: Device): boolean {
     let known = this.#usable.get(shape)
     if (!known) this.#usable.set(shape, (known = []))
@@ -311,7 +311,7 @@ export class CapacityView {
         .toSorted((a, b) => shareLeft(a) - shareLeft(b))
         .slice(0, count)
         .map((device) => device.uuid)
-    // One that may be shared is the last to be taken alone.
+    // Shareable GPUs come last for exclusive use.
     free.sort((a, b) => Number(a.gpu?.shared ?? false) - Number(b.gpu?.shared ?? false))
     const chosen = chooseDevices(
       free.map((device) => device.gpu),

@@ -8,7 +8,7 @@ export class CapacityWatch {
   readonly #view: CapacityView
   readonly #gang: Gang
   readonly #bounds: Bounds
-  /** By bounded node: how many tasks of each part it takes less than it could. */
+  /** For each bounded node, how many fewer tasks of each part fit because of the bound. */
   readonly #short = new Map<number, number[]>()
   readonly #sums: number[]
 
@@ -19,7 +19,7 @@ export class CapacityWatch {
     this.#sums = gang.parts.map(() => 0)
     const rooms = gang.parts.map(({ shape }) => view.capacity(shape).of)
     bounds.forEach((_, index) => {
-      // A full one takes none less.
+      // A bound has no effect on a full node.
       const nodeCap = rooms.some((of) => of[index]) ? view.nodeCaps[index] : undefined
       if (nodeCap) this.changed(nodeCap)
     })

@@ -15,13 +15,13 @@ import { Shapes } from './shape.ts'
 export interface Live {
   readonly workload: Workload
   readonly tasks: readonly TaskRow[]
-  /** When it had to make room for others. */
+  /** The times at which the workload was preempted. */
   readonly preempted: readonly string[]
   readonly victimGangs: readonly VictimGang[]
 }
 
 const never: readonly string[] = []
-/** Between two steps; see `inSlices`. */
+/** The number of rows per step. See `inSlices`. */
 const rowsAtOnce = 4
 
 /**
@@ -35,12 +35,12 @@ export class ClusterIndex {
   readonly releases = new Releases()
   readonly calendar = new CalendarMemory()
   readonly live = new Map<string, Live>()
-  /** Those of them that a higher priority may take the place of. */
+  /** The live workloads that a higher priority may preempt. */
   readonly preemptible = new Map<string, Live>()
-  /** Workloads for which others were made to leave. */
+  /** The IDs of the workloads that have a nomination. */
   readonly nominated = new Set<string>()
 
-  /** In steps, so that a large state does not hold the agent up. */
+  /** Builds the index in steps, so that a large state does not block the event loop. */
   static *build(state: State): Generator<void, ClusterIndex, void> {
     const index = new ClusterIndex()
     let done = 0
@@ -59,7 +59,7 @@ export class ClusterIndex {
     return finish(ClusterIndex.build(state))
   }
 
-  /** After entries that were applied: `state` is the state after the last. */
+  /** Updates the index for applied entries. `state` is the state after the last one. */
   update(state: State, changes: readonly Pick<Applied, 'changed'>[]): void {
     const nodes = new Set<string>()
     const workloads = new Set<string>()
@@ -73,7 +73,7 @@ export class ClusterIndex {
       for (const key of changed.get('resources') ?? [])
         if (key.startsWith('volume:'))
           for (const { id } of workloadRefs.find(state.workloads, key)) workloads.add(id)
-      // What a queue adds is part of the workloads in it.
+      // Workloads inherit settings from their queue.
       if (changed.has('queues')) for (const id of state.workloads.keys()) workloads.add(id)
     }
     for (const id of nodes) this.view.setNode(id, state.nodes.get(id))
@@ -144,7 +144,7 @@ export class ClusterIndex {
   }
 }
 
-/** When a task last started, or an attempt that ran ended, ms; 0: never; Infinity: one is about to start. */
+/** Returns when a task last started or stopped running, in ms: 0 if never, and Infinity if one is about to start. */
 function lastServed(tasks: readonly TaskRow[]): number {
   let last = ''
   for (const { state, started_at, past } of tasks) {

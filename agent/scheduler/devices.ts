@@ -1,6 +1,6 @@
 import type { Gpu } from '../../contract/index.ts'
 
-/** Higher is nearer: more NVLinks, then one PCIe switch, several, the host bridge, the NUMA node, across sockets. */
+/** Scores the link between two GPUs. Best first: NVLink, one PCIe switch, several, host bridge, NUMA node, other socket. */
 function nearness(a: Gpu | undefined, b: Gpu | undefined): number {
   const link = a && b ? (a.links?.[b.uuid] ?? b.links?.[a.uuid]) : undefined
   if (link === undefined) return a?.numa !== undefined && a.numa === b?.numa ? 3 : 1
@@ -9,7 +9,7 @@ function nearness(a: Gpu | undefined, b: Gpu | undefined): number {
 }
 const byLink: Record<string, number> = { XGMI: 10, PIX: 8, PXB: 6, PHB: 4, NODE: 2, SYS: 1 }
 
-/** Beyond so many sets, one grown greedily from each device must do. */
+/** With more combinations than this, the search is greedy instead of exhaustive. */
 const mostSets = 2_000
 
 /**
@@ -38,7 +38,7 @@ export function chooseDevices(free: readonly (Gpu | undefined)[], count: number)
   return best?.set ?? all.slice(0, count)
 }
 
-/** The weakest connection counts first: a collective runs at its pace. Then the sum. */
+/** Scores a set of GPUs by its slowest link, which limits collective operations, and then by the sum of all links. */
 function cohesion(near: readonly (readonly number[])[], set: readonly number[]): number {
   let weakest = 100
   let sum = 0

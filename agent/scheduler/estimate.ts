@@ -21,12 +21,12 @@ interface Asked {
   readonly rules: readonly StoredReason[]
 }
 
-/** Only room is played out, which may well be there now. */
+/** The simulation covers only capacity, so these reasons get no estimate. */
 const ofQuotas = new Set(['over_quota', 'quota_kept', 'budget_used'])
-/** Of longer queues nobody can tell. */
+/** A workload with more than this many ahead of it gets no estimate. */
 const mostBefore = 500
 const mostTries = 3_000
-/** So often what is reserved is asked about node by node. */
+/** The maximum number of exact per-node reservation checks. */
 const mostAsked = 16
 
 /**
@@ -57,14 +57,14 @@ interface Ending {
   readonly free: () => void
 }
 
-/** Room that is not for everybody. */
+/** The restrictions on free capacity. */
 interface Obstacles {
   readonly calendar: Calendar
   readonly holds: readonly Hold[]
   readonly leaving: Leaving
 }
 
-/** Time runs on the view until the last of those waiting is on it; then the view is put back. */
+/** Simulates the queue and returns the start time of the last entry, or null. The view is restored afterwards. */
 function* playOut(
   index: ClusterIndex,
   surroundings: Surroundings,

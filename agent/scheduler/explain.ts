@@ -21,9 +21,9 @@ import { FairShareQueue } from './fair-share-queue.ts'
 import { reasonsOn, type Verdict, verdicts } from './pending-reasons.ts'
 import { planRemote } from './remote.ts'
 
-/** So many of those ahead, and of those who hold what is asked for, are named. */
+/** The maximum number of workloads ahead, and of tasks per node, that are listed. */
 const mostNamed = 10
-/** Has the node all but the GPUs for so many tasks? */
+/** Whether the node has enough free CPU, memory and disk for this many tasks. */
 const hasOther = (nodeCap: NodeCapacity, { cpu, memory, disk }: Shape, tasks: number): boolean =>
   cpu * tasks <= nodeCap.cpu && memory * tasks <= nodeCap.memory && disk * tasks <= nodeCap.disk
 
@@ -53,7 +53,7 @@ export function* explainSteps(
   const { position, before } = yield* standing(index, state, surroundings, entry)
   const placeable = seen.placements.length > 0
   const first = new Set(before.slice(-mostNamed))
-  // Whoever others made room for has it first, also where it stands behind.
+  // A preemptor gets the capacity that was freed for it, even if it is further back in the queue.
   if (seen.rules.some(({ code }) => code === 'behind'))
     for (const { kind, isFor, owner } of plan.holds) {
       const awaited = index.lanes.entry(owner.id)
@@ -143,7 +143,7 @@ function settled(state: State, { id, tasks }: Workload): Explanation {
   }
 }
 
-/** Its place in the order of everything that waits of its kind, and those before it. */
+/** Returns the entry's queue position within its pool, and the entries ahead of it. */
 function* standing(
   { lanes }: ClusterIndex,
   state: State,
@@ -170,7 +170,7 @@ function victimsOf({ preempt }: Plan, state: State, id: string): Explanation['vi
   })
 }
 
-/** Looks on while the pass is made; what it tells of nodes is as they were when the workload's turn came. */
+/** Traces a pass, and records the nodes as they were when the target workload was examined. */
 class ExplainTrace implements Trace {
   readonly verdicts = new Map<string, Verdict>()
   rules: StoredReason[] = []
@@ -180,7 +180,7 @@ class ExplainTrace implements Trace {
   readonly #state: State
   readonly #surroundings: Surroundings
   readonly #target: Entry
-  /** What is placed before it in the same pass, and holds something from then on. */
+  /** The tasks that this pass placed before the target. */
   readonly #goes = new Map<NodeCapacity, TaskRow[]>()
 
   constructor(index: ClusterIndex, state: State, surroundings: Surroundings, target: Entry) {
@@ -226,11 +226,11 @@ class ExplainTrace implements Trace {
     this.nodes = view.nodeCaps.map((nodeCap) => {
       const reasons = reasonsOn(view, part.shape, nodeCap)
       const room = view.capacity(part.shape).of[nodeCap.index] ?? 0
-      // Where GPUs alone are lacking, work without any is not in the way.
+      // If only GPUs are insufficient, tasks without GPUs are not listed.
       const lacksGpus = gang.gpus > 0 && hasOther(nodeCap, part.shape, room + 1)
-      // Of a node that could not have it even when empty, nobody is in its way.
+      // List no tasks for a node that could not run the workload even when empty.
       const isOut = !view.able(part.shape, nodeCap) || reasons.some(({ code }) => code === 'node_cordoned')
-      // A node that takes some of its tasks, but not all, may be what the others wait for.
+      // A node that fits only some of the tasks can still be what blocks the gang.
       const holders =
         !isOut && (reasons.length || room < part.tasks.length)
           ? [...nodeCap.occupants.values(), ...(this.#goes.get(nodeCap) ?? [])]
@@ -249,7 +249,7 @@ class ExplainTrace implements Trace {
     })
   }
 
-  /** Rules that would stand in its way beside the first. */
+  /** Returns further reasons that block the gang. A pass reports only the first. */
   #others(gang: Gang): StoredReason[] {
     const { view } = this.#index
     const rules: StoredReason[] = []

@@ -5,7 +5,7 @@ import { before, type Entry, type Lane, type Turn } from './lanes.ts'
 /** Past usage divided by weight. Subjects are `team:NAME` and `user:NAME`. */
 export interface Shares {
   readonly of: (subject: string) => number
-  /** Has it had more than its part of what all had? Then age lifts nothing: it waits because it was served. */
+  /** Whether the team or user has had more than its fair share. Waiting then does not raise its priority. */
   readonly overserved: (team: string, user: string) => boolean
 }
 
@@ -31,7 +31,7 @@ export class FairShareQueue {
   readonly #shares: Shares
   readonly #now: number
   readonly #aging: Aging
-  /** What was placed in this pass, by subject. */
+  /** The usage that this pass has added, by subject. */
   readonly #charged = new Map<string, number>()
 
   constructor(lanes: Iterable<Lane>, shares: Shares, now: number) {
@@ -46,7 +46,7 @@ export class FairShareQueue {
     this.#aging = new Aging(turns, now)
   }
 
-  /** The turn stays until it is skipped or ended. */
+  /** Returns the same turn until it is skipped or ended. */
   next(): Turn | undefined {
     for (let level = priorityClasses.length; level >= 0; level--) {
       const oldest = this.#aging.first(level)
@@ -59,12 +59,12 @@ export class FairShareQueue {
     return undefined
   }
 
-  /** To go first is of no use to it, as when it waits for a quota or for a node that is away: another may. */
+  /** Passes the aging advantage on if it would not help, as when the entry waits for a quota or an unreachable node. */
   waive(turn: Turn): void {
     this.#aging.remove(turn)
   }
 
-  /** On to the next of the lane, or to the next that is not passed over. */
+  /** Advances to the lane's next entry that does not match `isPassed`. */
   skip(turn: Turn, isPassed?: (entry: Entry) => boolean): void {
     this.#aging.hadTurn(turn)
     const { lane } = turn
@@ -80,21 +80,21 @@ export class FairShareQueue {
     if (next) this.#enter({ lane, at, head: next })
   }
 
-  /** Nothing more of this lane. */
+  /** Removes the rest of the lane from the queue. */
   end(turn: Turn): void {
     this.#aging.hadTurn(turn)
     const teams = this.#classes[this.#priorityOf(turn.head, turn.lane)]
     const team = teams?.get(turn.lane.team)
     const user = team?.users.get(turn.lane.user)
     if (!teams || !team || !user) return
-    // Their order says nothing: the last one fills the gap.
+    // The order does not matter, so the last element fills the gap.
     const last = user.turns.pop()
     if (last && last !== turn) user.turns[user.turns.indexOf(turn)] = last
     if (!user.turns.length) team.users.delete(user.name)
     if (!team.users.size) teams.delete(team.name)
   }
 
-  /** Nothing more of these lanes, none of which has waited long. */
+  /** Removes the matching lanes. Aging is not updated, so none of them may have waited long. */
   endAll(isOver: (turn: Turn) => boolean): void {
     for (const teams of this.#classes)
       teams?.forEach((team) => {
@@ -106,7 +106,7 @@ export class FairShareQueue {
       })
   }
 
-  /** What was placed counts at once, or whoever is behind would get everything that is free. */
+  /** Charges a placement immediately. Otherwise the subject with the lowest usage would get all free capacity. */
   charge({ subject, share }: Charge): void {
     this.#charged.set(subject, (this.#charged.get(subject) ?? 0) + share)
     for (const teams of this.#classes)

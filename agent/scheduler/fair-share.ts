@@ -15,7 +15,7 @@ export function shareTable(state: State, lanes: Lanes, now: number): Shares {
     known.set(subject, before)
     return before
   }
-  // Asked only of who has waited for days.
+  // Computed lazily, because only workloads that have waited for days need it.
   let overserved: Shares['overserved'] | undefined
   return { of, overserved: (team, user) => (overserved ??= overservedAmong(lanes, of))(team, user) }
 }
@@ -25,16 +25,16 @@ function overservedAmong(lanes: Lanes, of: Shares['of']): Shares['overserved'] {
   for (const { team, user } of lanes.byKey.values())
     usersOf.set(team, (usersOf.get(team) ?? new Set<string>()).add(user))
   const teamsDue = mostDue([...usersOf.keys()].map(of))
-  // Beside their own team only: all people of a team with a larger weight have more than others, and rightly.
+  // Users are compared only within their team, because a team with a larger weight is entitled to more.
   const usersDue = new Map([...usersOf].map(([team, users]) => [team, mostDue([...users].map(of))]))
   return (team, user) => of(team) > teamsDue || of(user) > (usersDue.get(team) ?? Infinity)
 }
 
-/** Shares are by weight, so all of them are equal when everybody has had what is due. */
+/** Returns the mean plus a 2% tolerance. Usage is divided by weight, so fair shares are all equal. */
 const mostDue = (shares: readonly number[]): number =>
   (1.02 * shares.reduce((sum, share) => sum + share, 0)) / shares.length
 
-/** What is placed is charged as if it ran so long, seconds: whoever is behind does not get all that is free. */
+/** A placement is charged for this run time in advance, so that one subject does not get all free capacity. */
 const chargedSeconds = 3600
 
 export function chargesFor(state: State, { workload, tasks }: Gang): Charge[] {

@@ -78,15 +78,15 @@ const nothingRuns: Pick<State, 'workloads' | 'tasks'> = {
   tasks: ImmutableMap(),
 }
 
-/** Made once for all that is submitted while the nodes stay as they are: on a large cluster it takes a while. */
+/** Cached while the nodes are unchanged, because building the index is slow on a large cluster. */
 const known = new WeakMap<State['nodes'], ClusterIndex>()
 const mostShapes = 100
 
-/** The nodes with nothing on them; undefined while one has yet to say what it has. */
+/** Returns an index of the nodes without any tasks, or undefined until all have reported their inventory. */
 function emptyNodes(state: State): ClusterIndex | undefined {
   const before = known.get(state.nodes)
   if (before && before.shapes.size <= mostShapes) return before
-  // One that joined and went before it said what it has does not count for ever.
+  // Ignore nodes that became unreachable before their first report.
   const there = state.nodes.filter((row) => row.inventory || !row.unreachable_since)
   if (!there.size || there.some((row) => !row.inventory || !row.allocatable)) return undefined
   const nodes = there.map(atItsBest)
@@ -105,7 +105,7 @@ const passing: ReadonlySet<string | undefined> = new Set([
   'gpu_failed',
 ])
 
-/** What passes is waited for: a cordon, most faults. */
+/** Returns the node without its temporary conditions: a cordon and transient GPU faults. */
 function atItsBest(row: NodeRow): NodeRow {
   const sick = row.inventory?.gpus?.filter((gpu) => passing.has(gpu.fault?.code) && !gpu.mig_mode)
   const gpus = [...new Set([...row.gpus, ...(sick?.map(({ uuid }) => uuid) ?? [])])]
@@ -119,7 +119,7 @@ const fits = ({ view }: ClusterIndex, gang: Gang): boolean => {
   return takes !== undefined
 }
 
-/** Is there a node for one task of it? */
+/** Checks that at least one node could run a task of this part. */
 function checkPart(
   index: ClusterIndex,
   gang: Gang,
@@ -204,13 +204,13 @@ function whyNoImage(
       ]
 }
 
-/** What a task of the shape could have of a node with nothing on it. */
+/** Returns the resources that a task of the shape could get on the node if it were empty. */
 function mostOn({ view }: ClusterIndex, shape: Shape, nodeCap: NodeCapacity): Resources {
   const { free, held, blocked } = view.devicesFor(shape, nodeCap)
   return { ...(nodeCap.row.allocatable ?? nothing), gpu: free.length + held.length + blocked.length }
 }
 
-/** The one that meets most of its constraints, then has the largest part of what it asks for. */
+/** Returns the node that meets the most constraints, and then has the largest part of the requested resources. */
 function closestNode(
   index: ClusterIndex,
   shape: Shape,
@@ -237,10 +237,10 @@ function allOf(index: ClusterIndex, shape: Shape, nodeCap: NodeCapacity): string
   return `Request no more per task than ${nodeCap.row.name} has: ${listed(kinds.map((kind) => amount(kind, most[kind])))}.`
 }
 
-/** Was it written without roles? Then its fields stand at the top. */
+/** Whether the spec was written without roles, so that its fields are at the top level. */
 const isPlain = ({ roles }: WorkloadSpec) => Object.keys(roles).length === 1 && 'worker' in roles
 
-/** As many GPUs in several tasks, or fewer in one, with as much less of the rest. */
+/** Suggests splitting the GPUs over more tasks, or requesting fewer. CPU and memory are scaled to match. */
 function fewerGpus(index: ClusterIndex, { workload }: Gang, { shape, tasks }: Part): string | undefined {
   const [task] = tasks
   if (!task) return undefined
@@ -259,7 +259,7 @@ function fewerGpus(index: ClusterIndex, { workload }: Gang, { shape, tasks }: Pa
   return undefined
 }
 
-/** Where no number of them would do: what there is, by model. */
+/** Returns a hint that lists the cluster's GPU models, for a request that no GPU matches. */
 function gpusThere({ view }: ClusterIndex, { need }: Shape): string {
   if (need?.share && !view.nodeCaps.some(({ devices }) => devices.some(({ gpu }) => gpu?.shared)))
     return 'No GPU is shared. Request a whole GPU, or ask an admin to start an agent with `--share-gpu`.'
@@ -274,7 +274,7 @@ function gpusThere({ view }: ClusterIndex, { need }: Shape): string {
   return `Available GPUs: ${[...models].map(([name, count]) => `${count} × ${name}`).join(', ')}.`
 }
 
-/** A gang starts together, so all of it must fit at once into all nodes at their emptiest. */
+/** Returns the error for a gang whose tasks do not all fit at once, even on empty nodes. */
 function tooMany(index: ClusterIndex, gang: Gang): ProblemError {
   const have = index.view.nodeCaps.reduce((sum, { row }) => add(sum, row.allocatable ?? nothing), nothing)
   const asked = gang.tasks.reduce((sum, task) => add(sum, task.resources), nothing)

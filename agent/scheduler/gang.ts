@@ -7,13 +7,13 @@ import type { Shape, Shapes } from './shape.ts'
 export interface Gang {
   readonly workload: Workload
   readonly tasks: readonly TaskRow[]
-  /** Its tasks by what they need, the most demanding first; ranks in order. */
+  /** The tasks grouped by shape, the most demanding first. Each part is in rank order. */
   readonly parts: readonly Part[]
   /** Equal for gangs that fit the same places. */
   readonly family: string
   /** Whole GPUs, or shares of them, of all tasks. */
   readonly gpus: number
-  /** Before this time none of it is tried again, ms; 0 when it may begin at once. */
+  /** The end of the retry delay in ms, or 0 if there is none. */
   readonly notBefore: number
 }
 

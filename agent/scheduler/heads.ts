@@ -14,9 +14,9 @@ import { findVictims, type Preemption } from './preemption.ts'
 import type { Calendar } from './reservations.ts'
 import { type Verdict, verdicts } from './pending-reasons.ts'
 
-/** So many blocked heads have room kept for them; the first of each pool is always among them. */
+/** The maximum number of blocked gangs that get a hold. Each pool gets at most one. */
 const mostHeads = 3
-/** Heads for which nothing can be kept are passed over, but not without end. */
+/** The maximum number of blocked gangs that are examined, including those that get no hold. */
 const mostTried = 6
 
 /** The decisions of the pass so far. `Heads` adds to `held`, `leaving` and `commands`. */
@@ -50,7 +50,7 @@ export class Heads {
   readonly preempt: Preemption[] = []
   readonly #parts: HeadParts
   readonly #victimIndex: VictimIndex
-  /** Of the heads for which room is kept, one each. */
+  /** The pools that already have a hold. */
   readonly #pools = new Set<string>()
   #tried = 0
 

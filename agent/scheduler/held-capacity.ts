@@ -31,7 +31,7 @@ export class HeldCapacity {
     this.#bounds.clear()
   }
 
-  /** What a workload that ends at `end` may use beside it. Stands until something is placed or kept. */
+  /** Returns the capacity that a workload ending at `end` may use. Cached until the next placement or hold. */
   boundsFor(workload: Workload, end: number): Bounds {
     const key = `${this.#against(workload, end)} ${this.#calendar.key(workload)}`
     let known = this.#bounds.get(key)
@@ -42,7 +42,7 @@ export class HeldCapacity {
     return known
   }
 
-  /** What it may use beside reservations alone. Stands until something is placed. */
+  /** Like `boundsFor`, but considers only reservations. */
   reserved(workload: Workload): Bounds {
     const key = this.#calendar.key(workload)
     let known = this.#reserved.get(key)
@@ -50,7 +50,7 @@ export class HeldCapacity {
     return known
   }
 
-  /** Equal for gangs that fit the same places and from which the same is kept, whenever they end. */
+  /** Returns a key for the gang's family and the holds and reservations that can apply to it. */
   signature({ family, workload }: Gang): string {
     return `${family} | ${this.#against(workload, Infinity)} ${this.#calendar.signature(workload)}`
   }
@@ -62,12 +62,12 @@ export class HeldCapacity {
     charge(this.holds, workload, end, takes)
   }
 
-  /** Why a gang finds no room beside it; `from`: in so many ms begins the last of what is kept. */
+  /** Explains which holds and reservations block a gang. `from` is the time until the last one begins, in ms. */
   why({ workload, parts }: Gang, now: number): Verdict & { readonly from: number } {
     const holds = applyingTo(this.holds, workload, endOf(workload, now))
     const all = { holds, reservations: this.#calendar.against(workload) }
     const rooms = parts.map(({ shape }) => this.#view.capacity(shape).of)
-    // What is kept of nodes that are full anyway is not in its way.
+    // Holds on nodes that are full anyway are not the cause.
     const inWay = this.#where(all, (index) => rooms.some((of) => of[index]))
     const named = inWay.holds.length || inWay.reservations.length ? inWay : all
     return { ...verdicts.held(named, now), from: Math.max(...beginsOf(all)) - now }
@@ -88,7 +88,7 @@ export class HeldCapacity {
     )
   }
 
-  /** Those that keep something of certain nodes. */
+  /** Returns the holds and reservations that cover a matching node. */
   #where({ holds, reservations }: Blockers, isMeant: (nodeCap: number) => boolean): Blockers {
     return {
       holds: holds.filter(
@@ -101,7 +101,7 @@ export class HeldCapacity {
     }
   }
 
-  /** What was kept ahead since the first `from` holds is only told, not kept, from work without GPUs. */
+  /** Exempts workloads without GPUs from the backfill holds at index `from` and later. */
   openToOthers(from: number): void {
     for (const [at, hold] of this.holds.entries())
       if (at >= from && hold.kind === 'ahead')
@@ -109,7 +109,7 @@ export class HeldCapacity {
     this.#bounds.clear()
   }
 
-  /** Which holds are in the way of what ends at `end`: a digit each, some written as one number since every lane asks. */
+  /** Returns a cache key with one bit per hold, which is set if the hold applies to a workload ending at `end`. */
   #against(workload: Workload, end: number): string {
     let against = ''
     let digits = 1

@@ -11,16 +11,16 @@ import { type Blocked, type Verdict, verdicts } from './pending-reasons.ts'
 
 interface Claim extends Blocked {
   readonly ask: Use
-  /** It has no room before, ms. */
+  /** The earliest time at which capacity is available, in ms. */
   readonly earliest: number
-  /** Worked out only when somebody wants what is kept. */
+  /** Computed only when another workload needs the held quota. */
   start?: Start
 }
 
 interface Start {
-  /** ms: whoever is gone by then may use what is kept. */
+  /** The claimant's start time, in ms. Workloads that end by then may use the held quota. */
   readonly at: number
-  /** How the use of the quota has changed then, with the claimant in it. */
+  /** The change in quota usage by that time, including the claimant. */
   readonly change: Use
 }
 
@@ -29,9 +29,9 @@ interface Start {
  * quota as it frees up, and large ones would starve.
  */
 export class HeldQuota {
-  /** Those for whom somebody had to wait. */
+  /** The claims that have delayed another workload. */
   readonly awaited = new Set<Blocked>()
-  /** By subject, for the first who waits for it. */
+  /** The first claim on each subject's quota. */
   readonly #claims = new Map<string, Claim>()
   readonly #index: ClusterIndex
   readonly #state: State
@@ -45,7 +45,7 @@ export class HeldQuota {
     this.#now = now
   }
 
-  /** Of the narrowest quota that it waits for: who is at their own bound keeps nothing from their team. */
+  /** Holds the narrowest quota that blocks the gang, so that a user at their own limit does not block their team. */
   holdFor(blocked: Blocked): void {
     const { workload, tasks, parts } = blocked.gang
     const ask = askOf(this.#state, tasks, false)
@@ -59,7 +59,7 @@ export class HeldQuota {
     if (!isHopeless) this.#claims.set(subject, { ...blocked, ask, earliest: this.#now })
   }
 
-  /** Of all its quotas, for one that has room kept from `earliest` on, ms. */
+  /** Holds all quotas of a gang for which capacity is held from `earliest` (ms). */
   holdFrom(blocked: Blocked, earliest: number): void {
     if (!this.#state.quotas.size) return
     const ask = askOf(this.#state, blocked.gang.tasks, false)
@@ -67,7 +67,7 @@ export class HeldQuota {
       if (!this.#claims.has(subject)) this.#claims.set(subject, { ...blocked, ask, earliest })
   }
 
-  /** Why a gang that is within its quotas has to wait all the same. */
+  /** Returns a verdict if the gang needs quota that is held for another workload. */
   why({ workload, tasks }: Gang): Verdict | undefined {
     if (!this.#claims.size) return undefined
     for (const subject of subjectsOf(workload)) {
@@ -85,7 +85,7 @@ export class HeldQuota {
     return undefined
   }
 
-  /** If everything ends at its limit. What this pass placed is taken to stay: the next one knows better. */
+  /** Estimates the claim's start if all tasks run to their limits. This pass's placements are assumed not to end. */
   #startOf(subject: string, { ask, earliest }: Claim): Start {
     let [at, change] = [earliest, nothingUsed]
     for (const { task, at: end, certain } of this.#index.releases.from(this.#now)) {
@@ -109,7 +109,7 @@ function givenBack(task: TaskRow): Use {
   return { gpu: -gpusOf(task), cpu: -Math.round(cpu * 1000), memory: -memory, disk: -disk, running: 0 }
 }
 
-/** Could the nodes that take work have these tasks, if they had nothing else? */
+/** Whether the tasks would fit on the schedulable nodes if those were empty. */
 function hasNodes(view: CapacityView, { shape, tasks }: Part): boolean {
   const kinds = (['gpu', 'cpu', 'memory', 'disk'] as const).filter((kind) => shape.resources[kind] > 0)
   let room = 0

@@ -6,16 +6,15 @@ export type Promised = Map<NodeCapacity, Bound>
 
 /** Capacity that is held for a workload from some time on. */
 export interface Hold {
-  /** It is kept for this one. */
   readonly owner: Workload
   readonly kind: 'ahead' | 'nominated'
-  /** From when, ms: whoever is gone by then may use the room until then. */
+  /** When the hold begins, in ms. Workloads that end by then may backfill. */
   readonly at: number
-  /** Known from time limits; otherwise something before it has none. */
+  /** False if the start depends on a task without a time limit. */
   readonly certain: boolean
   readonly isFor: (workload: Workload) => boolean
-  /** By the node's index: what may be used of it beyond that time. Grows smaller as others take of it. */
+  /** The capacity that others may use after `at`, by node index. Placements reduce it. */
   readonly remaining: Map<number, Bound>
-  /** Instead, where others leave for it. */
+  /** Replaces `remaining` if the capacity is freed by preemption. */
   readonly promised?: Promised
 }

@@ -33,7 +33,7 @@ export function boundsFor(holds: readonly Hold[], workload: Workload, end: numbe
   return bounds
 }
 
-/** The same for one node, as it stands while somebody is tried without others on it. `besides`: what else limits it. */
+/** Like `boundsFor`, for one node during the search for victims. `besides` has additional bounds. */
 function boundOn(
   nodeCap: NodeCapacity,
   holds: readonly Hold[],
@@ -102,9 +102,9 @@ export function charge(
   takes: readonly Take[],
 ): void {
   for (const hold of holds) {
-    // It has come: nobody waits for it any more.
+    // The nominee is placed, so its capacity no longer needs to be held.
     if (hold.owner.id === workload.id) hold.promised?.clear()
-    // A higher priority may take what is kept for somebody: what others may use beside it is less then, too.
+    // A higher priority may take held capacity, which also reduces the spare capacity for others.
     if (end <= hold.at || hold.owner.id === workload.id) continue
     for (const take of takes) {
       const bound = hold.remaining.get(take.nodeCap.index)

@@ -7,15 +7,15 @@ import type { Gang } from './gang.ts'
 export interface Entry {
   readonly workload: Workload
   readonly gangs: readonly Gang[]
-  /** Tasks that run already, of an array. */
+  /** The number of array tasks that are already running. */
   readonly running: number
-  /** What its row says of why it waits. */
+  /** The pending reason in the replicated state. */
   readonly storedReason: StoredReason | null
-  /** ms. */
+  /** The submission time, in ms. */
   readonly createdAt: number
-  /** The same, or when some of it last had its turn, ms: an array that gets on does not starve. Infinity: it has now. */
+  /** When the workload was submitted or last served, in ms. Infinity while one of its tasks is starting. */
   readonly waitingSince: number
-  /** How long it runs at most, ms. */
+  /** The maximum run time, in ms. */
   readonly span: number
   /** Replicas were drained for it, so it may fit although older entries with the same requests do not. */
   readonly hasOwnCapacity?: boolean | undefined
@@ -26,17 +26,17 @@ export interface Lane {
   readonly key: string
   readonly pool: Pool
   readonly level: number
-  /** `team:NAME`. Work outside any team has its user here: a team of one, with all that they have had anywhere. */
+  /** `team:NAME`. For work without a team, this is the user, with their usage across all teams. */
   readonly team: string
   /** `user:NAME`. */
   readonly user: string
   readonly family: string
   readonly members: Entry[]
-  /** The cause that each of its members was told: who is to be told another is found without reading them. */
+  /** The stored cause of each member, for quickly finding those whose pending reason is outdated. */
   readonly causes: (string | null)[]
-  /** How many of these are other than a shortage. */
+  /** The number of causes that are not shortages. */
   others: number
-  /** Of its members, how long at most the one runs that is over first, ms; of those that left it perhaps. */
+  /** A lower bound of the members' `span`. It is not raised when a member leaves. */
   shortest: number
 }
 
@@ -53,7 +53,7 @@ export interface Turn {
  */
 export const nextInLine = 'next_in_line'
 
-/** Room or quota is lacking, or what there is of it is kept for others: any start or end may turn one into another. */
+/** The reasons for insufficient or held capacity or quota. Any task's start or end can turn one into another. */
 const shortages: ReadonlySet<string | null> = new Set([
   'no_room',
   'behind',
@@ -125,7 +125,7 @@ export class Lanes {
   #laneFor({ workload, storedReason, hasOwnCapacity }: Entry, gang: Gang): Lane {
     const pool: Pool = gang.gpus > 0 ? 'gpu' : 'cpu'
     const [user = '', team = user] = sharersOf(workload)
-    // Only the first of a lane can go first.
+    // These entries get their own lane, because only the head of a lane can go first.
     const alone = storedReason?.code === nextInLine || hasOwnCapacity ? workload.id : ''
     const key = [pool, workload.priority, team, user, gang.family, alone].join('\n')
     let lane = this.byKey.get(key)
@@ -148,7 +148,7 @@ export class Lanes {
   }
 }
 
-/** Where it stands among entries sorted by age, or would. */
+/** Returns the entry's position, or its insertion point, among entries sorted by age. */
 function placeOf(members: readonly Entry[], entry: Entry): number {
   let [low, high] = [0, members.length]
   while (low < high) {

@@ -9,7 +9,7 @@ import type { Left, NodeCapacity } from './node-capacity.ts'
 export class Leaving {
   readonly #state: State
   readonly #chosen = new Set<string>()
-  /** By node; an array is never changed. */
+  /** The arrays are never modified, because `from` compares them by identity. */
   readonly #byNode = new Map<string, readonly string[]>()
   readonly #subjects = new ByOwner(subjectsOf)
   #lost: Map<string, number> | undefined
@@ -29,12 +29,12 @@ export class Leaving {
     }
   }
 
-  /** Was it chosen in this pass? */
+  /** Whether this pass chose to evict the task. */
   has(task: string): boolean {
     return this.#chosen.has(task)
   }
 
-  /** GPUs that each subject of a quota loses by all of them. */
+  /** The GPUs that each quota subject loses through all evictions. */
   get lost(): ReadonlyMap<string, number> {
     if (this.#lost) return this.#lost
     const lost = new Map<string, number>()
@@ -51,7 +51,7 @@ export class Leaving {
     return this.#subjects.of(workload)
   }
 
-  /** Counted once for as long as neither the node's rows change nor who is to leave it. */
+  /** Returns the resources that evictions free on a node. Cached until the node or its evictions change. */
   from(nodeCap: NodeCapacity): Left {
     const chosen = this.#byNode.get(nodeCap.row.id)
     if (nodeCap.left?.version !== nodeCap.version || nodeCap.left.chosen !== chosen)

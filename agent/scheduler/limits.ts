@@ -12,13 +12,13 @@ export class QuotaCheck {
   readonly #state: State
   readonly #now: number
   readonly #used = new Map<string, Use>()
-  /** Asked for every lane of every pass. */
+  /** Cached, because every lane needs it in every pass. */
   readonly #room = new ByOwner((workload) => remainingQuota(this.#state, workload, this.useOf))
-  /** Of a month: it takes a walk over all that runs. */
+  /** Cached, because a monthly budget check reads all running tasks. */
   readonly #budget = new ByOwner((workload) => overBudget(this.#state, workload, this.#now))
   readonly #hasBudgets: boolean
   readonly #subjects = new ByOwner(subjectsOf)
-  /** By subject and family, for work of which nothing runs yet: all people of a team at its limit get the same. */
+  /** Cached results for workloads without running tasks, by subject and gang family. */
   readonly #verdicts = new Map<string, Map<string, StoredReason | null>>()
 
   constructor(state: State, now: number) {
@@ -33,7 +33,7 @@ export class QuotaCheck {
     return used
   }
 
-  /** Which quota the gang would break; `first`: nothing of its workload runs yet. */
+  /** Returns why the gang would exceed a quota or budget. `first` means that its workload has no running tasks. */
   over(gang: Gang, first: boolean): StoredReason | null {
     if (!this.#state.quotas.size) return null
     const { workload, parts } = gang
@@ -45,7 +45,7 @@ export class QuotaCheck {
     return this.spent(gang)
   }
 
-  /** Which budget of the month is used up. */
+  /** Returns a reason if a monthly budget is exhausted. */
   spent(gang: Gang): StoredReason | null {
     return this.#hasBudgets ? this.#budget.of(gang.workload) : null
   }
@@ -59,7 +59,7 @@ export class QuotaCheck {
     return known.get(family) ?? null
   }
 
-  /** The gang was placed in this pass. */
+  /** Adds the usage of a gang that this pass has placed. */
   charge({ workload, tasks }: Gang, first: boolean): void {
     const ask = askOf(this.#state, tasks, first)
     for (const subject of this.#subjects.of(workload)) {
@@ -70,7 +70,7 @@ export class QuotaCheck {
   }
 }
 
-/** A quick yes; a no has to be looked at: who is over already may still start what asks for nothing of that kind. */
+/** A fast check. False is not final, because a gang may not request the resource whose limit is exceeded. */
 function isWithin(room: Use, parts: Gang['parts'], first: boolean): boolean {
   let { gpu, cpu, memory, disk } = room
   for (const { shape, tasks } of parts) {

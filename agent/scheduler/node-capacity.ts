@@ -10,9 +10,9 @@ export interface Device {
   readonly gpu: Gpu | undefined
   /** Equal for devices that no need or constraint can tell apart. */
   readonly kind: number
-  /** Tasks that have it. More than one only when it is shared. */
+  /** The number of tasks that use the device. Only a shared device has more than one. */
   occupants: number
-  /** Bytes promised of a shared one. */
+  /** The allocated bytes of a shared device. */
   promised: number
   blocked: StoredReason | null
 }
@@ -22,35 +22,35 @@ export interface Left {
   readonly cpu: number
   readonly memory: number
   readonly disk: number
-  /** By device, how many leave it: one that is shared is free only when the last has. */
+  /** The number of evicted tasks on each device. A shared device is free only after its last task has left. */
   readonly gpus: ReadonlyMap<string, number>
-  /** The node's when it was counted. */
+  /** The node's `version` when this was computed. */
   readonly version: number
-  /** The tasks chosen in a pass that are counted; undefined where there were none. */
+  /** The included tasks that the pass chose to evict, if any. */
   readonly chosen: readonly string[] | undefined
 }
 
 /** The free capacity of a node. CPU is in thousandths; memory and disk are in bytes. */
 export interface NodeCapacity {
   readonly index: number
-  /** Its row's id, and why its row alone closes it: every pass asks this of all nodes, and reads no row for it. */
+  /** The node's ID and the row's reason to be unschedulable are copied here, because every pass reads them. */
   readonly node: string
   closedByRow: StoredReason | null
   row: NodeRow
   cpu: number
   memory: number
   disk: number
-  /** Devices that nobody has. */
+  /** The number of unallocated devices. */
   gpu: number
   devices: Device[]
-  /** Why it takes nothing at all; null when it does. */
+  /** Why the node accepts no tasks, or null. */
   closed: StoredReason | null
   readonly occupants: Map<string, TaskRow>
-  /** Grows with each change of its row or of who holds what; what is tried on it does not count. */
+  /** Increases when the node's row or allocations change. Tentative placements do not count. */
   version: number
   /** Some of its devices are blocked. */
   blocked: boolean
-  /** What it has more of when all have left who are to, as it was last asked. */
+  /** The cached result of `Leaving.from`. */
   left: Left | null
 }
 
@@ -60,7 +60,7 @@ export interface Bound {
   readonly memory: number
   readonly disk: number
   readonly gpu: number
-  /** Devices that are kept for others. */
+  /** The devices that are held for other workloads. */
   readonly without: ReadonlySet<string>
 }
 

@@ -53,7 +53,7 @@ export function nominationHolds(index: ClusterIndex, state: State, now: number):
   return holds
 }
 
-/** Nothing is awaited of a node that does not answer. */
+/** Whether victims are still stopping at this place. Nodes that accept no tasks are ignored. */
 function isBeingLeft({ nodeCap, gpus }: Place): boolean {
   if (!nodeCap || nodeCap.closed) return false
   return [...nodeCap.occupants.values()].some(

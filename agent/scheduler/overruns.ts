@@ -49,7 +49,7 @@ const othersOf = (state: State, rows: readonly ReservationRow[], occupants: read
 const isEndless = ({ workload }: Other): boolean =>
   workload.limit_seconds === null && !workload.stop_requested
 
-/** Those whose going leaves as many devices as are reserved; the ones that lose least. */
+/** Returns the tasks to evict in order to free the reserved devices, preferring those that lose the least work. */
 function tooMany(
   rows: readonly ReservationRow[],
   others: readonly Other[],

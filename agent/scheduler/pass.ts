@@ -35,14 +35,14 @@ export interface Trace {
 
 /** The planner's decisions. Each is proposed to the log and checked again there. */
 export interface Plan {
-  /** All that is to be done, in the order in which it was found: each step counts on those before it. */
+  /** All commands in order. Each can depend on the earlier ones. */
   readonly commands: readonly Command[]
   readonly place: readonly { readonly workload: string; readonly placements: readonly Placement[] }[]
   readonly wait: readonly { readonly workload: string; readonly reason: StoredReason }[]
   readonly preempt: readonly Preemption[]
-  /** What has to leave the devices of a reservation that has begun. */
+  /** The evictions that clear reservations that have begun. */
   readonly evict: readonly Eviction[]
-  /** Room that is kept for those who could not be placed yet. */
+  /** The capacity that is held for pending workloads. */
   readonly holds: readonly Hold[]
 }
 
@@ -51,7 +51,7 @@ export interface PassOptions {
   readonly updateReasons?: UpdateScope
 }
 
-/** Turns between two steps: most of them find nothing new, in some microseconds. The first count what all nodes take. */
+/** The number of turns per step. Most take microseconds, but the first ones compute the capacity of all nodes. */
 const turnsAtOnce = 4
 const firstTurns = 24
 
@@ -77,7 +77,7 @@ export class Pass {
   readonly #attached = new Set<string>()
   readonly #leaving: Leaving
   readonly #heads: Heads
-  /** Where a family found no room beside what is kept from so many ms on; whoever runs longer finds none either. */
+  /** Caches the verdicts of families that holds have blocked. Each applies to run times longer than `from` (ms). */
   readonly #heldOut = new Map<string, { from: number; why: Verdict }>()
 
   constructor(
@@ -132,7 +132,7 @@ export class Pass {
     return { commands, place, wait: this.#reasonUpdates.wait, preempt, evict, holds }
   }
 
-  /** A quota that it would break, or one that is kept for another; `first`: nothing of its workload runs yet. */
+  /** Returns a verdict if a quota is exceeded or held. `first` means that the workload has no running tasks. */
   quotaAgainst(gang: Gang, first: boolean): Verdict | undefined {
     const over = this.#quotas.over(gang, first)
     return over ? verdicts.quota(over) : this.#heldQuota.why(gang)
@@ -165,13 +165,13 @@ export class Pass {
       }
       if (++served < firstTurns || served % turnsAtOnce === 0 || this.#made > before) yield
     }
-    // Room kept for work with GPUs does not make work without any wait.
+    // Holds for GPU workloads must not delay workloads without GPUs.
     if (pool === 'gpu') this.#held.openToOthers(holdsBefore)
   }
 
   /**
-   * Behind the heads, most lanes of a long queue find no room and know it: their turns are spared. Who keeps a quota
-   * from none but these becomes next in line by the next pass that tells `all`.
+   * Skips the lanes that cannot fit and whose pending reasons need no update, which are most lanes of a long queue. A
+   * workload whose held quota blocks only these lanes becomes next in line in the next `all` pass.
    */
   #endHopeless(turns: FairShareQueue): void {
     const hopeless = new Map<string, boolean>()
@@ -186,12 +186,12 @@ export class Pass {
     })
   }
 
-  /** Grows with each turn that was more than a look. */
+  /** Increases with each turn that places a task or builds a pending reason. */
   get #made(): number {
     return this.#takes.length + this.#reasonUpdates.sentences
   }
 
-  /** What is counted of all nodes before the first can be tried, step by step: a new leader has counted nothing yet. */
+  /** Fills the capacity and reservation caches in steps, because they are empty on a new leader. */
   *#prepare({ gangs: [gang] }: Entry): Generator<void, void, void> {
     if (!gang) return
     for (const { shape } of gang.parts) this.#view.capacity(shape)
@@ -199,13 +199,13 @@ export class Pass {
     yield* this.#calendar.prepare(gang.workload)
   }
 
-  /** Answers what could have others leave for it, or room kept: that takes time. */
+  /** Places the gangs of one entry. Returns a blocked gang if it needs the slow search for victims or a hold. */
   #serve(turns: FairShareQueue, turn: Turn): Blocked | undefined {
     const { head } = turn
     const { array_limit } = head.workload
     const most = array_limit === null ? Infinity : array_limit - head.running
     let placed = 0
-    // A workload is told one thing: of two, each pass would write the other, and wake the next.
+    // Record only one reason per workload. Two would overwrite each other and trigger passes forever.
     let rest: [Gang, Verdict] | undefined
     for (const gang of head.gangs) {
       if (placed >= most) {
@@ -243,7 +243,7 @@ export class Pass {
     else this.#passOver(turns, turn, verdict, verdict.from)
   }
 
-  /** Where the first finds no room beside what is kept for others, those of its lane that run as long find none either. */
+  /** Skips the lane's entries that run long enough to be blocked by the same holds as its head. */
   #passOver(turns: FairShareQueue, turn: Turn, verdict: Verdict, from: number): void {
     const { lane } = turn
     if (isPast(lane.shortest, from) && this.#nextToBlock(lane, turn.at + 1, verdict) >= lane.members.length)
@@ -256,7 +256,7 @@ export class Pass {
     })
   }
 
-  /** Where the first finds no room, nor do the others of its lane. */
+  /** Applies the head's verdict to the rest of its lane. */
   #blockLane(turns: FairShareQueue, turn: Turn, verdict: Verdict): void {
     turns.end(turn)
     const { lane } = turn
@@ -276,7 +276,7 @@ export class Pass {
     this.#reasonUpdates.update(entry, verdict)
   }
 
-  /** Placed: null. Otherwise the first rule in its way. */
+  /** Places the gang and returns null, or returns the first rule that blocks it. */
   #try(gang: Gang, first: boolean): Verdict | null {
     const { workload } = gang
     const { now } = this.#surroundings
@@ -290,16 +290,16 @@ export class Pass {
     if (out && isPast(end - now, out.from)) return out.why
     const takes = placeGang(this.#context, gang, this.#held.boundsFor(workload, end))
     if (takes) return this.#take(gang, takes, end, first)
-    // What is kept for others lies behind them in the queue; what is reserved does not: it is waited for like any end.
+    // A gang that only holds block is behind their owners. One that a reservation blocks may get its own hold.
     const behind = this.#fits(gang, this.#held.reserved(workload))
     if (!behind && !this.#fits(gang, noBounds)) return this.#noRoomFor(gang)
     const held = this.#held.why(gang, now)
-    // Whoever runs into all of it finds no more room.
+    // Other gangs of this family that overlap all of these holds cannot fit either.
     this.#heldOut.set(this.#held.signature(gang), { from: held.from, why: held })
     return behind ? held : { ...held, first: true }
   }
 
-  /** Would it fit if only so much were kept for others? */
+  /** Whether the gang would fit within these bounds. */
   #fits(gang: Gang, bounds: Bounds): boolean {
     if (!hasRoom(this.#view, gang, bounds)) return false
     if (liesAnywhere(gang)) return true
@@ -316,7 +316,7 @@ export class Pass {
     this.#takes.push(...takes)
     this.#placed.push({ takes, end })
     this.#held.placed(workload, end, takes)
-    // What was promised to it is kept from nobody any more.
+    // The nomination's hold is released, so the cached verdicts are stale.
     if (this.#index.nominated.has(workload.id)) this.#heldOut.clear()
     this.#quotas.charge(gang, first)
     let placements = this.#place.get(workload.id)
@@ -330,7 +330,7 @@ export class Pass {
     return null
   }
 
-  /** What it is told. One that has waited long and has room kept is next in line from now on. */
+  /** Preempts or holds capacity for a gang, and returns its verdict. After a long wait, a hold makes it next in line. */
   *#head(turns: FairShareQueue, turn: Turn, blocked: Blocked): Generator<void, Verdict, void> {
     const { leave, hold } = yield* this.#heads.makeWay(blocked.gang)
     if (leave) return leave
@@ -346,7 +346,7 @@ export class Pass {
     return waitedLong(entry, this.#surroundings.now) && !this.#place.has(entry.workload.id)
   }
 
-  /** The same for all of a family. */
+  /** Returns the verdict for insufficient capacity, cached per family. */
   #noRoomFor(gang: Gang): Verdict {
     let known = this.#noRoom.get(gang.family)
     if (!known) this.#noRoom.set(gang.family, (known = verdicts.noRoom(this.#view, gang)))
@@ -354,6 +354,6 @@ export class Pass {
   }
 }
 
-/** Does what runs so long, ms, reach what begins in `from`? To reservations what has no limit runs for a day. */
+/** Whether a run of `span` ms reaches a hold that begins in `from` ms. An unlimited run counts as one day. */
 const isPast = (span: number, from: number): boolean =>
   span > from && (span !== Infinity || from < unlimitedMs)

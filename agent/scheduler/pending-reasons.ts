@@ -18,13 +18,13 @@ import type { NodeCapacity } from './node-capacity.ts'
 /** The rule that keeps a gang pending. */
 export interface Verdict {
   readonly code: string
-  /** It keeps every workload of the same needs and owner waiting. */
+  /** Whether the verdict applies to all workloads with the same requests and owner. */
   readonly forAll: boolean
-  /** It keeps all of its lane waiting that may run so long or longer, ms. */
+  /** The verdict also applies to the lane's workloads that may run for longer than this, in ms. */
   readonly from?: number
-  /** The first that it keeps waiting has others leave for it, or room kept. */
+  /** Whether the first blocked gang may preempt others or get a hold. */
   readonly first: boolean
-  /** Made when somebody wants to read it, for the workload that it is shown with. */
+  /** Builds the pending reason on demand, for the workload that shows it. */
   readonly reason: (reader: Workload) => StoredReason
 }
 
@@ -38,7 +38,7 @@ export interface Blocked {
 /** Returns whether capacity is insufficient or is held for others. */
 export const lacksRoom = ({ first, from }: Verdict): boolean => first || from !== undefined
 
-/** Of more nodes than this only the number is told. */
+/** The maximum number of nodes that a reason names. The rest are only counted. */
 const mostNodes = 6
 
 function lazily(code: string, forAll: boolean, text: () => Message): Verdict {
@@ -157,7 +157,7 @@ function noRoomText(view: CapacityView, gang: Gang): Message {
     }),
   )
   const more = lacking.length - nodes.length
-  // It was taken at submit, so a node was renamed, removed or lost a device since: waiting alone does not help.
+  // The gang was feasible at submission, so a node was renamed, removed or lost a device. Waiting will not help.
   if (view.nodeCaps.every((nodeCap) => nodeCap.row.inventory && !view.canEver(part.shape, nodeCap)))
     return message('pending.unschedulable', { nodes, more })
   if (gang.tasks.length === 1) return message('pending.no_room', { nodes, more })
@@ -166,7 +166,7 @@ function noRoomText(view: CapacityView, gang: Gang): Message {
   return message('pending.gang', { tasks: gang.tasks.length, fit, role, nodes, more })
 }
 
-/** As many as are told; first those that could have it when others have left. */
+/** Returns the nodes to name in a reason, starting with those that could run the shape when empty. */
 function likeliest(view: CapacityView, shape: Shape, nodeCaps: readonly NodeCapacity[]): NodeCapacity[] {
   const [could, others]: [NodeCapacity[], NodeCapacity[]] = [[], []]
   for (const nodeCap of nodeCaps) {

@@ -17,7 +17,7 @@ export interface PlaceContext extends Pick<Surroundings, 'images' | 'upload'> {
   readonly siblings?: (workload: string) => readonly (string | null | undefined)[]
 }
 
-/** So many ways of spreading its parts over the nodes are tried before a gang counts as one without room. */
+/** The maximum number of distributions that are tried before a gang is considered not to fit. */
 const mostTries = 200
 
 /**
@@ -70,7 +70,7 @@ export function hasRoom(view: CapacityView, gang: Gang, bounds: Bounds = noBound
     if (!bounds.size) continue
     let left = total
     bounds.forEach((bound, index) => {
-      // Most of what is kept is full anyway.
+      // Skip full nodes. Most nodes with a hold are full.
       const nodeCap = of[index] ? view.nodeCaps[index] : undefined
       if (nodeCap) left -= (of[index] ?? 0) - view.capacityWithin(shape, nodeCap, bound)
     })
@@ -93,7 +93,7 @@ interface Search extends Wishes {
   tries: number
 }
 
-/** The same as the search would find for a single task, at a fraction of the cost: most gangs are no more than that. */
+/** A fast path for the common gang of one task. It gives the same result as the full search. */
 function placeOne(wishes: Wishes, bounds: Bounds): Take[] | undefined {
   const { view, gang, failed } = wishes
   const shape = gang.parts[0]?.shape
@@ -112,7 +112,7 @@ function placeOne(wishes: Wishes, bounds: Bounds): Take[] | undefined {
   return take && [take]
 }
 
-/** How many tasks of a part on which node; the first has the lowest ranks. */
+/** The number of a part's tasks on each node. The first node gets the lowest ranks. */
 type Spread = readonly { readonly nodeCap: NodeCapacity; readonly count: number }[]
 
 function placePart(search: Search, at: number): boolean {
@@ -161,13 +161,13 @@ export const less = (bound: Bound, { shape, opened }: Take): Bound => ({
   without: bound.without,
 })
 
-/** Ways to spread a part, the best first; each further one leaves out a node that an earlier one used. */
+/** Yields distributions of a part: the best one, then those without one of its nodes, then single nodes. */
 function* spreads(search: Search, part: Part): Generator<Spread> {
   const rooms = roomsFor(search, part.shape)
   const best = spreadOver(search, part, rooms)
   if (!best) return
   yield best
-  // A part that stands alone is placed exactly by the first.
+  // A gang with one part needs no backtracking.
   if (search.gang.parts.length === 1) return
   for (const { nodeCap } of best) {
     const other = spreadOver(
@@ -194,7 +194,7 @@ function roomsFor(search: Search, shape: Shape): Room[] {
   return rooms
 }
 
-/** Every node that takes a task of the shape: how many, and how well it suits. */
+/** Calls `found` for each node that fits the shape, with the number of tasks that fit and the node's score. */
 function eachRoom(
   wishes: Wishes,
   shape: Shape,
@@ -216,7 +216,7 @@ function eachRoom(
   }
 }
 
-/** Where it failed before it goes only when the others have not room enough. */
+/** Distributes a part. Nodes on which the gang has failed are used only if the others are insufficient. */
 function spreadOver(search: Search, part: Part, rooms: readonly Room[]): Spread | undefined {
   const { gang, failed } = search
   const others = failed.size ? rooms.filter(({ nodeCap }) => !failed.has(nodeCap.row.id)) : rooms
@@ -234,7 +234,7 @@ function spreadAmong(gang: Gang, part: Part, rooms: readonly Room[]): Spread | u
   return placement === 'spread' ? widely(rooms, count) : tightly(rooms, count)
 }
 
-/** Fewest nodes; the last one as tight a fit as there is. */
+/** Packs the tasks onto the fewest nodes, with the tightest fit for the last node. */
 function tightly(rooms: readonly Room[], count: number): Spread | undefined {
   const whole = rooms.filter((room) => room.count >= count)
   if (whole.length) return [{ nodeCap: bestOf(whole).nodeCap, count }]
@@ -258,7 +258,7 @@ function tightest(rooms: readonly Room[], count: number): Room | undefined {
   return rooms.toSorted((a, b) => a.count - count - (b.count - count) || b.score - a.score)[0]
 }
 
-/** As many on each node that has any: on the fewest nodes that allow it, or the most. */
+/** Puts the same number of tasks on each chosen node. It uses the fewest nodes or, with `wide`, the most. */
 function evenly(rooms: readonly Room[], count: number, wide: boolean): Spread | undefined {
   const numbers = Array.from({ length: Math.min(count, rooms.length) }, (_, at) => at + 1)
   for (const nodes of wide ? numbers.toReversed() : numbers) {
@@ -272,7 +272,7 @@ function evenly(rooms: readonly Room[], count: number, wide: boolean): Spread | 
   return undefined
 }
 
-/** One after the other on the node that has fewest of them, then most room. */
+/** Distributes the tasks round-robin, starting with the node that has the most free capacity. */
 function widely(rooms: readonly Room[], count: number): Spread {
   const order = rooms.toSorted((a, b) => b.count - a.count || b.score - a.score)
   const spread = order.map(({ nodeCap }) => ({ nodeCap, count: 0 }))
@@ -297,15 +297,15 @@ function emptiest(rooms: readonly Room[]): Room {
   return rooms.reduce((best, room) => (room.count > best.count ? room : best))
 }
 
-/** Points for an image or much data that lies there. */
+/** Returns a locality bonus for the image and data that are already on the node. */
 function nearness({ images, data }: Wishes, shape: Shape, { row }: NodeCapacity): number {
   const image = shape.imageName !== undefined && images(row.id).has(shape.imageName) ? 300 : 0
   return image + Math.min(200, (data.get(row.id) ?? 0) / bytesPerPoint)
 }
 
 /**
- * Higher is better: what the spec wishes for, then what leaves the node's free GPUs most useful for others, then the
- * tighter fit. A task without GPU stays off hosts that have some, where it can.
+ * Scores a node by affinities, then by low GPU fragmentation, then by tightness of fit. Higher is better. Tasks without GPUs
+ * avoid nodes that have GPUs.
  */
 function suitability(view: CapacityView, shape: Shape, nodeCap: NodeCapacity): number {
   let value = 0
@@ -315,14 +315,14 @@ function suitability(view: CapacityView, shape: Shape, nodeCap: NodeCapacity): n
   return value - (nodeCap.devices.length ? 500 + 10 * nodeCap.gpu : 0)
 }
 
-/** 0 when the task takes all that is left of the node's cores and memory, 1 when next to nothing. */
+/** Returns the average fraction of the node's CPU and memory that stays free after the task is placed. */
 function leftOver(shape: Shape, { row, cpu, memory }: NodeCapacity): number {
   const { allocatable } = row
   if (!allocatable) return 1
   return ((cpu - shape.cpu) / (allocatable.cpu * 1000) + (memory - shape.memory) / allocatable.memory) / 2
 }
 
-/** Nodes on which a task of it failed before, or could not even be started. */
+/** Returns the nodes on which an attempt of the gang has failed. */
 function failedOn({ tasks }: Gang): ReadonlySet<string> {
   const nodes = new Set<string>()
   for (const { past } of tasks)
@@ -332,7 +332,7 @@ function failedOn({ tasks }: Gang): ReadonlySet<string> {
 
 const bytesPerPoint = 100 * 1024 ** 2
 
-/** Bytes that need not be sent to a node: of its code, and of what its next attempt finds in /output. */
+/** Returns, by node, the bytes of the gang's code and earlier outputs that are already stored there. */
 function dataOf({ workload, tasks }: Gang, upload: Surroundings['upload']): ReadonlyMap<string, number> {
   const data = new Map<string, number>()
   const code = workload.code === null ? undefined : upload(workload.code)

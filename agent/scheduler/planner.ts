@@ -12,16 +12,16 @@ import type { Surroundings } from './surroundings.ts'
 
 /** Later events are coalesced for this long, ms; the first one plans at once. */
 const coalesceMs = 50
-/** A full pass even when no event came, ms: a missed wake-up must not keep a task waiting for ever. */
+/** A pass runs at this interval even without events, in case a wake-up was missed. */
 const fullPassMs = 5_000
-/** How often figures in the sentences that say why something waits are made anew, ms, and how many at once. */
+/** How often the numbers in pending reasons are refreshed, and how many reasons at a time. */
 const textsMs = 30_000
 const mostTexts = 50
-/** Where a cause changes for thousands, so many are told at once: what was told wakes the next pass. */
+/** The maximum number of changed causes proposed per pass. Applying them triggers the next pass. */
 const mostFresh = 500
-/** Commands on their way to the log at once. */
+/** The maximum number of concurrent proposals. */
 const mostInFlight = 64
-/** More shapes of tasks than this, most of them gone long ago, are forgotten with the index. */
+/** With more shapes than this, the index is rebuilt to drop the unused ones. */
 const mostShapes = 5_000
 
 export interface PlannerParts {
@@ -31,7 +31,7 @@ export interface PlannerParts {
   readonly meter?: PlannerMeter
 }
 
-/** Refused, or only noted in the audit log: planning again would find the same, and be refused again. */
+/** Whether an entry was rejected or only audited. Planning after it would repeat the same rejected commands. */
 const changedNothing = ({ changed, restored }: Applied): boolean =>
   !restored && changed.size === (changed.has('auditHead') ? 1 : 0)
 
@@ -46,7 +46,7 @@ export class Planner {
   #running = false
   #dirty = false
   #timer: NodeJS.Timeout | undefined
-  /** Made when this agent begins to lead; entries that were applied since wait in `#changes`. */
+  /** Built when this agent becomes the leader. `#changes` has the entries that it does not include yet. */
   #index: ClusterIndex | undefined
   #changes: Applied[] = []
   #nextTexts = 0
@@ -62,7 +62,7 @@ export class Planner {
       if (this.#index) this.#changes.push(applied)
       this.#wake()
     }
-    // Nodes are heard every second, and mostly nobody waits for one.
+    // Heartbeats arrive every second, so they trigger a pass only if workloads may be pending.
     const heard = () => {
       if (!this.#index || this.#index.lanes.size) wake()
     }
@@ -79,7 +79,7 @@ export class Planner {
   }
 
   #wake(): void {
-    // Others are told of every heartbeat, too.
+    // Followers also get liveness updates.
     if (!this.#cluster.status().isLeader) return this.#forget()
     this.#dirty = true
     if (this.#running || this.#timer || this.#stopped) return
@@ -93,7 +93,7 @@ export class Planner {
       if (this.#cluster.status().isLeader) await this.#planOnce()
       else this.#forget()
     } catch (error) {
-      // Whatever was half done on the index is not to be trusted: the next pass makes it anew.
+      // The index may be inconsistent, so the next pass rebuilds it.
       this.#forget()
       this.#log.warn({ err: error }, 'planning pass failed')
     }
@@ -121,7 +121,7 @@ export class Planner {
     if (!this.#stopped) await this.#propose(found, state)
   }
 
-  /** The index of the newest state. While it is being made or read, changes wait. */
+  /** Returns the index for the latest state. Changes are queued while it is being built or used. */
   async #upToDate(): Promise<{ index: ClusterIndex; state: State }> {
     const tooOld = this.#changes.some(({ restored }) => restored)
     if (this.#index && !tooOld && this.#index.shapes.size <= mostShapes) {
@@ -131,7 +131,7 @@ export class Planner {
       return { index: this.#index, state }
     }
     this.#forget()
-    // Only rows of one state belong together; what changes from here on is added next time.
+    // Build from one consistent state. The next pass applies later changes.
     const state = this.#cluster.state()
     const applied: Applied[] = []
     const unsubscribe = this.#cluster.onApplied((entry) => applied.push(entry))
@@ -145,7 +145,7 @@ export class Planner {
     }
   }
 
-  /** Each command is checked again where it is applied; one that is refused stands in no other's way. */
+  /** Proposes a plan. `apply` validates each command again, and a rejected one does not block the others. */
   async #propose({ commands, wait }: Plan, state: State): Promise<void> {
     await this.#inTurn(commands)
     const isNew = ({ workload, reason }: { workload: string; reason: StoredReason }) =>
@@ -167,7 +167,7 @@ export class Planner {
       await this.#cluster.propose(command, system)
       if (command.type === 'workload.place') this.#meter?.placed(command.placements.length)
     } catch (error) {
-      // A lost leadership, or the state moved on: the next pass starts from the newest.
+      // Leadership was lost or the state has changed. The next pass uses the latest state.
       if (error instanceof ProblemError) this.#meter?.refused(error.code)
       this.#log.warn({ err: error, command: command.type }, 'planned command rejected')
     }

@@ -25,7 +25,7 @@ export interface Victims {
   readonly preemption: Preemption
   readonly hold: Hold
   readonly tasks: readonly string[]
-  /** For people. */
+  /** The display names of the victims. */
   readonly names: readonly (string | Message)[]
 }
 
@@ -35,17 +35,16 @@ export interface PreemptionRequest {
   readonly state: State
   readonly gang: Gang
   readonly bounds: Bounds
-  /** What is kept of a node for others, as the node stands: where somebody leaves, more is left. */
+  /** Recomputes a node's bound, which grows as victims are removed. */
   readonly boundNow: (nodeCap: NodeCapacity) => Bound | undefined
   readonly now: number
-  /** Who is to leave already. */
   readonly leaving: Leaving
   readonly victimIndex: VictimIndex
-  /** What everybody holds, with what was placed in this pass. */
+  /** Returns a subject's usage, including this pass's placements. */
   readonly useOf: (subject: string) => Use
 }
 
-/** Fewer are enough to find room for anybody; more would hold the agent up. */
+/** Limits the number of candidates, so that the search does not stall the agent. */
 const mostTried = 400
 
 /**
@@ -87,7 +86,7 @@ export function* findVictims(asked: PreemptionRequest): Generator<void, Victims 
   let found = false
   for (const candidate of candidates) {
     if (!loans.mayLose(candidate)) continue
-    // It need not be tried, but what its owner loses counts as if it had been.
+    // Skip the simulation for this candidate, but still count its GPUs against its owner's guarantee.
     if (!candidate.tasks.some(({ node }) => useful.has(node ?? ''))) {
       loans.lose(candidate, 1)
       continue
@@ -111,7 +110,7 @@ export function* findVictims(asked: PreemptionRequest): Generator<void, Victims 
 const fits = (request: PreemptionRequest, room: CapacityWatch): boolean =>
   room.hasRoom() && (liesAnywhere(request.gang) || placeFor(request) !== undefined)
 
-/** Where the gang would be with those gone who are. */
+/** Returns where the gang would be placed without the current victims. */
 function placeFor({ context, gang, bounds }: PreemptionRequest): Take[] | undefined {
   const takes = placeGang(context, gang, bounds)
   for (const take of takes?.toReversed() ?? []) context.view.giveBack(take)
@@ -134,7 +133,7 @@ function* candidatesFor(request: PreemptionRequest): Generator<void, Candidate[]
   return found
 }
 
-/** Nodes that would have GPUs enough for one task of the gang if all candidates left; no other is worth trying. */
+/** Returns the nodes that would have enough GPUs for one task of the gang if all candidates were preempted. */
 function usefulNodes(
   { index, gang }: PreemptionRequest,
   candidates: readonly Candidate[],
@@ -153,7 +152,7 @@ function usefulNodes(
   return useful
 }
 
-/** GPUs that everybody loses by those who leave: with all of them gone, each still has what it is guaranteed. */
+/** Counts the GPUs that each subject loses, so that preemption takes none below its guarantee. */
 class Loans {
   readonly #request: PreemptionRequest
   readonly #lost: Map<string, number>
@@ -169,7 +168,7 @@ class Loans {
       this.#lost.set(subject, (this.#lost.get(subject) ?? 0) + gpus)
   }
 
-  /** Within the own team the priority decides alone. */
+  /** Whether guarantees allow preempting the candidate. Within a team, only priority matters. */
   mayLose(candidate: Candidate): boolean {
     const { state, useOf, gang } = this.#request
     if (!state.quotas.size) return true
@@ -182,7 +181,7 @@ class Loans {
   }
 }
 
-/** Does it leave a node on which some of the gang could run? */
+/** Whether any of these tasks is on a node that could run a part of the gang. */
 function helps({ view }: ClusterIndex, gang: Gang, tasks: readonly TaskRow[]): boolean {
   return tasks.some((task) => {
     const nodeCap = view.nodeCap(task.node ?? '')

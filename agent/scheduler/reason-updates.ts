@@ -11,24 +11,23 @@ import { type Blocked, lacksRoom, type Verdict, verdicts } from './pending-reaso
  */
 export type UpdateScope = 'all' | 'cause' | 'nothing'
 
-/** Where a cause changes for thousands, so many are told at once: the next pass tells of others. */
+/** The maximum number of updates in a `cause` pass. Later passes do the rest. */
 const maxUpdates = 150
 /**
- * Each GPU that comes free and is kept for the first turns `no_room` into `behind` for all others, and its start turns it
- * back, an entry of the log each; so with `over_quota` for a team at its limit. Where more wait than this, that is told
- * only with `all`.
+ * In a longer queue, changes between shortage reasons are written only in an `all` pass. Otherwise each freed GPU would flip
+ * every workload between `no_room` and `behind`, at one log entry each. The same applies to `over_quota`.
  */
 const longQueue = 50
 
 /** Collects the pending reasons that a pass updates. */
 export class ReasonUpdates {
   readonly wait: { workload: string; reason: StoredReason }[] = []
-  /** How many were made, told or not. */
+  /** The number of reasons that were built, including unchanged ones. */
   sentences = 0
   readonly #what: UpdateScope
   readonly #now: number
   readonly #isLong: boolean
-  /** Who became next in line in this pass. */
+  /** The entries that became next in line in this pass. */
   readonly #lined = new Set<Entry>()
 
   constructor(what: UpdateScope, now: number, waiting: number) {
@@ -37,7 +36,7 @@ export class ReasonUpdates {
     this.#isLong = waiting > longQueue
   }
 
-  /** It is next in line from now on. Later passes count on that being told, so it is a command of the plan. */
+  /** Marks an entry as next in line. Later passes depend on this, so it is a command and not an optional update. */
   lineUp({ entry, verdict }: Blocked): Command[] {
     if (this.#lined.has(entry) || isNextInLine(entry, this.#now)) return []
     const { workload } = entry
@@ -60,7 +59,7 @@ export class ReasonUpdates {
       this.wait.push({ workload: entry.workload.id, reason })
   }
 
-  /** From a place in a lane on, the first who may have to be told this; past its end where there is none. */
+  /** Returns the first index from `from` on whose reason may need an update, or the lane's length if there is none. */
   nextToUpdate({ causes, others }: Lane, from: number, verdict: Verdict): number {
     if (this.#what === 'nothing' || this.#isEnough) return causes.length
     if (this.#what === 'all' || !this.#isLong) return from
@@ -70,7 +69,7 @@ export class ReasonUpdates {
     return at
   }
 
-  /** Whichever shortage keeps them waiting, none of the lane is told of it in this pass. */
+  /** Whether a shortage verdict would update no pending reason of the lane in this pass. */
   isQuiet({ others }: Lane): boolean {
     return this.#what === 'cause' && this.#isLong && !others
   }

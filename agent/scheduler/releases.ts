@@ -11,13 +11,13 @@ export interface Release {
   readonly end: number
 }
 
-/** What should be over already is about to be. */
+/** An overdue task is expected to end within this time. */
 const overdueMs = 60_000
 
 /** All running tasks, ordered by their latest end. */
 export class Releases {
   readonly #sorted: Release[] = []
-  /** Placed and not begun: their time counts from now. */
+  /** The tasks that are placed but have not started. Their time limit counts from now. */
   readonly #starting = new Map<string, Release>()
   readonly #byTask = new Map<string, Release>()
 
@@ -36,13 +36,13 @@ export class Releases {
     if (!this.#starting.delete(task)) this.#sorted.splice(this.#placeOf(release), 1)
   }
 
-  /** Those that should be over already. */
+  /** Returns the tasks that are past their latest end. */
   overdue(now: number): Release[] {
     const first = this.#sorted.findIndex(({ end }) => end >= now)
     return this.#sorted.slice(0, first < 0 ? undefined : first)
   }
 
-  /** In order; `certain` is false from the first on that has no limit. */
+  /** Yields the tasks by end time. Those without a time limit come last, with `certain` set to false. */
   *from(now: number): Generator<{ task: TaskRow; at: number; certain: boolean }> {
     const overdue = this.overdue(now)
     const fromNow = [

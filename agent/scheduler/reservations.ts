@@ -12,7 +12,7 @@ interface Span {
   readonly to: number
 }
 
-/** What the rule keeps of a node, and how often its devices were held when it was asked: shared ones by several. */
+/** The result of `reservedFor`, and the number of device allocations at that time, counting each share. */
 interface ReservedCapacity {
   readonly reserved: Reserved
   readonly held: number
@@ -20,18 +20,18 @@ interface ReservedCapacity {
 
 type ReservedByNode = Map<NodeCapacity, ReservedCapacity & { readonly version: number }>
 
-/** Nodes of which the rule is asked between two steps. */
+/** The number of nodes evaluated per step. */
 const askedAtOnce = 16
 
 /** Caches the results of `reservedFor` across passes, while its inputs are unchanged. */
 export class CalendarMemory {
   reservations: State['reservations'] | undefined
-  /** No reservation begins or ends before. */
+  /** The next time at which a reservation begins or ends, which invalidates the cache. */
   until = 0
   readonly cached = new Map<string, ReservedByNode>()
-  /** A short word for each set of reservations that somebody is not a holder of. */
+  /** A short cache key for each set of reservations. */
   readonly #words = new Map<string, string>()
-  /** None is given twice: a pass that is under way may still know an old one. */
+  /** Keys are never reused, because a running pass may still have an old one. */
   #given = 0
 
   wordFor(spans: readonly Span[]): string {
@@ -79,7 +79,7 @@ export class Calendar {
     memory.until = Math.min(...this.#spans.flatMap(({ from, to }) => [from, to]).filter((at) => at > now))
   }
 
-  /** Reservations of others that the workload would run into, did it begin at `at`. */
+  /** Returns the reservations of others that the workload would overlap if it started at `at`. */
   against(workload: Workload, at = this.#now): ReservationRow[] {
     if (!this.#spans.length) return []
     const until = endOf(workload, at)
@@ -89,7 +89,7 @@ export class Calendar {
       .map(({ row }) => row)
   }
 
-  /** Asks the rule of some nodes at a time what `boundsFor` will need: a new leader knows of none yet. */
+  /** Fills the cache for `boundsFor` in steps, because it is empty on a new leader. */
   *prepare(workload: Workload): Generator<void, void, void> {
     if (this.#memory.cached.has(this.key(workload))) return
     const known = this.#knownTo(workload)
@@ -101,7 +101,7 @@ export class Calendar {
     }
   }
 
-  /** What it may use beside them of each node that is in one. */
+  /** Returns the capacity that the workload may use on each reserved node. */
   boundsFor(workload: Workload): Bounds {
     const against = this.against(workload)
     if (!against.length) return noBounds
@@ -115,23 +115,23 @@ export class Calendar {
     return bounds
   }
 
-  /** Equal for those whose `boundsFor` are equal. */
+  /** Returns the cache key for `boundsFor`. */
   key(workload: Workload): string {
     if (!this.#spans.length) return ''
     const until = endOf(workload, this.#now)
     const { spans, signature } = this.#others.of(workload)
-    // Whoever runs longer runs into the same ones and more: how many says which.
+    // A longer run overlaps a superset of the reservations, so their count identifies the set.
     let count = 0
     for (const { from } of spans) if (from < until) count++
     return `${count} ${signature}`
   }
 
-  /** Equal for those from whom the same is kept, whenever they end. */
+  /** Returns a key for the reservations that the workload may not use, regardless of its time limit. */
   signature(workload: Workload): string {
     return this.#others.of(workload).signature
   }
 
-  /** When something that is kept from the workload is no longer, in order. */
+  /** Returns the sorted end times of the reservations that the workload may not use. */
   endsAgainst(workload: Workload): number[] {
     return this.#others
       .of(workload)
@@ -139,7 +139,7 @@ export class Calendar {
       .toSorted((a, b) => a - b)
   }
 
-  /** What it may use at a later time of nodes that are in no reservation then: quick to tell. */
+  /** A fast, conservative version of `boundsAt` that excludes reserved nodes entirely. */
   awayFrom(workload: Workload, at: number): Bounds {
     const bounds = new Map<number, Bound>()
     for (const { nodes } of this.against(workload, at))
@@ -150,7 +150,7 @@ export class Calendar {
     return bounds
   }
 
-  /** What it may use at a later time, when what `ended` names is gone. */
+  /** Like `boundsFor`, for a start at `at` after the tasks in `ended` have finished. */
   boundsAt(workload: Workload, at: number, ended: ReadonlySet<string>): Bounds {
     const bounds = new Map<number, Bound>()
     for (const node of nodesOf(this.against(workload, at))) {
@@ -191,11 +191,11 @@ export class Calendar {
 
 const nodesOf = (rows: readonly ReservationRow[]): Set<string> => new Set(rows.flatMap(({ nodes }) => nodes))
 
-/** What was placed in this pass counts too: the rule knows only of what runs. */
+/** Returns a node's bound after subtracting this pass's placements, which `reservedFor` does not see. */
 function beside(nodeCap: NodeCapacity, { reserved: { whole, gpus }, held }: ReservedCapacity): Bound {
   if (whole) return nothing
-  // A share of a device that somebody had counts as well: it may be a holder's, who is then left with less.
+  // A share of an occupied device counts too, because the device may belong to a reservation's holder.
   const placed = nodeCap.devices.reduce((sum, device) => sum + device.occupants, -held)
-  // Only devices are reserved of a node that is not as a whole.
+  // A partial reservation covers only GPUs.
   return { cpu: Infinity, memory: Infinity, disk: Infinity, gpu: gpus - placed, without: noDevices }
 }

@@ -20,9 +20,9 @@ export interface Shape {
   readonly resources: Resources
   readonly need: GpuNeed | undefined
   readonly image: string | undefined
-  /** Its digest if it is pinned, else the one spelling under which nodes tell of theirs. */
+  /** The image's digest if it is pinned, or else its normalized name as nodes report it. */
   readonly imageName: string | undefined
-  /** Processors the image is for; undefined where that is not known. */
+  /** The CPU architectures that the image supports, if known. */
   readonly image_arch: readonly Architecture[] | undefined
   /** Interactive tasks run only in containers. */
   readonly interactive?: boolean | undefined
@@ -33,7 +33,7 @@ export interface Shape {
 /** Interns shapes, so that equal requirements have the same object. */
 export class Shapes {
   readonly #byKey = new Map<string, Shape>()
-  /** Tasks of one role are asked for one after the other. */
+  /** Caches the last result, because the tasks of one role are looked up consecutively. */
   #last: { readonly workload: Workload; readonly role: string; readonly shape: Shape } | undefined
 
   get size(): number {

@@ -4,8 +4,8 @@ import { setImmediate } from 'node:timers/promises'
 export const sliceMs = 2
 
 /**
- * Runs steps to their end, letting everything else run in between. A step should allocate little: while V8 marks the heap,
- * whoever allocates is made to help after each 64 KiB or so, up to 5 ms each time.
+ * Runs all steps, yielding to the event loop in between. A step should allocate little: during V8's incremental marking,
+ * about every 64 KiB of allocation causes a pause of up to 5 ms.
  */
 export async function inSlices<T>(
   steps: Generator<void, T, void>,

@@ -43,7 +43,7 @@ export function suggestionsFor(
   const calendar = new Calendar(state, index.view, index.calendar, now)
   const boundsOf = ({ workload }: Gang) =>
     within(boundsFor(plan.holds, workload, endOf(workload, now), leaving), calendar.boundsFor(workload))
-  // In the pause before another try, or with as many of an array running as may, no other shape starts either.
+  // During a retry delay or at the array limit, a different request would not start either.
   const isPaused = rules.some(({ code }) => code === 'not_before' || code === 'array_limit')
   const fits = (other: Gang) =>
     !isPaused && !quotaAgainst(other) && fitsNow(index, surroundings, other, boundsOf(other))
@@ -99,7 +99,7 @@ function fitsNow({ view }: ClusterIndex, surroundings: Surroundings, gang: Gang,
   return takes !== undefined
 }
 
-/** What is reserved for a team is for work that names it, not for all that its people submit. */
+/** Suggests submitting for a team, because a team's reservation applies only to workloads that name the team. */
 function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   const { workload, tasks } = gang
   return teamsOf(state, workload.owner)
@@ -111,7 +111,7 @@ function inTeam(index: ClusterIndex, state: State, gang: Gang, fits: (gang: Gang
     .map((team) => message('help.team', { team }))
 }
 
-/** The longest time limit with which it starts now. `heldIn`: in so many ms something that is kept for others is needed. */
+/** Suggests the longest time limit that allows backfill. `heldIn` has the ms until each hold or reservation begins. */
 function shorter(
   index: ClusterIndex,
   { workload, tasks }: Gang,
@@ -153,7 +153,7 @@ function fewerTasks(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boole
   return fits(less) ? [message('help.fewer_tasks', { tasks: room, now: gang.tasks.length })] : []
 }
 
-/** Each thing it insists on, left out. */
+/** Suggests dropping a constraint or the GPU model, if the gang would then fit. */
 function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   const same = (task: TaskRow) => task
   const help: Message[] = []
@@ -170,7 +170,7 @@ function without(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean)
   return help
 }
 
-/** Nodes that could take it, were they not kept from work. */
+/** Points out suitable nodes that are cordoned, unreachable, or have GPUs in use outside the cluster. */
 function ofNodes({ view }: ClusterIndex, gang: Gang): Message[] {
   const able = view.nodeCaps.filter((nodeCap) => gang.parts.some(({ shape }) => view.able(shape, nodeCap)))
   const cordoned = able

@@ -10,11 +10,11 @@ export interface Surroundings {
   readonly now: number
   readonly liveness: (node: string) => Liveness
   readonly diskLow: (node: string) => boolean
-  /** GPUs that are not given out now, by UUID, and why: somebody else's processes, sick ones. */
+  /** Returns why GPUs cannot be allocated now, by UUID, such as a fault or a process from outside the cluster. */
   readonly blockedGpus: (node: string) => ReadonlyMap<string, StoredReason>
-  /** Names of the images that lie there: what is there need not be fetched. */
+  /** Returns the names of the images that a node already has. */
   readonly images: (node: string) => ReadonlySet<string>
-  /** How large an uploaded file is, by its digest, and which nodes have it. */
+  /** Returns the size of an upload and the nodes that store it. */
   readonly upload: (sha256: string) => Pick<BlobRow, 'bytes' | 'holders' | 'tree'> | undefined
 }
 

@@ -9,12 +9,12 @@ export interface VictimGang {
   readonly workload: Workload
   readonly level: number
   readonly tasks: readonly TaskRow[]
-  /** When the last of it began, ms; Infinity when some of it has not, or was asked to leave. */
+  /** The latest start of a task, in ms. Infinity if a task has not started or is being evicted. */
   readonly youngest: number
-  /** What it is billed a second, in GPUs; and that times its begin. */
+  /** The billing rate in GPUs. `billedSince` sums each task's rate times its start time in seconds. */
   readonly billed: number
   readonly billedSince: number
-  /** When it made room for others. */
+  /** The times at which the gang was preempted. */
   readonly preempted: readonly string[]
 }
 

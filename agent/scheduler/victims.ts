@@ -5,13 +5,13 @@ import type { VictimGang } from './victim-gangs.ts'
 export interface Candidate extends Pick<VictimGang, 'workload' | 'level' | 'tasks'> {
   /** Billed GPU-seconds that would be lost. */
   readonly loss: number
-  /** Not of a lower priority: it may only have to give back what its owner or team borrowed. */
+  /** Set if the gang can be preempted only to reclaim borrowed GPUs, and not by priority. */
   readonly lender: boolean
 }
 
-/** Workloads looked at between two steps. */
+/** The number of workloads examined per step. */
 const mostAtOnce = 64
-/** Whoever had to leave after this counts it, RFC 3339. */
+/** Returns the start of the window in which preemptions are counted (RFC 3339). */
 const countedSince = (now: number) => new Date(now - preemptionBounds.withinMs).toISOString()
 const wasOften = ({ preempted }: VictimGang, since: string): boolean =>
   preempted.length > 0 && preempted.filter((at) => at > since).length >= preemptionBounds.most
@@ -29,7 +29,7 @@ export class VictimIndex {
     this.#since = countedSince(now)
   }
 
-  /** Of priorities below `level`; with `reclaims` all others too, who may have borrowed. */
+  /** Returns the candidates with a priority below `level`. `reclaims` adds all others, which may have borrowed GPUs. */
   *below(level: number, reclaims: boolean): Generator<void, readonly Candidate[], void> {
     const key = `${level} ${reclaims}`
     const before = this.#known.get(key)
@@ -44,7 +44,7 @@ export class VictimIndex {
     return found
   }
 
-  /** Answers whether there are more. Apart from the generator, whose loops leave much garbage. */
+  /** Examines one batch, and returns whether more may remain. In the generator, these loops would allocate heavily. */
   #lookAtSome(all: MapIterator<Live>, level: number, reclaims: boolean, found: Candidate[]): boolean {
     let looked = 0
     for (const { victimGangs } of all) {

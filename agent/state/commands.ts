@@ -188,7 +188,7 @@ export interface TaskReport {
   /** The command of a rank has ended in this state. A final report follows when its outputs are saved. */
   readonly early?: true
   readonly token_sha256?: string
-  /** Of its host, told with the announcement. */
+  /** The host's boot ID. It is sent when the node announces the start. */
   readonly boot_id?: string
   readonly exit_code?: number | null
   /** A process of the attempt was killed for lack of memory. */
@@ -237,7 +237,7 @@ export interface Applied {
   /** Keys of changed rows by table; a key missing from the new state was deleted. */
   readonly changed: ReadonlyMap<TableName, ReadonlySet<string>>
   readonly events: readonly EventRow[]
-  /** Workloads whose rows only went to the archive, or came from it. */
+  /** The workloads whose only change is a move to or from the archive. */
   readonly archived?: ReadonlySet<string>
   /** The whole state was replaced by a snapshot: watchers must start over. */
   readonly restored?: true

@@ -4,7 +4,7 @@ export interface Derived<K extends object, V> {
   set(table: K, value: V): void
 }
 
-/** Whatever extends this adds its fields to the object that it is given. */
+/** The constructor returns its argument, so a subclass adds its fields to that object. */
 class Given {
   constructor(object: object) {
     return object
@@ -12,8 +12,8 @@ class Given {
 }
 
 /**
- * Like a WeakMap, but the value is a private field of its key. For tables that every command replaces: V8's collector of young
- * objects keeps each value of a WeakMap, whether its key lives or not, so that all of them would be copied and grow old.
+ * Like a WeakMap, but stores the value in a private field of its key. This suits short-lived tables: V8's minor GC retains
+ * WeakMap values even if their keys are dead, and promotes them to the old generation.
  */
 export function derived<K extends object, V>(): Derived<K, V> {
   return class Field extends Given {

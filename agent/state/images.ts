@@ -264,7 +264,7 @@ function whyClusterKeeps(
   leaving: Garbage['engines'],
 ): string | undefined {
   if (isWanted(state, row, wanted)) return 'needed by a pending or running job'
-  // A name was given to another image on purpose: nobody can ask for this one any more.
+  // All of the image's names were deliberately moved to other images.
   if (row.names.length === 0) return undefined
   const ids = idsOf(row)
   const remains = [...state.engineImages].some(

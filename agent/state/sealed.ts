@@ -4,16 +4,16 @@ import type { Rewrapped } from './commands/ca.ts'
 import { type ResourceRow, type SealedPlace, type State, theCluster } from './state.ts'
 import type { Transaction } from './transaction.ts'
 
-/** What the sealed CA key is bound to, so that no other sealed text can stand in its place. */
+/** The encryption context of the CA key. It prevents substitution by another sealed text. */
 export const caKeyContext = (cluster: string): string => `ca-key:${cluster}`
 
 /** The encryption context of the passphrase of full backups. */
 export const backupContext = 'backup:passphrase'
 
-/** What a registry's sealed credentials are bound to. */
+/** The encryption context of a registry's credentials. */
 export const credentialsContext = (host: string): string => `registry:${host}`
 
-/** What an identity provider's sealed secret is bound to. */
+/** The encryption context of an identity provider's secret. */
 export const providerContext = (name: string): string => `identity-provider:${name}`
 
 /** The encryption context of the SMTP password. */
@@ -36,7 +36,7 @@ export interface SealedText extends SealedPlace {
   readonly sealed: string
 }
 
-/** Every text of the state that the cluster key protects. What is missing here is lost with the next cluster key. */
+/** Yields every text that is encrypted with the cluster key. Key rotation makes any unlisted text unreadable. */
 export function* sealedIn(state: SealedTables): Generator<SealedText> {
   const own = state.cluster.get(theCluster)
   if (own)
@@ -56,10 +56,10 @@ export function* sealedIn(state: SealedTables): Generator<SealedText> {
     if (row.sealed) yield { table: 'resources', id, context: resourceContext(row), sealed: row.sealed }
 }
 
-/** A sealed text by a digest: enough to see that it is another one. */
+/** Returns a short digest for detecting that a sealed text has changed. */
 export const sealedDigest = (sealed: string): string => hash('sha256', sealed).slice(0, 32)
 
-/** False when something else stands there by now. */
+/** Re-wraps a sealed text with a new key. Returns false if the text has changed in the meantime. */
 export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean {
   const { table, id } = made
   const before = textAt(tx.state, made)
@@ -79,7 +79,7 @@ export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean
 const textAt = (state: SealedTables, { table, id }: SealedPlace) =>
   table === 'cluster' ? state.cluster.get(id)?.sealed_ca_key : state[table].get(id)?.sealed
 
-/** Where a text stands that another cluster key protects than the one of this id. */
+/** Returns the location of a text that is not encrypted with this key, if there is one. */
 export function otherThan(state: SealedTables, key: string): SealedPlace | undefined {
   for (const text of sealedIn(state)) if (envelopeKey(text.sealed) !== key) return text
   return undefined

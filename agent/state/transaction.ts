@@ -74,10 +74,10 @@ export interface ArchiveChange {
   readonly kept: boolean
 }
 
-/** One command's changes. A rule that throws leaves the state as it was: nothing is seen before `end`. */
+/** The changes of one command. They become visible only at `end`, so a rule that throws changes nothing. */
 export class Transaction {
   readonly index: number
-  /** The proposer's clock, RFC 3339: what rules use for times, so that every member writes the same. */
+  /** The proposer's time (RFC 3339). Rules use it instead of a clock, so that all members get the same result. */
   readonly at: string
   readonly actor: string
   #state: State
@@ -126,7 +126,7 @@ export class Transaction {
     this.#replace(table, (rows) => rows.set(key, versioned as unknown as Rows[T]), key)
   }
 
-  /** With the version it had: it did not change. */
+  /** Writes a row without changing its version. */
   restore<T extends TableName>(table: T, key: string, row: Rows[T]): void {
     this.#replace(table, (rows) => rows.set(key, row), key)
   }

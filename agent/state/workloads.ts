@@ -36,7 +36,6 @@ export interface Workload {
   readonly name: string
   readonly owner: string
   readonly team: string | null
-  /** Who besides its owner may know of it. */
   readonly visibility: Visibility
   /** Its compute cluster, unless it runs on our own nodes. */
   readonly cluster?: string | undefined
@@ -46,22 +45,22 @@ export interface Workload {
   readonly created_at: string
   readonly state: RunState
   readonly stop_requested: boolean
-  /** Seconds from the start of each attempt; null: no bound, so nobody knows when it ends. */
+  /** The time limit of each attempt, or null if there is none. */
   readonly limit_seconds: number | null
   readonly grace_seconds: number
   /** How long its servers may wait for open connections before the grace period begins. */
   readonly drain_seconds: number
   readonly placement: 'pack' | 'spread'
   readonly even: boolean
-  /** Its queue's and its own. */
+  /** Includes the constraints of the workload's queue. */
   readonly constraints: readonly Constraint[]
   readonly affinities: readonly Affinity[]
   readonly loss_policy: LossPolicy
-  /** Without end: a limit of Infinity. */
+  /** A limit of Infinity means unlimited retries. */
   readonly retries: Retries
   readonly restart: RestartPolicy
   readonly interactive?: boolean | undefined
-  /** Its tasks are placed one by one, so many at once; null: all together, as a gang. */
+  /** The maximum number of array tasks that run at once, or null if the tasks form one gang. */
   readonly array_limit: number | null
   readonly roles: Readonly<Record<string, WorkloadRole>>
   /** Digest of the uploaded file with its code. */
@@ -181,7 +180,7 @@ function lossPolicyOf({ cluster, loss_policy }: WorkloadRow['spec'], retries: Re
 
 const forTickets: Constraint = { attribute: 'kerberos', operator: 'exists', values: [] }
 
-/** What its nodes must have for what else it asks for. */
+/** Returns the node constraints that other fields of a spec imply. */
 const impliedBy = ({ secrets }: WorkloadRow['spec']): Constraint[] =>
   secrets?.some(({ ticket }) => ticket) ? [forTickets] : []
 

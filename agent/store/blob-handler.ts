@@ -16,7 +16,7 @@ export function blobHandler(local: LocalBlobs): PeerHandler {
       case 'GET':
         return answer(local, sha256, request, response)
       case 'PUT': {
-        // The 2xx says: on this disk, with this digest.
+        // A 2xx response guarantees that the file is verified and on disk.
         const { bytes } = await local.put(request, { sha256 })
         response.writeHead(201, { 'content-type': 'application/json' }).end(JSON.stringify({ bytes }))
         return
@@ -27,7 +27,7 @@ export function blobHandler(local: LocalBlobs): PeerHandler {
   }
 }
 
-/** The size; who asks may count this agent as a holder from now on, so the file is touched. */
+/** Returns a file's size. It also touches the file, because the caller may now count it as a replica. */
 function held(local: LocalBlobs, sha256: string): number {
   const size = local.touch(sha256)
   if (size === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)

@@ -138,7 +138,7 @@ export class LocalBlobs {
     await this.#publish(file, sha256)
   }
 
-  /** Renaming over the same content is fine, and makes it young: see `sweep`. */
+  /** Replacing an identical file is safe, and updates its modification time (see `sweep`). */
   async #publish(tmp: string, sha256: string): Promise<Pick<Stored, 'isNew' | 'touched'>> {
     const file = this.#path(sha256)
     await this.#shard(path.dirname(file))
@@ -149,7 +149,7 @@ export class LocalBlobs {
     return { isNew, touched }
   }
 
-  /** One making for all who need the folder: nobody goes on before its name is durable. */
+  /** Creates a shard directory once. All callers wait until it is durable. */
   #shard(folder: string): Promise<void> {
     const known = this.#shards.get(folder)
     if (known) return known

@@ -1,4 +1,4 @@
-/** Two clocks drift apart by less between two looks. */
+/** A larger difference between two checks is a jump, not drift. */
 const driftMs = 60_000
 
 /** Detects changes to the wall clock by comparing it with a monotonic clock. */

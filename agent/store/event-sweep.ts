@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { EventTable } from './event-table.ts'
 
-/** Few enough that nothing else waits for them. */
+/** The batch size. It is small, so that a sweep does not delay other work. */
 const atOnce = 100
 const pauseMs = 20
 
@@ -9,7 +9,7 @@ const pauseMs = 20
 export class EventSweep {
   readonly #table: EventTable
   readonly #stopped = new AbortController()
-  /** Older ones are to go, and are gone. */
+  /** The requested cutoff, and the cutoff of the last sweep. */
   #oldest = ''
   #swept = ''
   #running: Promise<void> | undefined
@@ -33,7 +33,7 @@ export class EventSweep {
         while ((last = await this.#table.forget(oldest, atOnce, last)) !== undefined)
           await delay(pauseMs, undefined, { signal, ref: false })
       } catch {
-        // What cannot be read shows where it is needed; the next day's sweep tries again.
+        // Readers report such errors themselves. The next day's sweep retries.
       }
       this.#swept = oldest
     }

@@ -13,7 +13,7 @@ export interface FetchOptions {
   readonly bytes: number
   /** The path of the partial file. Existing content is reused. */
   readonly file: string
-  /** Opens the file from offset `at`. `failed` has the nodes that failed without sending any data. */
+  /** Opens the file from offset `at`. `failed` has the nodes that have failed since the last progress. */
   readonly source: (
     at: number,
     failed: ReadonlySet<string>,
@@ -42,14 +42,14 @@ export class Fetch {
   readonly #options: FetchOptions
   readonly #stop = new AbortController()
   readonly #signal: AbortSignal
-  /** Those who wait for more bytes or the end. */
+  /** The callbacks that wait for more bytes or the end of the download. */
   #waiting = new Set<() => void>()
   #handle: FileHandle | undefined
   #hash: Hash = createHash('sha256')
   #size = 0
   #done = false
   #problem: Error | undefined
-  /** Of this host: no other source helps. */
+  /** A local write error. Trying another source would not help. */
   #unwritable: Error | undefined
   #readers = 0
   #linger: NodeJS.Timeout | undefined
@@ -73,7 +73,7 @@ export class Fetch {
         if (this.#problem) throw this.#problem
         const ready = Math.min(blockBytes, this.#size - at, end + 1 - at)
         if (ready <= 0) await this.#more(signal)
-        // It came and was let go of before this reader began.
+        // The download finished and its file was closed before this reader started.
         else if (!this.#handle) {
           yield* this.#options.published({ start: at, end })
           return
@@ -117,7 +117,7 @@ export class Fetch {
     clearTimeout(this.#linger)
   }
 
-  /** An engine that lost its connection comes back at once; one that never does wants no more of it. */
+  /** Cancels the download some time after its last reader leaves, so that a disconnected engine can reconnect. */
   async #leave(): Promise<void> {
     if (--this.#readers > 0) return
     if (this.#done || this.#problem) return this.#close()
@@ -159,7 +159,7 @@ export class Fetch {
     if (this.#readers === 0) await this.#close()
   }
 
-  /** What an earlier fetch left counts only by its digest, so it is read again. */
+  /** Reads an existing partial file again, to include it in the digest. */
   async #resume(): Promise<void> {
     const { file, bytes } = this.#options
     this.#handle = await open(file, 'a+', 0o600)
@@ -171,7 +171,7 @@ export class Fetch {
     this.#wake()
   }
 
-  /** From one source after the other; where one breaks off, the next goes on at the same byte. */
+  /** Downloads the rest of the file. If a source fails, the next one continues at the same offset. */
   async #fill(): Promise<void> {
     const { bytes, source, timing } = this.#options
     const failed = new Set<string>()
@@ -195,7 +195,7 @@ export class Fetch {
         failed.clear()
       } else if (performance.now() - progress > timing.patienceMs) throw problem
       else await pause(timing.retryMs, this.#signal)
-      // It is asked last next time, whatever it gave before it broke off.
+      // Try this node last next time, even if it sent some data.
       if (node !== undefined && this.#size < bytes) failed.add(node)
     }
   }

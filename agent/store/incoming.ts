@@ -29,7 +29,7 @@ export interface IncomingOptions extends Group {
 /** Opens a file that no node has yet, starting at offset `at`. */
 export type Origin = (at: number, signal: AbortSignal) => Promise<Readable>
 
-/** So many nodes at once read a file from one; who else comes reads from them. */
+/** How many nodes may read a file from this node at once. Further nodes are redirected to those readers. */
 const readersAtOnce = 1
 const day = 24 * 60 * 60_000
 
@@ -43,7 +43,7 @@ export class Incoming {
   readonly #fetches = new Map<string, Fetch>()
   /** Files fetched from an origin since this agent started. It only forwards them, so they can be deleted early. */
   readonly passing = new Set<string>()
-  /** Who reads which file from here just now. */
+  /** The nodes that are reading each file from this node. */
   readonly #readers = new Map<string, string[]>()
   readonly #closed = new AbortController()
 
@@ -66,7 +66,7 @@ export class Incoming {
     const isLow = this.#options.space.low()
     for (const name of await readdir(this.#folder)) {
       const file = path.join(this.#folder, name)
-      // No fetch can begin between these looks and the end of the file.
+      // The check and the deletion are synchronous, so no download can start between them.
       const found = this.#fetches.has(name) ? undefined : statSync(file, { throwIfNoEntry: false })
       if (found && (isLow || now - found.mtimeMs > day)) unlinkSync(file)
     }
@@ -125,7 +125,7 @@ export class Incoming {
     return fetch
   }
 
-  /** Whoever gives us the rest of it: those who have it and nobody else to serve, those they name, then any. */
+  /** Finds a source for the rest of a file: an idle replica, then a node that a replica redirects to, then any node. */
   async #source(
     sha256: string,
     at: number,
@@ -152,7 +152,7 @@ export class Incoming {
       if (answer && 'body' in answer) return { node, body: answer.body }
       if (answer) todo.unshift(...answer.others.filter((other) => !failed.has(other)))
     }
-    // Nobody is free, or all are where we are: the holders, and whoever may have become one, must take one more.
+    // All sources are busy or have no new data. Make a replica, or any node that has the file now, accept another reader.
     for (const node of new Set([...first, ...others])) {
       const answer = await this.#ask(node, sha256, at, 'insist', signal)
       if (answer && 'body' in answer) return { node, body: answer.body }
@@ -161,8 +161,8 @@ export class Incoming {
   }
 
   /**
-   * Another node that has it or is getting it; else its origin. Of several that begin at once the first by rank goes
-   * there: it waits for nobody, the others wait for it.
+   * Prefers a node that has or is downloading the file, and falls back to the origin. If several nodes start together,
+   * the first in rendezvous order uses the origin without waiting, and the others wait for it.
    */
   async #sourceOrOrigin(
     sha256: string,
@@ -185,7 +185,7 @@ export class Incoming {
       if (answer && 'body' in answer) return { node, body: answer.body }
       if (!answer) continue
       busy.push(node)
-      // They read from one that has it, so they do not wait for us.
+      // These nodes already have a source, so waiting for them cannot deadlock.
       const others = answer.others.filter((other) => !failed.has(other))
       for (const other of others) patient.add(other)
       todo.unshift(...others)
@@ -197,7 +197,7 @@ export class Incoming {
     return { node: 'origin', body: await origin(at, signal) }
   }
 
-  /** `wait`: it may be about to get more; `now`: only if it has more; `insist`: though it serves others. */
+  /** `wait` lets the node wait briefly for more data, `now` does not, and `insist` overrides its reader limit. */
   async #ask(
     node: string,
     sha256: string,
@@ -236,7 +236,7 @@ export class Incoming {
     const readers = this.#readers.get(sha256) ?? []
     if (readers.length >= readersAtOnce && how !== 'insist')
       return void response.writeHead(303, { 'x-others': [...new Set(readers)].join(',') }).end()
-    // Taken before anything is awaited, so that two who ask at once do not both get it.
+    // Register before any await, so that concurrent requests cannot exceed the limit.
     this.#readers.set(sha256, [...readers, from])
     try {
       const body = await this.#rest(sha256, Number(at), how === 'now' ? 0 : (this.#options.growMs ?? 2000))
@@ -250,7 +250,7 @@ export class Incoming {
     }
   }
 
-  /** From `at` on, if there is more than that or soon will be: else two that wait for each other would never end. */
+  /** Streams a file from `at`. Throws if no data arrives in time, so that two nodes cannot wait for each other forever. */
   async #rest(sha256: string, at: number, withinMs: number): Promise<Readable> {
     const { local } = this.#options
     if (local.touch(sha256) !== undefined) return local.read(sha256, { start: at, end: Infinity })

@@ -40,13 +40,13 @@ export async function getStreamsBack(
       if (!held.has(name)) lost.set(name, kept)
     }
   }
-  // Those that go to the archive meanwhile are seen here.
+  // Check live tasks first, so that none is missed if it is archived meanwhile.
   look(cluster.state().tasks.values())
   for await (const { tasks } of cluster.archive().newestFirst()) look(tasks)
   await oneByOne(lost.values(), (kept) => streams.fetch(kept.key, kept, signal), signal)
 }
 
-/** What cannot be had now holds up nothing else; why is told at the end. */
+/** Continues after failures, and throws the first error at the end. */
 async function oneByOne<T>(
   all: Iterable<T>,
   fetch: (one: T) => Promise<void>,

@@ -14,7 +14,7 @@ import { streamOf } from './peer-io.ts'
 type Target = Omit<OutputTarget, 'state'>
 type Unseal = (sealed: string, context: string, token?: string) => Promise<string>
 
-/** Tells the target from an empty mount point of NFS. */
+/** This file distinguishes the target from an empty NFS mount point. */
 const marker = 'README.txt'
 const readme =
   'Logs and outputs of a Submarine cluster, by task and SHA-256 digest. Do not change these files.\n'

@@ -7,7 +7,7 @@ type Source = Pick<Blobs, 'put' | 'read' | 'open' | 'size' | 'sweep' | 'device'>
 export class Provisional implements Pick<Blobs, 'put' | 'read'> {
   readonly device: number | undefined
   readonly #blobs: Source
-  /** What was not here before, with its last touch by us. */
+  /** The files that this operation added, with the time at which it last touched them. */
   readonly #added = new Map<string, number>()
 
   constructor(blobs: Source) {

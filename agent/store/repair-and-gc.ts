@@ -46,7 +46,7 @@ export class RepairAndGc {
   readonly #now: () => number
   readonly #jumps: ClockJumps
   readonly #stopped = new AbortController()
-  /** Files seen referred to, with their time of last touch then. */
+  /** The touch time of each file when it was last seen referenced. */
   #released = new Map<string, number>()
   readonly #superseded: SupersededOutputs
   #running: Promise<unknown> | undefined
@@ -98,7 +98,7 @@ export class RepairAndGc {
   async collect(): Promise<void> {
     const { cluster, streams, incoming } = this.#options
     await incoming?.sweep()
-    // A replica that lags, or is being rebuilt, lacks rows: it must not judge.
+    // A replica that lags or is being rebuilt lacks rows, and would delete data that is in use.
     await cluster.barrier()
     const streamsHere = new Set<string>()
     for await (const held of streams.local.list()) {
@@ -125,12 +125,12 @@ export class RepairAndGc {
     }
     const { kept, passing } = imageBlobs(cluster.state(), this.#self)
     for (const sha256 of kept) unnamed.delete(sha256)
-    // A layer that only passed through on its way to the engine need not stay as long as what nobody knows yet.
+    // Layers that were only forwarded to the engine get the shorter grace period.
     for (const [sha256, { touched }] of unnamed)
       if (passing.has(sha256) || this.#options.incoming?.passing.has(sha256)) released.set(sha256, touched)
     this.#released = released
     const now = this.#now()
-    // By a clock that was set ahead what is being uploaded or collected looks as if nobody had touched it for days.
+    // After the clock jumps forward, files of uploads and attempts in progress would look abandoned.
     const isTrue = this.#jumps.sinceLast() >= grace.unknown
     for (const blob of unnamed.values()) {
       if (isNamed(cluster.state(), this.#self, read, blob.sha256)) continue
@@ -146,10 +146,10 @@ export class RepairAndGc {
   }
 
   /**
-   * Takes what manifests name out of `unnamed`. One of this agent's that cannot be read fails the round: what it names
-   * is not known. One of others, which may be off for months, does not: nobody counts on what is here of it.
-   * Rows that come meanwhile are read too; after the last one nothing is awaited until the sweep is done. Of archived
-   * experiments, whose copies are where they belong, those count that this agent keeps.
+   * Removes the blobs that manifests reference from `unnamed`. An unreadable manifest fails the round only if this agent
+   * is one of its replicas, because other nodes may be offline for months. Rows that are added meanwhile are read too,
+   * and after the last one nothing is awaited until the sweep is done. For archived experiments, only the manifests
+   * that this agent is a replica of are read.
    */
   async #readManifests(
     unnamed: Map<string, HeldBlob>,
@@ -180,7 +180,7 @@ export class RepairAndGc {
           }
         } catch (error) {
           this.#stopped.signal.throwIfAborted()
-          // Every node was asked and has lost it: it keeps nothing any more.
+          // A manifest that every node has lost no longer protects any blobs.
           const isLost = failedWith(error, 'not_found')
           if (isOurs && !isLost) throw error
         }
@@ -190,7 +190,7 @@ export class RepairAndGc {
       if (isNeeded([sha256, holders])) name(sha256)
       if (holders.includes(this.#self)) lacking.look(sha256, holders)
     }
-    // Those that go to the archive meanwhile are read as they are now.
+    // List the live manifests first, so that none is missed if its task is archived meanwhile.
     const before = manifestsOf(cluster.state().tasks.values())
     for await (const { tasks } of cluster.archive().newestFirst())
       await readAll([...manifestsOf(tasks)].filter(([, holders]) => holders.includes(this.#self)))

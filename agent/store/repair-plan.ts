@@ -21,7 +21,7 @@ export const grace = {
 
 type Ended = Pick<TaskRow, 'attempt'> & Partial<Pick<TaskRow, 'log' | 'metrics'>>
 
-/** What was kept of each attempt that is over. */
+/** Returns the ended attempts of a task. */
 function endedOf(row: TaskRow): Ended[] {
   return [...(row.past ?? []), ...(isFinal(row.state) ? [row] : [])]
 }
@@ -88,7 +88,7 @@ export function isUselessStream(
   return isOnStorage(kept) || isSurplusOn(state, self, kept)
 }
 
-/** Of a task that is started again and again only the newest attempts are remembered, and the one that it goes on from. */
+/** Whether an attempt has left the task's history, which retains only the newest ones and the one that it resumes from. */
 const isForgotten = ({ past = [] }: TaskRow, attempt: number): boolean =>
   attempt < (past.at(1)?.attempt ?? 0) && past.every((one) => one.attempt !== attempt)
 

@@ -33,7 +33,7 @@ export interface ReplicatedBlobsOptions extends Group {
 /** Transfers of up to this many bytes share a few connections. */
 const smallFile = 1 << 20
 
-/** A holder that has begun to answer. */
+/** An open response from a replica. */
 interface Source {
   readonly node: string
   readonly size: number
@@ -49,7 +49,7 @@ export class ReplicatedBlobs implements Blobs {
   readonly #patienceMs: number
   readonly #closed = new AbortController()
   readonly #replacing = new Map<string, Promise<void>>()
-  /** Where many tasks end together, each file would open a connection of its own, and that takes longer than the file. */
+  /** Limits concurrency, so that small files reuse connections. Connecting takes longer than sending one. */
   readonly #inTurn = pLimit(8)
 
   constructor(options: ReplicatedBlobsOptions) {
@@ -116,7 +116,7 @@ export class ReplicatedBlobs implements Blobs {
     await Promise.all(others.map((node) => this.#give(node, sha256, bytes, this.#until())))
   }
 
-  /** The first that has it on its disk now. */
+  /** Sends the file to the first node that accepts it, and returns that node. */
   async #giveOne(together: string, sha256: string, bytes: number, until: AbortSignal) {
     for (const node of placesFor(this.#group, together)) {
       if (until.aborted) break
@@ -125,7 +125,7 @@ export class ReplicatedBlobs implements Blobs {
     return undefined
   }
 
-  /** True when the node has it on its disk now. */
+  /** Sends the file to a node. Returns whether the node has stored it. */
   async #give(node: string, sha256: string, bytes: number, signal: AbortSignal): Promise<boolean> {
     const path = `/blobs/${sha256}`
     let damage: unknown
@@ -185,10 +185,10 @@ export class ReplicatedBlobs implements Blobs {
     const first = await this.#find(sha256, this.#sources(holders), range, until)
     const end = Math.min(range.end, first.size - 1)
     const relay = () => this.#relay(sha256, holders, first, { start: range.start, end }, until)
-    // Pieces of several copies may make it up, and each node answers for its own alone.
+    // Verify the digest here too, because after a failover the file consists of parts from several replicas.
     const isWhole = range.start === 0 && end === first.size - 1
     const body = streamOf(() => (isWhole ? proven(sha256, relay()) : relay()))
-    // A body that nobody ever reads must let go of its holder as well.
+    // Release the connection even if the body is never read.
     body.once('close', () => {
       gone.abort()
       first.body.destroy()
@@ -196,7 +196,7 @@ export class ReplicatedBlobs implements Blobs {
     return { bytes: first.size, body }
   }
 
-  /** The named holders, then every other node: what is known of the holders may be old. */
+  /** Returns the recorded replicas and then all other nodes, because the record may be stale. */
   #sources(holders: readonly string[]): string[] {
     const others = othersOf(this.#group)
     const named = living(
@@ -225,7 +225,7 @@ export class ReplicatedBlobs implements Blobs {
     throw new ProblemError('node_unreachable', `No reachable agent has file ${sha256}.`)
   }
 
-  /** Bytes from one holder after the other: where one dies, the next goes on at the same byte. */
+  /** Yields a range of a file. If a replica fails, the next one continues at the same offset. */
   async *#relay(
     sha256: string,
     holders: readonly string[],

@@ -86,7 +86,7 @@ export class ReplicatedStreams implements Streams {
     const sealed = await writer.seal(signal)
     const name = streamName(key)
     const forget = () => this.#writers.get(name) === made && this.#writers.delete(name)
-    // With a single holder its writer goes on copying behind; after that nothing of the stream stays in memory.
+    // With only one replica, the writer stays in memory until background replication has ended.
     if (sealed.holders.length > 1) forget()
     else void writer.copied.then(forget)
     return sealed

@@ -12,7 +12,7 @@ export interface StoredArchived {
   readonly archived: Archived
 }
 
-/** What is kept beside the rows: what happened, and the archive. */
+/** The records stored besides the tables: events, the audit log and the archive. */
 export type History = StoredEvent | StoredAudit | StoredArchived
 
 /** One line of a state snapshot: a row or a history record. */
@@ -21,7 +21,7 @@ export type ImageLine = { readonly table: string; readonly key: string; readonly
 export const isHistory = (line: object): line is History =>
   'event' in line || 'audit' in line || 'archived' in line
 
-/** Large enough that the steps between pieces cost nothing, small enough that each is collected while it is young. */
+/** Large enough to make the per-chunk overhead negligible, and small enough for young-generation garbage collection. */
 const pieceLength = 16 << 10
 
 /** Yields the state as JSON lines, in chunks: all rows first, then the history, oldest first. */

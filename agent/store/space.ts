@@ -85,7 +85,7 @@ export class DiskSpace implements Space {
     this.#stopTimer()
   }
 
-  /** A disk that cannot be asked (unmounted, a stale mount) takes no new work; what runs is not ended for it. */
+  /** An unreadable disk, such as a stale mount, counts as full. That blocks new work, but stops no running task. */
   #sample(): void {
     try {
       const { free, total } = this.#measure()

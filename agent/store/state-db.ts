@@ -61,8 +61,8 @@ const after = (prefix: string) => ({ gt: prefix, lt: prefix + '\uffff' })
 export class StateDb {
   readonly #db: Level<string, Buffer>
   /**
-   * CRC of each row and session, and their sums. That of the rows is the same on every replica that applied the same
-   * entries. Each batch stores both together, so that one that LevelDB lost silently shows at the next start.
+   * The CRC of each row and session, and their sums. The sum of the rows is equal on replicas that applied the same
+   * entries. Each batch stores the total, so a batch that LevelDB silently lost is detected at the next start.
    */
   readonly #sums = new Map<string, number>()
   #digest = 0
@@ -148,7 +148,7 @@ export class StateDb {
     }
     const digest = (staged.digest + this.#sessionSum) % modulus
     changes.push([appliedKey, encode({ applied, digest } satisfies Mark)])
-    // Not a chained batch: its copy of all rows is freed only by a full garbage collection, which does not know of it.
+    // A chained batch would hold a native copy of all rows, which only a full garbage collection frees.
     await this.#db.batch(changes.map(operationOf), { sync })
   }
 
@@ -190,7 +190,7 @@ export class StateDb {
     this.#sessionSum = (this.#sessionSum + this.#changeOf(key, value)) % modulus
   }
 
-  /** By how much a sum grows, never below 0. */
+  /** Updates a key's CRC and returns the change of the sum. Adding the modulus keeps it positive. */
   #changeOf(key: string, value: Buffer | undefined): number {
     const before = this.#sums.get(key) ?? 0
     const sum = value ? sumOf(key, value) : 0
@@ -204,7 +204,7 @@ export class StateDb {
   }
 }
 
-/** A database whose creation was cut off has neither tables nor a log yet, and is made anew. */
+/** Returns false if the creation of the database was interrupted before it had tables or a log. */
 async function hasData(dir: string): Promise<boolean> {
   const names = (await readdir(dir).catch(whenAbsent)) ?? []
   return names.some((name) => name === 'CURRENT' || name.endsWith('.log') || name.endsWith('.ldb'))

@@ -15,7 +15,7 @@ import {
   writeWhole,
 } from './disk.ts'
 
-/** How much of the end is compared to tell whether two copies are of one history. */
+/** The number of trailing bytes that are compared to check that two replicas match. */
 const tailBytes = 64 * 1024
 
 const noLiveRows = '[]\n'
@@ -49,7 +49,7 @@ export class StreamFile {
   #exists = false
   #gone = false
   #sealed: Sealed | undefined
-  /** Bytes beyond `size` may be left of a write that failed. */
+  /** Whether a failed write may have left bytes beyond `size`. */
   #dirtyTail = false
   #live = noLiveRows
 
@@ -88,7 +88,7 @@ export class StreamFile {
     return this.#loaded.then(() => this)
   }
 
-  /** A crash may have torn the last record: it was never acknowledged, and it is cut. */
+  /** Truncates a partial last record left by a crash. That record was never acknowledged. */
   async #load(): Promise<void> {
     const marker = await readFile(this.#marker, 'utf8').catch(whenAbsent)
     const found = await stat(this.#path).catch(whenAbsent)
@@ -164,7 +164,7 @@ export class StreamFile {
       this.#dirtyTail = false
       this.#size += bytes.length
     } catch (error) {
-      // If this fails too, the next write does it first.
+      // If this fails too, the next write truncates the file first.
       await handle.truncate(this.#size).catch(() => undefined)
       throw diskProblem(error)
     }

@@ -34,8 +34,8 @@ function describe(file: StreamFile) {
 }
 
 /**
- * `?offset=N` puts the body exactly there (`truncate=1` first forgets what follows, `sync=1` answers once it is on
- * disk); `?seal=SHA256&size=N` seals the copy if it is that. Answers `Placed`.
+ * `?offset=N` writes the body at that offset. `truncate=1` first discards what follows, and `sync=1` responds only after
+ * an fsync. `?seal=SHA256&size=N` seals the replica if it matches. Responds with `Placed`.
  */
 async function put(
   local: LocalStreams,
@@ -54,7 +54,7 @@ async function put(
   if (query.has('truncate')) await file.truncate(at)
   let placed = await file.appendAt(at, Buffer.alloc(0))
   for await (const chunk of body.iterator({ destroyOnReturn: false })) {
-    // The rest of a refused body is read and dropped: the answer matters, and the sender stops when it has it.
+    // Drain the rest of a rejected body, so that the sender receives the response.
     if (!placed.accepted) continue
     placed = await file.appendAt(at, chunk as Buffer)
     at += (chunk as Buffer).length
@@ -64,9 +64,9 @@ async function put(
 }
 
 /**
- * `?from=N` or `?tail=N`, and `before=N` up to where it is read; with `follow=1` until the seal, an empty line being a
- * sign of life and no part of the stream. With `live=1`, a line that is an array holds the live rows, and is no part
- * of it either. `x-from` is where the body begins.
+ * Reads from `?from=N` or `?tail=N`, up to `before=N`. `follow=1` continues until the stream is sealed, with empty lines
+ * as keep-alives. With `live=1`, a line that is an array holds the live rows. Neither kind of line is part of the
+ * stream. `x-from` is the offset at which the body begins.
  */
 async function get(file: StreamFile, query: URLSearchParams, response: ServerResponse, beatMs: number) {
   const before = query.has('before') ? integer(query, 'before') : undefined
@@ -125,7 +125,7 @@ export async function* following(
     }
     if (file.sealed || at > file.size) return
     await file.changed(signal, beatMs)
-    // Only between records: within one it would become a part of it.
+    // Send keep-alives only between records, because a newline would split a record.
     if (beatMs !== undefined && at === file.size && whole) yield Buffer.from('\n')
   }
 }

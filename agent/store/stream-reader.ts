@@ -13,7 +13,7 @@ const fruitlessRounds = 3
 /** Begins the line of live rows. Records are objects. */
 const openingBracket = 0x5b
 
-/** A copy that has begun to answer. */
+/** An open response from a replica. */
 interface Source {
   /** Where its body begins. */
   readonly from: number
@@ -32,7 +32,7 @@ export class StreamReader {
   readonly #signal: AbortSignal
   #at: number
   #tail: number | undefined
-  /** It came to where it was asked to end. */
+  /** Whether the read has reached the requested end. */
   #complete = false
 
   constructor(
@@ -79,7 +79,7 @@ export class StreamReader {
     return this.#at >= goal
   }
 
-  /** Something may come at any time here; elsewhere it has to be asked for. */
+  /** Waits for a change of a local stream. Remote streams are polled. */
   async #wait(): Promise<void> {
     if (this.#options.nodes[0] !== this.#group.self) await pause(this.#timing.retryMs, this.#signal)
     else await (await this.#local.file(this.#key)).changed(this.#signal, this.#timing.retryMs)
@@ -96,12 +96,12 @@ export class StreamReader {
         if (this.#signal.aborted) return
       }
     } catch (error) {
-      // The copy was lost on the way: the next one goes on. Anything else is for the caller.
+      // If the replica became unreachable, fail over to the next. Other problems go to the caller.
       if (error instanceof ProblemError && error.code !== 'node_unreachable') throw error
     }
   }
 
-  /** The node that runs it, or a sealed copy, before any other; this agent's own before asking around. */
+  /** Prefers the task's node or a sealed replica, and checks the local replica first. */
   async #find(goal: number): Promise<Source | undefined> {
     const { nodes, follow } = this.#options
     const { self } = this.#group
@@ -112,7 +112,7 @@ export class StreamReader {
     for (const node of living(this.#group, others)) {
       try {
         const source = await this.#there(node, follow && node === nodes[0])
-        // Another's copy that has nothing new is of no use, unless it is the end or its writer is behind it.
+        // Skip a replica without new data, unless it is sealed or on the writer's node.
         if (source.sealed || node === nodes[0] || source.size > this.#at) return source
       } catch (error) {
         if (this.#signal.aborted) return undefined
@@ -138,7 +138,7 @@ export class StreamReader {
     return {
       from,
       body,
-      // As they are when asked: it may grow and be sealed while the body is read.
+      // These are getters, because the file may grow and be sealed while the body is read.
       get size() {
         return file.size
       },
@@ -182,7 +182,7 @@ export async function* recordsOf(
       const part = block.subarray(start, end)
       const line = rest.length > 0 ? Buffer.concat([...rest, part]) : part
       rest = []
-      // An empty line is a sign of life between agents, never a record.
+      // Empty lines are keep-alives between agents.
       if (line.length === 0) continue
       if (live && line[0] === openingBracket) yield { next: at, value: parseJson(line.toString()), live }
       else yield { next: (at += line.length + 1), value: parseJson(line.toString()) }

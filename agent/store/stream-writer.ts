@@ -19,10 +19,10 @@ export interface StreamTiming {
 
 const batchBytes = 4 * 1024 ** 2
 const smallBytes = 1024 ** 2
-/** How far the copy may lag while it is being made, before appends wait for it. */
+/** How far the replica may lag during replication before appends wait for it. */
 const lagBytes = 8 * 1024 ** 2
 
-/** A follower reads its whole copy before it answers a seal, and says nothing meanwhile. */
+/** The timeout of a seal. A follower hashes its whole replica before it responds. */
 const digestMs = 10 * 60_000
 
 const PlacedReply = z.object({ accepted: z.boolean(), size: z.int(), differs: z.boolean().optional() })
@@ -34,10 +34,10 @@ interface Waiting {
   readonly reject: (error: unknown) => void
 }
 
-/** What a follower's copy is known to be. */
+/** The known state of a follower's replica. */
 interface Follower {
   readonly size: number
-  /** What it has beyond `size` is unknown: the next write cuts it. */
+  /** Whether the replica may have unknown bytes beyond `size`. The next write truncates them. */
   readonly cut: boolean
 }
 
@@ -52,7 +52,7 @@ export class StreamWriter {
   readonly #waiting: Waiting[] = []
   readonly #local = new Lane()
   readonly #remote = new Lane()
-  /** Only nodes that answered during this life: see `#meet`. */
+  /** Only the nodes that have responded to this writer. See `#meet`. */
   readonly #followers = new Map<string, Follower>()
   #current: string | undefined
   #copying: Promise<void> | undefined
@@ -69,7 +69,7 @@ export class StreamWriter {
   append(bytes: Buffer, copies: 1 | 2): Promise<{ size: number; copies: number }> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ bytes, copies, resolve, reject })
-      // Whoever comes while a batch is under way joins the next one: one fsync and one request for all of them.
+      // Appends that arrive during a batch join the next one, and share one fsync and one request.
       void this.#local.run(() => this.#commit(this.#take()))
     })
   }
@@ -102,8 +102,8 @@ export class StreamWriter {
   }
 
   /**
-   * The follower first: what no second node took must not appear here either, or a repeated append would be there
-   * twice. What a follower took and this disk then refused is cut there by the next write.
+   * Writes to the follower first. Otherwise a retry after failed replication would duplicate the records here.
+   * If the local write then fails, the next write truncates the follower's replica.
    */
   async #commitTwice(bytes: Buffer) {
     if (othersOf(this.#group).length === 0) return { size: await this.#file.append(bytes, true), copies: 1 }
@@ -145,7 +145,7 @@ export class StreamWriter {
     return this.#file.size - copied
   }
 
-  /** Bring one other node's copy up to this one's end, and `batch` behind it. Answers which, undefined when none. */
+  /** Brings one follower up to date and appends `batch` there. Returns that node, or undefined if all failed. */
   async #push(more: { readonly batch?: Buffer; readonly sync: boolean }): Promise<string | undefined> {
     for (const node of this.#candidates()) {
       if (this.#closed.signal.aborted) return undefined
@@ -157,7 +157,7 @@ export class StreamWriter {
     return undefined
   }
 
-  /** The node that has the copy, as long as it lives; then the others in this stream's own order. */
+  /** Returns the current follower if it is reachable, and then the other nodes in rendezvous order. */
   #candidates(): string[] {
     const places = placesFor(this.#group, this.#name)
     const current = places.filter((node) => node === this.#current)
@@ -178,7 +178,7 @@ export class StreamWriter {
   async #bring(node: string, more: { readonly batch?: Buffer; readonly sync: boolean }): Promise<boolean> {
     let known = this.#followers.get(node) ?? (await this.#meet(node))
     this.#followers.set(node, known)
-    // Behind once (it restarted and cut its tail), different once (filled anew): a third time it is broken.
+    // Allow one retry for a replica that is behind after a restart, and one for a replica that differs.
     for (let tries = 0; tries < 3; tries += 1) {
       const end = this.#file.size
       const reply = await this.#put(node, known, end, more)
@@ -192,8 +192,8 @@ export class StreamWriter {
   }
 
   /**
-   * The first contact in this life. A copy that is as long as ours and ends alike is of our history, and is gone on
-   * with; any other (it has what a crash took from us, or what was never acknowledged) is written anew.
+   * Checks a follower's replica on first contact. A prefix of the local file is continued. Any other replica is
+   * rewritten, because it has data that was lost here in a crash or was never acknowledged.
    */
   async #meet(node: string): Promise<Follower> {
     const head = await this.#head(node)
@@ -214,7 +214,7 @@ export class StreamWriter {
     return { size: Number(size), tail, sealed }
   }
 
-  /** From what the follower has to `end`, and the batch: in one request of any length. */
+  /** Sends the bytes that the follower lacks up to `end`, and the batch, in one request. */
   async #put(
     node: string,
     known: Follower,
@@ -231,7 +231,7 @@ export class StreamWriter {
     return this.#send(node, query, small ? await gathered(chunks()) : chunks())
   }
 
-  /** A body in one piece can be sent again by the wire when a kept connection turns out to be closed. */
+  /** A Buffer body can be resent automatically if a keep-alive connection turns out to be closed. */
   async #send(
     node: string,
     query: string,
@@ -269,7 +269,7 @@ export class StreamWriter {
       if (!(await this.#bring(node, { sync: false }))) return false
       const query = `seal=${sealed.sha256}&size=${sealed.bytes}`
       if ((await this.#send(node, query, Buffer.alloc(0), digestMs)).accepted) return true
-      // Not what is here: written anew, once.
+      // The replica differs, so rewrite it once.
       this.#followers.set(node, { size: 0, cut: true })
     }
     return false

@@ -16,7 +16,7 @@ export interface HeldStream extends StreamKey {
   readonly touched: number
 }
 
-/** Letters, digits, ".", "_", "-", first and last a letter or digit: a folder's name and never a path. */
+/** A task ID must be a safe directory name, never a path. */
 const taskPattern = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,198}[A-Za-z0-9])?$/
 
 /** Returns the name used in paths and between agents: `<task>/<attempt>.<kind>`. */
@@ -125,7 +125,7 @@ export class LocalStreams {
     const base = path.join(this.#folder, name)
     await rm(`${base}.sealed`, { force: true })
     await rm(`${base}.jsonl`, { force: true })
-    // Gone with its last stream; with others in it, it stays.
+    // This succeeds only if it was the task's last stream.
     await rmdir(path.dirname(base)).catch(() => undefined)
   }
 

@@ -14,7 +14,7 @@ export async function readTar(
   take: (entry: ReadEntry) => Promise<void>,
   seen: (chunk: Buffer) => void = () => undefined,
 ): Promise<void> {
-  // Whoever reads it hears of its end; what comes after we have given up is nobody's.
+  // Errors surface through the iterator. Later ones must not crash the process.
   source.on('error', () => undefined)
   const is = { drained: true, ended: false }
   let broken: Error | undefined
@@ -26,7 +26,7 @@ export async function readTar(
   parser.on('error', (error: Error) => ((broken ??= error), wake()))
   parser.on('drain', () => ((is.drained = true), wake()))
   parser.on('end', () => ((is.ended = true), wake()))
-  /** One wait at a time: a race for each chunk would be kept by what it raced against. */
+  /** Avoids a Promise.race per chunk, which would leak memory through the long-lived promise. */
   const until = async (what: keyof typeof is) => {
     for (;;) {
       if (broken) throw broken
@@ -64,7 +64,7 @@ export function isUnreadable(error: unknown): error is Error {
   )
 }
 
-/** Takes entries one after the other, so that nothing is under way any more once it has given up. */
+/** Processes entries sequentially, so that no work is left in progress after `giveUp`. */
 class Entries {
   readonly #take: (entry: ReadEntry) => Promise<void>
   readonly #onFail: () => void
@@ -78,10 +78,10 @@ class Entries {
   }
 
   add(entry: ReadEntry): void {
-    // Whoever reads it gets its error; without a listener it would be thrown here too.
+    // The entry's reader receives the error. Without a listener it would also be thrown here.
     entry.on('error', () => undefined)
     this.#work = this.#work.then(async () => {
-      // What is not read would hold up the parser.
+      // An unread entry would block the parser.
       if (this.#problem) return void entry.resume()
       this.#current = entry
       try {

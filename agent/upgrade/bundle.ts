@@ -6,7 +6,7 @@ import type { Blobs } from '../store/store.ts'
 import { isUnreadable, readTar } from '../store/tar.ts'
 import { notARelease, readManifest } from './verify.ts'
 
-/** The two that come first: nothing is stored before they are right. */
+/** The manifest and its signature come first. Nothing is stored until they are verified. */
 const manifestName = 'manifest.json'
 const signatureName = 'manifest.json.sig'
 const mostManifest = 256 << 10
@@ -35,7 +35,7 @@ export async function readBundle(
   return reader.end()
 }
 
-/** Takes the entries in the order in which they have to come. */
+/** Reads the entries of a bundle and enforces their order. */
 class Reader {
   readonly #blobs: Pick<Blobs, 'put'>
   readonly #key: string | undefined
@@ -72,7 +72,7 @@ class Reader {
     this.#stored.add(file.name)
   }
 
-  /** Throws when something is lacking. */
+  /** Throws if the bundle is incomplete. */
   end(): ReadBundle {
     if (!this.#read) throw notARelease('it has no manifest')
     const lacking = this.#read.manifest.files.find(({ name }) => !this.#stored.has(name))

@@ -25,7 +25,7 @@ export function nextStep(cluster: View): Step | undefined {
   const waiting = waitingOf(state, row)
   if (!waiting.length) return { finish: true }
   const silent = silentVoters(cluster, state)
-  // With one more away the cluster might lose its majority.
+  // Restarting another node could cost the cluster its quorum.
   if (silent.length)
     return { wait: message('upgrade.voters_down', { nodes: silent.map(({ name }) => name) }) }
   const able = waiting.filter((node) => isReady(cluster, node))
@@ -40,12 +40,12 @@ const silentVoters = (cluster: View, state: State): NodeRow[] =>
     (node) => cluster.status().voters.includes(node.member) && !isReady(cluster, node),
   )
 
-/** It answers its leader, and has told what it runs. */
+/** Whether the node is reachable and has reported its version. */
 function isReady(cluster: View, { id, inventory }: NodeRow): boolean {
   return inventory !== null && cluster.peers.liveness().get(id)?.liveness === 'ready'
 }
 
-/** Those that do not vote first, the leader last: leadership moves once at most. */
+/** Orders learners first and the leader last, so that leadership moves at most once. */
 function inOrder(cluster: View, nodes: readonly NodeRow[]): NodeRow[] {
   const { leader, voters } = cluster.status()
   const rank = ({ id, member }: NodeRow) => (id === leader ? 2 : voters.includes(member) ? 1 : 0)

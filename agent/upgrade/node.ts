@@ -66,8 +66,7 @@ export class NodeUpgrade {
       try {
         await this.#step()
       } catch (err) {
-        // Without a leader nothing can be told: tried until there is one.
-        // At an agent's start there is none as a rule, and no upgrade either.
+        // Retry until there is a leader. Having none is normal at start-up, so that is not logged.
         if (this.#confirmed || !(err instanceof ProblemError))
           log.warn({ err }, 'the upgrade of this agent cannot continue yet')
         await pause(retryMs, undefined, { signal: this.#stopped.signal }).catch(() => undefined)
@@ -78,7 +77,7 @@ export class NodeUpgrade {
 
   async #step(): Promise<void> {
     const { cluster, version, versions } = this.#options
-    // Its state is as new as the leader's: it takes part, and has caught up.
+    // A successful barrier shows that this version has rejoined the cluster and caught up.
     if (!this.#confirmed) {
       await cluster.barrier()
       await versions?.confirm(version)
@@ -116,7 +115,7 @@ export class NodeUpgrade {
     this.#options.restart()
   }
 
-  /** The signature is checked here again: no other agent is trusted with what this host runs. */
+  /** Installs a release. The signature is verified again, so that this host need not trust other agents. */
   async #install(version: string): Promise<void> {
     const { cluster, blobs, versions, key, log } = this.#options
     const row = cluster.state().releases.get(version)
@@ -138,7 +137,7 @@ export class NodeUpgrade {
   }
 }
 
-/** Ends with an error unless it is what was signed. */
+/** Passes the content through, and throws if it does not match the signed digest. */
 async function* checked(
   body: Readable,
   { name, sha256 }: { name: string; sha256: string },
@@ -151,5 +150,5 @@ async function* checked(
   if (hash.digest('hex') !== sha256) throw new Error(`${name} does not match its signed digest`)
 }
 
-/** What a moment mends. */
+/** The transient errors, which are retried. */
 const passing = new Set(['node_unreachable', 'no_leader', 'busy', 'outcome_unknown'])

@@ -70,7 +70,7 @@ export class Versions {
     }
   }
 
-  /** What cannot run here at all must not cost a restart. */
+  /** Checks that the version runs on this host, before the agent restarts for it. */
   async #prove(version: string, folder: string): Promise<void> {
     const program = path.join(folder, 'bin/submarine')
     const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: 60_000 })

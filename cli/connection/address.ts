@@ -23,7 +23,7 @@ export function originOf(input: string): string {
       `Plain HTTP is only allowed for localhost, not for ${url.hostname}.`,
       `Use https://${url.hostname}:${url.port || defaultPort}.`,
     )
-  // new URL() drops a port that is the scheme's own; ours differs, so it is read from the text.
+  // `URL` drops the scheme's default port. Our default differs, so read the port from the text.
   const port = /:(\d+)$/.exec(host)?.[1]
   const standard = url.protocol === 'http:' ? 80 : 443
   return `${url.protocol}//${url.hostname}:${port ?? (host.includes('://') ? standard : defaultPort)}`

@@ -65,8 +65,8 @@ function isOver(experiment: Experiment, task: string | undefined): boolean {
 }
 
 /**
- * One task resumes at its offset; several are read again from the start, and what was seen is skipped. A newer attempt
- * is turned to only when the older one was read to its end.
+ * Returns the query for reconnecting. One task resumes at its offset; several are read from the start, skipping duplicates.
+ * A newer attempt is opened only after the older one has been read to its end.
  */
 function nextQuery(query: LogQuery, now: Experiment, seen: Map<string, Position>, whole: boolean): Query {
   const { tail, follow, live, ...rest } = query

@@ -49,7 +49,7 @@ export function connect(terminal: Terminal, target: Target, laterPatienceMs?: nu
 
 export async function resolveTarget(terminal: Terminal, config: Config, name?: string): Promise<Target> {
   const { SUBMARINE_API, SUBMARINE_TOKEN, SUBMARINE_CA } = terminal.env
-  // Tasks are given SUBMARINE_API: within one, the command reaches its own cluster at once.
+  // Tasks have SUBMARINE_API set, so the CLI works inside a task without configuration.
   const address = terminal.env.SUBMARINE_ADDRESS ?? SUBMARINE_API
   const ca = SUBMARINE_CA
     ? readCa(String(await readInputFile(terminal, SUBMARINE_CA)), SUBMARINE_CA).pem

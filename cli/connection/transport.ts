@@ -113,7 +113,7 @@ export class Transport {
   readonly send: Send = async (path, init) => {
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#options.onWait?.(waitingFor(failures)))
-    // Sending a file takes as long as it takes.
+    // Uploads are expected to be slow, so they get no waiting message.
     const timer = init.body instanceof Blob ? undefined : setTimeout(tell, reportWaitAfterMs)
     try {
       return await this.#persist(path, prepared(init, this.#options.token), failures, tell)
@@ -139,7 +139,7 @@ export class Transport {
       last = answer?.response ?? last
       // A stream that was read cannot be sent a second time; texts and file-backed blobs can.
       if (init.body instanceof ReadableStream) return last ?? fail(failures)
-      // Others may have turned to the next agent already.
+      // A concurrent request may have switched to the next agent already.
       if (this.#at === at) this.#at++
       if (tries % this.#known.length !== 0) continue
       const pause = backOff(waits++)
@@ -198,7 +198,7 @@ const withLongWait = (agent: Agent) =>
     (dispatch) => (options, handler) => dispatch({ ...options, headersTimeout: 3600_000 }, handler),
   )
 
-/** A fetch whose headers, and whose whole body if it is JSON, arrive in time. */
+/** Fetches with a timeout that covers the headers and, for JSON, the whole body. */
 async function fetchInTime(
   url: string,
   init: RequestInit,
@@ -209,7 +209,7 @@ async function fetchInTime(
   // A read is abandoned at the deadline. The result of a write is worth waiting for.
   const left = Math.max(1000, deadline - Date.now())
   const limit = init.method === 'GET' ? Math.min(patience.read, left) : patience.write
-  // Sending a file takes as long as it takes; the dispatcher watches that it moves.
+  // Uploads have no overall timeout. The dispatcher detects a stalled connection.
   const timer =
     init.body instanceof Blob
       ? undefined

@@ -283,7 +283,7 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
       'state',
       n.liveness +
         (n.unreachable_since === null ? '' : ` since ${n.unreachable_since}`) +
-        // A new leader counts silence from its election.
+        // A new leader measures `silent_ms` only from its election.
         (n.silent_ms === null || n.unreachable_since !== null
           ? ''
           : ` (last heartbeat ${n.silent_ms < 1000 ? `${n.silent_ms} ms` : formatDuration(n.silent_ms / 1000)} ago)`),

@@ -19,7 +19,7 @@ export function nodeGpus(terminal: Terminal, n: Node): string {
     pooled: n.gpus_pooled?.includes(gpu.uuid) ?? true,
   }))
   const processes = devices.flatMap(({ gpu, usage }) =>
-    // A whole device's processes are those of its slices.
+    // The processes of a GPU in MIG mode are listed under its slices.
     gpu.mig_mode ? [] : (usage?.processes ?? []).map((process) => ({ gpu, process })),
   )
   return [

@@ -56,7 +56,7 @@ export class DoubleAgent {
     return `${this.cluster.authority ? 'https' : 'http'}://${this.address}`
   }
 
-  /** As kill -9 ends it: no goodbye on any connection. */
+  /** Drops all connections abruptly, as SIGKILL would. */
   kill(): void {
     this.#server.close()
     this.#server.closeAllConnections()

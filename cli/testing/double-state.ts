@@ -8,7 +8,7 @@ import { summarizeTasks } from '../../contract/workload/tasks.ts'
 import type { RunState } from '../../contract/workload/states.ts'
 import type { TestAuthority } from './certificates.ts'
 
-/** What the doubles of one cluster share, as agents do through their log. */
+/** The state that the agent doubles of one cluster share. It stands in for the replicated log. */
 export class DoubleState {
   readonly changed = new EventEmitter().setMaxListeners(0)
   readonly experiments = new Map<string, Experiment>()
@@ -20,7 +20,7 @@ export class DoubleState {
   readonly byKey = new Map<string, Experiment>()
   readonly tokens = new Set(['known-token'])
   readonly authority: TestAuthority | undefined
-  /** What it says that its authority is by now; its agents' certificates stay those of the first one. */
+  /** The CA that the cluster reports after a rotation. The agents' certificates are still signed by the original CA. */
   replacement: Pick<TestAuthority, 'ca' | 'sha256'> | undefined
   constructor(authority?: TestAuthority) {
     this.authority = authority
@@ -71,7 +71,7 @@ export class DoubleState {
     return made
   }
 
-  /** A line of its first task's log. */
+  /** Appends a log line, by default to the experiment's first task. */
   log(id: string, text: string, stream: LogLine['stream'] = 'stdout', task = `${id}-worker-0`): void {
     const offset = this.logs
       .filter((l) => l.task === task)

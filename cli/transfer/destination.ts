@@ -139,7 +139,7 @@ export class Destination {
   }
 
   #finish({ path: at, type, mode, mtime_us }: Entry, file: Buffer): void {
-    // The half keeps rounding from losing a microsecond. Node replaces a negative number, but not text, with now.
+    // Adding 0.5 µs prevents rounding down. Pass a string, because Node replaces a negative number with the current time.
     const time = String((mtime_us + 0.5) / 1e6)
     try {
       lutimesSync(file, time, time)

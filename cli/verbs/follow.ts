@@ -151,7 +151,7 @@ export async function requestStop(client: Client, id: string, signal?: AbortSign
   }
 }
 
-/** Beyond this Node's timers fire at once. */
+/** The maximum timer delay in ms. Node fires longer timers immediately. */
 const longestTimer = 2 ** 31 - 1
 
 /** Runs a job until Ctrl-C or the time limit in seconds aborts it, and then throws Exit with `message`. */
@@ -174,7 +174,7 @@ export async function orInterrupt<T>(
     return await job(controller.signal)
   } catch (error) {
     if (code !== undefined) throw new Exit(code, message)
-    // Whatever else still follows must not keep the process alive.
+    // Abort the remaining streams, which would keep the process alive.
     controller.abort()
     throw error
   } finally {

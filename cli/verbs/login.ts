@@ -68,7 +68,7 @@ async function resolveLoginTarget(
   const before = address === undefined ? await previousContext(terminal, options.name) : undefined
   const user = options.user ?? (before ? (before.user ?? (await askUser(terminal, options))) : 'admin')
   const [first = ''] = before?.addresses ?? [originOf(address ?? '')]
-  // Over plain HTTP this machine's own agent is asked anew: it may be of another cluster by now.
+  // Do not reuse the saved CA for plain HTTP, because the local agent may now belong to another cluster.
   if (before?.ca && first.startsWith('https:') && !options.ca && !options.trustFingerprint)
     return {
       addresses: before.addresses,

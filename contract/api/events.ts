@@ -2,7 +2,7 @@ import type { WorkloadKind } from '../workload/states.ts'
 import type { KindName } from '../kinds/index.ts'
 
 interface EventType {
-  /** The kind of its subject. */
+  /** The kind of object that the event is about. */
   readonly subject: string
   readonly meaning: string
 }

@@ -111,7 +111,7 @@ function requestBody(route: Route, components: Json): Json {
   }
 }
 
-/** What answers from an agent's own copy (`consistency=local`) say of it. */
+/** The response headers of a `consistency=local` read. */
 const localHeaders: Json = {
   'Submarine-Consistency': {
     description: '`local` means that the response comes from this agent’s local state, which may be stale.',

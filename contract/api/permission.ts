@@ -49,7 +49,7 @@ export interface AccessTarget {
 
 /**
  * What an action needs. `logged-in`: any user. `member`: any user except viewers. `team-admin`: an admin of the
- * team in question. `cluster-admin`: an admin of the cluster. A level: that much of the object; of none, only admins.
+ * team in question. `cluster-admin`: a cluster admin. A level: that access to the object, or an admin if there is none.
  */
 type Requirement = 'logged-in' | 'member' | 'team-admin' | 'cluster-admin' | Level
 
@@ -124,7 +124,7 @@ const requirementOf = (action: Action): Requirement =>
   resourceNeeds[action.split(':')[1] as keyof typeof resourceNeeds] ??
   'cluster-admin'
 
-/** A task may look at its own experiment and report to it; nothing else. */
+/** The only actions allowed to a task, which can read and report to its own experiment. */
 const byTask: ReadonlySet<Action> = new Set([
   'experiment:read',
   'metric:read',
@@ -187,7 +187,7 @@ function satisfies(actor: UserActor, need: Requirement, target: AccessTarget | u
   }
 }
 
-/** Work that is charged to a team is made by its members alone. */
+/** Only a team's members and admins, and cluster admins, can create work that is charged to the team. */
 function mayActFor(actor: UserActor, team: string | null | undefined): boolean {
   if (team === undefined || team === null || actor.role === 'admin') return true
   const role = teamRole(actor, team)

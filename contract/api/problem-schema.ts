@@ -1,4 +1,4 @@
-// The schemas of problems, and how a failed parse becomes one. Apart from them: the console's first page does without Zod.
+// Problem schemas and the conversion of Zod errors. They are separate, so that the console's first page loads without Zod.
 import { z } from 'zod'
 import { fieldsAt, nearest } from '../grammar/nearest.ts'
 import { pointer, type ProblemBody, type ProblemCode, problems } from './problem.ts'
@@ -95,7 +95,7 @@ function keyOf(issue: z.core.$ZodIssue): Pick<FieldError, 'key' | 'args'> {
 
 const units: Record<string, string> = { string: 'characters', array: 'items' }
 
-/** The value is not what this branch of a union is for: its complaint would tell nothing. */
+/** Whether the value has the wrong type for this union branch. Such an error would not help the user. */
 const isOfAnotherKind = (issue: z.core.$ZodIssue) =>
   issue.path.length === 0 && (issue.code === 'invalid_type' || issue.code === 'invalid_value')
 

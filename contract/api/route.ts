@@ -18,7 +18,7 @@ export interface Route {
   /** The success status. 302 redirects a browser. */
   readonly status: 200 | 201 | 204 | 302
   readonly reply?: z.ZodType
-  /** Instead of one JSON reply: server-sent events of `reply`, or a file. */
+  /** Set if the response is a stream: server-sent events of type `reply`, or a file. */
   readonly stream?: 'events' | 'bytes'
   /** Problems besides those every route may answer (`invalid_request`, `unauthenticated`, `forbidden`, `internal`, `no_leader`, `limit_exceeded`). */
   readonly problems: readonly ProblemCode[]

@@ -13,10 +13,10 @@ export interface ShellOptions {
   readonly onConnected?: (connected: boolean) => void
 }
 
-/** The node ends a shell that nobody listens to after a minute. */
+/** How long to retry. The node closes a shell after a minute without a client. */
 const patienceMs = 50_000
 const pauseMs = 500
-/** Bytes of one request: a key pressed, or a part of a file. */
+/** The maximum input per request, in bytes. */
 const mostAtOnce = 512 * 1024
 const passing: ReadonlySet<ProblemCode> = new Set([
   'no_leader',
@@ -98,7 +98,7 @@ export class ShellConnection {
     return (this.#sending ??= this.#sendAll())
   }
 
-  /** One request at a time, so that the order is theirs. */
+  /** Sends one request at a time, to preserve the order of the input. */
   async #sendAll(): Promise<void> {
     try {
       for (let body = this.#next(); body; body = this.#next()) {
@@ -129,7 +129,7 @@ export class ShellConnection {
     return all.subarray(0, mostAtOnce)
   }
 
-  /** Through elections, restarted agents and lost connections, for as long as the shell waits. */
+  /** Retries a request during elections, agent restarts and lost connections, for up to `patienceMs`. */
   async #persist<T>(ask: () => Promise<T>): Promise<T> {
     const { onConnected } = this.#options
     for (let since: number | undefined; ;)

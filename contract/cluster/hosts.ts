@@ -1,4 +1,4 @@
-/** Names under which clouds tell a machine its own credentials, besides the link-local addresses. */
+/** Hosts of cloud metadata services, besides the link-local addresses. */
 const metadata = new Set(['metadata.google.internal', 'metadata.goog', '[fd00:ec2::254]'])
 
 /**
@@ -6,7 +6,7 @@ const metadata = new Set(['metadata.google.internal', 'metadata.goog', '[fd00:ec
  * allowed.
  */
 export function isOfHost(host: string): boolean {
-  // As programs read it: other spellings of an address become the usual one.
+  // The URL parser normalizes alternative notations of an IP address.
   const name = URL.parse(`http://${host}`)?.hostname.replace(/\.$/, '') ?? host
   return metadata.has(name) || isLinkLocal(name)
 }

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { isOfHost } from './hosts.ts'
 import { line, Name, text, Time } from '../grammar/text.ts'
 
-/** Names that mean something else where a provider could be named. */
+/** Names that an identity provider cannot have, because they have a special meaning. */
 const reserved = new Set(['local', 'public'])
 
 export const ProviderName = Name.refine(
@@ -35,7 +35,7 @@ const Certificates = text(200_000).describe(
   'CA certificates in PEM format. If set, no other CAs are trusted.',
 )
 
-/** What is told of any provider. */
+/** The fields that all identity providers have. */
 const common = {
   title: line(60).optional().describe('Display name. Default: the provider’s name.'),
   enabled: z.boolean().default(true),

@@ -26,7 +26,7 @@ export interface ImageReference {
 /** Parses an image name as Docker does. Returns undefined if it is invalid. */
 export function parseImage(name: string): ImageReference | undefined {
   if (name.length > 512) return undefined
-  // `ana/tool`: what stands before the first slash is a host only if it looks like one.
+  // The first segment is a registry only if it looks like a host. In `ana/tool`, it is not.
   const first = name.split('/', 1)[0] ?? ''
   const isHost = first !== name && (/[.:[]/.test(first) || first === 'localhost')
   const found = reference.exec(isHost ? name : `docker.io/${name}`)
@@ -43,7 +43,7 @@ export function parseImage(name: string): ImageReference | undefined {
 
 /** Whether an image's registry is allowed, which means that it is not a link-local address. */
 export function isReachable(image: string): boolean {
-  // What we cannot read an engine might.
+  // Do not use `parseImage` here: a container engine may accept a name that it rejects.
   const [host = ''] = image.split('/', 1)
   return host === image || !isOfHost(host)
 }

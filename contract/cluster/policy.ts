@@ -16,7 +16,7 @@ const HostPath = line(1024)
     'expected a path without ".", "..", empty segments or a trailing "/"',
   )
 
-/** Whom a part of the policy is for. */
+/** The users that a rule applies to. */
 const Subject = z
   .string({ error: 'expected *, user:NAME or team:NAME' })
   .regex(/^(\*|(user|team):[A-Za-z0-9][A-Za-z0-9._-]{0,62})$/, 'expected *, user:NAME or team:NAME')
@@ -47,7 +47,7 @@ export const isWithin = (path: string, directory: string): boolean =>
 const ofTheHost = (path: string) =>
   systemDirectories.some((system) => isWithin(path, system) || isWithin(system, path)) || /\.sock$/.test(path)
 
-/** Files of memory and disks, and GPUs, which the scheduler hands out. */
+/** Devices that no policy can allow: raw memory, disks, and GPUs, which the scheduler allocates. */
 const neverDevices =
   /^\/dev\/(nvidia|dri(\/|$)|kfd|mem$|kmem|port$|kmsg|sd|hd|vd|xvd|nvme|dm-|mapper|loop|md|bsg)/
 
@@ -114,7 +114,7 @@ export const ContainerPolicy = z
     root: Subjects.default([]).describe('Users and teams whose containers can run as root.'),
   })
   .superRefine(({ mounts }, ctx) => {
-    // What is written through one mount could turn the other's place into a link to anywhere.
+    // Reject nested paths: a task could use the outer mount to replace the inner path with a symlink.
     for (const [at, { path }] of mounts.entries())
       if (mounts.some((other, index) => index !== at && isWithin(path, other.path)))
         ctx.addIssue({

@@ -43,7 +43,7 @@ const textOf = (value: unknown): string =>
       ? value
       : JSON.stringify(value)
 
-/** The options of a command each for themselves, and what it is without them. */
+/** Splits a command into its options and the remaining text. */
 function optionsOf(text: string): { options: Map<string, string>; without: string } {
   const options = new Map<string, string>()
   const without = text.replaceAll(option, (_, flag?: string, value?: string, key?: string, set?: string) => {

@@ -2,7 +2,7 @@ import { parseBytes, quote } from './bytes.ts'
 import type { Affinity, Constraint } from '../workload/scheduling.ts'
 import { type Invalid, invalid } from '../messages/validation.ts'
 
-/** What can be said of a node. `order`: its values are compared by size or version, so `>=` means something. */
+/** The node attributes. Those with `order` are compared by size or version, and support operators such as `>=`. */
 const attributes: Record<string, { readonly order?: 'bytes' | 'version' }> = {
   node: {},
   arch: {},

@@ -1,4 +1,4 @@
-/** As far as a parsed YAML document is used here: `get` answers nodes, not their values. */
+/** The part of the YAML document API that is used here. `getIn` returns nodes, not their values. */
 interface Parsed {
   getIn(path: readonly unknown[], keepScalar: true): unknown
 }
@@ -7,7 +7,7 @@ interface Pairs {
 }
 interface Scalar {
   value: unknown
-  /** As it was written. */
+  /** The original text of the value. */
   readonly source?: string
 }
 

@@ -31,7 +31,7 @@ export function parseResourceRequest(
   const { gpu, errors } = gpuOf(flat.given.filter((part) => !isPlain(part)))
   if (Array.isArray(resources)) return { errors: [...resources, ...errors] }
   if (!gpu || errors.length) return errors.length ? { errors } : { resources }
-  // Whoever says which GPU wants one.
+  // A GPU requirement without a count implies one GPU.
   const isCounted = plain.some(([key]) => /^(nvidia\.com\/)?gpu$/i.test(key))
   if (isCounted && resources.gpu === 0)
     return {

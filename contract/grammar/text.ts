@@ -3,8 +3,8 @@ import { limits } from '../api/limits.ts'
 import { invalid } from '../messages/validation.ts'
 
 /**
- * What makes a terminal or a page show other than what stands there: C1 controls (U+009B begins an escape sequence on
- * many terminals), line separators, and characters that turn the direction of what follows.
+ * Characters that can spoof text in a terminal or a browser: C1 controls (U+009B begins an escape sequence on
+ * many terminals), line separators, and bidirectional text controls.
  */
 const misleading = '\\u0080-\\u009f\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\\u2069'
 const notInLine = new RegExp(`^[^\\u0000-\\u001f\\u007f${misleading}]*$`)

@@ -39,7 +39,7 @@ export const Shell = z
   .meta({ id: 'Shell' })
 export type Shell = z.infer<typeof Shell>
 
-/** Bytes as base64: what is typed or printed may be no text, or cut within a character. */
+/** Base64 data. Terminal input and output may be binary, or end in the middle of a character. */
 const Bytes = z.base64().max(1_400_000)
 
 export const ShellInput = z

@@ -94,7 +94,7 @@ function roleText({
   }
 }
 
-/** Values may have brackets and commas, which the text has not. */
+/** Formats a constraint as text. Returns the object if the text would not parse back, as with a comma in a value. */
 function constraintText(constraint: Constraint): string | Constraint {
   const text = formatConstraint(constraint)
   return JSON.stringify(parseConstraint(text)) === JSON.stringify(constraint) ? text : constraint
@@ -117,7 +117,7 @@ export function arrayText(array: TaskArray): string | TaskArray {
   return text.length <= 4096 && JSON.stringify(parseArray(text)) === JSON.stringify(array) ? text : array
 }
 
-/** The shortest exact spelling: 2Gi, 512Mi, 1000. */
+/** Formats bytes without rounding, such as `2Gi`, `512Mi` or `1000`. */
 export function bytesText(bytes: number): string {
   for (const [unit, size] of [
     ['Gi', 1024 ** 3],
@@ -128,7 +128,7 @@ export function bytesText(bytes: number): string {
   return String(bytes)
 }
 
-/** The shortest exact spelling: 10 mins, 1 min, 90s. */
+/** Formats seconds without rounding, such as `10 mins`, `1 min` or `90s`. */
 export function secondsText(seconds: number): string {
   if (seconds === 0) return '0'
   if (seconds % 60) return `${seconds}s`

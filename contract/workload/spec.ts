@@ -399,7 +399,7 @@ function faultsOfNotebook({ type, notebook, parameters, command }: z.output<type
   return []
 }
 
-/** Every field is there only if it was given: what is absent may be the queue's. */
+/** Returns only the scheduling fields that are set, so that the queue's defaults can apply to the others. */
 function scheduling({ grace, idle_stop, ...given }: z.output<typeof SpecInput>): Partial<ExperimentSpec> {
   const read = {
     ...Object.fromEntries(
@@ -411,7 +411,7 @@ function scheduling({ grace, idle_stop, ...given }: z.output<typeof SpecInput>):
   return Object.fromEntries(Object.entries(read).filter(([, value]) => value !== undefined))
 }
 
-/** Its tasks stand for themselves, so there is nothing that a second role or replica could do together with them. */
+/** An array's tasks are independent, so it cannot have several roles or replicas. */
 function faultsOfArray(
   { array, roles }: z.output<typeof SpecInput>,
   moved: ReadonlyMap<string, string>,
@@ -430,7 +430,7 @@ function faultsOfArray(
   return [{ pointer: original(`/roles/${name}/replicas`, moved), message }]
 }
 
-/** Of several that start together one that ended well has nothing to start with again. */
+/** Validates the restart policy. A gang cannot use `always`, because a finished task cannot restart alone. */
 function faultsOfRestart(
   { restart, retries, array }: z.output<typeof SpecInput>,
   roles: ExperimentSpec['roles'],
@@ -456,7 +456,7 @@ interface DesignReading {
   errors: FieldError[]
 }
 
-/** The design's own spelling (requirements E2) turned into ours, field by field; what is given in both is refused. */
+/** Converts the field aliases of requirement E2 to canonical names. Setting both a field and its alias is an error. */
 function readDesignSpelling(input: unknown): DesignReading {
   const moved = new Map<string, string>()
   const errors: FieldError[] = []
@@ -521,7 +521,7 @@ function readDesignSpelling(input: unknown): DesignReading {
   return { value: spec, moved, errors }
 }
 
-/** Translate a pointer into the normalised spec back to where it stands in the input: the longest moved part wins. */
+/** Maps a pointer in the normalized spec back to the user's input, using the longest moved prefix. */
 function original(at: string, moved: ReadonlyMap<string, string>): string {
   for (let end = at.length; end >= 0; end = at.lastIndexOf('/', end - 1)) {
     const from = moved.get(at.slice(0, end))

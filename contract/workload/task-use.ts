@@ -76,7 +76,7 @@ type Given<T> = { [K in keyof T]?: Exclude<T[K], undefined> }
 const given = <T extends object>(fields: T): Given<T> =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Given<T>
 
-/** Each value is of the time since the one before; the step is in seconds since the begin. */
+/** Summarizes a series. Each value covers the interval since the previous point. Steps are seconds since the start. */
 function measured(series: Series | undefined): { level: Measured; total: number } | undefined {
   const points = (series?.points ?? []).flatMap(([step, value]) =>
     typeof value === 'number' ? [{ step, value }] : [],

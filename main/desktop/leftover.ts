@@ -44,7 +44,7 @@ function signal(pid: number, name: NodeJS.Signals): void {
   }
 }
 
-/** Boot and start time (field 22 of /proc/PID/stat); empty when there is no such process, one that only waits to be reaped, or no /proc. */
+/** Returns the boot ID and start time (field 22 of /proc/PID/stat). Empty for a missing or zombie process, or no /proc. */
 function startOf(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')

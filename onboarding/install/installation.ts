@@ -14,7 +14,7 @@ export interface Installation {
   readonly options?: string
 }
 
-/** What the steps hand on. */
+/** The context that every installation step receives. */
 export interface StepContext extends Installation {
   readonly host: Host
   readonly advertise: string

@@ -54,7 +54,7 @@ export function hostKeyVerifier(
   return { verify, save: keep, algorithms: [...new Set(known.flatMap((one) => signaturesOf(one.algorithm)))] }
 }
 
-/** An RSA key signs in several ways. */
+/** Returns the signature algorithms of a key type. RSA has several. */
 const signaturesOf = (algorithm: string): string[] =>
   algorithm === 'ssh-rsa' ? ['rsa-sha2-512', 'rsa-sha2-256'] : [algorithm]
 

@@ -11,14 +11,14 @@ export interface SshServer {
   readonly target: string
   readonly port: number
   readonly password: string
-  /** Cuts all connections off, as a cable that is pulled does. */
+  /** Drops all connections, to simulate a network failure. */
   readonly cut: () => void
   readonly close: () => Promise<void>
   /** Bytes that were written by SFTP so far. */
   readonly written: () => number
 }
 
-/** One in 256 that ssh2 makes cannot be read, not even by ssh2: it leaves out a zero at the beginning. */
+/** Generates a key pair. It retries because ssh2 drops a leading zero byte, which makes one key in 256 unreadable. */
 export function newKeys(passphrase?: string): { private: string; public: string } {
   const options = passphrase === undefined ? undefined : { passphrase, cipher: 'aes256-ctr', rounds: 1 }
   for (;;) {
@@ -28,7 +28,7 @@ export function newKeys(passphrase?: string): { private: string; public: string 
 }
 export const newHostKey = (): string => newKeys().private
 
-/** Lets `root` in by the password, or by the key whose public part is given. `greeting` is what root's start files print. */
+/** Accepts `root` with the given password or public key. `greeting` simulates the output of shell startup files. */
 export async function startSshServer({
   hostKey = newHostKey(),
   publicKey,
@@ -92,7 +92,7 @@ function run(channel: ServerChannel, command: string): void {
   })
 }
 
-/** As much of SFTP as sending a file takes. */
+/** Implements the subset of SFTP that an upload needs. */
 function serveFiles(sftp: SFTPWrapper, count: (bytes: number) => void): void {
   const handle = (file: number) => Buffer.from([file >> 8, file & 255])
   const fileOf = (given: Buffer) => given.readUInt16BE(0)

@@ -29,7 +29,7 @@ export type TraceEvent =
   | { readonly event: 'receive'; readonly id: NodeId; readonly term: Term; readonly message: Message }
 
 const MAX_PATIENCE = 8
-/** After so many election timeouts with a leader, patience is halved: what was slow once often is again. */
+/** `patience` is halved after this many election timeouts with a leader. It is long, because slow periods tend to recur. */
 const CALM = 500
 
 /** The kind of campaign: a pre-vote, a vote after a successful pre-vote, or a leadership transfer (thesis 3.10). */
@@ -86,11 +86,11 @@ export class Raft {
    * than a timeout.
    */
   patience = 1
-  /** Ticks with a leader since it last changed. */
+  /** Ticks with a leader since `patience` last changed. */
   #calm = 0
-  /** Ticks since this term is known. */
+  /** Ticks since this member entered the current term. */
   #termAge = 0
-  /** The last term that changed it: one election says one thing, however many messages tell it. */
+  /** Terms up to this one no longer increase `patience`, so that each election counts only once. */
   #hastyTerm: Term = 0
 
   /** Messages that can be sent immediately. */
@@ -304,7 +304,7 @@ export class Raft {
       let pr = before.get(id)
       if (!pr) {
         pr = this.newProgress(id, this.log.lastIndex + 1)
-        // Somebody who just joined gets until the next quorum check to be heard.
+        // A new member counts as active until the next quorum check.
         pr.recentActive = before.size > 0
       }
       pr.isLearner = this.conf.learners.includes(id)
@@ -319,7 +319,7 @@ export class Raft {
 
   step(m: Message): void {
     this.trace?.({ event: 'receive', id: this.id, term: this.term, message: m })
-    // A vote that comes after its election: that was given up, or overtaken by another.
+    // A vote for an abandoned or superseded election indicates that the timeout is too short.
     if (m.type === 'voteReply' && (m.term < this.term || this.role === 'preCandidate'))
       this.waitLonger(m.term)
     if (m.term > this.term) {
@@ -340,7 +340,7 @@ export class Raft {
     if ((m.type === 'vote' || m.type === 'preVote') && this.roles.refusesToHear(this, m)) return false
     if (m.type === 'preVote') return true // a pre-vote never changes the term
     if (m.type === 'vote' && m.transfer) this.handOver()
-    if (m.type === 'preVoteReply' && m.granted) return true // carries the term it was asked for
+    if (m.type === 'preVoteReply' && m.granted) return true // carries the requested term
     const fromLeader = m.type === 'append' || m.type === 'heartbeat' || m.type === 'snapshot'
     this.becomeFollower(m.term, fromLeader ? m.from : NONE)
     return true
@@ -348,12 +348,12 @@ export class Raft {
 
   #lowerTerm(m: Message): void {
     if (m.type === 'heartbeat' || m.type === 'append' || m.type === 'snapshot') {
-      // A leader of an older term does not know. Our vote requests would be ignored under its lease, so tell it.
-      // It is alive, and was given up just now. One that comes back later was cut off: waiting would not have helped.
+      // Tell the stale leader about the new term. Our vote requests would be ignored under its lease.
+      // If the term has just changed, the timeout was too short. A leader that returns later was partitioned.
       if (this.#termAge < 2 * this.config.electionTicks * this.patience) this.waitLonger(m.term)
       this.send({ type: 'appendReply', to: m.from, index: 0, rejected: false, hintIndex: 0, hintTerm: 0 })
     } else if (m.type === 'preVote') {
-      // Silence could deadlock: the asker needs our term to catch up with it.
+      // Ignoring the request could deadlock, because the sender needs our term to catch up.
       this.roles.refuseVote(this, m)
     }
   }

@@ -1,6 +1,6 @@
 /** CRC-32C (Castagnoli), the polynomial storage uses. Node's zlib.crc32 is the other one. Slicing by 16. */
 const SLICES = 16
-/** table[256 * t + b]: the checksum of byte b followed by t zero bytes. One array, so that it is found once. */
+/** table[256 * t + b] is the checksum of byte b followed by t zero bytes. A flat array saves lookups. */
 const table = makeTable()
 
 function makeTable(): Int32Array {
@@ -17,7 +17,7 @@ function makeTable(): Int32Array {
   return t
 }
 
-/** Four bytes, the first of which has `slice` bytes of its block after it. */
+/** Combines the table entries of four bytes. `slice` is the number of bytes in the block after the first one. */
 function fold(t: Int32Array, word: number, slice: number): number {
   const at = slice << 8
   return (
@@ -37,7 +37,7 @@ export function crc32c(data: Uint8Array, previous = 0): number {
   let c = ~previous
   let i = 0
   if (data.length >= SLICES) {
-    // Whole words in one step each: a DataView reads them at any address.
+    // A DataView reads 32-bit words even at unaligned offsets.
     const view = new DataView(data.buffer, data.byteOffset, data.length)
     for (const end = data.length - SLICES; i <= end; i += SLICES)
       c =

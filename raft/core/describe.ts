@@ -23,7 +23,7 @@ export function describeEntry(e: Entry): string {
   return `${e.term}/${e.index} ${describeData(e.data)}`
 }
 
-/** Short words as they are, anything else by its length. */
+/** Formats a short word as text, and any other data as its length. */
 function describeData(data: Uint8Array): string {
   if (data.length === 0) return 'empty'
   const text = data.length <= 16 ? Buffer.from(data).toString('latin1') : ''

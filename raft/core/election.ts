@@ -19,7 +19,7 @@ export function campaign(r: Raft, kind: Campaign): void {
   const known = commitHint(r)
   for (const to of members(r.conf)) {
     if (!isVoter(r.conf, to)) continue
-    // The own vote counts like any other, once it is durable.
+    // This member's own vote counts only once it is durable.
     if (to === r.id) r.send({ type: replyTo[type], to, term, granted: true, ...known })
     else r.send({ type, to, term, lastIndex, lastTerm, transfer: kind === 'transfer', ...known })
   }
@@ -30,13 +30,13 @@ export function candidateStep(r: Raft, m: Message): void {
     case 'append':
     case 'heartbeat':
     case 'snapshot':
-      // The term is ours, so somebody else has won it.
+      // Another member has won the election for this term.
       r.becomeFollower(m.term, m.from)
       fromLeader(r, m)
       break
     case 'voteReply':
     case 'preVoteReply': {
-      // A pre-vote that answers late says nothing about the real election.
+      // A late pre-vote response must not count in the real election.
       if (m.type !== (r.role === 'preCandidate' ? 'preVoteReply' : 'voteReply')) return
       const result = recordVote(r, m.from, m.granted)
       if (result === 'lost') r.becomeFollower(r.term, NONE)
@@ -45,7 +45,7 @@ export function candidateStep(r: Raft, m: Message): void {
       break
     }
     default:
-      // timeoutNow too: the campaign it asks for is running.
+      // timeoutNow is also ignored, because a campaign is already running.
       break
   }
 }
@@ -72,7 +72,7 @@ export function voteStep(r: Raft, m: VoteMessage): void {
     refuseVote(r, m)
     return
   }
-  // The term that was asked for: a pre-candidate with an old term would ignore this member's own.
+  // Respond with the requested term. A pre-candidate would ignore a response with an older term.
   r.send({ type: replyTo[m.type], to: m.from, term: m.term, granted: true, ...commitHint(r) })
   if (m.type === 'vote') {
     r.electionElapsed = 0
@@ -96,6 +96,6 @@ function commitHint(r: Raft): { commit: Index; commitTerm: Term } {
 export function learnCommit(r: Raft, index: Index, term: Term): void {
   if (r.role === 'leader' || term === 0 || !r.log.maybeCommit(index, term)) return
   r.traceCommit()
-  // The election may be running in a configuration of the past.
+  // Stop campaigning, because the election may be using an outdated configuration.
   if (r.role !== 'follower' && r.log.hasUnappliedConfig()) r.becomeFollower(r.term, NONE)
 }

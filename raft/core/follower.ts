@@ -12,7 +12,7 @@ export function followerStep(r: Raft, m: Message): void {
       fromLeader(r, m)
       break
     case 'timeoutNow':
-      // Without pre-vote: the leader wants it, so this is no recovery from a partition.
+      // Skip the pre-vote, because the leader requested this election.
       r.roles.campaign(r, 'transfer')
       break
     case 'readIndexReply':
@@ -67,17 +67,17 @@ function handleSnapshot(r: Raft, m: SnapshotMessage): void {
   r.send({ type: 'appendReply', to: m.from, index, rejected: false, hintIndex: 0, hintTerm: 0 })
 }
 
-/** False when the snapshot teaches nothing new. */
+/** Restores the log from a snapshot. Returns false if the snapshot is not needed or does not apply. */
 function restore(r: Raft, { meta }: SnapshotMessage): boolean {
   if (meta.index <= r.log.committed) return false
-  // A snapshot of a configuration without this member is not for it.
+  // Ignore a snapshot whose configuration does not include this member.
   if (!members(meta.conf).includes(r.id)) return false
   if (r.log.matches(meta.index, meta.term)) {
     // Everything up to the snapshot is here already, and now known to be committed.
     r.commitTo(meta.index)
     return false
   }
-  // The whole log goes, also entries beyond the snapshot: they conflict somewhere below.
+  // Discard the whole log. Entries after the snapshot follow a conflict, so they are invalid too.
   r.log.restore(meta)
   r.traceCommit()
   r.switchConf(meta.conf)

@@ -36,8 +36,8 @@ export function leaderElected(r: Raft): void {
   const self = progressOf(r, r.id)
   self.becomeReplicate()
   self.recentActive = true
-  // There may be an unapplied change in the tail; waiting for all of it is cheaper than looking. Waiting for the own entry
-  // too (etcd does not) makes sure that something of this term has committed (the bug in single-server changes).
+  // Block membership changes until this entry is applied, because the log may hold an unapplied one. Unlike in etcd, this
+  // also ensures that an entry of this term is committed first, which avoids the known bug in single-server changes.
   r.leading.pendingConfIndex = appendEntry(r, 'normal', EMPTY).index
 }
 
@@ -50,8 +50,8 @@ export function leaderTick(r: Raft): void {
     if (r.role !== 'leader') return
   }
   if (r.leading.transferee !== NONE && ++r.leading.transferElapsed >= r.config.electionTicks) {
-    r.leading.transferee = NONE // the transfer had its time
-    leaderApplied(r) // what could not be proposed meanwhile
+    r.leading.transferee = NONE // the transfer timed out
+    leaderApplied(r) // the transfer may have delayed leaving a joint configuration
   }
   if (r.heartbeatElapsed >= r.config.heartbeatTicks) {
     r.heartbeatElapsed = 0
@@ -59,7 +59,7 @@ export function leaderTick(r: Raft): void {
   }
 }
 
-/** A leader that a quorum does not answer steps down, so that its clients go elsewhere (thesis 6.2). */
+/** Steps down if no quorum has responded, so that clients look for another leader (thesis 6.2). */
 function checkQuorum(r: Raft): void {
   const active = new Map<NodeId, boolean>()
   for (const [id, pr] of r.progress) {
@@ -100,7 +100,7 @@ export function propose(r: Raft, data: Uint8Array): Proposed | 'dropped' | 'busy
   return appendEntry(r, 'normal', data)
 }
 
-/** A removed leader, or one that hands over, takes nothing new. */
+/** A leader rejects proposals after its removal and during a leadership transfer. */
 function canPropose(r: Raft): boolean {
   return r.role === 'leader' && r.leading.transferee === NONE && r.progress.has(r.id)
 }
@@ -130,9 +130,9 @@ function appendEntry(r: Raft, kind: EntryKind, data: Uint8Array): Proposed {
   return at
 }
 
-/** Counts for the quorum when it is durable here, like everybody's. One answer speaks for all entries up to its index. */
+/** Queues the leader's own acknowledgement of all entries up to `index`. It counts only once they are durable. */
 function acknowledgeOwn(r: Raft, index: Index): void {
-  // One that is still here has not been handed out.
+  // An acknowledgement that is still queued is in no Ready yet, so it can be updated in place.
   const last = r.afterSync.at(-1)
   if (last?.type === 'appendReply' && last.to === r.id && last.term === r.term)
     (last as { index: Index }).index = index
@@ -147,12 +147,12 @@ export function leaderApplied(r: Raft): void {
 
 export function leaderConfChanged(r: Raft): void {
   if (!isVoter(r.conf, r.id)) {
-    // Removed or demoted (etcd leaves stepping down to an option; a leader outside of its cluster helps nobody). The others may not know the commit yet and might wait for this member's vote in vain.
+    // A removed or demoted leader steps down. It sends the commit index first, or the others might wait for its vote.
     leaderFlush(r)
     r.becomeFollower(r.term, NONE)
     return
   }
-  // A smaller quorum may commit more; who joined should not wait for a heartbeat.
+  // A smaller quorum may commit more entries. New members get an append without waiting for a heartbeat.
   maybeCommit(r)
   releaseEarlyReads(r)
   r.leading.unsent = true
@@ -172,7 +172,7 @@ export function transferLeadership(r: Raft, to: NodeId): void {
     leaderApplied(r)
     return
   }
-  r.leading.transferElapsed = 0 // it gets one election timeout
+  r.leading.transferElapsed = 0 // the transfer expires after one election timeout
   r.leading.transferee = to
   if (pr.match === r.log.lastIndex) r.send({ type: 'timeoutNow', to })
   else sendAppend(r, to, true)

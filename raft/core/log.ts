@@ -10,7 +10,7 @@ import {
 } from './types.ts'
 
 /**
- * What the core has accepted and storage does not have yet: a snapshot to install, then entries from `offset` on.
+ * Data that the core has accepted but that is not stored yet: a snapshot to install, then entries from `offset` on.
  * Entries below `inProgress` have been handed out for writing. Storage may still hold conflicting entries at or above
  * `offset`; the ones here win.
  */
@@ -44,7 +44,7 @@ class Unstable {
     if (this.snapshot) this.snapshotInProgress = true
   }
 
-  /** Only what still is what was written leaves: the entries may have been replaced meanwhile. */
+  /** Drops the entries up to `index`, which are now stored, unless they were replaced during the write. */
   stableTo(index: Index, term: Term): void {
     if (index < this.offset || this.term(index) !== term) return
     this.entries = this.entries.slice(index + 1 - this.offset)
@@ -88,7 +88,7 @@ export class RaftLog {
   readonly #unstable: Unstable
   readonly #maxApplyingBytes: number
   #applyingBytes = 0
-  /** What is out reached the budget, or the next entry would pass it: wait for a report. */
+  /** Whether `maxApplyingBytes` is reached, or the next entry would exceed it. Applying resumes with `appliedTo`. */
   #applyingPaused = false
 
   constructor(view: LogView, maxApplyingBytes: number) {

@@ -293,7 +293,7 @@ export class RaftNode {
     const was = this.#persisting
     if (!was) return
     this.#persisting = undefined
-    // Own votes and acknowledgements count from here on. Before stableTo: they look at the entries' terms.
+    // Deliver this member's own votes and acknowledgements. They read entry terms, so this must precede stableTo.
     for (const m of ready.afterSync) if (m.to === this.id) r.step(m)
     if (ready.snapshot) {
       r.log.stableSnapshot(ready.snapshot.index)

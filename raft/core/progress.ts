@@ -62,7 +62,7 @@ export class Progress {
   recentActive = false
   /** Whether the member responded between the last two quorum checks. */
   activeBefore = false
-  /** Probe: one append is out. Replicate: the window was full at the last send. Cleared by any answer. */
+  /** Whether a probe is outstanding, or the window was full at the last send. A response clears it. */
   paused = false
   isLearner: boolean
   readonly inflights: Inflights
@@ -159,7 +159,7 @@ export class Progress {
       this.becomeProbe()
       return true
     }
-    // A probe's answer must be about the probe that is out.
+    // Ignore a rejection that does not belong to the outstanding probe.
     if (this.next - 1 !== rejected) return false
     this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1)
     this.#sentCommit = Math.min(this.#sentCommit, this.next - 1)

@@ -2,7 +2,7 @@ import type { ConfState, Index, NodeId } from './types.ts'
 
 export type VoteResult = 'won' | 'lost' | 'pending'
 
-/** The largest index that a majority of `voters` has acknowledged; Infinity for no voters, so that it drops out of a minimum. */
+/** Returns the largest index that a majority has acknowledged. No voters gives Infinity, which `Math.min` ignores. */
 export function majorityIndex(voters: readonly NodeId[], acked: (id: NodeId) => Index): Index {
   if (voters.length === 0) return Infinity
   const sorted = voters.map(acked).sort((a, b) => b - a)

@@ -4,12 +4,12 @@ import { quorumIndex } from './quorum.ts'
 import { broadcastHeartbeat } from './replication.ts'
 import type { HeartbeatReply, NodeId } from './types.ts'
 
-// Linearizable reads (thesis 6.4): a leader that a quorum still follows after the request came in knows all commits.
+// Linearizable reads (thesis 6.4). If a quorum confirms the leader after a request arrives, its commit index is current.
 
 export function requestRead(r: Raft, id: string, from: NodeId): void {
-  // Until something of this term is committed, the commit index may be older than what the last leader acknowledged.
-  // For a lone voter too, although etcd answers at once there: its commit index is written lazily, so after a restart it
-  // may stand below what was acknowledged.
+  // Until an entry of this term is committed, the commit index may lag behind writes that the last leader acknowledged.
+  // Unlike in etcd, this also applies to a single voter: its commit index is written lazily, so it may be too low
+  // after a restart.
   if (r.log.term(r.log.committed) !== r.term) r.leading.reads.early.push({ id, from })
   else enqueueRead(r, id, from)
 }
@@ -31,7 +31,7 @@ function enqueueRead(r: Raft, id: string, from: NodeId): void {
   reads.unconfirmed.push({ id, from, index: r.log.committed })
   reads.acks.set(r.id, reads.confirmed + reads.unconfirmed.length)
   broadcastHeartbeat(r)
-  confirmReads(r) // a lone voter needs nobody else
+  confirmReads(r) // a single voter is its own quorum
 }
 
 export function readAcknowledged(r: Raft, { from, read }: HeartbeatReply): void {

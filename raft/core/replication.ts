@@ -46,7 +46,7 @@ export function sendAppend(r: Raft, to: NodeId, evenEmpty: boolean): boolean {
   return true
 }
 
-/** Only to members that answer, or snapshots for the dead would be made again and again. */
+/** Sends a snapshot, but only to an active member. Otherwise, an unreachable member would trigger snapshots forever. */
 function sendSnapshot(r: Raft, to: NodeId, pr: Progress): boolean {
   if (!pr.recentActive) return false
   const meta = r.log.snapshot()
@@ -66,7 +66,7 @@ export function broadcastHeartbeat(r: Raft): void {
   const read = reads.unconfirmed.length > 0 ? reads.confirmed + reads.unconfirmed.length : 0
   for (const [to, pr] of r.progress) {
     if (to === r.id) continue
-    // Never beyond what the member is known to have: its log may still conflict above.
+    // Cap the commit index at `match`, because the member's later entries may still conflict.
     const commit = Math.min(pr.match, r.log.committed)
     r.send({ type: 'heartbeat', to, commit, read })
     pr.sentHeartbeat(commit)
@@ -94,12 +94,12 @@ export function handleAck(r: Raft, pr: Progress, m: AppendReply): void {
   if (pr.state === 'probe') pr.becomeReplicate()
   else if (pr.state === 'replicate') pr.inflights.freeTo(m.index)
   else if (pr.match + 1 >= r.log.firstIndex) {
-    // However it got there, the log reaches it again.
+    // The member can catch up from the log again, whether or not it used the snapshot.
     pr.becomeProbe()
     pr.becomeReplicate()
   }
   maybeCommit(r)
-  // It may lack the commit index, and the answer may have made room for more.
+  // The member may need the new commit index, and its window may now allow more appends.
   r.leading.unsent = true
   if (m.from === r.leading.transferee && pr.match === r.log.lastIndex)
     r.send({ type: 'timeoutNow', to: m.from })
@@ -107,7 +107,7 @@ export function handleAck(r: Raft, pr: Progress, m: AppendReply): void {
 
 export function handleHeartbeatReply(r: Raft, pr: Progress, m: HeartbeatReply): void {
   pr.paused = false
-  // Repairs lost appends: whoever lacks entries, or is probed, hears from us again.
+  // Recover from lost appends by resending to a member that is behind or is being probed.
   if (pr.match < r.log.lastIndex || pr.state === 'probe') sendAppend(r, m.from, true)
 }
 

@@ -1,18 +1,18 @@
 import { own } from './bytes.ts'
 import { assertInvariant, entryBytes, type Entry, type EntryKind, type Index, type Term } from './types.ts'
 
-/** Small entries share blocks: a buffer for each would take twice what it holds, and leave holes in malloc's heap. */
+/** Small entries share blocks. A buffer per entry would double the memory usage and fragment the heap. */
 const BLOCK = 16 << 10
 const SMALL = BLOCK / 8
 
 interface Kept {
   readonly term: Term
   readonly kind: EntryKind
-  /** Its data is `block[from, to)`, which is never written again: what was handed out outlives a truncation. */
+  /** The data is `block[from, to)`. It is never overwritten, so returned entries stay valid after a truncation. */
   readonly block: Uint8Array
   readonly from: number
   readonly to: number
-  /** Bytes of all entries before it, the compacted ones too. */
+  /** The total size of all earlier entries in bytes, including compacted ones. */
   readonly before: number
 }
 

@@ -82,9 +82,9 @@ interface Addressed {
 }
 
 /**
- * Rides on votes: an entry that is committed. Configurations take effect when applied, so after a leader is lost those
- * who would elect the next one by the old configuration may need the vote of a member that by the new one neither
- * campaigns nor grants it. Knowing the commit index, they can apply the new one.
+ * A committed entry, included in vote messages. Configurations take effect when applied, so after a leader is lost,
+ * members with the old configuration may need the vote of a member that, under the new one, neither campaigns nor
+ * grants it. The commit index lets them apply the new configuration.
  */
 interface CommitHint {
   readonly commit: Index

@@ -9,7 +9,7 @@ import type { SessionRow, Sessions } from './sessions.ts'
 import { restoreFrom, type Snapshots } from './snapshots.ts'
 import { assertInvariant, type Entry, type HardState, type Index } from '../core/types.ts'
 
-/** Flushed at once after so many entries; fewer wait for the next tick, so that a lone write costs no second one. */
+/** This many entries trigger a flush. Fewer wait for the next tick, so that a single command causes no extra write. */
 const FLUSH_ENTRIES = 2048
 
 /** The components that wait for entries to be applied. */

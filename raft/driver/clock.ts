@@ -1,13 +1,13 @@
 import type { Member } from './member.ts'
 import type { Message } from '../core/types.ts'
 
-/** More ticks than this are not made up for: after a stall the world is asked first, not the clock. */
+/** After a stall, ticks beyond this number are dropped, so that messages are handled before any timeout expires. */
 const MAX_TICKS_AT_ONCE = 2
 
 export interface ClockHost {
-  /** About once in a heartbeat's time, for whatever else waits for time to pass. */
+  /** Called about once per heartbeat interval, for periodic work. */
   timePassed(): void
-  /** Does what came of a timer's ticks, at once: most lead to nothing, which is not worth another turn of the loop. */
+  /** Processes the result of the ticks synchronously. Most ticks produce no work, so deferring would waste a wake-up. */
   pump(): void
 }
 
@@ -18,9 +18,9 @@ export interface ClockHost {
 export class Clock {
   readonly #m: Member
   readonly #host: ClockHost
-  /** Tick n is due n ticks' time after this: members stay out of step, which keeps their elections apart. */
+  /** The time of tick 0. It differs between members, which makes simultaneous elections less likely. */
   readonly #origin: number
-  /** The last tick that was counted or dropped, and the last of which the host was told. */
+  /** The last tick that was delivered or dropped, and the tick of the last `timePassed` call. */
   #counted = 0
   #told = 0
   #timer: { readonly tick: number; readonly cancel: () => void } | undefined
@@ -37,7 +37,7 @@ export class Clock {
     const [due, wake] = [this.#due(), this.#timer?.tick ?? 0]
     this.#countQuiet(Math.min(due, wake - 1))
     this.#m.node.step(message)
-    // A timer that is overdue stays: it alone drops the ticks of a stall.
+    // Do not replace an overdue timer, because only its handler drops the ticks of a stall.
     if (due < wake) this.#setTimer()
     this.#tell()
   }
@@ -71,14 +71,14 @@ export class Clock {
     this.#timer = { tick, cancel: env.after(ms, () => this.#onTimer(tick)) }
   }
 
-  /** Ticks that matter wait for input that has already arrived: a heartbeat in the socket must count before the timeout does. */
+  /** Delivers ticks after pending input, so that a heartbeat in the socket is handled before the timeout expires. */
   #onTimer(tick: number): void {
     const { env, metrics, node, options } = this.#m
     this.#timer = undefined
     this.#countQuiet(tick - 1)
     // A timer may fire a moment early.
     const left = Math.max(tick, this.#due()) - this.#counted
-    // A leader that stood still owes a heartbeat now.
+    // A stalled leader gets enough ticks to send a heartbeat immediately.
     const owed = node.role === 'leader' ? Math.round(options.heartbeatMs / options.tickMs) : 0
     const ticks = Math.min(left, Math.max(owed, MAX_TICKS_AT_ONCE))
     this.#counted += left

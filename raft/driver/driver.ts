@@ -17,7 +17,7 @@ import { Snapshots } from './snapshots.ts'
 import type { SnapshotPoint, SnapshotSource } from '../storage/store.ts'
 import { NONE, RaftError, type ConfChange, type ConfState, type Index, type NodeId } from '../core/types.ts'
 
-/** Turns of work before input is looked at again. */
+/** The maximum number of Readys to process before yielding to input. */
 const MAX_TURNS = 8
 
 /**
@@ -72,7 +72,7 @@ export class RaftDriver {
     const driver = new RaftDriver(o, options, await openState(o))
     o.transport.onMessage((m) => driver.#input.onMessage(m))
     o.transport.onSnapshot((m, data) => driver.#input.onSnapshot(m, data))
-    // Nobody else can lead, so there is nobody to wait for.
+    // A single voter does not need to wait for an election timeout.
     const { node } = driver.#member
     const { voters, votersOutgoing } = node.conf
     if (voters.length === 1 && voters[0] === o.id && votersOutgoing.length === 0) node.campaign()
@@ -259,7 +259,7 @@ export class RaftDriver {
   #turn(): void {
     const { node } = this.#member
     const ready = node.ready(!this.#persister.busy)
-    // First: what may leave now must not wait for disk or state machine (thesis 10.2.1).
+    // Send first, so that these messages do not wait for the disk or the state machine (thesis 10.2.1).
     this.#sender.send(ready.messages)
     this.#persister.persist(ready)
     if (this.#applier.apply(ready.committed)) this.#onMembersChanged()
@@ -268,7 +268,7 @@ export class RaftDriver {
     if (ready.soft) this.#onSoftState()
   }
 
-  /** A leader that removed itself may be gone in a moment, and the others must not have to guess that it was committed. */
+  /** Sends delayed commit indexes immediately, because a leader that removed itself may be about to exit. */
   #onMembersChanged(): void {
     this.#sender.release()
     this.#notify()
@@ -313,7 +313,7 @@ export class RaftDriver {
     }
   }
 
-  /** No second try after a storage error or a broken invariant: what is acknowledged from here on could be lost. */
+  /** Stops the member after a storage error or a broken invariant. Retrying could lose acknowledged writes. */
   #fatal(e: unknown): void {
     if (this.#stopped) return
     const error = e instanceof Error ? e : new Error(String(e))

@@ -33,7 +33,7 @@ export class Outbox {
   }
 }
 
-/** By so many a message may be overtaken by later ones; then it counts as lost. */
+/** The reordering window. A message that is overtaken by this many later ones counts as lost. */
 const WINDOW = 64
 
 /**
@@ -42,7 +42,7 @@ const WINDOW = 64
  */
 export class Arrivals {
   #term: Term = 0
-  /** By origin; at n modulo WINDOW the highest number n handled. */
+  /** For each origin, slot `n % WINDOW` holds the highest message number n that was handled. */
   readonly #handled = new Map<number, number[]>()
 
   /** Returns whether this is the first copy of the message. It returns true at most once per message. */

@@ -16,7 +16,7 @@ export class Input {
   readonly #sender: Sender
   readonly #outbox: Outbox
   readonly #arrivals = new Arrivals()
-  /** Random: whoever restarts must not be taken for who it was. */
+  /** A random ID that distinguishes this process from the same member before a restart. */
   readonly #origin: number
 
   constructor(m: Member, clock: Clock, proposals: Proposals, snapshots: Snapshots, sender: Sender) {
@@ -35,7 +35,7 @@ export class Input {
     this.#m.guard(() => {
       if (m.type === 'propose') this.#onForwarded(m)
       else if (m.type === 'proposeRefused') this.#proposals.onRefused(m)
-      // A snapshot message without its data is nothing to act on.
+      // Snapshot messages are handled only by `onSnapshot`, which also gets their data.
       else if (m.type !== 'snapshot') this.#clock.step(m)
     })
     this.#m.schedule()
@@ -51,7 +51,7 @@ export class Input {
   #onForwarded(m: ProposeMessage): void {
     const { node } = this.#m
     if (node.role !== 'leader' || node.term !== m.term) {
-      // A first copy may have met the leader that is meant.
+      // The rejection is uncertain, because an earlier copy may have reached the leader of that term.
       this.#refuse(m, m.commands, { certain: false, busy: false })
       return
     }

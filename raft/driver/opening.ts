@@ -40,13 +40,13 @@ export async function openState({
     )
   if (applied >= index) return { sessions: new Sessions(await stateMachine.sessions()), applied }
   const meta = store.snapshot()
-  // The founders' snapshot stands for the empty state.
+  // The initial snapshot has no data and represents the empty state.
   if (meta && meta.bytes === 0) return { sessions: new Sessions(), applied: index }
   await readThrough(store.openSnapshot())
   return { sessions: await restoreFrom(store.openSnapshot(), index, stateMachine), applied: index }
 }
 
-/** The checksum stands at the end: nothing of a damaged image may reach the state machine. */
+/** Reads a snapshot to its end to verify the checksum, so that no corrupt data reaches the state machine. */
 async function readThrough(data: SnapshotSource): Promise<void> {
   const pieces = data[Symbol.asyncIterator]()
   while (!(await pieces.next()).done);

@@ -6,11 +6,11 @@ import type { HardState, Index } from '../core/types.ts'
 export class Persister {
   readonly #m: Member
   readonly #install: (ready: Ready, hard: HardState | undefined) => Promise<void>
-  /** A Ready is being persisted; the next one hands out nothing that needs the disk. */
+  /** The write in progress. Until it ends, new Readys contain nothing to persist. */
   #writing: Promise<void> | undefined
-  /** A commit index that is not stored yet. It rides on the next write; a restart finds it again anyway. */
+  /** A commit index that is stored with the next write. Losing it is safe, because it is learned again after a restart. */
   #lazyHard: HardState | undefined
-  /** The commit index must be stored at least up to here without waiting for a next write, and how far it is or will be. */
+  /** The commit index that must be stored without delay, and the highest one that is stored or being written. */
   #settleUpTo: Index = 0
   #settled: Index = 0
 
@@ -54,7 +54,7 @@ export class Persister {
   settle(index: Index): void {
     this.#settleUpTo = Math.max(this.#settleUpTo, index)
     if (this.busy || this.#settled >= this.#settleUpTo) return
-    if ((this.#lazyHard?.commit ?? 0) < this.#settleUpTo) return // it comes with a next Ready
+    if ((this.#lazyHard?.commit ?? 0) < this.#settleUpTo) return // a later Ready carries that commit index
     const hard = this.#takeHard()
     this.#begin(
       () => this.#m.o.store.append([], hard, true),

@@ -8,7 +8,7 @@ export interface ProposalHost {
   leader(): NodeId
   /** Appends on this member, if it is the leader. */
   append(command: Uint8Array): 'appended' | 'dropped' | 'busy'
-  /** Hands the command to the leader, best effort, in the message of this number. */
+  /** Forwards the command to the leader on a best-effort basis. Returns the number of the message that carries it. */
   forward(command: Uint8Array): number
 }
 
@@ -17,14 +17,14 @@ interface Pending {
   readonly data: Uint8Array
   readonly resolve: (r: Answer) => void
   readonly reject: (e: Error) => void
-  /** Looked at on each tick: a timer for each command would cost more than the command. */
+  /** Checked on each tick, because a timer per command would be too expensive. */
   readonly deadline: number
   sends: number
-  /** The message of the last send; 0: it went into our own log. Only what is said of this one is said of that send. */
+  /** The message number of the last send, or 0 for a local append. Rejections of other messages are ignored. */
   message: number
   /** A send may have reached a log: the outcome is not known. */
   inDoubt: boolean
-  /** When to send again; Infinity while it lies in our own log. */
+  /** When to resend. It is Infinity while the command is in the local log. */
   retryAt: number
 }
 
@@ -158,7 +158,7 @@ export class Proposals {
     }
   }
 
-  /** Of the last send. What became of the ones before is not known, if there were any. */
+  /** Handles the rejection of the last send. The outcome of any earlier sends stays unknown. */
   #refused(p: Pending, certain: boolean, busy: boolean): void {
     if (certain && p.sends === 1) p.inDoubt = false
     p.retryAt = this.#env.now() + this.#retryMs / 10
@@ -175,7 +175,7 @@ export class Proposals {
     else this.#host.append(command)
   }
 
-  /** What was sent under the lost session can never be told apart again; the rest goes under a new one. */
+  /** Starts a new session. Commands with an unknown outcome fail, because they can no longer be deduplicated. */
   #expire(): void {
     this.#client = undefined
     this.#nonce = this.#newNonce()

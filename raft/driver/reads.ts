@@ -10,7 +10,7 @@ interface Waiter {
 
 interface Round {
   readonly waiters: readonly Waiter[]
-  /** Infinity: its waiters were asked for again. */
+  /** When to retry, or Infinity if the round has already been retried. */
   retryAt: number
 }
 
@@ -33,7 +33,7 @@ export class Reads {
     this.#env = env
     this.#retryMs = retryMs
     this.#ask = ask
-    // Random, so that an answer meant for this member before a restart is nobody's.
+    // A random prefix ensures that a response from before a restart matches no round.
     this.#prefix = Math.floor(env.random() * 2 ** 48).toString(36)
   }
 

@@ -2,16 +2,16 @@ import type { Member } from './member.ts'
 import type { Snapshots } from './snapshots.ts'
 import type { AppendMessage, Index, Message, NodeId } from '../core/types.ts'
 
-/** How long a follower may not know what is committed, when nothing else tells it. */
+/** The maximum delay of an append that carries only a commit index. */
 const HOLD_MS = 5
 
-/** What a follower is told, and waits for. */
+/** The state of commit notifications for one follower. */
 interface Follower {
-  /** The highest commit index that left for it in an append. */
+  /** The highest commit index sent to the follower in an append. */
   told: Index
-  /** Its own client waits for this entry: it must learn of its commit at once. */
+  /** The entry that a client of the follower is waiting for. Its commit is sent without delay. */
   wanted: Index
-  /** Says nothing but a commit index. */
+  /** A delayed append that carries only a commit index. */
   held: AppendMessage | undefined
 }
 
@@ -38,7 +38,7 @@ export class Sender {
       if (m.type === 'snapshot') this.#snapshots.send(m)
       else if (m.type === 'append') this.#append(m, now)
       else {
-        // Whoever may read up to an index must hear that it is committed.
+        // The follower needs the commit index before it can serve the read.
         if (m.type === 'readIndexReply') this.#release(this.#follower(m.to), now)
         now.push(m)
       }
@@ -62,7 +62,7 @@ export class Sender {
 
   #append(m: AppendMessage, now: Message[]): void {
     const f = this.#follower(m.to)
-    // This one says what the held one did: the core never sends a smaller commit index later.
+    // This append replaces the delayed one, because the commit index never decreases.
     f.held = undefined
     if (m.entries.length === 0 && f.wanted <= f.told) {
       f.held = m

@@ -18,7 +18,7 @@ export type Command =
       readonly kind: 'command'
       readonly client: Index
       readonly seq: number
-      /** The client waits for nothing below: answers down there may be forgotten. */
+      /** The lowest sequence number that the client is waiting for. Earlier results can be discarded. */
       readonly low: number
       readonly data: Uint8Array
     }
@@ -133,7 +133,7 @@ function encodeSession(s: Session): Uint8Array {
   return w.done()
 }
 
-/** They are so already, unless commands were sent again: then a sort would cost more than all the rest. */
+/** Returns the results in sequence order. Sorting is expensive, and is needed only after commands were resent. */
 function inOrder(answers: ReadonlyMap<number, Answer>): ReadonlyMap<number, Answer> {
   let last = 0
   let sorted = true

@@ -8,19 +8,19 @@ import { StoreError, type SnapshotBytes, type SnapshotPoint, type SnapshotSource
 import { Transfers } from './transfers.ts'
 import { RaftError, assertInvariant, type Index, type SnapshotMessage } from '../core/types.ts'
 
-/** Bytes that a snapshot may have without being put off for its size. */
+/** Snapshots up to this size in bytes are never postponed because of their size. */
 const SMALL_STATE = 1 << 20
-/** So many bytes of log are worth one byte of a large state's snapshot. */
+/** For a large state, the log must grow to this multiple of the snapshot size before the next snapshot. */
 const LOG_PER_STATE = 2
-/** Multiples of it, taken modulo 1, lie far apart, however many there are. */
+/** The inverse golden ratio. Its multiples modulo 1 are evenly spread. */
 const GOLDEN = 0.618034
-/** The log, which lies in memory, grows to so many times `snapshotBytes`, however large the state. */
+/** The log is in memory, so a snapshot is due at this multiple of `snapshotBytes`, regardless of the state's size. */
 const MAX_LOG = 4
 
 export interface SnapshotHost {
   readonly node: RaftNode
   rows(): readonly SessionRow[]
-  /** The state machine's storage holds everything applied, for good. */
+  /** Makes all applied entries durable in the state machine's storage. */
   flush(): Promise<void>
   fatal(e: unknown): void
   schedule(): void
@@ -84,8 +84,8 @@ export class Snapshots {
   }
 
   /**
-   * After so many entries or bytes of log, and when the log is twice as long as a snapshot of a large state: each byte of
-   * log then costs about half a byte of snapshot, however large the state (thesis 5.1.3).
+   * Returns whether the log has grown enough for a snapshot. For a large state, it must reach twice the snapshot size,
+   * so that each byte of log costs about half a byte of snapshot (thesis 5.1.3).
    */
   #isDue(index: Index, have: Index): boolean {
     const { snapshotEntries, snapshotBytes } = this.#options
@@ -97,12 +97,12 @@ export class Snapshots {
     return grown >= Math.min(LOG_PER_STATE * (last - SMALL_STATE), MAX_LOG * snapshotBytes)
   }
 
-  /** 1 to 1.5, for each member another: all of them at once would hold up the cluster's writes. */
+  /** A per-member factor from 1 to 1.5 that staggers snapshots. Simultaneous snapshots would stall writes. */
   get #turn(): number {
     return 1 + ((this.#o.id * GOLDEN) % 1) / 2
   }
 
-  /** The wish may be older than the last snapshot. */
+  /** Returns whether a requested snapshot is still needed. The request may predate the last snapshot. */
   #isWanted(have: Index): boolean {
     const meta = this.#o.store.snapshot()
     if (!meta || meta.bytes === 0 || have < this.#o.store.firstIndex() - 1) return true
@@ -139,7 +139,7 @@ export class Snapshots {
     const index = store.snapshot()?.index ?? 0
     let keep = trailingEntries
     while (keep > 0 && store.bytesAfter(index - keep) > snapshotBytes) keep = keep >> 1
-    // A receiver that is slower than the log grows may not make it grow without end.
+    // Limit the retained log, so that a slow receiver cannot block compaction forever.
     const inUse = this.#transfers.needed().filter((at) => store.bytesAfter(at) <= RETAINED * snapshotBytes)
     return Math.min(index - keep, ...inUse)
   }
@@ -182,7 +182,7 @@ export class Snapshots {
   }
 }
 
-/** What fails at the sender is never taken for a failure of the own storage. Ends when `broken` says so, too. */
+/** Wraps the sender's errors, so that they are not mistaken for local storage errors. Aborts when `broken` rejects. */
 async function* ofSender(data: SnapshotSource, broken: Promise<never>): SnapshotSource {
   const pieces = data[Symbol.asyncIterator]()
   try {
@@ -194,7 +194,7 @@ async function* ofSender(data: SnapshotSource, broken: Promise<never>): Snapshot
   } catch (cause) {
     throw new RaftError('dropped', `the snapshot broke off: ${String(cause)}`, { cause })
   } finally {
-    // Not waited for: the piece before may never come.
+    // Do not await this, because a pending read may never complete.
     pieces.return?.().catch(() => {})
   }
 }

@@ -12,22 +12,22 @@ export interface TransferHost {
   fatal(e: unknown): void
 }
 
-/** A snapshot on its way to one member, through as many attempts as it takes, and then the log that follows it. */
+/** A snapshot transfer to one member. It lasts across retries, until the member has caught up from the log. */
 interface Transfer {
   readonly held: HeldSnapshot
   state: 'running' | 'waiting' | 'broken' | 'delivered'
   /** When the last attempt ended. */
   endedAt: number
-  /** Where the last attempt began, and how many in a row have begun no later. */
+  /** The start offset of the last attempt, and the number of consecutive attempts without progress. */
   from: number
   stalled: number
-  /** The same, but over all snapshots that it was tried with. */
+  /** Like `stalled`, but not reset when the transfer switches to a newer snapshot. */
   failures: number
 }
 
-/** After so many attempts that brought nothing, or so long without a new one, a newer snapshot may be the better one. */
+/** After this many attempts without progress, the transfer restarts with the newest snapshot. */
 const MAX_STALLED = 3
-/** After a failed attempt the next one waits, ever longer while nothing comes of them. */
+/** The initial retry delay. It doubles with each attempt that makes no progress. */
 const BACKOFF_MS = 50
 const MAX_BACKOFF_MS = 2_000
 const KEEP_MS = 60_000
@@ -95,7 +95,7 @@ export class Transfers {
     )
   }
 
-  /** The one under way if the log goes on after it, else the one that the core means. */
+  /** Returns the existing transfer if it can be resumed. Otherwise, creates one for the snapshot in the message. */
   #find(m: SnapshotMessage): Transfer | undefined {
     const { store } = this.#o
     const before = this.#byMember.get(m.to)
@@ -144,7 +144,7 @@ export class Transfers {
     held.release().catch((e: unknown) => this.#host.fatal(e))
   }
 
-  /** A snapshot of ours that cannot be read is our failure, not the receiver's. */
+  /** Reads the snapshot at the limited rate. A storage error is fatal for this member. */
   async *#data(transfer: Transfer, from: number): SnapshotSource {
     const { env, bytesPerSecond } = this.#host
     if (from > transfer.from && from > 0) transfer.stalled = transfer.failures = 0

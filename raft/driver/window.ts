@@ -6,7 +6,7 @@ export class Window<T> {
   #items: (T | undefined)[] = []
   /** The number of #items[0]. */
   #base: number
-  /** Nothing is left before #items[#head]. */
+  /** All items before this position have been removed. */
   #head = 0
   #size = 0
 

@@ -6,7 +6,7 @@ export interface Written {
   readonly crc32c: number
 }
 
-/** Small pieces are joined up to this, so that an image of many rows is not as many writes. */
+/** Small chunks are joined up to this size in bytes, to reduce the number of writes. */
 const PIECE = 128 << 10
 
 /** Writes a file atomically: after a crash, it is either complete or absent. */
@@ -52,8 +52,8 @@ export async function readWhole(disk: Disk, name: string): Promise<Buffer> {
 }
 
 /**
- * Each is valid until the next is asked for. Pieces that waited for each other would grow old, and old buffers are freed
- * late: a large snapshot would leave tens of MiB of them behind.
+ * Joins small chunks in one reused buffer, so each result is valid only until the next is requested. Retaining the chunks
+ * would promote them to the old generation, and a large snapshot would leave tens of MiB of garbage.
  */
 async function* pieces(
   data: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,

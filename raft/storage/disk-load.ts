@@ -94,7 +94,7 @@ export async function load(where: string, kv: KeyValue): Promise<Loaded> {
   return { tail, hard: { term, vote, commit }, meta, batches }
 }
 
-/** No gap, no overlap, no step back in term; only the first batch may begin before the base. */
+/** Adds a batch, and rejects gaps, overlaps and decreasing terms. Only the first batch may begin before the base. */
 function addBatch(
   where: string,
   tail: LogTail,

@@ -71,7 +71,7 @@ export class DiskStore extends BaseStore implements LogStore {
     const ops = [putHard(hard, base.index, base.term), putBase(base.index, base.term)]
     await kv.batch(snapshot ? [...ops, putSnapshot(snapshot)] : ops, true)
     await kv.close()
-    // Last: with it, the member exists.
+    // Write the identity last, because it marks the store as complete.
     await writeIdentity(disk, o)
     return DiskStore.open(disk, o)
   }
@@ -159,8 +159,8 @@ export class DiskStore extends BaseStore implements LogStore {
     assertInvariant(to <= (this.meta?.index ?? 0), 'the log may be compacted up to the snapshot only')
     const term = this.tail.term(to)
     assertInvariant(term !== undefined, () => `compaction beyond the log's end: ${to}`)
-    // Not synced: losing it brings back entries that do no harm. In memory at once, so that an append that runs
-    // alongside sees the same batches.
+    // No sync is needed: losing this write only restores old entries. Memory is updated first, so that a concurrent
+    // append sees the same batches.
     const ops = this.#batches.compact(to)
     this.tail.compact(to)
     await this.#write([putBase(to, term), ...ops], false)

@@ -86,7 +86,7 @@ async function openWriter(file: string, append: boolean): Promise<FileWriter> {
   }
 }
 
-/** Its own entry is durable when resolved, and those of the folders made on the way. */
+/** Creates a directory and its missing parents, and makes their directory entries durable. */
 async function makeFolder(dir: string): Promise<void> {
   const first = await mkdir(dir, { recursive: true, mode: 0o700 })
   if (first === undefined) return
@@ -110,7 +110,7 @@ function isThere(file: string): Promise<boolean> {
   return access(file).then(() => true, ifMissing(false))
 }
 
-/** Any other error is one: a file that cannot be looked at is not a missing one. */
+/** Returns an error handler that gives `value` for ENOENT and rethrows all other errors. */
 function ifMissing<T>(value: T): (e: unknown) => T {
   return (e) => {
     if ((e as { code?: unknown }).code === 'ENOENT') return value

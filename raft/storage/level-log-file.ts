@@ -44,7 +44,7 @@ export function readLogFile(file: Buffer): LogFile {
   return { records, damage: undefined }
 }
 
-/** Undefined when no whole, correct record stands at `pos`. */
+/** Returns undefined if there is no complete, valid record at `pos`. */
 function recordEnd(file: Buffer, pos: number): number | undefined {
   if (pos + HEADER > file.length) return undefined
   const end = pos + HEADER + file.readUInt16LE(pos + 4)
@@ -56,7 +56,7 @@ function recordEnd(file: Buffer, pos: number): number | undefined {
 const fits = (file: Buffer, pos: number, end: number): boolean =>
   end <= file.length && end - pos <= BLOCK - (pos % BLOCK)
 
-/** A wrong record is the torn last one only if no correct record follows, in its block or at the start of a later one. */
+/** An invalid record is a torn write only if no valid record follows, in its block or at the start of a later one. */
 function somethingFollows(file: Buffer, pos: number): boolean {
   const blockEnd = pos - (pos % BLOCK) + BLOCK
   for (let p = pos + 1; p < Math.min(blockEnd, file.length); p++)
@@ -65,7 +65,7 @@ function somethingFollows(file: Buffer, pos: number): boolean {
   return false
 }
 
-/** Whether one bit, changed back, makes a whole record of it: in its data, type, checksum or length. */
+/** Returns whether flipping one bit of the data, type, checksum or length would make the record valid. */
 function hasOneWrongBit(file: Buffer, pos: number): boolean {
   if (pos + HEADER > file.length) return false
   const stored = file.readUInt32LE(pos)

@@ -23,7 +23,7 @@ export function readManifest(records: readonly Buffer[]): LiveFiles {
   return { tables, log }
 }
 
-/** The log's number, if that is what changes. */
+/** Applies one change to `tables`. Returns the log number if the change sets it. */
 function readChange(r: Reader, tables: Map<number, number>): number | undefined {
   const tag = r.int()
   switch (tag) {
@@ -33,22 +33,22 @@ function readChange(r: Reader, tables: Map<number, number>): number | undefined 
     case 2: // log
       return r.int()
     case 3: // next file
-    case 9: // log before
+    case 9: // previous log
       r.int()
       return undefined
     case 4: // last sequence
       r.int()
       return undefined
-    case 5: // where compaction goes on: level, key
+    case 5: // compaction pointer: level, key
       r.int()
       r.bytes()
       return undefined
-    case 6: // table goes: level, number
+    case 6: // deleted table: level, number
       r.int()
       tables.delete(r.int())
       return undefined
     case 7: {
-      // table comes: level, number, size, smallest and largest key
+      // new table: level, number, size, smallest and largest key
       r.int()
       const number = r.int()
       tables.set(number, r.int())

@@ -7,7 +7,7 @@ import { RaftError, type Index, type SnapshotMeta } from '../core/types.ts'
 const FOLDER = 'snapshots'
 const WHOLE = '.snap'
 const PART = '.part'
-/** What a power cut may cost of a transfer. */
+/** The sync interval in bytes. It limits how much of a transfer a power failure can lose. */
 const SYNC_EVERY = 8 << 20
 
 type Point = Pick<SnapshotMeta, 'index' | 'term'>
@@ -19,7 +19,7 @@ type Point = Pick<SnapshotMeta, 'index' | 'term'>
 export class SnapshotFiles {
   readonly #disk: Disk
   readonly #guard: StorageGuard
-  /** How often each file is held, and which of the held ones are to go when they are released. */
+  /** The reference count of each file, and the files to delete when their count reaches zero. */
   readonly #holds = new Map<string, number>()
   readonly #doomed = new Set<string>()
 
@@ -121,7 +121,7 @@ export class SnapshotFiles {
     let held = true
     const read = async function* (files: SnapshotFiles, from: number): SnapshotSource {
       if (!held) throw new RaftError('dropped', `the snapshot ${meta.index} was let go`)
-      // A hold of its own: a transfer may be given up while the disk still works on a piece.
+      // Take another reference, because the transfer may be abandoned while a read is in progress.
       files.#retain(name)
       try {
         yield* files.read(meta, from)

@@ -24,7 +24,7 @@ export interface OneOptions {
   readonly hard?: Partial<HardState>
   readonly config?: Partial<RaftConfig>
   readonly rng?: () => number
-  /** Instead of conf, terms and hard state. */
+  /** An existing store. If set, the configuration, terms and hard state options are ignored. */
   readonly store?: MemoryStore
 }
 

@@ -1,4 +1,4 @@
-// One member as a process of its own: `node process.ts <dir> <id> <ports, comma separated>`. Everybody founds.
+// Runs one founding member as a separate process: `node process.ts <dir> <id> <ports, comma separated>`.
 // Lines on stdin are commands; each is answered on stdout by "ok <command> <result>" or "failed <command> <code>".
 // At "list", the barrier is awaited and all commands applied so far are printed as JSON.
 import { connect, createServer, type Socket } from 'node:net'

@@ -24,13 +24,13 @@ interface Member {
   readonly id: NodeId
   store: MemoryStore
   node: RaftNode
-  /** Taken and not stored yet. */
+  /** The Ready that is being written. */
   writing: Ready | undefined
   /** Handed out and not applied yet. */
   applying: Entry[]
   /** The state machine: the commands in their order. */
   commands: string[]
-  /** Its log lags behind the disk: ready and settle leave its writes alone. */
+  /** Simulates a slow disk: the commands `ready` and `settle` do not complete this member's writes. */
   slow: boolean
 }
 
@@ -48,7 +48,7 @@ export class Scenario {
   readonly #members = new Map<NodeId, Member>()
   readonly #cut = new Set<NodeId>()
   #network: Message[] = []
-  /** Every snapshot ever taken: the bytes travel apart from the message. */
+  /** The data of all snapshots, which is sent separately from their messages. */
   readonly #images = new Map<number, Uint8Array>()
   #config: Partial<RaftConfig> = {}
   #out: string[] = []
@@ -136,7 +136,7 @@ export class Scenario {
   #start(id: NodeId, store: MemoryStore): void {
     const { index } = store.initial()
     const config = { ...defaultRaftConfig, ...this.#config, id, applied: index }
-    // No chance: everybody times out after electionTicks exactly, unless told otherwise.
+    // Disable randomness, so that the default election timeout is exactly electionTicks.
     const node = new RaftNode(config, store, () => 0)
     const commands = store.image.length > 0 ? Buffer.from(store.image).toString().split(' ') : []
     this.#members.set(id, { id, store, node, writing: undefined, applying: [], commands, slow: false })
@@ -188,7 +188,7 @@ export class Scenario {
     m.store.compactNow(compact)
   }
 
-  /** All that is ready, written and applied at once. */
+  /** Processes all of a member's Readys. Returns whether there were any. */
   #ready(m: Member): boolean {
     let any = false
     while (m.node.hasReady(!m.writing)) {

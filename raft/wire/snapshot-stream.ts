@@ -6,13 +6,13 @@ import { FrameParser, frame, messageFrame } from './frames.ts'
 import type { SnapshotBytes } from '../storage/store.ts'
 import { RaftError, type SnapshotMessage } from '../core/types.ts'
 
-// A snapshot has a duplex of its own. There: one message frame, data frames, one empty frame. Back: "begin" with the
-// bytes that need not be sent, then "stored"; or instead of either "refused", after which nothing more is read.
+// Each snapshot has its own duplex. The sender writes a message frame, data frames and an empty frame. The receiver replies
+// "begin" with the start offset, then "stored". It can reply "refused" instead of either, and then stops reading.
 const BEGIN = 1
 const STORED = 2
 const REFUSED = 3
 const CHUNK = 256 << 10
-/** A data frame, or a message with the longest lists of members there may be. */
+/** The maximum frame size. It fits a data frame, or a message with the largest possible configuration. */
 const MAX_SNAPSHOT_FRAME = 1 << 20
 const MAX_ANSWER = 1024
 
@@ -26,7 +26,7 @@ export async function writeSnapshot(duplex: Duplex, m: SnapshotMessage, data: Sn
     await write(duplex, messageFrame(m))
     const from = begun(await nextAnswer(answers), m)
     const end = nextAnswer(answers).then(stored)
-    // Listened to all the while, so that whoever wants no more is not sent more.
+    // Wait for the response while writing, so that a rejection stops the transfer.
     await Promise.race([writeData(duplex, data(from)), end])
     await end
     duplex.end()
@@ -131,7 +131,7 @@ class IncomingSnapshot {
     else this.refuse('it is not needed')
   }
 
-  /** Nothing more is read of it, so the stream ends here: nobody finds the middle of a frame at its beginning. */
+  /** Rejects the snapshot and closes the stream. It cannot be reused, because reading may stop in the middle of a frame. */
   refuse(reason: string): void {
     if (!this.#duplex.writable) return void this.#duplex.destroy()
     const answer = frame(256, (w) => w.byte(REFUSED).text(reason.slice(0, 200)))

@@ -134,7 +134,7 @@ export function problemText(error: unknown, some?: readonly FieldError[]): strin
   const { message, hint, errors = [] } = problemFrom(error)
   const faults = (some ?? errors).map(({ pointer, message: fault }) => {
     const field = pointer.split('/').findLast((part) => /\D/.test(part))
-    // Whom something is shared with, the fault names itself.
+    // Errors for the sharing field `with` already name the user or team.
     return field === undefined || field === 'with' ? fault : `${field}: ${fault}`
   })
   if (faults.length) return faults.join('; ')

@@ -9,7 +9,7 @@
 
   const { cluster, login } = getConsole()
   const others = $derived(
-    // The other agents' consoles stand at their own addresses; only over HTTPS are these the same ports.
+    // Member addresses are HTTPS ports, so link to other agents' consoles only from an HTTPS page.
     location.protocol === 'https:'
       ? (cluster.info?.members ?? []).filter((member) => member.address !== location.host)
       : [],

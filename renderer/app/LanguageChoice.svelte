@@ -29,7 +29,7 @@
     color: var(--text-2);
   }
   select {
-    /* As wide as the language shown: to measure the others, too, the browser would look for fonts that have their letters. */
+    /* Size to the selected language. Measuring the other options would make the browser look up their fonts. */
     field-sizing: content;
     border-color: transparent;
     background: none;

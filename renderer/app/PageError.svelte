@@ -12,7 +12,7 @@
   const { router } = getConsole()
   const before = untrack(() => router.search)
 
-  // Another part of the page, as going back leads to, may well be shown.
+  // Retry when the query changes, because another tab of the page may render correctly.
   $effect(() => {
     if (router.search !== before) reset()
   })

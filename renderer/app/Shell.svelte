@@ -17,14 +17,14 @@
   let palette = $state(false)
   let main: HTMLElement
   const place = $derived(router.place)
-  // A page with its own place: one that is being left must not be given the parameters of the next.
+  // Pair each page with its route, so that the outgoing page never gets the next page's parameters.
   const opening = $derived(
     place && loadPage(place.page, (route) => !login.me || login.may(route)).then((Page) => ({ Page, place })),
   )
 
   onMount(preloadPages)
 
-  /** The address stays: it is the same page. */
+  /** Moves the focus to the main content without changing the URL. */
   function skip(event: MouseEvent) {
     event.preventDefault()
     main.focus()
@@ -41,9 +41,9 @@
         <NotFound />
       {:else}
         {#await opening then { Page, place }}
-          <!-- Another experiment is another page: nothing of the first may linger. -->
+          <!-- Recreate the page when its parameters change, so that no state carries over. -->
           {#key JSON.stringify(place)}
-            <!-- A fault of one page leaves the way to all others open. It is still told to whoever looks for it. -->
+            <!-- Navigation keeps working if a page throws. The error is still reported to the browser console. -->
             <svelte:boundary onerror={(error) => reportError(error)}>
               <Page params={place.params} />
               {#snippet failed(error, reset)}<PageError {error} {reset} />{/snippet}
@@ -85,7 +85,7 @@
     max-width: 84rem;
     margin-inline: auto;
   }
-  /* A part that takes all the room that is left, as a log does: its end is in sight, whatever stands above it. */
+  /* Lets an element such as a log fill the remaining height, so that its end stays visible. */
   main:has(:global(.fills-page)) {
     display: flex;
     flex-direction: column;

@@ -25,7 +25,7 @@
   const themes = choices.theme.map((key) => ({ key, title: looks[key], icon: icons[key] }))
 
   let bar: HTMLElement
-  // In a small window the entries are a row that is wider than it: the present page's is always in sight.
+  // In a narrow window, the navigation scrolls horizontally. Keep the current entry visible.
   $effect(() => {
     if (router.place)
       bar.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'nearest' })

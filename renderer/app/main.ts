@@ -9,7 +9,7 @@ import App from './App.svelte'
 
 const target = document.getElementById('app') as HTMLElement
 
-// The desktop app's pages before there is a cluster: which one, and a new one.
+// These desktop pages work without a cluster: one connects to a cluster, and the other creates one.
 if (location.pathname === '/connect')
   void import('../pages/connect/Connect.svelte').then((page) => mount(page.default, { target }))
 else if (location.pathname === '/create')

@@ -65,10 +65,10 @@ async function preload(): Promise<void> {
   }
 }
 
-/** Resolves when the browser has nothing to do, or has had much for a second. */
+/** Resolves when the browser is idle, or after one second at most. */
 const idle = () =>
   new Promise((resolve) => {
-    // Safari cannot tell.
+    // Safari does not support requestIdleCallback.
     if ('requestIdleCallback' in window) requestIdleCallback(resolve, { timeout: 1000 })
     else setTimeout(resolve, 50)
   })

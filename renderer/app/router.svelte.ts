@@ -29,7 +29,7 @@ export class Router {
     attempt(() => sessionStorage.setItem(returnKey, location.href))
   }
 
-  /** The whole query, as it stands in the address. */
+  /** The query string of the current URL. */
   get search(): string {
     return this.#search
   }
@@ -75,7 +75,7 @@ export class Router {
     this.#search = location.search
   }
 
-  /** Plain clicks on our own links stay in the page; downloads, new tabs and other sites are the browser's. */
+  /** Routes plain clicks on internal links. The browser handles downloads, new tabs and external links. */
   #follow(event: MouseEvent): void {
     if (event.defaultPrevented || event.button !== 0) return
     if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return

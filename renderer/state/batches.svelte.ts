@@ -25,7 +25,7 @@ export class Batches {
   async run<T>(title: string, objects: readonly T[], act: (one: T) => Promise<void>): Promise<number> {
     let stopped = false
     this.#items.push({ title, of: objects.length, done: 0, stop: () => (stopped = true) })
-    // As the state has it: what is changed in the object itself, nobody sees.
+    // Use Svelte's proxy, because changes to the original object are not reactive.
     const batch = this.#items.at(-1) as Batch
     const all = async () => {
       for (const one of objects) {

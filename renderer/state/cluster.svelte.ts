@@ -99,7 +99,7 @@ export class ClusterState {
   node(id: string): Node | undefined {
     return this.#snapshot.nodes.get(id)
   }
-  /** By its name, or by its id where no host is named so. */
+  /** Finds a node by name, or else by ID. */
   nodeNamed(ref: string): Node | undefined {
     return this.nodes.find((node) => node.name === ref) ?? this.node(ref)
   }
@@ -165,7 +165,7 @@ export class ClusterState {
       version = Math.min(version, page.value.resource_version)
       older = page.value.next_page_token ?? undefined
       if (!older || experiments.length >= experimentsAtMost) break
-      // Whoever opens the console sees the newest while the others are on their way.
+      // On the first load, show the newest experiments while the remaining pages load.
       if (!this.#loaded) this.#show(nodes.value.items, experiments, old)
     }
     this.#pending = []

@@ -122,7 +122,7 @@ export class Login {
     await this.#api.call('login.delete', {}).catch(() => undefined)
     this.ended()
     forgetDrafts()
-    // Else the next click on its button would let anybody at this screen in again, without a word. The app has no page of it open.
+    // In a browser, also log out of the provider. Otherwise, anyone at this computer could log in again with one click.
     if (provider && !inDesktop()) this.#leaveTo(urlOf(routes['login.end'], { params: { provider } }))
   }
 

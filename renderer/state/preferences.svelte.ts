@@ -22,7 +22,7 @@ export class Preferences {
   get language(): Language {
     return language
   }
-  /** The page opens anew, so that no text of the old language stays. */
+  /** Reloads the page, so that all text switches to the new language. */
   set language(next: Language) {
     localStorage.setItem(languageKey, next)
     location.reload()
@@ -32,7 +32,7 @@ export class Preferences {
     const { dataset } = document.documentElement
     document.documentElement.lang = locale
     for (const [what, value] of Object.entries(this.#chosen)) dataset[what] = value
-    // Who asked their system for more contrast has it here too.
+    // Follow the system's high-contrast setting.
     if (this.#chosen.theme === 'system' && matchMedia('(prefers-contrast: more)').matches)
       dataset['theme'] = 'contrast'
   }

@@ -70,7 +70,7 @@ function put<T extends { id: string; resource_version: number }>(
   else objects.set(object.id, object)
 }
 
-/** Live figures are not in the log: a change of the stored part must not wipe what the stream told. */
+/** Preserves a node's live data, which is not in the log and so is missing from updates of the stored node. */
 function withLive(node: Node, known: Node | undefined): Node {
   if (!known) return node
   return {

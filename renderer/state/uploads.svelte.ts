@@ -35,7 +35,7 @@ export class Uploads {
   ): Promise<T | undefined> {
     const stopped = new AbortController()
     this.#items.push({ name, size, sent: 0, stop: () => stopped.abort() })
-    // As the state has it: what is changed in the object itself, nobody sees.
+    // Use Svelte's proxy, because changes to the original object are not reactive.
     const upload = this.#items.at(-1) as Upload
     const report = (bytes: number) => void (upload.sent = Math.min(bytes, size))
     const clientFor: UploadTools['clientFor'] = (onSent) =>

@@ -7,7 +7,7 @@ import { backOff, type Sleep } from '../api/retry.ts'
 export type Connection = 'connecting' | 'live' | 'lost'
 
 export interface WatchPorts {
-  /** Read everything, show it, and answer the version to watch from. */
+  /** Loads and shows the full state, and returns the resource version to watch from. */
   list(signal: AbortSignal): Promise<number>
   open(after: number, signal: AbortSignal): AsyncIterable<ServerEvent<WatchEvent>>
   change(event: WatchEvent): void

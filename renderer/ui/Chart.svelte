@@ -12,10 +12,10 @@
     curves: readonly Curve[]
     height?: number
     sync?: string
-    /** What x counts; default: steps. */
+    /** The name of the x axis. Default: steps. */
     along?: string
     fromZero?: boolean
-    /** Where the other axis ends. */
+    /** The maximum of the y axis. */
     upTo?: number
     /** x is a time, in seconds since 1970. */
     isTime?: boolean

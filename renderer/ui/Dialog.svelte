@@ -25,7 +25,7 @@
     if (!open && dialog.open) dialog.close()
   })
 
-  // The platform gives the focus back when a dialog is closed, not when it is taken from the page.
+  // The browser restores the focus when a dialog is closed, but not when it is removed from the DOM.
   onDestroy(() =>
     queueMicrotask(() => {
       const lost = document.activeElement === null || document.activeElement === document.body
@@ -33,17 +33,17 @@
     }),
   )
 
-  // Escape closes by way of `open`: the platform gives the focus back at once but says `close` only
-  // later, and a key pressed in between would ask for a dialog that still counts as open.
+  // Handle Escape through `open`. The browser restores the focus immediately but fires `close` later,
+  // so a key pressed in between could not reopen the dialog.
   function cancelled(event: Event) {
     event.preventDefault()
     if (!stays) close()
   }
 
-  // The browser closes it in spite of that when Escape is pressed twice; a `close` that comes when it
-  // was opened again is of the time before.
+  // The browser closes the dialog anyway if Escape is pressed twice. A `close` event that arrives after
+  // the dialog was reopened is stale.
   function closed({ currentTarget: at }: Event & { currentTarget: HTMLDialogElement }) {
-    // It also comes when it was taken from the page.
+    // The event also fires after the dialog is removed from the DOM.
     if (at.open || !at.isConnected) return
     if (stays && open) at.showModal()
     else close()
@@ -70,7 +70,7 @@
     background: var(--surface);
     color: var(--text);
     box-shadow: var(--shadow-float);
-    /* It may stand in a cell of a table. */
+    /* Reset the styles that a dialog inside a table cell would inherit. */
     font-size: var(--size-m);
     text-align: start;
     white-space: normal;

@@ -8,7 +8,7 @@
     /** The command or code that creates the missing content. */
     command?: string | undefined
     actions?: Snippet
-    /** It stands for a whole page: the title is the page's. */
+    /** Whether this replaces a whole page, so that the title is the page heading. */
     page?: boolean
     icon?: Component<{ size?: number; strokeWidth?: number }>
   }

@@ -19,7 +19,7 @@
     gap: 0.5rem;
     padding: 3rem 1rem;
     color: var(--text-3);
-    /* What comes at once needs no announcement. */
+    /* The delay avoids a flash when the data loads quickly. */
     animation: appear 0.2s 0.25s both;
   }
   p :global(svg) {

@@ -16,7 +16,7 @@
     name: string
     wrap: boolean
     times: boolean
-    /** Reads all of it, also what the page does not hold. */
+    /** Fetches the full log, including lines that are not buffered. */
     whole: () => Promise<Blob>
     earlier: (() => void) | undefined
     newest: (() => void) | undefined
@@ -24,7 +24,7 @@
   let { model, name, wrap = $bindable(), times = $bindable(), whole, earlier, newest }: Props = $props()
   let saving = $state(false)
 
-  /** What the page holds is better than nothing when the rest is out of reach. */
+  /** Saves the full log, or the buffered lines if the request fails. */
   async function download() {
     saving = true
     save(`${name}.log`, await whole().catch(() => model.text()))

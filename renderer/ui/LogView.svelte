@@ -12,15 +12,15 @@
     model: LogModel
     /** What the log belongs to, for the download's name. */
     name: string
-    /** Said while there is no line yet. */
+    /** The placeholder text for an empty log. */
     waiting: string
     showTask: boolean
-    /** Each line begins with its time, until somebody hides that. */
+    /** Whether timestamps are shown initially. */
     withTimes?: boolean
     whole: () => Promise<Blob>
-    /** Shows the part before in place of this one; absent where there is none. */
+    /** Shows the preceding lines. Absent if there are none. */
     earlier?: (() => void) | undefined
-    /** Back to the newest lines; absent where these are they. */
+    /** Returns to the newest lines. Absent if they are already shown. */
     newest?: (() => void) | undefined
   }
   const { model, name, waiting, showTask, withTimes = false, whole, earlier, newest }: Props = $props()

@@ -26,9 +26,9 @@
     slim = false,
     bare = false,
   }: Props = $props()
-  /** Of a quota that was lowered, more than all may be used. */
+  /** Clamped, because usage can exceed a quota that was lowered. */
   const percent = $derived(Math.min(1, value ?? 0) * 100)
-  /** Moved, not resized: a dozen bars that change each second must not lay the page out at every frame. */
+  /** The bar is translated instead of resized, so that its animation does not trigger layout. */
   const place = $derived(value ? `calc(max(2px, ${percent}%) - 100%)` : '-100%')
   const tone = $derived(!scarce || value === null ? '' : value >= 0.97 ? 'bad' : value >= 0.9 ? 'warn' : '')
 </script>

@@ -4,9 +4,9 @@
   import { pieces } from './rich-text.ts'
 
   interface Props {
-    /** With `**strong**`, `` `code` `` and `{name}` for what stands there. */
+    /** Supports `**strong**`, `` `code` `` and `{name}` placeholders. */
     text: string
-    /** The snippet or the value for each `{name}`; without one it stands as it is written. */
+    /** The snippet or value for each `{name}`. Unknown placeholders are shown unchanged. */
     [part: string]: Snippet | string | number | null | undefined
   }
   const { text, ...parts }: Props = $props()

@@ -3,11 +3,11 @@
 
   interface Props {
     label: string
-    /** What is found by it. */
+    /** Describes what can be searched. */
     hint: string
     text: string
     change: (text: string) => void
-    /** What keys do besides writing. */
+    /** Handles key presses in the field. */
     pressed?: (event: KeyboardEvent) => void
   }
   const { label, hint, text, change, pressed }: Props = $props()

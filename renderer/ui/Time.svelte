@@ -10,7 +10,7 @@
   }
   const { at, relative = false }: Props = $props()
 
-  /** How the browser writes dates takes long to load: only when somebody points at one. */
+  /** The full date is formatted only on hover, because the date formatter is slow to load. */
   let pointedAt = $state(false)
 </script>
 

@@ -15,12 +15,12 @@
 
   interface Props {
     title: string
-    /** What file it is to be. */
+    /** Describes the expected file. */
     hint: string
     accept: string
-    /** Further fields; they are locked while it is sent. */
+    /** Additional fields, which are disabled during the upload. */
     more?: Snippet<[sending: boolean]>
-    /** Something else is missing or wrong yet. */
+    /** Whether another field is incomplete or invalid. */
     lacking?: boolean
     /** Uploads the file, and resolves to the success message. */
     send: (client: Client, file: File, tools: UploadTools) => Promise<string>

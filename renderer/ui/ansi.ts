@@ -5,7 +5,7 @@ export interface Piece {
   readonly text: string
   /** Classes of `log-view.css`. */
   readonly classes: string
-  /** Of the 256-colour and true-colour palettes. */
+  /** A colour from the 256-colour or true-colour palette. */
   readonly color: string | undefined
   readonly background: string | undefined
 }

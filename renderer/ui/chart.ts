@@ -8,11 +8,11 @@ export interface ChartOptions {
   readonly height: number
   /** Charts with the same key move their cursors together. */
   readonly sync?: string | undefined
-  /** What x counts. */
+  /** The name of the x axis. */
   readonly along: string
-  /** The axis begins at 0: small changes of what is used are small. */
+  /** Starts the y axis at 0, so that small changes are not exaggerated. */
   readonly fromZero?: boolean
-  /** Where the other axis ends: shares are drawn of the whole. */
+  /** The maximum of the y axis, such as 100 for percentages. */
   readonly upTo?: number | undefined
   /** x is a time, in seconds since 1970. */
   readonly isTime?: boolean
@@ -89,7 +89,7 @@ export class Chart {
     return [xs, ...(this.#options.log ? columns.map((column) => column.map(positive)) : columns)]
   }
 
-  // Canvas takes colours, not custom properties, so a change of theme draws anew.
+  // A canvas cannot use CSS variables, so redraw when the theme changes.
   readonly #draw = (): void => {
     this.#plot?.destroy()
     this.#colors.clear()
@@ -98,7 +98,7 @@ export class Chart {
       {
         width: this.#host.clientWidth,
         height,
-        // Half of a clock time stands beyond the last point.
+        // Leave space for the last time label, which extends beyond the last point.
         padding: [8, isTime ? 30 : 12, 0, 0],
         legend: { show: false },
         scales: scalesOf(this.#options),
@@ -215,11 +215,11 @@ const increments = ({ data: [xs] }: uPlot) =>
 const labelSpace = (_: uPlot, _axis: number, _min: number, max: number) =>
   Math.max(50, 11 * max.toFixed().length)
 
-/** A single point stands at the beginning of one step: on its own uPlot would show a hundred. */
+/** Returns the x range. A single point gets a range of one step, where uPlot would show a hundred. */
 const along = (_: uPlot, min: number | null, max: number | null): [number, number] =>
   min === null || max === null ? [0, 1] : [min, max > min ? max : min + 1]
 
-/** On its own a single point would stand among years. */
+/** Returns the time range. A single point gets a range of one hour, where uPlot would show years. */
 const anHour = ({ data: [times] }: uPlot, min: number | null, max: number | null): [number, number] =>
   min === null || max === null ? [0, 1] : times.length > 1 ? [min, max] : [min - 1800, min + 1800]
 

@@ -60,7 +60,7 @@ export function ago(time: string, now: number): string {
 }
 
 const clock = { hour: '2-digit', minute: '2-digit' } as const
-/** Made when they are needed first: that takes a while. */
+/** Formatters are created on first use and cached, because creating one is slow. */
 const made = new Map<string, Intl.DateTimeFormat>()
 function formatOf(name: string, options: Intl.DateTimeFormatOptions): Intl.DateTimeFormat {
   const format = made.get(name) ?? new Intl.DateTimeFormat(locale, options)

@@ -96,7 +96,7 @@ export const plainText = (text: string): string => {
 /** Finds the lines that contain a text, case ignored. Lines that it has seen are not looked through again. */
 export class Finder {
   #wanted = ''
-  /** The first number that was not looked at, and the numbers of lines that contain it. */
+  /** The number of the next line to search, and the numbers of the matching lines. */
   #next = 0
   #found: number[] = []
 

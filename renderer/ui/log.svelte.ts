@@ -22,7 +22,7 @@ export class LogModel {
     this.#live.length ? this.#lines.concat(this.#live) : this.#lines,
   )
   readonly hits: readonly number[] = $derived(this.#finder.find(this.#lines, this.#search))
-  /** Index of the line the search stands on. */
+  /** The index of the line with the current search match. */
   readonly current: number | undefined = $derived(this.hits[Math.min(this.#hit, this.hits.length - 1)])
 
   constructor(capacity?: number) {
@@ -74,7 +74,7 @@ export class LogModel {
     if (this.#pending.push(line) === 1) setTimeout(() => this.flush(), flushMs)
   }
 
-  /** The log was opened and held nothing so far. */
+  /** Marks the log as loaded, even if it has no lines yet. */
   opened(): void {
     this.#read = true
   }

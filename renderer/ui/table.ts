@@ -4,21 +4,21 @@ import { inOrder } from './order.ts'
 export interface Column<T> {
   readonly key: string
   readonly title: string
-  /** The key of its column lets one snippet serve several. */
+  /** Renders a cell. It receives the column's key, so that several columns can share one snippet. */
   readonly cell?: Snippet<[row: T, key: string]>
   /** Use this instead of `cell` for plain text. */
   readonly text?: (row: T) => string | number | null | undefined
-  /** What to sort by; columns without it do not sort. Unknown values stand last both ways. */
+  /** Returns the sort key. Without it, the column is not sortable. Null sorts last in both directions. */
   readonly by?: (row: T) => string | number | null
   /** The server can sort by this column. */
   readonly sortable?: boolean
-  /** Numbers stand at the right edge. */
+  /** Aligns the column to the right, for numbers. */
   readonly end?: boolean
   /** This cell carries the row's link. */
   readonly link?: boolean
   /** Left out on narrow windows. */
   readonly wideOnly?: boolean
-  /** Takes what the others leave; long texts end in an ellipsis. */
+  /** Fills the remaining width, and truncates long text with an ellipsis. */
   readonly grow?: boolean
   /** The title is for assistive tools only: the cells explain themselves. */
   readonly quiet?: boolean

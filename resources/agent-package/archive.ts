@@ -2,17 +2,17 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { create } from 'tar'
 
-/** No time of this machine is in a package: the same source gives the same bytes. */
+/** A fixed modification time makes the build reproducible. */
 const mtime = new Date('1985-10-26T08:15:00Z')
 
-/** Everything below `cwd`/`top`, folders before what is in them, in order. */
+/** Returns the sorted paths below `cwd`/`top`, with each directory before its contents. */
 export async function namesBelow(cwd: string, top = '.'): Promise<string[]> {
   const entries = await readdir(path.join(cwd, top), { withFileTypes: true, recursive: true })
   const names = entries.map((entry) => path.relative(cwd, path.join(entry.parentPath, entry.name)))
   return [...(top === '.' ? [] : [top]), ...names.sort()]
 }
 
-/** A gzipped tar of `names` under `cwd`, with no owner, time or mode of this machine. */
+/** Creates a gzipped tar of `names` under `cwd`, with normalized owners, times and modes. */
 export async function writeTar(
   file: string,
   cwd: string,
@@ -37,7 +37,7 @@ export async function writeTar(
   )
 }
 
-/** Folders and programs are for all; the rest is read by all. Settings, which may hold a token, are root's. */
+/** Normalizes a mode to 755 or 644. Private files, such as settings that may hold a token, get 600. */
 function modeOf(stat: { mode: number; isDirectory(): boolean; isSymbolicLink(): boolean }): number {
   if (stat.isDirectory()) return 0o40755
   if (stat.isSymbolicLink()) return 0o120777
@@ -52,7 +52,7 @@ export function arHeader(name: string, size: number): Buffer {
   return Buffer.from(`${columns.join('')}${String(size).padEnd(10)}\`\n`, 'latin1')
 }
 
-/** The archive that a Debian package is: written here so that it can be made on any system. */
+/** Builds the `ar` archive of a Debian package without external tools, so that it works on any system. */
 export async function writeAr(
   file: string,
   members: readonly { name: string; from: string }[],

@@ -6,17 +6,17 @@ const here = import.meta.dirname
 const root = path.resolve(here, '../..')
 const modules = path.join(root, 'node_modules')
 
-/** Modules that find their files by where they stand, and what takes their place in the bundle. */
+/** Modules that locate files relative to their source path, and their replacements in the bundle. */
 const replaced: Readonly<Record<string, string>> = {
   'agent/shipped-files.ts': 'shipped-files.ts',
   'cli/load-agent.ts': 'load-agent.ts',
 }
 
-/** LevelDB's binding lies beside the code under one name, whatever the architecture. */
+/** LevelDB's binding is next to the bundle, and has the same name on every architecture. */
 const levelBinding = `module.exports = require('node:module').createRequire(__filename)('./classic-level.node')`
-/** So does DuckDB's, with its library. */
+/** DuckDB's binding and its library are also next to the bundle. */
 const duckDbBinding = levelBinding.replace('classic-level', 'duckdb')
-/** Other bindings are accelerators of packages that go on without: which of them were compiled here must not show. */
+/** Other native bindings are optional. They are stubbed, so that the bundle does not depend on the build machine. */
 const noBinding = `throw new Error('not part of the bundle')`
 
 interface BundleOptions {
@@ -81,7 +81,7 @@ async function bundle(
   return packagesIn(result)
 }
 
-/** The packages whose modules a build took in. */
+/** Returns the names of the packages that a build includes. */
 export function packagesIn(result: Awaited<ReturnType<typeof build>>): Set<string> {
   const names = new Set<string>()
   for (const one of Array.isArray(result) ? result : [result]) {
@@ -123,7 +123,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
 export const bundleStandaloneCli = (outDir: string, version: string): Promise<Set<string>> =>
   bundle('submarine', 'cli/index.ts', outDir, version, { standalone: true })
 
-/** The console as any agent serves it. */
+/** Builds the console that agents serve, and returns the names of the bundled packages. */
 export async function bundleConsole(outDir: string): Promise<Set<string>> {
   const config = path.join(root, 'renderer/vite.config.ts')
   const result = await build({ configFile: config, logLevel: 'error', build: { outDir, emptyOutDir: true } })

@@ -83,7 +83,7 @@ export async function stageAgent(tree: string): Promise<void> {
   await stageTree(tree, architecture)
 }
 
-/** What is the same on every architecture. */
+/** Stages the files that are the same on every architecture. */
 async function stageCommon(tree: string, version: string, releaseKey?: string): Promise<void> {
   const lib = path.join(tree, 'lib')
   const packages = (await bundleCode(lib, version)).union(await bundleConsole(path.join(tree, 'console')))
@@ -134,7 +134,7 @@ async function stageMicromamba(tree: string, { name: arch }: Architecture): Prom
   await chmod(path.join(tree, 'lib/micromamba'), 0o755)
 }
 
-/** One architecture's bundle, as it lies in the tar. */
+/** Stages the binaries of one architecture. */
 async function stageTree(tree: string, { name: arch, node, level }: Architecture): Promise<void> {
   await copyFile(path.join(modules, node, 'bin/node'), path.join(tree, 'bin/node'))
   await chmod(path.join(tree, 'bin/node'), 0o755)
@@ -192,7 +192,7 @@ async function packDeb(
   return file
 }
 
-/** Files where Debian wants them. */
+/** Stages the files in Debian's directory layout. */
 async function stageData(data: string, tree: string): Promise<void> {
   const to = (name: string) => path.join(data, name)
   for (const folder of [

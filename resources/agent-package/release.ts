@@ -52,7 +52,7 @@ export async function packageRelease(options: ReleaseOptions): Promise<string> {
     `${sign(null, Buffer.from(text), key).toString('base64')}\n`,
   )
   const file = path.join(outDir, `submarine-release-${version}.tar`)
-  // Whoever reads it checks the first two before it takes anything else.
+  // The manifest and its signature come first, so that a reader can verify them before it extracts anything else.
   const names = ['manifest.json', 'manifest.json.sig', ...files.map(({ name }) => name)]
   await create(
     { file, cwd: staging, portable: true, noPax: true, mtime: new Date('1985-10-26T08:15:00Z') },

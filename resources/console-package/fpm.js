@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// electron-builder has `fpm` make its packages, and would download it. This makes a .deb of the same arguments by
-// dpkg-deb, which every Debian has. Given to it by CUSTOM_FPM_PATH; plain JavaScript for any Node.
+// Replaces `fpm`, which electron-builder would download. It builds a .deb from the same arguments with dpkg-deb.
+// electron-builder finds it through CUSTOM_FPM_PATH. It is plain JavaScript, so that any Node.js can run it.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -55,7 +55,7 @@ try {
     cpSync(entry.slice(0, at), to, { recursive: true, verbatimSymlinks: true })
   }
   writeControl(path.join(root, 'DEBIAN'))
-  // The temporary folder is its maker's alone; what is in the package is for all to read.
+  // A temporary directory is private, but the package's root must be readable by all users.
   chmodSync(root, 0o755)
   const { status, stderr } = spawnSync(
     'dpkg-deb',

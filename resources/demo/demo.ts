@@ -16,7 +16,7 @@ import { claim, type Running } from './running.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const folder = path.join(root, '.submarine', 'demo')
-/** What a shell answers for a command ended by Ctrl-C. */
+/** The conventional exit code after Ctrl-C. */
 const interrupted = 130
 const say = (text = '') => process.stderr.write(`${text}\n`)
 
@@ -47,7 +47,7 @@ async function run(once: boolean, tell: (running: Omit<Running, 'pid'>) => Promi
   const started = performance.now()
   const data = path.join(folder, 'data')
   const engine = await findEngine(say)
-  // What a demo that was killed left behind: its containers would hold nobody's capacity but the machine's.
+  // Remove the containers that a killed demo left behind.
   if (engine) await removeContainersOf(engine, data)
   await refuseIfInUse(data)
   await rm(data, { recursive: true, force: true })
@@ -128,7 +128,7 @@ ${loginOf(fleet)}
   Endpoint  ${fleet.address}/endpoints?endpoint=admin/penguins
 `
 
-/** An agent may have outlived its demo, or been started again by hand: its data is not thrown away under it. */
+/** Throws if an agent is still using the data directory, which is about to be deleted. */
 async function refuseIfInUse(data: string): Promise<void> {
   for (const name of await readdir(data).catch(() => [])) {
     const folder = path.join(data, name)

@@ -7,7 +7,7 @@ export interface Engine {
   readonly docker: Docker
   readonly socket: string
   readonly version: string
-  /** Image the demo's tasks run in, made of this host's own files, and what it can run. */
+  /** The image for the demo's tasks, built from this host's files, and the language that it can run. */
   readonly image: string
   readonly language: Language
 }

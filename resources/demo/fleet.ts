@@ -37,7 +37,7 @@ interface Agent {
   readonly name: string
   readonly http: number
   readonly process: ChildProcess
-  /** Another process on the same data, after this one has ended. */
+  /** Restarts the agent with the same data directory, after it has exited. */
   readonly again: () => Agent
 }
 
@@ -48,7 +48,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
   const password = randomBytes(9).toString('base64url')
   const agents: Agent[] = []
   const stopAgents = () => Promise.all(agents.map(({ process }) => endProcess(process)))
-  /** What runs under an agent that was killed goes on without it, and only that agent can end it. */
+  /** Restarts the agents that have exited. Their tasks keep running, and only they can stop them. */
   const revive = async () => {
     for (const [at, agent] of agents.entries()) {
       if (!hasEnded(agent.process)) continue
@@ -82,7 +82,7 @@ export async function startFleet({ data, engine, signal, say }: FleetOptions): P
     }
     const found = () => start(0, ['--create', '--cluster-name', 'demo'])
     const first = await found().catch(async (error: unknown) => {
-      // Another demo that began with this one may have been quicker to take the same ports.
+      // Retry if a concurrent demo has taken the same ports.
       if (agents[0]?.process.exitCode === null || (await areFree(ports))) throw error
       agents.length = 0
       await rm(path.join(data, names[0]), { recursive: true, force: true })
@@ -216,7 +216,7 @@ const authorized = (init: RequestInit, token: string): RequestInit => ({
   headers: { ...(init.headers as Record<string, string>), authorization: `Bearer ${token}` },
 })
 
-/** By its own word: at its port another agent might answer. */
+/** Waits for the agent's start-up message. Probing its port could reach another agent. */
 async function isUp({ name, process }: Agent, signal: AbortSignal): Promise<void> {
   let said = ''
   const listen = (text: Buffer) => (said += text.toString())
@@ -236,7 +236,7 @@ async function logIn(send: Send, password: string, signal: AbortSignal): Promise
     try {
       token = (await client.call('login.create', { body: { user: 'admin', password } })).token
     } catch (error) {
-      // Not founded yet, or not yet led.
+      // The cluster may not exist yet, or may have no leader yet.
       if (
         error instanceof ProblemError &&
         ['bad_credentials', 'no_leader', 'rate_limited'].includes(error.code)
@@ -259,7 +259,7 @@ async function allReady(client: Client, signal: AbortSignal): Promise<void> {
   })
 }
 
-/** A machine that is busy with other things takes long; an agent that ends is noticed at once. */
+/** Generous, because the machine may be busy. An agent that exits is detected immediately. */
 const timeoutMs = 180_000
 
 async function eventually(

@@ -53,7 +53,7 @@ export async function packageLibrary(library: Library, outDir: string): Promise<
     types: `${entry}.d.ts`,
     engines: { node },
     dependencies: Object.fromEntries(library.dependencies.map((one) => [one, dependencies[one]])),
-    // The declarations name Node's Buffer and streams; plain JavaScript does without.
+    // The type declarations use Node's Buffer and streams. JavaScript users do not need these types.
     peerDependencies: { '@types/node': node },
     peerDependenciesMeta: { '@types/node': { optional: true } },
   }
@@ -70,7 +70,7 @@ export async function packageLibrary(library: Library, outDir: string): Promise<
   return file
 }
 
-/** By TypeScript itself: types go, imports end in `.js`, everything else stays as it was written. */
+/** Compiles with TypeScript, which only removes types and rewrites import extensions to `.js`. */
 function compile({ name, entry, sources }: Library, outDir: string): void {
   const program = ts.createProgram([path.join(root, entry)], {
     ...COMPILER,
@@ -88,7 +88,7 @@ function compile({ name, entry, sources }: Library, outDir: string): void {
   throw new Error(`${name} does not compile as a package:\n${text}`)
 }
 
-/** Names in order; no owner, time or mode of this machine. */
+/** Creates a reproducible archive, with sorted names and normalized owners, times and modes. */
 async function pack(staging: string, file: string): Promise<void> {
   const names = ts.sys.readDirectory(path.join(staging, 'package')).sort()
   await create(

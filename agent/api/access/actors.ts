@@ -58,7 +58,7 @@ export const bearerTokenOf = (actor: Actor): string | undefined => bearerTokens.
 export class TokenReader {
   readonly #now: () => number
   readonly #used: (sha256: string) => void
-  /** Digest → task id, to spare the walk over all tasks. Only a hint: the row decides. */
+  /** Caches task IDs by token digest, to avoid scanning all tasks. A hit is verified against the row. */
   readonly #taskOf = new Map<string, string>()
 
   constructor(now: () => number, used: (sha256: string) => void) {

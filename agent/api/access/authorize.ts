@@ -100,7 +100,7 @@ export const mayRunCodeOf = (actor: Actor, row: WorkloadRow): boolean =>
   mayRead(actor, row) &&
   (actor.role === 'admin' || levelOf(actor, workloadTarget(row)) !== 'read')
 
-/** May they know of it at all? Then what their token does not allow is forbidden, not hidden. */
+/** Whether the actor's user can see the workload. If so, a missing scope gives `forbidden`, not `not_found`. */
 const mayKnow = (actor: Actor, row: WorkloadRow): boolean =>
   (row.kind === 'experiment' || !!(row.replica ?? row.build ?? row.session)) &&
   mayRead(actor.kind === 'user' ? unscoped(actor) : actor, row)
@@ -176,8 +176,8 @@ export async function findExperiment(
 }
 
 /**
- * Those that a name may mean, the newest first. One's own come before others'. To look at, it is the newest; to enter or
- * to stop, what has not ended yet, else the newest, of which that is told; what else changes one must not guess.
+ * Returns the workloads that a name can mean, newest first, preferring the actor's own. Reads get the newest. Exec and stop
+ * get the active ones, or else the newest. Other actions get all matches, because they must not guess.
  */
 function ofOneName(actor: Actor, action: Action, rows: readonly WorkloadRow[]): WorkloadRow[] {
   const own = rows.filter(({ owner }) => actor.kind === 'user' && owner === actor.name)

@@ -16,7 +16,7 @@ interface Failures {
 }
 
 interface Patience {
-  /** Failures that cost nothing. */
+  /** The number of failures before delays begin. */
   readonly free: number
   /** The longest wait, ms. */
   readonly longest: number
@@ -87,7 +87,7 @@ export class BackOff {
     this.#failures.set(key, { count, until: now + delay, forgetAt: now + keepMs })
   }
 
-  /** The map is in order of the last failure, so the oldest stand first. */
+  /** The map is ordered by last failure, oldest first. */
   #forget(now: number): void {
     for (const [key, { forgetAt }] of this.#failures) {
       if (forgetAt > now && this.#failures.size <= most) return

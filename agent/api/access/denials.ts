@@ -17,16 +17,16 @@ export interface DeniedRequest {
   readonly request: string
 }
 
-/** Alike refusals within so long are one record. */
+/** Identical denials within this time are combined into one record. */
 const windowMs = 60_000
-/** Different refusals of one actor in a window that get records of their own. */
+/** The maximum number of distinct records per actor and window. */
 const mostEach = 20
-/** Waiting for a leader; beyond that, only the counts of what is known grow. */
+/** The maximum number of pending records. Beyond it, only existing counts increase. */
 const mostWaiting = 2_000
 
 interface Counted {
   note: AuditNote
-  /** How many the cluster has not been told of. */
+  /** The number of denials that are not in the audit log yet. */
   untold: number
   readonly until: number
 }
@@ -85,7 +85,7 @@ export class Denials {
     if (untold.length) {
       const notes = untold.map(({ note }, at) => ({ ...note, count: counts[at] ?? 1 }))
       await this.#propose(notes).catch(() => {
-        // Told with the next ones, when there is a leader again.
+        // Restore the counts, so that the next write includes them.
         for (const [at, counted] of untold.entries()) counted.untold += counts[at] ?? 0
       })
     }
@@ -109,7 +109,7 @@ export class Denials {
 
 const many = 'many '
 
-/** One record for all that an actor was refused beyond the first. */
+/** Returns the summary record for an actor's denials beyond `mostEach`. */
 const summed = (note: AuditNote): AuditNote => ({
   ...note,
   object: { kind: note.object.kind, id: null },

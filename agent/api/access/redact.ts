@@ -89,7 +89,7 @@ export function explanationFor(actor: Actor, state: State, made: Explanation): E
   const named = namesFor(actor, state)
   return {
     ...made,
-    // Why that one waits was written for those who read of it.
+    // The pending reason of a hidden workload is private too.
     ahead: made.ahead.map((one) => {
       const known = named(one)
       return known === one ? one : { ...known, why: 'has its turn first' }

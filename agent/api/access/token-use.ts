@@ -1,7 +1,7 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 
 const flushMs = 3600_000
-/** Of one command. */
+/** The maximum number of tokens per command. */
 const mostAtOnce = 1000
 
 /**
@@ -12,7 +12,7 @@ export class TokenUse {
   readonly #cluster: Cluster
   readonly #now: () => number
   readonly #at = new Map<string, number>()
-  /** Used since the cluster was told. */
+  /** The tokens that were used since the last flush. */
   readonly #fresh = new Set<string>()
   readonly #timer: NodeJS.Timeout
 

@@ -19,7 +19,7 @@ export type AuditService = ReturnType<typeof createAudit>
 
 const Position = z.strictObject({ version: z.int().min(0), before: z.int().min(0) })
 
-/** Refusals that say something about who asked; all others are about what was asked. */
+/** The errors that are audited as denials, because they concern the caller and not the request's content. */
 const telling: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
   'forbidden',
   'unauthenticated',

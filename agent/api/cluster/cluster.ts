@@ -128,7 +128,7 @@ function authorityOf(state: State, { ca, former_ca }: ClusterRow): Authority {
 /** Cached, because every response needs it. */
 const replacedCa = memoize(({ ca, ca_links }: ClusterRow) => (ca_links?.length ? fingerprint(ca) : undefined))
 
-/** Rounded up: never shown newer than it is. */
+/** The age is rounded up, so that the state never appears fresher than it is. */
 function copyAge(cluster: Cluster): number | null {
   const ms = cluster.staleMs()
   return ms === null ? null : Math.ceil(ms / 1000)
@@ -179,7 +179,7 @@ function clusterView(
     commit_index: commit,
     applied_index: applied,
     voters: voters.length,
-    // Beyond those that have failed already.
+    // This counts failures in addition to the voters that are already unreachable.
     may_fail: Math.max(0, Math.floor((voters.length - 1) / 2) - silent),
     members: members.toSorted((a, b) => a.member - b.member),
     ...warningsView(warningsOf(cluster, permits(actor, 'node:admin'))),

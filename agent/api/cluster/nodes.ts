@@ -40,14 +40,14 @@ export function createNodes({ cluster, tracking, replication, load, agentLog, no
     response.setHeader('content-type', 'application/json')
     response.end(JSON.stringify(agentLog(AgentLogQuery.parse(Object.fromEntries(query)))))
   })
-  /** What a node alone remembers. */
+  /** Fetches data that is stored only on the node itself. */
   const ofNode = async <T>(ref: string, path: string, shape: z.ZodType<T>, own: () => T): Promise<T> => {
     const { id } = nodeFor(cluster.state(), ref)
     if (id === cluster.self.node) return own()
     const { body } = await cluster.peers.request(id, { method: 'GET', path })
     return shape.parse(parseJson(await readWhole(body, mostBytes)))
   }
-  /** Proposes what `make` makes of the node, and answers how it is then. */
+  /** Proposes the commands from `make`, and returns the updated node. */
   const operate = async (
     actor: Actor,
     ref: string,
@@ -152,7 +152,7 @@ export function createNodes({ cluster, tracking, replication, load, agentLog, no
   }
 }
 
-/** In the order they joined. */
+/** Sorts nodes by join order. */
 const keyOf = (row: NodeRow) => String(row.member).padStart(12, '0')
 
 /** Returns the node with this name or ID. Names take precedence. Throws ProblemError `not_found`. */

@@ -43,7 +43,7 @@ function allowedMounts(state: State, name: string): AllowedMount[] {
   })
 }
 
-/** Whom it names anew must exist; one who has left since stands in no other change's way. */
+/** Checks that newly added users and teams exist. Deleted ones that are already listed do not block a change. */
 function checkHolders(state: State, policy: ContainerPolicy): void {
   const before = new Set([...holdersOf(policyOf(state))].map(([subject]) => subject))
   for (const [subject, pointer] of holdersOf(policy))

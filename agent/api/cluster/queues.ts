@@ -233,7 +233,7 @@ function pricesView(state: State): Prices {
   return { currency, gpu, gpu_models, cpu, memory_gib }
 }
 
-/** A first quota of one's own keeps the guarantee and the weight that all others have, as `apply` keeps their limits. */
+/** A new quota inherits the default guarantee and weight. `apply` does the same for the limits. */
 function inherited(state: State, subject: string, gpuLimit: number | null | undefined) {
   const shared = state.quotas.has(subject) ? undefined : quotaOf(state, subject)
   if (!shared) return {}

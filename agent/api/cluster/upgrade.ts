@@ -92,7 +92,7 @@ export function createUpgrade(deps: ServiceDeps) {
   }
 }
 
-/** With these two, whoever takes a file can check by itself who signed it. */
+/** Returns the manifest or its signature as a file, so that clients can verify their downloads. */
 function signedText({ manifest, signature }: ReleaseRow, name: string): ReleaseFileView | undefined {
   const text = { 'manifest.json': manifest, 'manifest.json.sig': signature }[name]
   if (text === undefined) return undefined

@@ -83,7 +83,7 @@ const callsEntry = (calls: Calls): Entry => ({
   ...{ ...calls, owner: calls.user, name: '' },
 })
 
-/** What runs has used something too, though the ledger learns of it only when it ends. */
+/** Yields the usage of running attempts, which the ledger records only when they end. */
 function* runningEntries(state: State, now: number): Generator<Entry> {
   for (const task of state.tasks.values()) {
     if (!holdsResources(task.state) || task.started_at === null) continue
@@ -165,7 +165,7 @@ const columns = [
   'completion_tokens',
 ] as const satisfies readonly (keyof UsageRow)[]
 
-/** RFC 4180; a value that a spreadsheet would take for a formula is made a text. */
+/** Formats rows as CSV (RFC 4180), escaping values that a spreadsheet would run as formulas. */
 function csvOf(rows: readonly UsageRow[]): string {
   const cell = (value: string | number | null): string => {
     if (typeof value !== 'string') return value === null ? '' : String(value)

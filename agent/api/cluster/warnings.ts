@@ -45,7 +45,7 @@ function aboutLeader(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   return [message('members.no_spare', { nodes: names(silent), need, voters: voters.length })]
 }
 
-/** Below three voters one failure is enough to stop the cluster; say whose. */
+/** Warns if the cluster has a single voter, whose failure would stop it. */
 function aboutSize(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   const { voters } = cluster.status()
   const only = nodes.find((node) => voters.includes(node.member))
@@ -55,7 +55,7 @@ function aboutSize(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   return [message('members.one_voter', { name: only.name, nodes: names(others) })]
 }
 
-/** One sentence for each cause, however many nodes it is about. */
+/** Returns one warning per cause, covering all affected nodes. */
 function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[], isAdmin: boolean): Message[] {
   const low = nodes.filter(({ id }) => livenessOf(cluster, id).usage?.disk_low)
   const gpus = nodes.flatMap((node) => {
@@ -85,7 +85,7 @@ function aboutNodes(cluster: Cluster, nodes: readonly NodeRow[], isAdmin: boolea
 const mostFailed = 3
 const known = new WeakMap<State['tasks'], ReadonlyMap<string, Message>>()
 
-/** Nodes whose last attempts, of several experiments, could not even be started, and what the newest of them said. */
+/** Returns the latest error of each node on which the recent attempts of several experiments failed to start. */
 function startFaults({ tasks }: State): ReadonlyMap<string, Message> {
   const before = known.get(tasks)
   if (before) return before

@@ -135,7 +135,7 @@ async function start(
         state: 'Failed',
         reason: { code: error.code, text: message('flow.refused', { cause }) },
       }))
-    // Limits and outages pass, so the runner tries again.
+    // Limits and outages are temporary, so the runner retries.
     const row = cluster.state().workloads.get(parent)
     if (isFlow(row) && !row.reason)
       await update(deps, row, { reason: { code: error.code, text: message('flow.delayed', { cause }) } })

@@ -135,7 +135,7 @@ export class PipelineDriver implements Driver {
   }
 }
 
-/** The limits on models and endpoints do not pass by waiting. */
+/** The limits on models and endpoints are not temporary, so retrying would not help. */
 function asPermanent(error: unknown): never {
   const isLimit =
     error instanceof ProblemError && error.constructor === ProblemError && error.code === 'limit_exceeded'

@@ -84,7 +84,7 @@ async function step(what: string, work: () => Promise<string>): Promise<Step> {
   }
 }
 
-/** To admins alone: what is behind it, too. */
+/** Formats an error with its cause. Only admins may see the result. */
 function errorText(error: unknown): string {
   if (!(error instanceof Error)) return clip(String(error))
   const cause =

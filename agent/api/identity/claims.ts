@@ -25,7 +25,7 @@ export async function userFromTokens(
     lacks && configuration.serverMetadata().userinfo_endpoint
       ? await fetchUserInfo(configuration, tokens.access_token, signed.sub)
       : {}
-  // What is signed comes first.
+  // The signed claims of the ID token take precedence.
   return toExternalUser(settings, signed.sub, { ...more, ...signed })
 }
 
@@ -62,7 +62,7 @@ export function claim(claims: Claims, name: string): unknown {
   return claim(inner as Claims, rest.join('.'))
 }
 
-/** A list, or a single one as a text; whatever else stands among them is no group. */
+/** Parses a groups claim, which is a list or a single string. Other values are ignored. */
 function groupsIn(value: unknown): string[] {
   const all: readonly unknown[] = Array.isArray(value) ? value : value === undefined ? [] : [value]
   const groups = [...new Set(all.filter((one): one is string => typeof one === 'string' && one !== ''))]

@@ -18,7 +18,7 @@ const answerMs = 10_000
 /** How long an unresponsive server is tried last, so that it does not delay every login. */
 const avoidMs = 30_000
 const mostFound = 1000
-/** Not text: read as bytes. */
+/** These attributes are binary. */
 const bufferAttributes = ['objectGUID']
 
 /** LDAP settings with the password of the bind account. */
@@ -37,7 +37,7 @@ export interface Directory {
 /** The server did not respond properly, so the next one should be tried. */
 export class ServerDown extends Error {}
 
-/** By address: until when, by the monotonic clock, it is asked last. */
+/** For each server address, the monotonic time until which it is tried last. */
 const avoided = new Map<string, number>()
 
 /** Runs `work` on the first server that responds. Any response is final, including an error. */
@@ -93,13 +93,13 @@ async function connect({ settings }: LdapAccess, url: string): Promise<Client> {
   const tls: ConnectionOptions = { ca: trusted(settings.ca), minVersion: 'TLSv1.2' }
   const { hostname, protocol } = new URL(url)
   const limits = { timeout: answerMs, connectTimeout: connectMs }
-  // Told of TLS at all, this client speaks it from the start, whatever the address says.
+  // With `tlsOptions`, the client connects with TLS regardless of the URL scheme.
   if (protocol === 'ldaps:') return new Client({ url, ...limits, tlsOptions: tls })
   const client = new Client({ url, ...limits })
   if (settings.encryption === 'none') return client
   const host = hostname.replace(/^\[|\]$/g, '')
   try {
-    // The certificate is checked for this name: without it, any of the authority's would do.
+    // Without the host name, any certificate from the CA would be accepted.
     const named = { ...tls, host, ...(isIP(host) ? {} : { servername: host }) }
     await inTime(client.startTLS(named), connectMs + answerMs)
     return client
@@ -109,7 +109,7 @@ async function connect({ settings }: LdapAccess, url: string): Promise<Client> {
   }
 }
 
-/** A server that takes the connection and then says nothing. */
+/** Rejects with ServerDown after `ms`, for servers that accept a connection and then hang. */
 async function inTime<T>(work: Promise<T>, ms: number): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
@@ -164,7 +164,7 @@ async function search(
   }
 }
 
-/** What Active Directory adds to a refusal although the password was right. */
+/** Active Directory's error codes for a bind that failed despite a correct password. */
 const notWrong: Readonly<Record<string, string>> = {
   '532': 'the password has expired',
   '533': 'the account is disabled',
@@ -191,7 +191,7 @@ async function isPassword(access: LdapAccess, url: string, dn: string, password:
   }
 }
 
-/** A server that says something that is no answer to us is configured wrongly, here or there; all else is silence. */
+/** Converts LDAP error responses to `provider_failed`, and network errors or a busy server to ServerDown. */
 function translated(error: unknown): unknown {
   if (error instanceof ProblemError || error instanceof ServerDown) return error
   if (error instanceof BusyError || error instanceof UnavailableError)

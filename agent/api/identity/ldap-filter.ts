@@ -14,7 +14,7 @@ export function leadingValue(dn: string): string | undefined {
   return raw === undefined ? undefined : unescapeDn(raw.trim())
 }
 
-/** `\2C` is a byte, of which several may make one letter; `\,` is the character itself. */
+/** Unescapes a DN value. `\2C` is one byte of a UTF-8 sequence, and `\,` is a literal character. */
 function unescapeDn(value: string): string {
   return value.replaceAll(/((?:\\[0-9a-fA-F]{2})+)|\\(.)/g, (_, bytes: string | undefined, plain: string) =>
     bytes === undefined ? plain : Buffer.from(bytes.replaceAll('\\', ''), 'hex').toString('utf8'),

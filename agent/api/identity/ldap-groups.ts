@@ -3,7 +3,7 @@ import { type LdapSettings, ProblemError } from '../../../contract/index.ts'
 import type { Directory } from './ldap-connection.ts'
 import { fillFilter, leadingValue } from './ldap-filter.ts'
 
-/** A directory that is wrong must not have us walk through it for ever. */
+/** Bounds the search in a misconfigured directory. */
 const mostGroups = 2000
 const deepest = 16
 
@@ -56,7 +56,7 @@ function directFilter({ schema, nested }: LdapSettings, dn: string, user: string
   return fillFilter('(|(member={dn})(uniqueMember={dn})(memberUid={user}))', { dn, user })
 }
 
-/** The groups of these groups, and theirs; groups may be members of each other in a circle. */
+/** Resolves nested groups. Memberships can form cycles. */
 async function climb(
   directory: Directory,
   base: string,
@@ -66,7 +66,7 @@ async function climb(
   let level = from
   for (let depth = 0; level.length > 0 && depth < deepest; depth++) {
     const above: string[] = []
-    // Many in one question: each is a round trip to the directory.
+    // Query in batches to save round trips.
     for (let at = 0; at < level.length; at += 50) {
       const any = level
         .slice(at, at + 50)

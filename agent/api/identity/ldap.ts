@@ -6,7 +6,7 @@ import { nameHere, type ExternalUser, shortText } from './external-user.ts'
 
 const defaults = {
   posix: { filter: '(uid={user})', name: 'uid', id: 'entryUUID' },
-  // Accounts that are switched off there are not found here.
+  // The filter excludes disabled accounts.
   'active-directory': {
     filter:
       '(&(objectCategory=person)(objectClass=user)(sAMAccountName={user})(!(userAccountControl:1.2.840.113556.1.4.803:=2)))',
@@ -24,7 +24,7 @@ export async function checkPassword(
   user: string,
   password: string,
 ): Promise<ExternalUser | undefined> {
-  // A bind without a password is an anonymous one, which succeeds whoever it names.
+  // A bind with an empty password is anonymous, and succeeds for any user name.
   if (password === '') return undefined
   return withDirectory(access, async (directory) => {
     const found = await findUser(directory, access.settings, user)

@@ -71,7 +71,7 @@ function withCause(error: unknown): Error {
   return new Error(clip(detail ?? deepest(error)))
 }
 
-/** The libraries wrap what happened several times; the innermost says what it was. */
+/** Returns the message of the innermost cause, because the libraries wrap errors several times. */
 function deepest(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   return error.cause instanceof Error ? deepest(error.cause) : error.message || error.name

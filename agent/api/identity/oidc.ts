@@ -129,7 +129,7 @@ export class OidcClients {
     this.#known.delete(name)
   }
 
-  /** A key that the provider has changed is asked for anew the next time, at once. */
+  /** Runs `work` and translates its errors. An unknown key clears the cache, so the next call fetches new keys. */
   async #guarded<T>(access: OidcAccess, work: () => Promise<T>): Promise<T> {
     try {
       return await work()
@@ -157,9 +157,9 @@ async function discover({ settings, secret }: OidcAccess): Promise<client.Config
         timeout: timeoutSeconds,
         [client.customFetch]: (url, options) => undiciFetch(url, { ...(options as object), dispatcher }),
         execute: [
-          // Only on this machine: the settings take plain HTTP for no other.
+          // The settings allow plain HTTP only for a provider on this host.
           ...(issuer.protocol === 'http:' ? [client.allowInsecureRequests] : []),
-          // The signature counts, whoever was at the other end of the connection.
+          // Verify the token's signature instead of relying only on TLS.
           client.enableNonRepudiationChecks,
         ],
       },
@@ -169,7 +169,7 @@ async function discover({ settings, secret }: OidcAccess): Promise<client.Config
   }
 }
 
-/** As the provider says that it wants it. */
+/** Uses the client authentication method that the provider supports, preferring Basic. */
 function authentication(secret: string): client.ClientAuth {
   const [basic, post] = [client.ClientSecretBasic(secret), client.ClientSecretPost(secret)]
   return (server, ...rest) => {

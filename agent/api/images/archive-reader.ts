@@ -106,7 +106,7 @@ export class Archive {
     return parsed.data
   }
 
-  /** A file of a layout, which names it by its digest. */
+  /** Looks up a blob of an OCI layout by its digest. */
   blob({ digest, size, mediaType }: z.infer<typeof Descriptor>): BlobReference {
     const at = pathOf(digest)
     const file = this.file(at)

@@ -20,7 +20,7 @@ export interface Stored {
 }
 
 const mostEntries = 20_000
-/** Unpacked: a file of a few MB can hold terabytes of zeros. */
+/** Limits the decompressed size, because a few MB can expand to terabytes. */
 const mostUnpacked = 64 * 1024 ** 3
 
 /**
@@ -73,7 +73,7 @@ class EntryTaker {
       throw notAnArchive(`it contains more than ${mostEntries} files`)
     if (at.length + (entry.linkpath?.length ?? 0) > 8192) throw notAnArchive('a file name is too long')
     this.#bytes += entry.size
-    // Before any of it is written.
+    // Check the size before writing the file.
     if (this.#bytes > this.#most) throw tooLarge(this.#most)
     if (entry.type === 'SymbolicLink' || entry.type === 'Link') {
       const target = entry.linkpath ?? ''

@@ -46,7 +46,7 @@ const libcCompanions = `
   .trim()
   .split(/\s+/)
 
-/** Parts of Python's standard library that no job on a cluster uses, and files made again at need. */
+/** The parts of Python's standard library that jobs do not use, and files that Python regenerates. */
 const pythonLeftOut =
   /^(__pycache__|tests?|idlelib|tkinter|turtledemo|turtle\.py|ensurepip|lib2to3|pydoc_data|site-packages|dist-packages|config-.*|_test.*\.so|_ctypes_test.*|_tkinter.*|.*\.a)$/
 
@@ -137,7 +137,7 @@ export async function collectBaseSystem(): Promise<Collection> {
   }
   for (const folder of ['/tmp', '/var/tmp']) image.set(folder, { type: 'Directory', mode: 0o1777 })
   for (const [file, text] of Object.entries(etc)) image.set(file, { type: 'Text', mode: 0o644, text })
-  // Tells the loader of the folders that this host keeps libraries in.
+  // The dynamic loader needs this cache to find the host's library directories.
   if (existsSync('/etc/ld.so.cache')) await image.add('/etc/ld.so.cache')
 
   for (const command of commands) {
@@ -147,7 +147,7 @@ export async function collectBaseSystem(): Promise<Collection> {
   return image
 }
 
-/** Paths of this host gathered for the image, where they lie at the same place. */
+/** The host files to put into the image, under the same paths. */
 class Collection {
   readonly entries = new Map<string, Entry>()
 
@@ -155,7 +155,7 @@ class Collection {
     this.entries.set(at, entry)
   }
 
-  /** A folder as it is here: on a merged /usr, /bin is a link. */
+  /** Adds a directory, or the symlink in its place, such as /bin with a merged /usr. */
   async addFolder(folder: string) {
     if (!existsSync(folder)) return
     const link = (await lstat(folder)).isSymbolicLink()
@@ -165,7 +165,7 @@ class Collection {
     )
   }
 
-  /** A file under its own name; where that is a link, the link and the file at its end. */
+  /** Adds a file. For a symlink, it adds both the link and its target. */
   async add(file: string) {
     const at = path.join(await realpath(path.dirname(file)), path.basename(file))
     const end = await realpath(file)
@@ -175,7 +175,7 @@ class Collection {
     this.set(end, { type: 'File', mode: mode & 0o111 ? 0o755 : 0o644, source: end })
   }
 
-  /** Everything below a folder, but names that match `leftOut`. */
+  /** Adds a directory recursively, except for names that match `leftOut`. */
   async addTree(folder: string, leftOut: RegExp) {
     for (const entry of await readdir(folder, { withFileTypes: true })) {
       const full = path.join(folder, entry.name)
@@ -187,7 +187,7 @@ class Collection {
   }
 }
 
-/** The running parts of this host's Python, wherever it is installed; false where there is none. */
+/** Adds the host's Python interpreter and standard library. Returns false if there is none. */
 export async function addPython(image: Collection): Promise<boolean> {
   const script =
     'import json, sys, sysconfig; p = sysconfig.get_path; ' +
@@ -216,14 +216,14 @@ async function addNode(image: Collection) {
   })
 }
 
-/** The shared libraries that the programs gathered so far ask for, and what libc loads by itself. */
+/** Adds the shared libraries of the collected programs, and those that libc loads on demand. */
 async function addLibraries(image: Collection) {
   const programs: string[] = []
   for (const [, entry] of image.entries) {
     if (entry.type === 'File' && (entry.mode === 0o755 || entry.source.includes('.so')))
       programs.push(entry.source)
   }
-  // ldd ends non-zero when one of many is a script; what it says of the others still counts.
+  // ldd fails if any argument is a script, but its output for the others is still valid.
   const { stdout } = await exec('ldd', programs, { maxBuffer: 2 ** 26 }).catch(
     (error: { stdout?: string }) => ({
       stdout: error.stdout ?? '',
@@ -263,7 +263,7 @@ async function writeLayer(entries: Map<string, Entry>, file: string) {
   return `sha256:${hash.digest('hex')}`
 }
 
-/** The folders that entries lie in without being entries themselves. */
+/** Returns the parent directories that have no entry of their own. */
 function parents(entries: Map<string, Entry>) {
   const found = new Set<string>()
   for (const at of entries.keys()) {
@@ -272,7 +272,7 @@ function parents(entries: Map<string, Entry>) {
   return found
 }
 
-/** What `docker load` reads: the layer, its configuration and a manifest. */
+/** Yields a `docker load` archive with the layer, its configuration and a manifest. */
 async function* imageArchive(
   layer: string,
   digest: string,

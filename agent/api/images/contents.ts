@@ -96,7 +96,7 @@ async function ofDescriptor(archive: Archive, top: z.infer<typeof Descriptor>): 
   for (const child of held) {
     const one = await ofManifest(archive, child)
     created ??= one.created_at
-    // Signatures and the like are listed as manifests too, for no machine.
+    // Signatures and attestations are also listed as manifests, with an unknown platform.
     if (one.manifest.os !== 'unknown') manifests.push(one.manifest)
   }
   if (manifests.length === 0) throw notAnArchive(`it contains no image of the index ${digest}`)
@@ -126,7 +126,7 @@ function namesIn(annotations: Record<string, string> = {}): string[] {
   return named([...(whole ? [whole] : []), ...(ref && /[/:]/.test(ref) ? [ref] : [])])
 }
 
-/** An image that stands in the archive under several names is one image. */
+/** Merges the entries of an image that the archive lists under several names. */
 function merged(found: readonly Contained[]): Contained[] {
   const byDigest = new Map<string, Contained>()
   for (const image of found) {

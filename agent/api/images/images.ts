@@ -181,7 +181,7 @@ async function read(
   return withNames(await contents(stored.files, blobs, most), name)
 }
 
-/** All of it goes to the same second node, which can then stand in for this one. */
+/** Replicates all blobs of an image to the same second node, and registers the image. */
 async function take(deps: ServiceDeps, actor: Actor, image: Contained): Promise<void> {
   const { cluster } = deps
   const { digest, media_type, manifests, names, created_at } = image
@@ -225,12 +225,12 @@ type Garbage = ReturnType<typeof garbage>
 
 async function drop({ cluster }: ServiceDeps, actor: Actor, found: Garbage): Promise<void> {
   for (const { node, image } of found.engines)
-    // It goes with its last name.
+    // The engine deletes an image when its last name is removed.
     for (const name of image.names.length ? image.names : [image.id])
       await cluster.propose({ type: 'image.job', kind: 'remove', image: name, nodes: [node] }, actor)
   for (const { digest } of found.cluster)
     await cluster.propose({ type: 'image.remove', digest }, actor).catch((error: unknown) => {
-      // Wanted since it was looked at: it stays.
+      // Skip an image that has come into use or was deleted since the check.
       if (!failedWith(error, 'conflict', 'not_found')) throw error
     })
 }

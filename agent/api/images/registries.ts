@@ -36,7 +36,7 @@ export function createRegistries({ cluster, seal }: ServiceDeps) {
   }
 }
 
-/** What is sealed stays here. */
+/** The view omits the encrypted credentials. */
 const registryView = ({ sealed: _, ca, ...row }: RegistryRow): Registry => ({ ...row, ca: ca !== null })
 
 function checkCertificates(pem: string): void {

@@ -41,7 +41,7 @@ export function importedView(cluster: Cluster, state: State, row: ImageRow): Ima
   }
 }
 
-/** What engines have and the cluster does not keep, each image once; of one that it keeps, what only engines call it. */
+/** Lists the images that exist only on nodes. An imported image appears only with its node-local names. */
 function engineViews(cluster: Cluster, state: State): Image[] {
   const imported = new Set([...state.images.values()].flatMap(idsOf))
   const kept = new Set([...state.images.values()].flatMap((row) => row.names))

@@ -1,15 +1,15 @@
 import type { ShellOutput } from '../../../contract/index.ts'
 
-/** Characters of output that wait for a reader before the command has to, and that are kept for one who comes back. */
+/** Limits in characters: unread output before back-pressure applies, and output retained for reconnects. */
 const mostWaiting = 2_000_000
 const mostKept = 2_000_000
 
 /** Buffers a command's output. Delivered events are retained for a while, so that a reader can reconnect. */
 export class OutputBuffer {
   #events: ShellOutput[] = []
-  /** Events before the first that is kept. */
+  /** The number of discarded events. */
   #dropped = 0
-  /** Events that were given to a reader. */
+  /** The number of delivered events. */
   #given = 0
   #kept = 0
   #waiting = 0

@@ -13,10 +13,10 @@ import type { ShellSessions } from './sessions.ts'
 export type Shells = Pick<ShellSessions, 'open' | 'output' | 'input' | 'close'>
 
 const prefix = '/shells/'
-/** An empty line now and then tells a quiet shell from a lost node. */
+/** The interval of keep-alive lines, which distinguish a quiet shell from a lost node. */
 const beatMs = 3_000
 const silentMs = 12_000
-/** Starting a command takes the engine a moment, on a busy host some. */
+/** The engine can be slow to start a command on a busy host. */
 const openMs = 30_000
 
 interface Asked {
@@ -40,7 +40,7 @@ function shellHandler(sessions: Shells): PeerHandler {
       const lines = streamOf(async function* (signal) {
         for await (const line of withBeats(await sessions.output(id, actor, from, signal))) yield line
       })
-      // Asked first, so that a refusal is an answer of its own.
+      // Check the request before sending headers, so that an error gets its own HTTP status.
       await sessions.output(id, actor, from, AbortSignal.abort())
       response.writeHead(200, { 'content-type': 'application/jsonl' }).flushHeaders()
       return pipeline(lines, response).catch(() => void response.destroy())
@@ -87,7 +87,7 @@ export function shellsOf(peers: Peers, node: string): Shells {
     open: async (order) =>
       discard(await ask(order.id, 'open', { actor: order.actor, order }, { timeoutMs: openMs })),
     input: async (id, actor, input) =>
-      // A program that takes nothing from its stdin holds the answer up.
+      // The response blocks while the program does not read its stdin.
       discard(await ask(id, 'input', { actor, input }, { timeoutMs: 24 * 3600_000 })),
     close: async (id, actor) => discard(await ask(id, 'close', { actor }, { timeoutMs: openMs })),
     output: async (id, actor, from, signal) => {

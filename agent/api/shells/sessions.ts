@@ -60,7 +60,7 @@ export class ShellSessions {
   async open(order: ShellOrder): Promise<void> {
     const known = this.#sessions.get(order.id)
     if (known) return void this.#own(await known, order.actor)
-    // Ended sessions make way, or one user could fill the node with them.
+    // Drop ended sessions first, or one user could fill the node's limit with them.
     for (const id of this.#ended) if (this.#sessions.size >= mostSessions) this.#forget(id)
     if (this.#sessions.size >= mostSessions)
       throw new ProblemError('busy', `This node has reached its limit of ${mostSessions} open shells.`)
@@ -141,7 +141,7 @@ export class ShellSessions {
     return this.#options.refusal(session.order)
   }
 
-  /** Its last words and its exit code stay for a reader whose connection broke. */
+  /** Handles the end of a shell. Its last output and exit code are retained for a reader that reconnects. */
   #over(session: ShellSession, began: number): void {
     const { onEnd, now } = this.#options
     onEnd(session.order, Math.round((now() - began) / 1000), session.why)
@@ -160,7 +160,7 @@ export class ShellSessions {
     return this.#own(await opening, actor)
   }
 
-  /** A shell is its opener's alone, whoever else may open one. */
+  /** Throws unless the actor is the user who opened the shell. */
   #own(session: ShellSession, actor: Actor): ShellSession {
     if (actorName(session.order.actor) !== actorName(actor)) throw gone()
     return session

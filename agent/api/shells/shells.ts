@@ -71,7 +71,7 @@ export function createShells(deps: ServiceDeps, audit: AuditService) {
       if (request.program === 'main' && !row.spec.interactive) throw notInteractive(row.id)
       const object = { kind: 'experiment', id: row.id }
       const text = message(request.command.length ? 'audit.command' : 'audit.shell', { task: nameOf(task) })
-      // First: what nobody could be told of is not done.
+      // Write the audit record first, so that no shell opens without one.
       await audit.note(actor, { action: 'experiment.exec', object, text })
       const { id, attempt } = task
       const origin = currentOrigin() ?? {}
@@ -110,7 +110,7 @@ async function* asData(events: AsyncIterable<ShellOutput>) {
 
 const nameOf = ({ role, index }: Pick<TaskRow, 'role' | 'index'>) => `${role}-${index}`
 
-/** By it a command is found among all that run in the container. */
+/** The ID identifies the command among all processes in the container. */
 const goodId = /^[A-Za-z0-9-]{32,64}$/
 const badId = () => invalidField('/path/shell', 'expected a new random ID, such as a UUID')
 
@@ -130,7 +130,7 @@ const uncontained = (task: TaskRow) =>
     },
   )
 
-/** Why a shell that is open, or about to be, must not be; undefined: it may. */
+/** Returns why a shell may not be opened or stay open, or undefined if it may. */
 function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): Reason | undefined {
   const row = state.workloads.get(experiment)
   const now = state.tasks.get(task)
@@ -140,7 +140,7 @@ function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): 
   return { code: 'forbidden', message: 'You no longer have permission to run commands in this experiment.' }
 }
 
-/** How long it was open. Without a leader it waits: whoever looks must find the end beside the beginning. */
+/** Writes a shell's end and duration to the audit log. It tries up to 20 times, in case there is no leader. */
 async function tellEnd(audit: AuditService, order: ShellOrder, seconds: number, why: Reason | null) {
   const { actor, origin, experiment, task } = order
   const short = task.startsWith(`${experiment}-`) ? task.slice(experiment.length + 1) : task

@@ -65,7 +65,7 @@ export class LogDouble {
     return result.outcome.value
   }
 
-  /** What a snapshot from the leader does to watchers. */
+  /** Notifies watchers as if a snapshot had been restored. */
   restore(): void {
     this.index++
     for (const agent of this.agents)
@@ -82,7 +82,7 @@ export class LogDouble {
   }
 }
 
-/** TEST DOUBLE of the archive: the same, in memory. */
+/** TEST DOUBLE: an in-memory archive. */
 export function archiveDouble(records: readonly Archived[], applied = 0): Archive {
   const all = records.toSorted((a, b) => (archiveOrder(a.workload) > archiveOrder(b.workload) ? -1 : 1))
   return {

@@ -11,7 +11,7 @@ const hex = (content: Buffer | string) => createHash('sha256').update(content).d
 export const tarOf = (entries: Readonly<Record<string, Entry>>): Buffer =>
   Buffer.concat([...tarParts(entries)])
 
-/** The same in pieces, for one that is large. */
+/** Like `tarOf`, in chunks for large archives. */
 export function* tarParts(entries: Readonly<Record<string, Entry>>): Generator<Buffer> {
   for (const [path, entry] of Object.entries(entries)) {
     const isLink = typeof entry === 'object' && 'link' in entry
@@ -51,10 +51,10 @@ const configOf = ({ architecture = 'amd64', variant, config, layers = [] }: Made
     rootfs: { type: 'layers', diff_ids: layers.map((layer) => `sha256:${hex(layer)}`) },
   })
 
-/** What engines before 25 save: a folder for each layer, and a link to a layer that was there before. */
+/** Returns an archive in the format of Docker before 25: one directory per layer, and links for repeated layers. */
 export const savedArchive = (images: readonly Made[]): Buffer => Buffer.concat([...savedParts(images)])
 
-/** The same in pieces. */
+/** Like `savedArchive`, in chunks. */
 export function savedParts(images: readonly Made[]): Generator<Buffer> {
   const entries: Record<string, Entry> = {}
   const places = new Map<string, string>()
@@ -74,7 +74,7 @@ export function savedParts(images: readonly Made[]): Generator<Buffer> {
   return tarParts({ ...entries, 'manifest.json': JSON.stringify(manifest) })
 }
 
-/** An OCI layout; of several images one index, as for several kinds of machine. Layers are compressed. */
+/** Returns an OCI layout with compressed layers. Several images form one multi-platform index. */
 export function layoutArchive(images: readonly Made[], name?: string): Buffer {
   const blobs: Record<string, Buffer> = {}
   const keep = (content: Buffer | string, mediaType: string) => {

@@ -2,7 +2,7 @@ import { createHash, createPublicKey, generateKeyPairSync, sign } from 'node:cry
 import { tarOf } from './image-archives.ts'
 
 const { privateKey } = generateKeyPairSync('ed25519')
-/** What the agents of a test trust, PEM. */
+/** The public key (PEM) that test agents trust. */
 export const releaseKey = createPublicKey(privateKey).export({ type: 'spki', format: 'pem' }).toString()
 
 export interface MadeRelease {
@@ -11,9 +11,9 @@ export interface MadeRelease {
   readonly state_level?: number
   /** Content of the files, by name; one of them is the agent for x64. */
   readonly files?: Readonly<Record<string, string>>
-  /** Instead of the key that is trusted. */
+  /** Signs with this key instead of the trusted one. */
   readonly key?: typeof privateKey
-  /** Changed after it was signed. */
+  /** Files that are modified after signing. */
   readonly changed?: Readonly<Record<string, string>>
 }
 

@@ -45,7 +45,6 @@ export class BlobsDouble implements Blobs {
     return this.#files.delete(sha256)
   }
 
-  /** So many files are held. */
   get count(): number {
     return this.#files.size
   }
@@ -81,7 +80,7 @@ interface Kept {
 export class StreamsDouble implements Streams {
   readonly #streams = new Map<string, Kept>()
   copies = 2
-  /** Reading from it fails, as when every holder is off. */
+  /** Reads of these streams fail, as if all replicas were offline. */
   readonly lost = new Set<string>()
 
   async setLive(): Promise<void> {}
@@ -144,7 +143,7 @@ export class StreamsDouble implements Streams {
 
 const nameOf = ({ task, attempt, kind }: StreamKey) => `${task}/${attempt}.${kind}`
 
-/** TEST DOUBLE: a disk whose fullness the test decides. */
+/** TEST DOUBLE: a disk whose free space the test controls. */
 export class SpaceDouble implements Space {
   full = false
   check(): void {

@@ -37,7 +37,7 @@ export const password = 'correct horse'
 const system: Actor = { kind: 'system' }
 
 let ca: Promise<Pair> | undefined
-/** Keys take a while to make; one certificate does for all tests of a file. */
+/** Key generation is slow, so all tests of a file share one CA. */
 const caOnce = () => (ca ??= createCa('lab'))
 
 const inventory: Inventory = {
@@ -70,7 +70,6 @@ export class World {
   readonly blobs: BlobsDouble
   readonly streams = new StreamsDouble()
   readonly space = new SpaceDouble()
-  /** The cluster's. */
   readonly key = newClusterKey()
   /** The wall clock for logins, in ms. */
   now = Date.parse('2026-03-01T08:00:00.000Z')
@@ -261,7 +260,7 @@ export class World {
     this.log.propose({ type: 'session.create', id: `ses-${name}`, owner, spec, shared }, system)
   }
 
-  /** Place the experiment's tasks on `node` and have them run, with the first GPUs that are free; answers a bearer token for each. */
+  /** Starts the experiment's tasks on `node` with the first free GPUs. Returns a bearer token for each task. */
   run(id: string, node = 'node-1'): string[] {
     const tasks = this.log.state.workloads.get(id)?.tasks ?? []
     const attempt = (task: string) => (this.log.state.tasks.get(task)?.attempt ?? 0) + 1
@@ -308,7 +307,7 @@ export class World {
     )
   }
 
-  /** Put files into the blob double and answer what a node reports of them. */
+  /** Stores files in the blob double, and returns the output as a node would report it. */
   keep(files: Record<string, string>): StoredOutput {
     const lines = entriesOf(files, 'output/', (content) => this.blobs.add(content))
     const manifest = this.blobs.add(manifestOf(lines))

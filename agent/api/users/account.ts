@@ -112,14 +112,14 @@ const hasComeFrom = ({ tokens }: State, user: string, address: string): boolean 
 async function actorOf(cluster: Cluster, tokens: TokenReader, token: string): Promise<Actor> {
   const known = tokens.read(cluster.state(), token)
   if (known) return known
-  // It may have been made through another agent a moment ago.
+  // The token may have just been created through another agent.
   await cluster.barrier()
   const actor = tokens.read(cluster.state(), token)
   if (!actor) throw new ProblemError('unauthenticated', 'The token is invalid or has expired.')
   return actor
 }
 
-/** Checks and makes hashes, a few at once. */
+/** Verifies and hashes passwords with limited concurrency. */
 function checker({ cluster, verifyPassword, hashPassword }: ServiceDeps, backOff: BackOff) {
   let working = 0
   async function bounded<T>(work: () => Promise<T>): Promise<T> {
@@ -148,7 +148,7 @@ function checker({ cluster, verifyPassword, hashPassword }: ServiceDeps, backOff
   }
 }
 
-/** A token that may do only some things must not become one that may do all by a new password. */
+/** Returns the user's name. Scoped tokens are rejected, because setting a password would give them full access. */
 function userWithPassword(actor: Actor): string {
   authorize(actor, 'self:read')
   if (actor.kind !== 'user')

@@ -22,7 +22,7 @@ export interface Begun {
 
 /** How long a user has to log in on the provider's site. */
 const minutes = 10
-/** Of one address in a minute. An office has one, too: hundreds may come at nine, and each program asks twelve times. */
+/** The limit per address. Hundreds of users can share one address, and each client polls twelve times a minute. */
 const mostPerMinute = 1200
 
 const Kept = z.object({
@@ -31,7 +31,7 @@ const Kept = z.object({
   verifier: z.string(),
   redirect: z.string(),
   until: z.number(),
-  /** It was begun anew after the provider changed its keys. */
+  /** Whether the login was restarted after the provider rotated its keys. */
   again: z.boolean(),
 })
 const Handle = z.object({ code: z.string(), interval: z.number(), until: z.number() })
@@ -58,7 +58,7 @@ export function createBrowserLogin(
     const access = { name, version: row.resource_version, settings, secret: await secrets.of(row) }
     return { row, settings, access }
   }
-  /** It may have been added by another agent just now. */
+  /** The provider may have just been added through another agent. */
   async function later(name: string): Promise<IdentityProviderRow | undefined> {
     await cluster.barrier()
     return cluster.state().identityProviders.get(name)
@@ -131,7 +131,7 @@ export function createBrowserLogin(
   }
 }
 
-/** Undefined: it is not what was sealed for this. */
+/** Parses a decrypted value. Returns undefined if it is not valid for this encryption context. */
 async function opened<T extends z.ZodType>(
   work: Promise<string>,
   schema: T,

@@ -37,7 +37,7 @@ export function createDirectories({ cluster }: ServiceDeps, secrets: ProviderSec
   }
 }
 
-/** Who has a password here is nobody else's; who came by one directory is looked for there alone. */
+/** Returns the directories to search: none for a local user, their own for a known user, and otherwise all. */
 function toAsk({ users, identityProviders }: State, user: string): IdentityProviderRow[] {
   const row = users.get(user)
   if (row && row.source === undefined) return []
@@ -65,7 +65,7 @@ async function firstOf(
       )
       if (externalUser) return { provider, externalUser }
     } catch (error) {
-      // Another directory may know them; whoever it is has not typed a wrong password yet.
+      // The password was not rejected, so try the next directory.
       if (!(error instanceof ProblemError) || error.code === 'bad_credentials') throw error
       silent ??= error
     }

@@ -93,7 +93,7 @@ export function createIdentityProviders(
   }
 }
 
-/** What is sealed stays here. */
+/** The view omits the encrypted secret. */
 const view = ({ sealed, ...row }: IdentityProviderRow): IdentityProvider => ({
   ...row,
   secret: sealed !== null,

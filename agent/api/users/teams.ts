@@ -64,7 +64,7 @@ export function createTeams({ cluster, now = Date.now }: ServiceDeps) {
   }
 }
 
-/** Groups of a directory may tell how an organisation is made up: they are for admins. */
+/** Only admins see a team's directory groups, which can reveal the structure of an organization. */
 function teamView({ members, groups, ...row }: TeamRow, actor: Actor): Team {
   const list = Object.entries(members).map(([user, role]) => ({ user, role }))
   return {

@@ -51,7 +51,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       const own = [...cluster.state().tokens].find((entry) => tokenId(...entry) === caller.token)
       checkWithin(caller, scopes)
       const until = new Date(now() + days * dayMs).toISOString()
-      // A token that was lent out must not live on by one that it made.
+      // An API token must not create a token that outlives it.
       const expires_at = own?.[1].kind === 'api' && own[1].expires_at < until ? own[1].expires_at : until
       const { token, sha256 } = newToken()
       const more = { kind: 'api', id: newTokenId(), name, scopes, address } as const

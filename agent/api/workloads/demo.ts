@@ -18,7 +18,7 @@ interface Parts {
   readonly experiments: Pick<ExperimentService, 'create'>
 }
 
-/** The same experiment twice: an image has one of the two languages. */
+/** The demo has a script for each language that the base image can contain. */
 const scripts = { python: 'train.py', node: 'train.mjs' } as const
 type Language = keyof typeof scripts
 const imageOf = (language: Language) => `submarine-demo:${language}`
@@ -26,7 +26,7 @@ export const demoFiles = [...Object.values(scripts), 'penguins.csv']
 
 export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Parts) {
   const { cluster, openBaseImage } = deps
-  /** Two who ask at once wait for the same image. */
+  /** Concurrent requests share one image build. */
   let making: Promise<Language> | undefined
 
   async function makeImage(): Promise<Language> {

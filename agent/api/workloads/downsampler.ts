@@ -13,7 +13,7 @@ interface Bucket {
  */
 export class Downsampler {
   readonly #limit: number
-  /** Everything, as long as it is few enough. */
+  /** All points, until there are too many. */
   #all: Point[] = []
   #buckets: Bucket[] | undefined
   #width = 1
@@ -46,7 +46,7 @@ export class Downsampler {
     if (!this.#buckets) return [...this.#all]
     const inner = this.#buckets.flatMap(({ least, most }) => [least, most])
     const kept = [this.#first, ...inner, this.#last].filter((point) => point !== undefined)
-    // One point may be first, least and last at once.
+    // The same point can be the first, the minimum and the last.
     return [...new Set(kept)]
   }
 
@@ -76,7 +76,7 @@ function halved(buckets: readonly Bucket[]): Bucket[] {
   return joined
 }
 
-/** Least and greatest in the order they came. A NaN yields to any number. */
+/** Merges two buckets, keeping the minimum and maximum in their original order. Numbers are preferred to NaN. */
 function join(a: Bucket, b: Bucket): Bucket {
   const points = [a.least, a.most, b.least, b.most]
   const numbers = points.filter((point) => !Number.isNaN(Number(point[1])))

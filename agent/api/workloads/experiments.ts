@@ -86,7 +86,7 @@ export function createExperiments(deps: ServiceDeps) {
     },
     /** Adds `seconds` to the time limit. */
     async extend(actor: Actor, ref: string, seconds: number): Promise<Experiment> {
-      // An old copy would name a time that it has already, which changes nothing.
+      // The new total is computed from the current limit, so the state must not be stale.
       await cluster.barrier()
       const row = await experimentFor(cluster, actor, 'experiment:edit', ref)
       await extend(deps, actor, row, seconds)
@@ -98,13 +98,13 @@ export function createExperiments(deps: ServiceDeps) {
       { force }: { force: boolean } = { force: false },
     ): Promise<Experiment> {
       const { id, state, stop_requested } = await experimentFor(cluster, actor, 'experiment:stop', ref)
-      // A repeat of a stop that was acknowledged to nobody, perhaps: it is stopping, or has.
+      // A repeated stop has no effect, because the client may be retrying after a lost response.
       if (!stop_requested || (force && !isFinal(state)))
         await cluster.propose({ type: 'workload.stop', id, ...(force ? { force } : {}) }, actor)
       return viewOf(cluster.state(), id)
     },
     async delete(actor: Actor, ref: string, ifVersion?: number): Promise<void> {
-      // The version may come from an agent that is ahead of this one; an old copy would refuse it for no reason.
+      // The version may come from an agent that is ahead of this one, so catch up before comparing.
       if (ifVersion !== undefined) await cluster.barrier()
       const row = await experimentFor(cluster, actor, 'experiment:delete', ref)
       const shown = workloadVersion(row, tasksOf(cluster.state(), row))

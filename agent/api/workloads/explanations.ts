@@ -12,7 +12,7 @@ import { explanationFor } from '../access/redact.ts'
 
 export function createExplanations(deps: ServiceDeps) {
   return {
-    /** Why it waits, when it will start, and what would help. Any agent knows. */
+    /** Returns the pending reason, the estimated start and suggestions. Any agent can compute them. */
     async get(actor: Actor, ref: string, { consistency }: ReadQuery): Promise<Explanation> {
       await awaitConsistency(deps.cluster, consistency)
       const row = await experimentFor(deps.cluster, actor, 'experiment:read', ref)
@@ -22,7 +22,7 @@ export function createExplanations(deps: ServiceDeps) {
   }
 }
 
-/** Where a spec would go, were it submitted now. */
+/** Explains how a spec would be scheduled if it were submitted now. */
 export async function explainSpec(
   deps: ServiceDeps,
   actor: Actor,

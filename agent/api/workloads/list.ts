@@ -10,7 +10,7 @@ import { experimentView } from '../views.ts'
 
 /** Archived tasks that are read for one page. If few of them match, the page is short and has a next token. */
 const mostLooks = 20_000
-/** Tasks between pauses, so that nothing else waits for a list. */
+/** The number of tasks between yields to the event loop. */
 const atOnce = 100
 
 /** Returns a page of the experiments that match `meant`, newest first, from both the live tables and the archive. */

@@ -37,9 +37,9 @@ export interface LogEvent {
   readonly data: LogLine
 }
 
-/** Streams open at once when a whole log is merged; a gang of a thousand is read in parts of this many. */
+/** The maximum number of open streams while logs are merged. Larger gangs are read in batches. */
 const together = 64
-/** With more tasks an id that says where to resume each would outgrow the line. */
+/** With more tasks, the event ID with their resume positions would be longer than the log line. */
 const mostResumable = 16
 
 export function createLogs({ cluster, streams }: ServiceDeps) {
@@ -71,7 +71,7 @@ export function createLogs({ cluster, streams }: ServiceDeps) {
       let checked: State | undefined
       const allowed = () => {
         const now = cluster.state()
-        // A refusal ends the stream, so the answer for an unchanged state was yes.
+        // A denial ends the stream, so this state has already passed the check.
         if (now === checked) return true
         checked = now
         const found = now.workloads.get(row.id)
@@ -110,7 +110,7 @@ async function* inParts(sources: readonly AsyncIterable<LogLine>[]): AsyncGenera
     yield* mergeInOrder(sources.slice(at, at + together), before)
 }
 
-/** A log is followed for days; whoever may read it no longer gets no further line. */
+/** Ends the stream when the reader loses access, because a log can be followed for days. */
 async function* whileAllowed(
   lines: AsyncIterable<LogLine>,
   allowed: () => boolean,
@@ -138,7 +138,7 @@ async function* filtered(lines: AsyncIterable<LogLine>, query: LogQuery): AsyncG
 export const logText = (line: LogLine): string =>
   (line.live ?? [line]).map(({ text }) => `${text}\n`).join('')
 
-/** Times as text that sorts: fractions of any length, in UTC. */
+/** Pads the fractional seconds of a UTC timestamp, so that timestamps sort as strings. */
 const instant = (time: string) => {
   const [seconds = '', fraction = ''] = time.replace(/Z$/, '').split('.')
   return `${seconds}.${fraction.padEnd(9, '0')}`
@@ -149,7 +149,7 @@ const Id = z
   .max(1000)
   .regex(/^\d{1,4}:\d{1,6}:\d{1,15}(,\d{1,4}:\d{1,6}:\d{1,15})*$/)
 
-/** `task:attempt:offset` of every task read so far: what a browser sends back when it reconnects. */
+/** Parses a Last-Event-ID, which has `task:attempt:offset` for every task read so far. */
 function readId(id: string | undefined, tasks: number): Map<number, Start> | undefined {
   const parsed = Id.safeParse(id)
   if (!parsed.success || tasks > mostResumable) return undefined

@@ -50,7 +50,7 @@ export async function* interleave<T>(
   if (waiting.failures.length && !signal.aborted) throw waiting.failures[0]
 }
 
-/** What the sources have given and the reader has not taken. */
+/** A buffer of the items that the reader has not consumed yet. */
 class Waiting<T> {
   readonly failures: unknown[] = []
   readonly #items: T[] = []

@@ -8,7 +8,7 @@ export interface SeriesQuery {
   readonly max_points: number
 }
 
-/** Of all that is remembered together: some tens of MB. */
+/** The maximum number of cached points, which take some tens of MB. */
 const mostRemembered = 500_000
 /** A reading takes memory even when it has no points. */
 const leastWeight = 100
@@ -20,12 +20,12 @@ const tooManyPoints = () =>
     hint: 'Ask for one metric with `key`, or for fewer points with `max_points`.',
   })
 
-/** What was read of one stream so far, thinned. */
+/** The downsampled points read from one stream so far. */
 class Reading {
   readonly series = new Map<string, Downsampler>()
-  /** Where the stream goes on. */
+  /** The offset of the next read. */
   next = 0
-  /** One after the other: who comes while it is read gets what came meanwhile. */
+  /** Serializes the reads of this stream. */
   last: Promise<unknown> = Promise.resolve()
 
   get points(): number {
@@ -38,7 +38,7 @@ class Reading {
  */
 export class SeriesReader {
   readonly #streams: Pick<Streams, 'read'>
-  /** Who was asked for last stands last. */
+  /** The least recently used reading comes first. */
   readonly #readings = new Map<string, Reading>()
 
   constructor(streams: Pick<Streams, 'read'>) {
@@ -97,9 +97,9 @@ export class SeriesReader {
       await this.#readOn(reading, stream, query, nodes)
     } catch (error) {
       const code = error instanceof ProblemError ? error.code : undefined
-      // Nothing was logged yet; or what is known already is all that can be had just now.
+      // Nothing has been logged yet, or the node is unreachable and the cached points must do.
       if (code === 'not_found' || (code === 'node_unreachable' && reading.next > 0)) return
-      // A host that lost its power wrote its last points anew.
+      // After a power loss, the node may have rewritten the end of the stream, so start over.
       if (code !== 'invalid_request' || reading.next === 0) throw error
       reading.series.clear()
       reading.next = 0

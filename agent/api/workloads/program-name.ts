@@ -1,4 +1,4 @@
-/** The first that a browser names counts: they name each other, too. */
+/** The first match wins, because User-Agent headers also name other browsers. */
 const browsers = [
   [/\bEdg(?:A|iOS)?\//, 'Edge'],
   [/\bOPR\//, 'Opera'],

@@ -78,7 +78,7 @@ export async function create(
   if (earlier) return earlier
   const spec = await resolveSpec(deps, actor, asked)
   if (options.dryRun) {
-    // Without a leader nobody knows how the nodes are: that no node answers would be no answer.
+    // Require a leader. Without one, the plan would wrongly report all nodes as unreachable.
     await cluster.barrier()
     checkQueue(cluster.state(), spec)
     checkActive(cluster.state(), owner, sizeOfSpec(spec))
@@ -166,10 +166,10 @@ export async function withSecrets(
   return { ...spec, secrets }
 }
 
-/** Work is charged to a team by its members alone. */
+/** Throws unless the spec's team exists and the actor may submit for it. */
 export async function checkTeam(cluster: Cluster, actor: Actor, { team }: ExperimentSpec): Promise<void> {
   if (team === undefined) return
-  // It may have been made, or joined, through another agent a moment ago: the answer is as new as that.
+  // The team may have just been created through another agent.
   if (!cluster.state().teams.has(team)) await cluster.barrier()
   if (!cluster.state().teams.has(team))
     throw new ProblemError('invalid_spec', undefined, {
@@ -183,8 +183,8 @@ export async function checkTeam(cluster: Cluster, actor: Actor, { team }: Experi
 }
 
 /**
- * Its imported images by digest: a name may be given to another image while it waits, between two tasks or before a
- * retry. As new as every import that was acknowledged, also by another agent.
+ * Pins imported images to their digests, because a name can move to another image before a task starts or is retried. The
+ * lookup includes every acknowledged import.
  */
 export async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<ExperimentSpec> {
   if (!Object.values(spec.roles).some(({ image }) => image !== undefined)) return spec
@@ -200,8 +200,8 @@ export async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<Ex
 }
 
 /**
- * Tasks that work together run the same program: a tag may move between two of their hosts, or mean an older copy on one.
- * Where nobody tells its digest in a moment, each host looks it up by itself.
+ * Pins the registry images of a gang, because a tag can resolve differently on each node. If the registry does not respond
+ * quickly, each node resolves the tag itself.
  */
 async function pinnedTogether(
   { cluster, digestNow }: ServiceDeps,
@@ -270,16 +270,16 @@ export function preview(spec: ExperimentSpec, owner: string, { now = Date.now }:
   }
 }
 
-/** Grows with time and fits a host name, a container name and a file name: `exp-mh2k9c3x-7f3a1c`. */
+/** Returns a time-ordered ID that is valid as a host, container and file name: `exp-mh2k9c3x-7f3a1c`. */
 export const newId = (now: number, prefix = 'exp') =>
   `${prefix}-${now.toString(36)}-${randomBytes(3).toString('hex')}`
 
-/** Digest of what a request means: two spellings of one spec are one request. */
+/** Returns the digest of a spec's canonical form, so that equivalent requests match. */
 function digestOf(spec: object): string {
   return createHash('sha256').update(canonical(spec)).digest('hex')
 }
 
-/** JSON with sorted keys. Only read specs come here, so the depth is known and small. */
+/** Returns JSON with sorted keys. The input is a validated spec, so its depth is small. */
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'

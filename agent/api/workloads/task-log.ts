@@ -17,9 +17,9 @@ export interface Start {
   readonly live?: boolean | undefined
 }
 
-/** An attempt that is over, but whose log nobody sealed (its node died), has told all after this long without a line. */
+/** The unsealed log of an ended attempt, as after a node failure, is considered complete after this idle time. */
 const lastWordsMs = 10_000
-/** The same where not one line came, and none was kept: it said nothing. */
+/** A shorter timeout for an attempt with no output and no saved log. */
 const nothingSaidMs = 1000
 const retryMs = 300
 
@@ -100,7 +100,7 @@ export class TaskLog {
         idle.stop()
       }
       if (!follow || wasOver || idle.signal.aborted) return
-      // Not begun yet, or sealed a moment before the cluster heard of it.
+      // The log does not exist yet, or it was sealed and the state does not show that yet.
       await delay(retryMs, undefined, { signal: this.#signal }).catch(() => undefined)
     }
   }
@@ -121,7 +121,7 @@ export class TaskLog {
     })
   }
 
-  /** Before its first line a log is nowhere, and a node may come back: whoever follows waits. */
+  /** When following, retry while the log does not exist yet or its node is unreachable. */
   #mayRetry(error: unknown, attempt: number, follow: boolean): boolean {
     const passing =
       error instanceof ProblemError && (error.code === 'not_found' || error.code === 'node_unreachable')
@@ -133,7 +133,7 @@ export class TaskLog {
     return rank !== undefined && !isFinal(this.#cluster.state().workloads.get(workload)?.state ?? 'Stopped')
   }
 
-  /** The next attempt, once there is one; undefined when there will be none. */
+  /** Waits for the next attempt. Returns undefined if there will be none. */
   #newerThan(attempt: number): Promise<number | undefined> {
     return new Promise((resolve) => {
       const end = (value: number | undefined) => {
@@ -155,10 +155,9 @@ export class TaskLog {
   }
 }
 
-/** What is remembered of an attempt that is over, where a later one may follow. */
 const pastOf = (row: TaskRow, attempt: number) => row.past?.find((one) => one.attempt === attempt)
 
-/** Ends a read some time after the attempt was over and silent; a sealed stream ends by itself before that. */
+/** Aborts a read when the attempt has ended and its log stays idle. A sealed stream ends by itself earlier. */
 class Idle {
   readonly #ended = new AbortController()
   readonly signal: AbortSignal
@@ -167,7 +166,7 @@ class Idle {
   readonly #patience: () => number
   #timer: NodeJS.Timeout | undefined
 
-  /** `patience`: ms. */
+  /** `patience` returns the idle timeout in ms. */
   constructor(isOver: () => boolean, patience: () => number, cluster: Cluster, outer: AbortSignal) {
     this.#isOver = isOver
     this.#patience = patience

@@ -7,7 +7,7 @@ import type { Log } from '../../log.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 import { whenAbsent } from '../../store/disk.ts'
 
-/** Lines that may come at once, and how many more each second. */
+/** The rate limit in lines: the burst size, and the refill per second. */
 const burst = 200
 const perSecond = 5
 const mostFiles = 500
@@ -72,7 +72,7 @@ export class AnonymousDenials {
       const { sha256, lines } = await digestOf(this.#file)
       const at = new Date(this.#now()).toISOString()
       const name = `refused-${at.replaceAll(/[:.]/g, '-')}.jsonl`
-      // Told first: without a leader the file goes on, and is sealed an hour later.
+      // Record the digest first. Without a leader, the file stays open and is sealed an hour later.
       await propose({
         at,
         actor: `node:${node}`,

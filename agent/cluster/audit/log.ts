@@ -28,5 +28,5 @@ export async function* auditAfter(
   for (const record of unwritten) if (record.seq > seq) yield record
 }
 
-/** Beyond every number: as many digits as keys have. */
+/** The largest sequence number that fits in a key. */
 const lastSeq = 99_999_999_999_999

@@ -4,8 +4,8 @@ import type { Command } from '../../state/commands.ts'
 import type { Origin } from '../../state/audit/origin.ts'
 
 /**
- * A request's origin stays with all that is done for it, so that no service need hand it on. What acts by itself has
- * none, and its own commands are not audited, whatever request woke it.
+ * Carries a request's origin through its asynchronous calls, so that services need not pass it on. The cluster's own
+ * commands are not audited, even if a request triggered them.
  */
 const current = new AsyncLocalStorage<Origin>()
 

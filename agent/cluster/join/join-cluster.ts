@@ -12,7 +12,7 @@ export async function joinCluster(options: {
   address: string
 }): Promise<void> {
   const { data, token, name, address } = options
-  // Before the token is spent.
+  // Check this before the single-use token is spent.
   await checkUnused(data)
   await makeData(data)
   const { key, request } = await createKeyAndRequest()

@@ -31,7 +31,7 @@ export interface JoinOptions {
   readonly timeoutMs?: number
 }
 
-/** Another address may do better with these; with all others the answer would be the same everywhere. */
+/** After these errors, the next address is tried. Other errors would be the same on every agent. */
 const elsewhere: readonly ProblemCode[] = [
   'no_leader',
   'busy',
@@ -93,8 +93,8 @@ async function askOne(
 }
 
 /**
- * The CA's certificate out of the chain that is presented there, known by the token's pin. It is public, so anybody
- * can present it: the connection that carries the secret is a second one, fully verified against it.
+ * Fetches the CA certificate that matches the token's fingerprint. Any server can present this public certificate, so the
+ * secret is sent over a second connection that is fully verified against it.
  */
 async function pinnedCa(ticket: JoinTicket, address: string, signal: AbortSignal): Promise<string> {
   const socket = connect({ ...tlsEndpoint(address), rejectUnauthorized: false, ALPNProtocols: ['http/1.1'] })
@@ -135,7 +135,7 @@ async function post(
     ...tlsEndpoint(address),
     ca,
     ALPNProtocols: ['http/1.1'],
-    // Agents are known by what their certificate says of the cluster, whatever address they have today.
+    // Verify the member identity instead of the host name, because addresses can change.
     checkServerIdentity: (_, { raw }) =>
       memberOf(new X509Certificate(raw)) ? undefined : new Error('not an agent of the cluster'),
   })
@@ -171,7 +171,7 @@ async function postOn(
   return [response.statusCode ?? 0, parseJson(await text(response))]
 }
 
-/** What came must be what was asked for: this cluster's CA, and a certificate by it for the member it names. */
+/** Checks that the reply has the expected CA, and a certificate from that CA for the assigned member. */
 function checkReply(reply: JoinReply, ca: string): void {
   const issuer = new X509Certificate(ca)
   const cert = new X509Certificate(reply.certificate)

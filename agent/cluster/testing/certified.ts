@@ -27,15 +27,15 @@ export interface Certified {
   readonly certificates: Certificates
   readonly rotation: CaRotation
   readonly cluster: ClusterDouble
-  /** What lies on its disk. */
+  /** Returns the credentials that are saved on disk. */
   readonly disk: () => Credentials
-  /** Undefined: its state is as new as the log. */
+  /** A stale state to use instead of the log's current one. */
   behind: State | undefined
 }
 
 const clusterKey = newClusterKey()
 
-/** A cluster of so many members that is founded with `theCa`; all of them have the cluster key but the last. */
+/** Creates a cluster with `theCa`. All members except the last have the cluster key. */
 export async function certified(members: number): Promise<{ log: LogDouble; ca: Pair; all: Certified[] }> {
   const ca = await theCa()
   const log = new LogDouble()
@@ -72,14 +72,14 @@ export async function certified(members: number): Promise<{ log: LogDouble; ca: 
   return { log, ca, all }
 }
 
-/** A certificate for a key of one's own, as whoever has the authority's key can make one in anybody's name. */
+/** Returns credentials for a member with a new key, as an attacker with the CA key could create them. */
 export async function forged(ca: Pair, member: number, links: readonly string[] = []): Promise<Credentials> {
   const { key, request } = await createKeyAndRequest()
   const cert = await signNode({ ca, request, cluster, member, name: `host-${member}`, hosts: [] })
   return { ca: ca.cert, cert: bundle(cert, ...links), key }
 }
 
-/** A certificate of this authority for the key of another. */
+/** Returns a certificate from this CA for the key of an existing certificate. */
 export const resigned = (ca: Pair, cert: string, member: number): Promise<string> =>
   renewNode(cert, { ca, cluster, member, name: `host-${member}`, hosts: [] })
 
@@ -145,7 +145,7 @@ async function start(
   return made
 }
 
-/** Does one member get an answer from the other, on a connection of now? */
+/** Whether one member can reach the other over a new connection. */
 export async function reaches(from: Certified, to: Certified): Promise<boolean> {
   from.agent.peers.forget(to.member)
   try {

@@ -1,4 +1,4 @@
-// A state under commands, as the log would drive it, for tests of the rules.
+// A state that applies commands directly, for tests of the rules.
 import type {
   Actor,
   ExperimentSpec,
@@ -37,7 +37,7 @@ export class Replica {
     return outcome.value
   }
 
-  /** Why it was refused: code and words; empty when it was not. */
+  /** Returns the error code and message of a rejected command, or an empty string. */
   refusal(command: Command): string {
     try {
       this.do(command)
@@ -65,20 +65,20 @@ export class Replica {
     this.do({ type: 'task.report', task, attempt: row?.attempt ?? 0, node, state, ...more })
   }
 
-  /** Placed and running since now. */
+  /** Places a workload and starts it now. */
   run(id: string, node: string, gpus: readonly string[] = []): void {
     this.place(id, [[`${id}-worker-0`, node, gpus]])
     this.report(`${id}-worker-0`, 'Running', { started_at: this.at })
   }
 
-  /** It ends after so many ms. */
+  /** Ends a workload after `after` ms. */
   end(id: string, after: number, state: TaskReport['state'] = 'Succeeded'): void {
     this.now += after
     this.report(`${id}-worker-0`, state, { finished_at: this.at, exit_code: state === 'Succeeded' ? 0 : 1 })
   }
 }
 
-/** Hosts of so many GPUs each, named GPU-1-0, GPU-1-1 … on node-1. */
+/** Creates nodes with the given numbers of GPUs. Those of node-1 are named GPU-1-0, GPU-1-1, and so on. */
 export function cluster(
   gpus: readonly number[],
   of: Partial<Resources> & { model?: string; shared?: boolean } = {},

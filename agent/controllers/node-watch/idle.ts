@@ -7,22 +7,22 @@ import { gangsOf, workloadOf } from '../../state/workloads.ts'
 
 type Idle = CommandOf<'task.idle'>
 
-/** A GPU that is used no more than this, percent, does nothing: drivers show a little for a mere context. */
+/** A GPU is idle up to this utilization, because drivers report some load for an open context. */
 const idlePercent = 2
-/** So many cores are busy with waiting alone. */
+/** A task is idle up to this CPU usage. */
 const idleCores = 0.01
-/** People are told after so long. */
+/** Users are notified after this idle time. */
 export const idleNoticeSeconds = 600
 
 /**
- * Since when running tasks, or the GPUs of those that have some, do nothing, on this leader's clock; a new leader counts
- * anew. What was told stands in the state: what the log did not take is told again.
+ * Tracks how long running tasks, or their GPUs, have been idle. A new leader counts from zero. A report is repeated until it
+ * appears in the state.
  */
 export class IdleWatch {
-  /** `at`: since when, moved on by the time in which nothing was measured; `seen`: the last look. */
+  /** `at` is the start of the idle period, shifted by gaps in the measurements. `seen` is the last check. */
   readonly #since = new Map<string, { at: number; seen: number }>()
 
-  /** `now`: milliseconds on a clock that never jumps. */
+  /** `now` is monotonic time in ms. */
   look(state: State, liveness: ReadonlyMap<string, NodeLiveness>, now: number): Idle[] {
     const held = [...allocationsOf(state).byNode.values()].flatMap((on) => [...on.values()])
     // Replicas and sessions are meant to wait, and have their own rules for stopping.
@@ -48,7 +48,7 @@ export class IdleWatch {
     const known = this.#since.get(key)
     if (idle === false) this.#since.delete(key)
     else if (known) {
-      // Nothing measured is neither idle nor busy: what a node did in silence is not held against its tasks.
+      // Time without measurements does not count as idle time.
       if (idle === undefined) known.at += now - known.seen
       known.seen = now
     } else if (idle) this.#since.set(key, { at: now, seen: now })
@@ -60,7 +60,7 @@ export class IdleWatch {
     return Math.floor((now - at) / 1000)
   }
 
-  /** People have to be told of it, or its gang is to be stopped: then one of the gang says so for all. */
+  /** Whether to report the task as idle, to notify users or to stop its gang. One task reports the stop for all. */
   #isDue(state: State, task: TaskRow, now: number): boolean {
     const seconds = this.#seconds(task, now)
     const stop = state.workloads.get(task.workload)?.spec.idle_stop_seconds ?? Infinity
@@ -86,7 +86,7 @@ function gangOf(state: State, task: TaskRow): TaskRow[] {
   return (workload && gangsOf(workload, tasks).find((gang) => gang.includes(task))) ?? [task]
 }
 
-/** What measures no load of a GPU, as of a slice, leaves its task's cores: a program without them gives it no work. */
+/** Returns undefined without measurements. CPU usage decides if GPU utilization is unavailable, as for MIG slices. */
 function isIdle(task: TaskRow, node: NodeLiveness | undefined): boolean | undefined {
   if (!node?.usage || node.liveness !== 'ready') return undefined
   const { gpus, tasks } = node.usage

@@ -7,16 +7,16 @@ import type { State, TaskRow } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
 
 /**
- * Beyond the lease and the grace of its stop: for clocks that drift apart (one in twenty at the shortest usual lease)
- * and for an answer that was under way.
+ * A safety margin on top of the lease and grace period. It covers clock drift (5% at the shortest usual lease) and a
+ * response in flight.
  */
 export const leaseMarginSeconds = 30
 
 type Lost = CommandOf<'task.lost'>
 
 /**
- * Which tasks are given up, as the leader judges its nodes now: by their loss policies. `unrenewed`: for how long, ms,
- * a node is sure not to have renewed its leases where this leader did not hear of it.
+ * Returns commands for the tasks that are lost according to their loss policies. `unrenewed` returns for how many ms a node
+ * has certainly not renewed its leases without this leader's knowledge.
  */
 export function lossesDue(
   state: State,
@@ -58,5 +58,5 @@ function lossOf(
   return lost('lease')
 }
 
-/** The longest that its node may take from SIGTERM to SIGKILL, whatever it was asked. */
+/** Returns the longest grace period that the task's node may apply. */
 const graceOf = (task: TaskRow, usual: number) => Math.max(usual, task.evict?.grace_seconds ?? 0)

@@ -9,7 +9,7 @@ import { closedGateway } from '../../gateway/testing/closed.ts'
 import { createLog } from '../log.ts'
 import { createHttp, type HttpDeps } from '../server.ts'
 
-/** An agent's HTTP over loopback, as a real listener feeds it: HTTP/1.1 and HTTP/2, on doubles of what lies below. */
+/** An agent's HTTP/1.1 and HTTP/2 servers on loopback, backed by test doubles. */
 export interface Served {
   readonly world: World
   readonly services: Services
@@ -75,7 +75,7 @@ async function listen(server: Server | Http2Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-/** One request over HTTP/2: what a browser sees of a TLS agent, without the TLS. */
+/** Sends one request over HTTP/2 without TLS. */
 export async function fetch2(
   origin: string,
   path: string,

@@ -13,7 +13,7 @@ export interface CachesOptions {
   /** Whether a task of the user is placed on this node, even if it has not started yet. */
   readonly hasTasks: (user: string) => boolean
   readonly isDeleted: (user: string) => boolean
-  /** Between two measurements of a cache that is in use, in ms. */
+  /** The interval between measurements of a cache that is in use, in ms. */
   readonly measureMs: number
   /** The size in bytes above which an unused cache is evicted. The default is a share of the disk. */
   readonly mostBytes?: number
@@ -59,7 +59,7 @@ export class Caches {
     return directory.startsWith(`${this.#root}/`)
   }
 
-  /** Makes the task answer for the growth of the cache until `signal` aborts. */
+  /** Holds the task responsible for the growth of the cache until `signal` aborts. */
   watch(name: string, task: CacheTask, signal: AbortSignal): void {
     this.#of(name).watch(task, signal)
   }

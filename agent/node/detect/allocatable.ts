@@ -10,7 +10,7 @@ export interface Share {
 
 export interface Allocatable {
   readonly resources: Resources
-  /** UUIDs of the GPUs it may hand out: not sick ones, and slices in place of what they are cut from. */
+  /** The UUIDs of the allocatable GPUs. Faulty GPUs are excluded, and MIG slices replace their parent. */
   readonly gpus: readonly string[]
 }
 

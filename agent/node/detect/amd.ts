@@ -36,7 +36,7 @@ export function parseAmd(outputs: AmdOutputs): Found {
   return { readings, lost: new Map() }
 }
 
-/** An array of objects with their `gpu`; from version 26 on inside `gpu_data`. */
+/** Parses a list of objects by GPU index. Since version 26, the list is inside `gpu_data`. */
 export function byGpu(output: string): Map<number, Json> {
   const parsed = JSON.parse(output) as unknown
   const list = Array.isArray(parsed) ? parsed : (parsed as { gpu_data?: unknown } | null)?.gpu_data
@@ -47,8 +47,8 @@ export function byGpu(output: string): Map<number, Json> {
 }
 
 /**
- * As the compute driver spells it, so that it can be asked for by it: from the serial. Cards for screens have none and
- * are known by what amd-smi made up or where they are plugged in. The parts of a partitioned one share its serial.
+ * Derives the UUID from the serial number, as the compute driver does. Consumer cards have no serial, so they use
+ * amd-smi's UUID or their bus address. Partitions share a serial, so their number is appended.
  */
 function uuidOf(entry: Json, fixed: Json | undefined): string | undefined {
   const serial = word(at(fixed, 'asic', 'asic_serial'))
@@ -99,12 +99,12 @@ function processesOf(entry: Json | undefined): RawProcess[] {
   const list = entry?.['process_list']
   if (!Array.isArray(list)) return []
   return (list as Json[]).flatMap((one): RawProcess[] => {
-    // Without one it holds a sentence instead of an object.
+    // If there is no process, this field is a sentence instead of an object.
     const info = one['process_info'] as Json | string
     if (typeof info !== 'object') return []
     const pid = amount(info['pid'])
     const memory = bytesOf(at(info, 'memory_usage', 'vram_mem')) ?? bytesOf(info['mem_usage'])
-    // What amd-smi lists has opened the compute driver; a compositor has not.
+    // amd-smi lists only processes that opened the compute driver, which excludes compositors.
     return pid === null ? [] : [{ pid, name: word(info['name']) ?? '', memory, kind: 'compute' }]
   })
 }

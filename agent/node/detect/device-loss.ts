@@ -34,7 +34,7 @@ export function evictionsFor(state: Pick<State, 'tasks'>, node: string, broken: 
   return evictions
 }
 
-/** For this, or since one of its gang did. */
+/** Whether the task is already being evicted for a failure, its own or one in its gang. */
 const failsAlready = ({ evict }: TaskRow) => evict?.then === 'fail' || evict?.cause === 'retry'
 
 function evictionOf(task: TaskRow, gpu: Gpu): Evict {

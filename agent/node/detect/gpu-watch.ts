@@ -9,13 +9,13 @@ export interface GpuWatchOptions {
   readonly vendors: Readonly<Record<Gpu['vendor'], Vendor>>
   /** Counts the GPUs on the PCI bus. Called once per vendor. */
   readonly attached?: (vendor: Gpu['vendor']) => Promise<number>
-  /** Whose the processes of each device are. */
+  /** Finds the owners of each device's processes. */
   readonly owners: (devices: readonly (readonly RawProcess[])[]) => Promise<GpuProcess[][]>
   /** By bus key. */
   readonly kernelFaults?: () => ReadonlyMap<string, StoredReason>
   /** UUIDs or indexes of the GPUs that tasks may share, or `all`. */
   readonly shared?: readonly string[]
-  /** A device came, went, or is sick or well again. Not called for the first reading. */
+  /** Called when a device appears, disappears, fails or recovers. Not called for the first reading. */
   readonly onChange?: () => void
 }
 
@@ -25,7 +25,7 @@ export interface GpuState {
   readonly usage: ReadonlyMap<string, GpuUsage>
   /** The N of `/dev/nvidiaN`, by UUID. */
   readonly minors: ReadonlyMap<string, number>
-  /** Vendors whose driver told its devices. */
+  /** The vendors whose driver listed its devices. */
   readonly answered: ReadonlySet<Gpu['vendor']>
   /** What could not be read, a sentence each. */
   readonly warnings: readonly Message[]
@@ -54,7 +54,7 @@ interface Told {
  */
 export class GpuWatch {
   readonly #options: GpuWatchOptions
-  /** An index is its card's UUID from when it is first seen: the others move up when one falls off the bus. */
+  /** Indexes are replaced with UUIDs when first seen, because they shift when a GPU falls off the bus. */
   #shared: readonly string[]
   readonly #attached: Partial<Record<Gpu['vendor'], number>> = {}
   #state: GpuState | undefined
@@ -65,7 +65,7 @@ export class GpuWatch {
     this.#shared = options.shared ?? []
   }
 
-  /** As last read; nothing before the first reading. */
+  /** The last reading. It is empty before the first one. */
   get state(): GpuState {
     return this.#state ?? nothing
   }
@@ -74,7 +74,7 @@ export class GpuWatch {
     return this.state.gpus.find((gpu) => gpu.uuid === uuid)
   }
 
-  /** A new reading, or the one under way: the vendors' programs take from a tenth of a second to minutes. Never fails. */
+  /** Starts a reading, or joins the one in progress, because the vendors' tools can take minutes. Never throws. */
   read(): Promise<GpuState> {
     this.#reading ??= this.#read().finally(() => (this.#reading = undefined))
     return this.#reading
@@ -131,7 +131,7 @@ export class GpuWatch {
     this.#shared = this.#shared.map((given) => uuidAt(given, readings) ?? given)
     const present = readings.map((reading) => this.#withFault(this.#withShare(reading), faults))
     const here = new Set(present.map(({ gpu }) => gpu.uuid))
-    // A slice that is gone was taken away by an admin, or with the GPU it was cut from.
+    // A missing MIG slice whose parent is still present was removed by an admin, so it does not count as lost.
     const gone = known.filter(({ uuid, mig }) => !here.has(uuid) && !(mig && here.has(mig.parent)))
     return [...present, ...gone.map((gpu) => unread(gpu, lossOf(gpu, found), this.#minor(gpu)))]
   }

@@ -55,7 +55,7 @@ export function nvidia(tools: Tools = {}): Vendor {
     const { readings, lost, warnings = [] } = found
     const of = readings.map(({ gpu }) => gpu.uuid).join()
     if (known?.of !== of) {
-      // It is worth having and no more: without it all sets of devices are alike.
+      // The topology is optional. Without it, all sets of devices rank equally.
       const told = readings.length && !lost.size ? await smi('topo', '-m').catch(() => '') : ''
       known = { of, topology: parseTopology(told) }
     }
@@ -186,7 +186,7 @@ async function readRocm(smi: Smi, id: string | undefined, sysfs: string | undefi
   return parseRocm(output, await kfdProcesses(sysfs))
 }
 
-/** The kernel's folder of a device; the vendors spell its bus id in their own ways. */
+/** Returns the sysfs directory of a device. Vendors format bus IDs differently. */
 function folderOf(bus: string, sysfs = '/sys'): string {
   const [domain = '', ...rest] = bus.toLowerCase().split(':')
   return path.join(sysfs, 'bus/pci/devices', [domain.slice(-4), ...rest].join(':'))
@@ -196,7 +196,7 @@ async function numaOf(bus: string | undefined, sysfs: string | undefined): Promi
   if (bus === undefined) return undefined
   const told = await readFile(path.join(folderOf(bus, sysfs), 'numa_node'), 'utf8').catch(() => '')
   const node = Number.parseInt(told, 10)
-  // −1: the host has but one, or its firmware does not say.
+  // -1 means that the host has a single NUMA node, or that its firmware does not report one.
   return node >= 0 ? node : undefined
 }
 

@@ -14,13 +14,13 @@ export interface DetectOptions {
   readonly defaultImage: string | null
   readonly agentVersion: string
   readonly stateLevel?: number
-  /** It can install another version of itself. */
+  /** Whether the agent can upgrade itself. */
   readonly selfUpgrade?: boolean
-  /** The host's GPUs, read anew. */
+  /** Takes a new reading of the host's GPUs. */
   readonly gpus: () => Promise<readonly Gpu[]>
 }
 
-/** Asked once: neither changes while the host is up, and each answer takes several child processes. */
+/** These are cached, because they do not change while the host is up and each query starts several processes. */
 const system = once(() => si.osInfo())
 const chip = once(() => si.cpu())
 
@@ -64,7 +64,7 @@ export async function detectInventory(options: DetectOptions): Promise<Inventory
   }
 }
 
-/** MIT's tools say `Kerberos 5 version 1.20.1`; others are not known to say the same of what goes wrong. */
+/** Detects only MIT Kerberos (`Kerberos 5 version 1.20.1`), because we rely on its error messages. */
 async function kerberosVersion(): Promise<string | undefined> {
   const said = await ask('klist', ['-V']).catch(() => undefined)
   return /^Kerberos 5 version (\S+)/m.exec(said ?? '')?.[1]
@@ -78,7 +78,7 @@ async function detectDocker(engine: DockerEngine): Promise<DockerFacts> {
     version,
     api,
     storage_driver: info.Driver,
-    // Engines before 20.10 knew version 1 only and do not say.
+    // Engines before 20.10 support only cgroup v1 and omit this field.
     cgroup: `v${info.CgroupVersion ?? '1'} (${info.CgroupDriver})`,
     runtimes: Object.keys(info.Runtimes ?? {}).sort(),
     ...(info.CDISpecDirs?.length ? { cdi: true } : {}),

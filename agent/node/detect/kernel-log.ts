@@ -5,8 +5,8 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { busKey } from './reading.ts'
 
 /**
- * A device is well again after a reset. Drivers from 565 on say that nothing is left to be done; for older ones, which
- * say nothing, whoever reset it writes it there: so it is known after a restart of the agent too.
+ * Matches a GPU reset, which clears its fault. Drivers since version 565 log that no recovery action is needed. With
+ * older drivers, the admin writes a line to the kernel log, where it survives a restart of the agent.
  */
 const wasReset = new RegExp(
   [
@@ -72,7 +72,7 @@ export class KernelLog {
   }
 }
 
-/** −1: what would have come next was overwritten before it was read; go on with what there is. */
+/** Returns -1 if the next record was overwritten before it was read. The caller can continue reading. */
 function readRecord(fd: number, chunk: Buffer): number {
   try {
     return readSync(fd, chunk)

@@ -14,7 +14,7 @@ export async function kfdProcesses(sysfs = '/sys'): Promise<ReadonlyMap<string, 
     for (const file of await list(path.join(kfd, 'proc', pid))) {
       const bus = buses.get(/^vram_(\d+)$/.exec(file)?.[1] ?? '')
       const memory = bus === undefined ? 0 : Number(await read(path.join(kfd, 'proc', pid, file)))
-      // A program opens all GPUs it may have, and works on some of them.
+      // A process opens all visible GPUs, but may use only some of them.
       if (bus === undefined || !(memory > 0)) continue
       found.set(bus, [...(found.get(bus) ?? []), { pid: Number(pid), name: '', memory, kind: 'compute' }])
     }
@@ -25,7 +25,7 @@ async function busesById(nodes: string): Promise<Map<string, string>> {
   const buses = new Map<string, string>()
   for (const node of await list(nodes)) {
     const id = await read(path.join(nodes, node, 'gpu_id'))
-    // Processors are nodes too, and no GPU.
+    // The topology also lists CPUs, which have no GPU ID.
     if (!id || id === '0') continue
     const properties = await read(path.join(nodes, node, 'properties'))
     const value = (name: string) => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(properties)?.[1] ?? 0)
@@ -36,6 +36,6 @@ async function busesById(nodes: string): Promise<Map<string, string>> {
   return buses
 }
 
-/** A process may end while it is looked at. */
+/** A process may exit while its files are being read. */
 const list = (folder: string): Promise<string[]> => readdir(folder).catch(() => [])
 const read = async (file: string) => (await readFile(file, 'utf8').catch(() => '')).trim()

@@ -1,7 +1,7 @@
 import type { LoadPoint, LoadSpan, NodeLoad, Usage } from '../../../contract/index.ts'
 
 const minute = 60
-/** Means of so many seconds each, and for how long they are kept. */
+/** The averaging interval and the retention of each series, in seconds. */
 const kept = {
   minutes: { every: minute, for: 24 * 60 * minute },
   long: { every: 5 * minute, for: 7 * 24 * 60 * minute },
@@ -38,7 +38,7 @@ class Means {
   readonly points: LoadPoint[] = []
   readonly #every: number
   readonly #most: number
-  /** What the newest point is the mean of. */
+  /** The running sums for the newest point. */
   #sums = [0, 0, 0].map(() => ({ total: 0, count: 0 }))
 
   constructor(of: { readonly every: number; readonly for: number }) {

@@ -10,7 +10,7 @@ export function faultOf(gpu: Element): StoredReason | undefined {
   return needsReset(gpu) ?? brokenMemory(gpu) ?? memoryErrors(gpu) ?? waitsForRepair(gpu)
 }
 
-/** Drivers of version 565 and later tell what is to be done, those before whether a reset is required. */
+/** Drivers since version 565 report a recovery action. Older ones only report whether a reset is required. */
 function needsReset(gpu: Element): StoredReason | undefined {
   const action = text(gpu['gpu_recovery_action'])
   const old = text(child(gpu, 'gpu_reset_status')?.['reset_required'])
@@ -54,7 +54,7 @@ function waitsForRepair(gpu: Element): StoredReason | undefined {
 
 const fault = (code: string, words: Message): StoredReason => ({ code, text: words })
 
-/** Under these what runs goes on: the device still works, or nobody can tell that it does not. */
+/** Running tasks continue under these faults, because the device still works or its state is unknown. */
 const survivable = new Set(['gpu_repair_pending', 'gpu_memory_broken', 'driver_silent'])
 
 /** Returns whether a fault is fatal for the tasks on the device. */

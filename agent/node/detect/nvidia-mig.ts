@@ -32,7 +32,7 @@ function sliceReading(gpu: Element, whole: GpuReading, slice: Element, { uuid, p
     },
     usage: {
       uuid,
-      // The driver measures no load of a slice, and the heat and power only of the whole.
+      // The driver reports no utilization for a slice, and temperature and power only for the whole GPU.
       utilization_percent: null,
       memory_used: bytes(memory?.['used']),
       temperature_c,

@@ -33,7 +33,7 @@ export function hasSlices(xml: string): boolean {
 
 const busOf = (gpu: Element): string => text(child(gpu, 'pci')?.['pci_bus_id']) ?? text(gpu['@id']) ?? ''
 
-/** What the driver writes in place of everything it cannot ask a device any more. */
+/** Returns the error text that the driver prints instead of the values of an unreachable device. */
 function lostWords(gpu: Element): string {
   const words = [gpu['uuid'], child(gpu, 'fb_memory_usage')?.['total']].find(isError)
   return typeof words === 'string' ? words.replace(/[[\]]/g, '') : 'not readable'
@@ -72,7 +72,7 @@ function readingOf(gpu: Element, index: number, log: Element): GpuReading | unde
 }
 
 function figuresOf(gpu: Element, memory: Element | undefined) {
-  // Renamed by the drivers' generations, the newest first.
+  // The names differ between driver versions. The newest comes first.
   const power = child(gpu, 'gpu_power_readings') ?? child(gpu, 'power_readings')
   return {
     utilization_percent: number(child(gpu, 'utilization')?.['gpu_util']),

@@ -13,9 +13,9 @@ export interface Ours {
 }
 
 export interface OwnersOptions {
-  /** Asked only when a process shows up that is not known yet. Throws when an engine does not answer. */
+  /** Called only when an unknown process appears. Throws if an engine does not respond. */
   readonly ours: () => Promise<Ours>
-  /** From here on a computing process from outside keeps a GPU from being handed out, bytes. */
+  /** An external compute process with at least this many bytes of GPU memory makes the GPU unavailable. */
   readonly threshold: number
   readonly proc?: string
   readonly passwd?: string
@@ -32,7 +32,7 @@ interface Owner {
 /** Finds the user and the task of each GPU process. */
 export class ProcessOwners {
   readonly #options: OwnersOptions
-  /** By pid and start, so that a pid that is used again is looked at again. */
+  /** Keyed by PID and start time, so that a reused PID is looked up again. */
   #known = new Map<string, Owner>()
 
   constructor(options: OwnersOptions) {
@@ -60,7 +60,7 @@ export class ProcessOwners {
   async #tell(process: RawProcess, owners: ReadonlyMap<number, Owner>): Promise<GpuProcess> {
     const { user, task } = owners.get(process.pid) ?? { user: null, task: null }
     const { memory, kind } = process
-    // What a driver does not measure is taken for large: a GPU that is used must not be handed out.
+    // Unknown memory usage counts as large, because a GPU that is in use must not be allocated.
     const large = memory === null || memory >= this.#options.threshold
     return {
       ...process,
@@ -75,13 +75,13 @@ export class ProcessOwners {
     return this.#options.proc ?? '/proc'
   }
 
-  /** `sure`: it will not be another's later. */
+  /** Looks up the owner of a process. `sure` means that the result is final. */
   async #look(pid: number, ours: () => Promise<Ours>): Promise<{ owner: Owner; sure: boolean }> {
     const user = await userOf(this.#proc, this.#options.passwd ?? '/etc/passwd', pid)
     try {
       return { owner: { user, task: await taskOf(this.#proc, pid, await ours()) }, sure: user !== null }
     } catch {
-      // Whose it is can be asked again when the engine answers; until then it is not ours.
+      // The process counts as external until the engine responds again.
       return { owner: { user, task: null }, sure: false }
     }
   }
@@ -92,7 +92,7 @@ async function commandOf(proc: string, pid: number): Promise<string> {
   return name.trim() || 'unknown'
 }
 
-/** Whoever runs it by name, or by number where the host's own list does not have them; null when it is gone. */
+/** Returns the user name of a process, or its UID if the passwd file has no entry. Returns null if it has exited. */
 async function userOf(proc: string, passwd: string, pid: number): Promise<string | null> {
   const uid = await stat(path.join(proc, String(pid))).then(
     (found) => found.uid,
@@ -124,7 +124,7 @@ export async function taskOf(proc: string, pid: number, ours: Ours): Promise<str
   return null
 }
 
-/** The name in parentheses may hold spaces and parentheses itself: counted from its last one. */
+/** The command name may contain spaces and parentheses, so fields are counted from the last parenthesis. */
 async function relationsOf(proc: string, pid: number) {
   const line = await readFile(path.join(proc, String(pid), 'stat'), 'latin1').catch(() => undefined)
   if (line === undefined) return undefined

@@ -19,7 +19,7 @@ export type RawProcess = Pick<GpuProcess, 'pid' | 'name' | 'memory' | 'kind'>
 /** The readings from one vendor's tool. */
 export interface Found {
   readonly readings: readonly GpuReading[]
-  /** Bus ids of devices that the driver cannot reach any more, and what it says of them. */
+  /** The driver's error text for each unreachable device, by bus ID. */
   readonly lost: ReadonlyMap<string, string>
   /** The number of GPUs that the tool knows of, readable or not. */
   readonly attached?: number

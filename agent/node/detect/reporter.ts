@@ -12,11 +12,11 @@ import { brokenDevices, evictionsFor } from './device-loss.ts'
 export interface ReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>
   readonly detect: () => Promise<Inventory>
-  /** HOST:PORT under which the others reach this agent now. */
+  /** Returns the HOST:PORT at which other agents reach this one. */
   readonly address: () => string
   readonly gatewayPort?: () => number
   readonly share?: Share
-  /** Whether the driver of a vendor told its devices at the last detection; default: nobody knows. */
+  /** Whether a vendor's driver listed its devices at the last detection. */
   readonly answered?: (vendor: Gpu['vendor']) => boolean
   readonly log: Pick<Logger, 'info' | 'warn'>
 }
@@ -46,7 +46,7 @@ export class NodeReporter {
     clearTimeout(this.#retry)
   }
 
-  /** Detect, and report if anything changed. Checks never run side by side. */
+  /** Detects the inventory and reports any change. Checks never run concurrently. */
   check(): Promise<void> {
     this.#checking = this.#checking.then(() => this.#check())
     return this.#checking
@@ -66,7 +66,7 @@ export class NodeReporter {
         boot_id: bootId(),
       }
       const known = cluster.state().nodes.get(cluster.self.node)
-      // First, since the report makes the cluster forget what was there before.
+      // Evict first, because the report overwrites the previous inventory.
       const sameBoot = known?.boot_id === now.boot_id
       const broken = sameBoot ? brokenDevices(inventory.gpus, known.inventory?.gpus ?? [], answered) : []
       for (const eviction of evictionsFor(cluster.state(), cluster.self.node, broken))
@@ -79,7 +79,7 @@ export class NodeReporter {
       }
     } catch (error) {
       log.warn({ err: error }, 'failed to report node inventory; retrying')
-      // No leader yet, most likely: until it is told, nothing can be placed here.
+      // There is probably no leader yet. No task can be placed here until the report succeeds.
       clearTimeout(this.#retry)
       this.#retry = setTimeout(() => void this.check(), retryMs)
     }
@@ -98,11 +98,11 @@ interface Report {
   readonly inventory: Inventory
   readonly allocatable: Resources | null
   readonly gpus: readonly string[]
-  /** What it reported and another node owns. */
+  /** The reported GPUs that another node owns. */
   readonly refused_gpus?: readonly string[]
 }
 
-/** Free space changes all the time and travels with the heartbeat; here only a large change counts. */
+/** Ignores small changes in free space, which changes constantly and is also sent with heartbeats. */
 function isSame(known: Report, now: Report): boolean {
   const drift = Math.abs(known.inventory.disk.free - now.inventory.disk.free)
   return (
@@ -116,7 +116,7 @@ function isSame(known: Report, now: Report): boolean {
   )
 }
 
-/** Those that were refused are reported again, and taken, when their owner has given them up. */
+/** Whether another node has released a GPU that was refused to this one. It must then be reported again. */
 const givenUp = ({ id, refused_gpus = [] }: NodeRow, state: State): boolean =>
   ownedOf({ state }, id, refused_gpus).owned.length > 0
 

@@ -42,7 +42,7 @@ const figure = (card: Card, ...names: string[]): number | null => {
   return Number.isFinite(value) ? value : null
 }
 
-/** Cards for screens have no number of their own: they are known by where they are plugged in. */
+/** Consumer cards have no unique ID, so they are identified by their bus address. */
 function uuidOf(card: Card): string | undefined {
   const unique = field(card, 'Unique ID')?.replace(/^0x/, '')
   const bus = field(card, 'PCI Bus')

@@ -10,7 +10,7 @@ export async function ask(
   timeoutMs = 20_000,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
-  // Finding out by starting it would cost a fork of this process, each time.
+  // Trying to run a missing program would fork this process on every call.
   if (!(await isThere(program))) return undefined
   try {
     const { stdout } = await promisify(execFile)(program, words, {

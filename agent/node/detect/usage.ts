@@ -6,7 +6,7 @@ import type { GpuWatch } from './gpu-watch.ts'
 
 export interface UsageOptions {
   readonly gpus: Pick<GpuWatch, 'state' | 'read'>
-  /** Of the data folder's disk, in bytes. */
+  /** The space on the data directory's disk, in bytes. */
   readonly space: { free(): number; total(): number; low(): boolean }
   readonly pulls?: () => NonNullable<Usage['pulls']>
   readonly tasks?: () => NonNullable<Usage['tasks']>
@@ -27,7 +27,7 @@ export class UsageReader {
 
   read(): Usage {
     const { gpus, usage, warnings } = this.#options.gpus.state
-    // A host without any, or whose driver does not answer at all, is looked at again at the next detection.
+    // If no GPUs are known, they are not queried until the next inventory detection.
     if (gpus.length) this.#refreshGpus()
     const { space } = this.#options
     const memory = parseMeminfo(read('/proc/meminfo'))
@@ -58,7 +58,7 @@ export class UsageReader {
     await this.#reading
   }
 
-  /** Not at every heartbeat: one reading of eight GPUs takes half a second of a core. */
+  /** Rate-limited, because reading eight GPUs takes half a second of CPU time. */
   #refreshGpus(): void {
     const { gpus } = this.#options
     if (this.#reading || performance.now() < this.#nextReading) return
@@ -70,7 +70,7 @@ export class UsageReader {
 }
 
 /**
- * The kernel makes these files as they are read: that never waits for a disk, and a thread would cost more than it.
+ * Reading /proc never waits for a disk, so a synchronous read is cheaper than using the thread pool.
  * Only for UTF-8 does Node read a file in one native call.
  */
 const read = (file: string) => readFileSync(file, 'utf8')
@@ -86,7 +86,7 @@ const readCpu = () => parseCpu(read('/proc/stat'))
 /** Parses the first line of /proc/stat, which sums all CPUs. */
 export function parseCpu(text: string): CpuTimes {
   const ticks = /^cpu +([\d ]+)/.exec(text)?.[1]?.split(' ').map(Number) ?? []
-  // What guests took is counted as user time already.
+  // Guest time is already included in user time.
   const total = ticks.slice(0, 8).reduce((sum, n) => sum + n, 0)
   if (!(total > 0)) throw new Error('unexpected format of /proc/stat')
   return { idle: (ticks[3] ?? 0) + (ticks[4] ?? 0), total }

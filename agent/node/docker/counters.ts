@@ -13,7 +13,7 @@ export function countersOf({
   const cpu = cpu_stats?.cpu_usage?.total_usage
   const memory = memory_stats?.usage
   if (!cpu || !memory) return undefined
-  // Files that lie in memory only because it is there are given back when somebody needs it.
+  // Inactive page cache is reclaimable, so it does not count as used memory.
   const files = memory_stats.stats as { inactive_file?: number; total_inactive_file?: number } | undefined
   const cached = files?.total_inactive_file ?? files?.inactive_file ?? 0
   const links = networks ? Object.values(networks) : undefined

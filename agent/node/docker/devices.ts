@@ -48,7 +48,7 @@ interface Listing {
   readonly exitCode: number
 }
 
-/** undefined: the image has no such program, or nothing runs in it any more. */
+/** Runs nvidia-smi in the container. Returns undefined if the image lacks it or the container has exited. */
 async function listedInside(container: Docker.Container): Promise<Listing | undefined> {
   try {
     const exec = await container.exec({
@@ -76,7 +76,7 @@ function judgeInside({ output, exitCode }: Listing, wanted: readonly string[]): 
   return judge(listedUuids(output), wanted)
 }
 
-/** From outside only the whole device of a slice can be seen. */
+/** From outside the container, a MIG slice is visible only as its parent device. */
 function judgeOutside(
   files: readonly string[] | undefined,
   wanted: readonly string[],
@@ -86,7 +86,7 @@ function judgeOutside(
   const fileOf = ({ uuid, device }: Gpu) =>
     device ?? (minors.has(uuid) ? `/dev/nvidia${minors.get(uuid)}` : undefined)
   const mine = gpus.filter(({ uuid }) => wanted.includes(uuid)).map(fileOf)
-  // Without the number of each device file nobody can tell which is which.
+  // Without minor numbers, device files cannot be matched to GPUs.
   if (mine.some((file) => file === undefined)) return undefined
   const own = [...new Set(mine.flatMap((file) => file ?? []))]
   return judge(files, own)
@@ -102,7 +102,7 @@ function judge(seen: readonly string[], wanted: readonly string[]): StoredReason
   }
 }
 
-/** GPUs' device files that the container's first process could open; undefined when this agent may not look. */
+/** Returns the GPU device files in the container, or undefined if the agent cannot list them. */
 async function deviceFiles(proc: string, pid: number): Promise<string[] | undefined> {
   const at = `${proc}/${pid}/root/dev`
   const names = await readdir(at).catch(() => undefined)

@@ -19,11 +19,11 @@ export interface EngineFacts {
   readonly Runtimes?: Record<string, unknown>
   readonly CDISpecDirs?: string[] | null
   readonly SecurityOptions?: readonly string[]
-  /** Where it keeps images, and what containers write. */
+  /** The directory of the engine's images and writable layers. */
   readonly DockerRootDir?: string
-  /** Containers go on while it is stopped. */
+  /** Whether containers keep running while the engine is stopped. */
   readonly LiveRestoreEnabled?: boolean
-  /** It has the default bridge: it may be told to make none. */
+  /** Whether the engine has the default bridge network, which can be disabled. */
   readonly bridged: boolean
 }
 
@@ -39,7 +39,7 @@ export class DockerEngine {
     this.socketPath = socketPath
   }
 
-  /** A client that speaks a version both sides know. Throws when no engine answers. */
+  /** Returns a client with the negotiated API version. Throws if the engine does not respond. */
   async client(): Promise<Docker> {
     return (await this.#connect()).docker
   }
@@ -49,14 +49,14 @@ export class DockerEngine {
   }
 
   /**
-   * As last told. Not asked before each start: one that is in a Swarm without a leader takes up to a minute to answer,
-   * though it starts containers as well as ever.
+   * Returns the cached facts. An engine in a leaderless Swarm takes up to a minute to report them, although it starts
+   * containers normally.
    */
   async facts(): Promise<EngineFacts> {
     return this.#facts?.told ?? (await this.refresh())
   }
 
-  /** Its facts as it tells them now; those of before while it is the same engine and does not say. */
+  /** Queries the facts again. On failure, returns the cached ones if the engine's version is unchanged. */
   async refresh(): Promise<EngineFacts> {
     const [docker, of] = [await this.client(), await this.version()]
     const told = await within(10_000, factsOf(docker), 'the Docker Engine').catch((error: unknown) => {
@@ -68,7 +68,7 @@ export class DockerEngine {
     return told
   }
 
-  /** Ask again which versions it speaks: it may have been upgraded. */
+  /** Discards the negotiated API version, because the engine may have been upgraded. */
   reset(): void {
     this.#client = undefined
   }
@@ -82,7 +82,7 @@ export class DockerEngine {
   }
 
   async #negotiate() {
-    // An engine that takes connections but does not answer counts as none.
+    // An engine that accepts connections but does not respond counts as down.
     const found = await within(10_000, this.#docker().version(), 'the Docker Engine')
     const api = negotiated(found.ApiVersion, found.MinAPIVersion)
     return { docker: this.#docker(`v${api}`), engine: { version: found.Version, api } }

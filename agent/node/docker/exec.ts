@@ -11,7 +11,7 @@ import { FrameParser } from './frames.ts'
 import { tarCommand, tarEnvironment } from './tools.ts'
 import { deferredCommand, exitWith } from './interactive.ts'
 
-/** Bash where there is one: arrow keys and completion are missed at once. */
+/** Prefers Bash, which has line editing and completion. */
 const shell = ['/bin/sh', '-c', 'exec "$(command -v bash || echo /bin/sh)"']
 const marker = 'SUBMARINE_SHELL'
 const killMs = 5_000
@@ -21,8 +21,8 @@ const killed = 137
 const hungUp = 129
 
 /**
- * The engine leaves a command running whose caller went away, and has no call to end it. What it began is known by a
- * variable of its environment, which the same user may read.
+ * The engine keeps an exec running after its client disconnects, and has no API to kill it. This script finds the
+ * exec's processes by an environment variable, which the same user can read.
  */
 const killer = `
 all() { for p in /proc/[0-9]*; do grep -qs "${marker}=$1" "$p/environ" && echo "\${p#/proc/}"; done; }
@@ -48,7 +48,7 @@ export async function execIn(container: Docker.Container, asked: ExecRequest): P
   let hasInput = false
   const resize: Execution['resize'] = async ({ columns, rows }) => {
     size = { columns, rows }
-    // One that has just ended has no window.
+    // Resizing fails if the command has just exited.
     if (Tty) await exec.resize({ h: rows, w: columns }).catch(() => undefined)
   }
   // Engines before 23 take no size at the start.
@@ -71,10 +71,10 @@ export async function execIn(container: Docker.Container, asked: ExecRequest): P
     },
     kill: async () => {
       try {
-        // In a container that ends meanwhile the engine may never answer.
+        // The engine may never respond if the container exits meanwhile.
         if ((await exec.inspect()).Running) await within(killMs, killAll(container, id), 'the Docker Engine')
       } catch {
-        // With the container all that ran in it has ended.
+        // The processes have ended with the container.
       } finally {
         stream.destroy()
       }
@@ -99,12 +99,12 @@ async function* framedOutput(stream: Duplex) {
       yield { stream: from === 'e' ? ('stderr' as const) : ('stdout' as const), bytes: payload }
 }
 
-/** The engine may break the connection off with the container: what came counts. */
+/** Treats a broken connection as the end of the output. The engine may drop it when the container exits. */
 async function* untilBroken(stream: Duplex): AsyncGenerator<Buffer> {
   try {
     for await (const chunk of stream) yield chunk as Buffer
   } catch {
-    // `exit` tells what became of it.
+    // `exit` reports how the command ended.
   }
 }
 
@@ -114,7 +114,7 @@ async function exitOf(container: Docker.Container, exec: Docker.Exec): ReturnTyp
     const found = await exec.inspect().catch(gone)
     const info = await container.inspect().catch(gone)
     const attemptEnded = !info?.State.Running
-    // What dies with the container does so a moment before the container is called ended.
+    // An exec that is killed with its container exits shortly before the container is reported as stopped.
     const mayEnd = found?.ExitCode === killed && tries < 20
     if (attemptEnded || (!found?.Running && !mayEnd))
       return { exitCode: found?.ExitCode ?? null, attemptEnded }

@@ -7,7 +7,7 @@ import { spoolOf } from './log.ts'
 import { labels } from './spec.ts'
 import { type AskedEngine, wasStopped } from './stopped.ts'
 
-/** The longest the engine is believed without being asked again, ms. */
+/** The longest wait before the container is inspected again, in ms. */
 const recheck = 3000
 
 /** Returns the attempt that a container runs, or undefined if it is not ours or is being removed. */
@@ -56,9 +56,9 @@ export async function ended(engine: DockerEngine, container: string, signal: Abo
   const docker = await engine.client()
   const over = new AbortController()
   const both = AbortSignal.any([signal, over.signal])
-  // A call that waits hangs for ever when the engine is killed meanwhile, hence the limit.
+  // The wait needs a timeout, because it hangs forever if the engine is killed.
   const waiting = docker.getContainer(container).wait({ abortSignal: both })
-  // One that is gone has ended too.
+  // A removed container counts as exited.
   const end = waiting.catch((error: unknown) => void gone(error))
   end.catch(() => undefined)
   try {

@@ -15,7 +15,7 @@ import { pull, PullError } from './pull.ts'
 
 export interface ImagesOptions {
   readonly engine: DockerEngine
-  /** Without a cluster, as in tests of the engine alone, images come from where their names say. */
+  /** Without a cluster, as in engine tests, images are pulled directly from their registries. */
   readonly cluster?: {
     readonly state: () => State
     readonly registry: Pick<LoopbackRegistry, 'host' | 'credentials' | 'problemSince'>
@@ -23,7 +23,7 @@ export interface ImagesOptions {
     readonly pulls: Pulls
     readonly brought: PulledImages
   }
-  /** How long a pull may stand still, ms. */
+  /** How long a pull may make no progress, in ms. */
   readonly idleMs?: number
 }
 
@@ -33,7 +33,7 @@ export interface PullProgress {
   readonly total: number | null
 }
 
-/** A pull under way, and who waits for it. */
+/** A pull in progress and its waiters. */
 interface Running {
   readonly done: Promise<string>
   readonly stop: AbortController
@@ -43,9 +43,9 @@ interface Running {
 
 export interface EnsureOptions {
   readonly signal?: AbortSignal | undefined
-  /** Called when it has to be brought first, and then as it comes. */
+  /** Called when a pull begins, and as it progresses. */
   readonly onPull?: ((progress: PullProgress) => void) | undefined
-  /** What its tag means now, though the engine has what it meant once. */
+  /** Pulls the tag again even if the engine already has it. */
   readonly anew?: boolean
 }
 
@@ -67,8 +67,8 @@ export class EngineImages {
   }
 
   /**
-   * The image is on the engine: its id there. What the cluster keeps under the name wins over what the engine has
-   * under it, so that the same name runs the same image on every node. Throws StartFailure `image_missing`.
+   * Pulls the image if needed, and returns its ID. The cluster's image takes precedence over a local one of the same
+   * name, so that the name runs the same image on every node. Throws StartFailure `image_missing`.
    */
   async ensure(name: string, options: EnsureOptions = {}): Promise<string> {
     const docker = await this.#options.engine.client()
@@ -82,7 +82,7 @@ export class EngineImages {
     return present ? brought.catch((error: unknown) => this.#kept(name, present, error)) : brought
   }
 
-  /** What names no registry, and was not brought from one, was often made on the host itself: nobody else has to have it. */
+  /** After a failed pull, uses the local image if it may have been built here: it names no registry and was not pulled. */
   #kept(name: string, id: string, error: unknown): string {
     if (!(error instanceof StartFailure)) throw error
     const isFromHub = this.#options.cluster?.brought.of(id) === 'registry'
@@ -97,7 +97,7 @@ export class EngineImages {
     )
   }
 
-  /** By name that name alone, by id all of them. Not by force: one that a container was made of stays. */
+  /** Removes one name, or all names if given an ID. An image that a container uses is not removed. */
   async remove(name: string): Promise<void> {
     const docker = await this.#options.engine.client()
     const row = this.#row(name)
@@ -108,7 +108,7 @@ export class EngineImages {
       ? () => true
       : (tag: string) => normalImage(tag) === normalImage(name)
     const names = [...tags, ...(found.RepoDigests ?? [])].filter(isMeant)
-    // An id alone cannot be removed while it has several names; what others call it is theirs.
+    // An image with several names cannot be removed by ID. Names that were not requested stay.
     for (const one of names.length || tags.length ? names : [found.Id])
       await docker.getImage(one).remove().catch(gone)
   }
@@ -118,7 +118,7 @@ export class EngineImages {
     return cluster && imageToRun(cluster.state(), name)
   }
 
-  /** Under which of its names people find what is on its way. */
+  /** Returns the name under which a pull is shown to users. */
   #called(name: string): string {
     const normal = normalImage(name)
     const row = this.#row(name)
@@ -136,7 +136,7 @@ export class EngineImages {
     return other?.Id
   }
 
-  /** One pull for all who wait for it; it ends when the last of them leaves. */
+  /** Shares one pull among concurrent callers. It is aborted when the last caller leaves. */
   async #shared(
     key: string,
     { signal, onPull }: EnsureOptions,
@@ -189,7 +189,7 @@ export class EngineImages {
       const timing = idleMs === undefined ? {} : { idleMs }
       await pull(docker, source.reference, { ...source, ...timing, signal, progress })
       const id = await this.#pulled(docker, name, source, row)
-      // What somebody had here already stays theirs, though it was asked for once more.
+      // An image that was already on the host is not recorded as ours, even if it was pulled again.
       if (!before.includes(id)) await cluster?.brought.add(id, source.kind)
       return id
     } catch (error) {
@@ -200,7 +200,7 @@ export class EngineImages {
     }
   }
 
-  /** The cluster's own copy, a registry that it has credentials for, or wherever the engine finds the name. */
+  /** Prefers the cluster's copy, then a configured registry, then a direct pull by the engine. */
   async #source(name: string, signal: AbortSignal): Promise<{ source: Source; row?: ImageRow }> {
     const { cluster } = this.#options
     const row = this.#row(name)
@@ -217,10 +217,10 @@ export class EngineImages {
     return { source: { kind: 'registry', reference: `${host}/${at}@${digest}`, credentials } }
   }
 
-  /** By its own names; the one that it was pulled by is of no use to anybody. */
+  /** Verifies a pulled image and returns its ID. Replaces the loopback registry's reference with the real names. */
   async #pulled(docker: Docker, name: string, source: Source, row: ImageRow | undefined): Promise<string> {
     const found = await inspect(docker, source.reference)
-    // A registry may answer well and yet hold nothing for this machine's architecture.
+    // A pull can succeed although the registry has no image for this host's architecture.
     if (!found) throw missing(name, message('image.wrong_platform'))
     if (row && !idsOf(row).includes(found.Id)) throw missing(name, message('image.wrong_content'))
     if (source.credentials) {
@@ -232,12 +232,12 @@ export class EngineImages {
   }
 }
 
-/** What the image itself is at fault for; anything else may pass. */
+/** Converts errors caused by the image to StartFailure. Others may be transient, and are returned unchanged. */
 function failureOf(name: string, error: unknown, behind: string | undefined): unknown {
   if (error instanceof StartFailure) return error
   if (error instanceof ProblemError && error.code !== 'node_unreachable')
     return missing(name, `${ended(error.message)} ${error.hint}`, error)
-  // Without an answer the engine itself is down.
+  // No response means that the engine itself is down.
   if (statusOf(error) === undefined && !(error instanceof PullError)) return error
   return missing(name, behind ? `${messageOf(error).trim()} (${behind})` : messageOf(error), error)
 }
@@ -250,7 +250,7 @@ function missing(image: string, why: string | Message, cause?: unknown): StartFa
   )
 }
 
-/** What came through the agent's own registry is known by that one's name. */
+/** Matches only the digest, because an image from the loopback registry has a different repository name. */
 async function withDigest(docker: Docker, digest: string | undefined): Promise<string | undefined> {
   if (digest === undefined) return undefined
   const isMeant = ({ RepoDigests }: Docker.ImageInfo) =>

@@ -25,7 +25,7 @@ export class Networks {
     this.#owner = owner
   }
 
-  /** The network for a task of this person's gang, or for one that is alone; made if it is not there. */
+  /** Returns the network for a user's gangs, or for single tasks if no user is given. Creates it if needed. */
   of(docker: Docker, person: string | undefined): Promise<string> {
     const name = networkName(this.#owner, person)
     const known = this.#known.get(name)
@@ -37,7 +37,7 @@ export class Networks {
     return found
   }
 
-  /** Somebody may have removed them: they are looked for anew. */
+  /** Clears the cache, because the networks may have been removed externally. */
   forget(): void {
     this.#known.clear()
   }
@@ -75,10 +75,10 @@ async function findOrMake(docker: Docker, name: string, owner: Owner, person: st
   try {
     await make()
   } catch (error) {
-    // Another start made it meanwhile.
+    // A concurrent start may have created it.
     const made = await find(docker, name)
     if (made) return made
-    // Those of people without work can go.
+    // If the address pool is exhausted, remove unused networks and retry.
     if (!/address pool/.test(messageOf(error))) throw error
     await removeUnused(docker, owner)
     await make()
@@ -88,9 +88,9 @@ async function findOrMake(docker: Docker, name: string, owner: Owner, person: st
   return made
 }
 
-/** Its name, if it is there. Of several, which an engine refuses to tell apart, one is left: it keeps those in use. */
+/** Returns the network's name if it exists. Removes unused duplicates, which make the name ambiguous. */
 async function find(docker: Docker, name: string): Promise<string | undefined> {
-  // The engine's filter takes parts of names too.
+  // The engine's filter also matches substrings.
   const all = (await docker.listNetworks({ filters: { name: [name] } })).filter(({ Name }) => Name === name)
   const others = all.toSorted((a, b) => (a.Created ?? '').localeCompare(b.Created ?? '')).slice(1)
   for (const { Id } of others) await removeIfUnused(docker, Id)

@@ -9,9 +9,9 @@ export interface PullOptions {
   readonly credentials?: { username: string; password: string; serveraddress: string }
   readonly signal?: AbortSignal | undefined
   readonly progress?: (now: { bytes: number; total: number | null }) => void
-  /** Bytes of all layers where they are known from the start. */
+  /** The total size of the layers in bytes, if known in advance. */
   readonly total?: number | undefined
-  /** Without any news of the engine for so long it is given up, ms; how long it takes in all does not matter. */
+  /** The pull is aborted after this many ms without progress. Its total duration is not limited. */
   readonly idleMs?: number
 }
 
@@ -85,7 +85,7 @@ export class Meter {
     return seen === 0 && this.#known === null ? null : Math.max(seen, this.#known ?? 0)
   }
 
-  /** True when it is news: an engine repeats itself while nothing moves. */
+  /** Returns whether the line shows progress. The engine repeats the same line while a pull is stalled. */
   read({ id = '', status = '', progressDetail: { current = 0, total = 0 } = {} }: Line): boolean {
     const text = `${id} ${status} ${current}`
     const isNews = text !== this.#last

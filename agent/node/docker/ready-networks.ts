@@ -11,10 +11,10 @@ import type { Owner } from './owner.ts'
 /** Marks the containers that do nothing but hold a network. */
 const holderLabel = 'submarine.holds-network'
 
-/** Where an engine reads whom to ask for names; a network knows it as it was when it was made. */
+/** The engine copies the DNS configuration from these files when it creates a holder, so a change makes holders stale. */
 const resolvers = ['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf']
 
-/** One is always ready; others that were needed at some time stay for so long, ms. */
+/** How long unused holders are retained, in ms. One always stays. */
 const keepMs = 5 * 60_000
 
 export interface Holder {
@@ -36,9 +36,9 @@ export type Listed = Pick<
 export class ReadyNetworks {
   readonly #owner: Owner
   readonly #free: Holder[] = []
-  /** By the container that has joined it. */
+  /** The holders in use, by the ID of the container that joined them. */
   readonly #joined = new Map<string, Holder>()
-  /** All that this agent has had to do with, so that an old list of the engine's brings none of them back. */
+  /** Every holder this agent has seen, so that a stale container list does not add one again. */
   readonly #known = new Set<string>()
   #making: Promise<void> | undefined
 
@@ -46,11 +46,11 @@ export class ReadyNetworks {
     this.#owner = owner
   }
 
-  /** For one container alone; undefined when none is ready. */
+  /** Takes a holder for one container's exclusive use. Returns undefined if none is ready. */
   async take(): Promise<Holder | undefined> {
     const changes = await Promise.all(resolvers.map((file) => stat(file).catch(absent)))
     const changed = Math.max(...changes.map((change) => change?.mtimeMs ?? 0))
-    // The last one that was used, so that those nobody needs grow old.
+    // Prefer the most recently used holder, so that surplus ones expire.
     const at = this.#free.findLastIndex(({ madeAt }) => madeAt > changed)
     return at < 0 ? undefined : this.#free.splice(at, 1)[0]
   }
@@ -59,20 +59,20 @@ export class ReadyNetworks {
     this.#joined.set(container, holder)
   }
 
-  /** The container has ended: the next may join what it had joined. */
+  /** Releases the holder of a container that has exited. */
   left(container: string): void {
     const holder = this.#joined.get(container)
     this.#joined.delete(container)
     if (holder) this.#giveBack(holder)
   }
 
-  /** The container that was to join it was not made; if that is not certain, the engine's list will tell. */
+  /** Releases a holder whose container was not created. If that is uncertain, `see` decides later. */
   notJoined(holder: Holder, certain: boolean): void {
     if (certain) this.#giveBack(holder)
     else this.#known.delete(holder.id)
   }
 
-  /** Has one ready for the next. Never throws: without one a container gets a network of its own, as ever. */
+  /** Creates a holder if none is free. Never throws, because a container can also get its own namespace. */
   fill(docker: Docker, network: string): Promise<void> {
     if (this.#free.length) return Promise.resolve()
     this.#making ??= this.#make(docker, network)
@@ -81,7 +81,7 @@ export class ReadyNetworks {
     return this.#making
   }
 
-  /** Takes over what an earlier agent left here, and gives up what was not needed for long. */
+  /** Adopts the holders that an earlier agent left, and removes expired ones. */
   async see(docker: Docker, all: readonly Listed[]): Promise<void> {
     if (this.#making) return
     const modes = new Set(all.map(({ HostConfig }) => HostConfig.NetworkMode))
@@ -96,12 +96,12 @@ export class ReadyNetworks {
     await this.#giveUp(docker, old.length === this.#free.length ? old.slice(1) : old)
   }
 
-  /** The engine does not let anybody join: it was restarted, or somebody removed them. */
+  /** Removes the free holders after a failed join, such as after an engine restart. */
   async forget(docker: Docker): Promise<void> {
     await this.#giveUp(docker, [...this.#free])
   }
 
-  /** Leaves none behind on the host but those that are in use. */
+  /** Removes all holders that are not in use. */
   async close(docker: Docker): Promise<void> {
     await this.#making
     const label = labelFilter(this.#owner)
@@ -156,7 +156,7 @@ const holderSpec = (owner: Owner, network: string, image: string): Docker.Contai
   Image: image,
   Entrypoint: [idleProgram],
   User: '65534:65534',
-  // It is the first process of its container, which heeds no other.
+  // The idle program is PID 1, so it ignores other signals.
   StopSignal: 'SIGKILL',
   Labels: { [labels.cluster]: owner.cluster, [labels.node]: owner.node, [holderLabel]: '' },
   HostConfig: {

@@ -49,13 +49,13 @@ import { sandboxImageId } from './sandbox.ts'
 export interface DockerOptions {
   readonly engine: DockerEngine
   readonly owner: Owner
-  /** Who this agent was before: those containers are its own too. */
+  /** This agent's previous identities. It also owns their containers. */
   readonly formerly?: readonly Owner[]
   /** For tasks that name no image. */
   readonly defaultImage: string | null
   /** `host` where the agent only listens on loopback, which no bridged container can reach; default: what the engine has. */
   readonly network?: 'auto' | 'host'
-  /** Default: from wherever the engine itself finds them. */
+  /** By default, the engine pulls images directly. */
   readonly images?: Pick<EngineImages, 'ensure'>
   /** The host's devices as last read; default: it has none. */
   readonly devices?: () => HostDevices
@@ -71,7 +71,7 @@ export class DockerRuntime implements Runtime {
   readonly #imageFiles: ImageReaders
   readonly #networks: Networks
   readonly #logs: ContainerLogs
-  /** Only where they are asked for, by `prepare`. */
+  /** Undefined unless `prepare` enables it. */
   #ready: ReadyNetworks | undefined
 
   constructor(options: DockerOptions) {
@@ -82,7 +82,7 @@ export class DockerRuntime implements Runtime {
     this.#logs = new ContainerLogs(options.engine.socketPath)
   }
 
-  /** What every start needs of the engine and can be there before the first. Never throws: starts make up for it. */
+  /** Sets up networking ahead of the first start. Never throws, because a start creates whatever is missing. */
   async prepare(): Promise<void> {
     const { engine } = this.#options
     for (let tries = 0; tries < 10; tries++)
@@ -99,17 +99,17 @@ export class DockerRuntime implements Runtime {
       }
   }
 
-  /** What is ready for tasks that did not come goes; what runs stays. */
+  /** Removes the unused network holders. Running tasks are not affected. */
   async close(): Promise<void> {
     const closing = async () => this.#ready?.close(await this.#options.engine.client())
-    // An engine that is down has nothing that runs.
+    // Errors are ignored, because the engine may be down.
     await within(5000, closing(), 'the Docker Engine').catch(() => undefined)
   }
 
   async start(launch: Launch, signal?: AbortSignal, repeats = 0): Promise<Found> {
     const docker = await this.#options.engine.client()
     this.#logs.prepare()
-    // Its name is its own: asking first whether it is there already would cost every start what almost none needs.
+    // The container's name is unique, so creating it detects a duplicate without an extra lookup on every start.
     const { id, isNew, image, setup } = await this.#create(docker, launch, signal)
     const known = isNew ? undefined : await docker.getContainer(id).inspect()
     const begins = !known || known.State.Status === 'created'
@@ -150,7 +150,7 @@ export class DockerRuntime implements Runtime {
           return exit
         }
       } catch {
-        // The engine is down or restarts; what became of the container it says when it is back.
+        // The engine is down or restarting. It reports the container's state when it is back.
         signal.throwIfAborted()
         away = true
         await delay(1000, undefined, { signal })
@@ -290,7 +290,7 @@ export class DockerRuntime implements Runtime {
     }
   }
 
-  /** An agent that was killed while it asked for this container may have got it. */
+  /** Finds the existing container after a name conflict. An earlier agent may have created it before being killed. */
   async #ofSameName(docker: Docker, { task, attempt }: Launch, cause: unknown): Promise<string> {
     const [known] = await this.#listed(docker, { task, attempt })
     if (known) return known.Id
@@ -327,7 +327,7 @@ export class DockerRuntime implements Runtime {
       if (statusOf(error) === 304) return true
       const failure = refused(error)
       if (!(failure instanceof StartFailure)) throw failure
-      // It never ran and never will; a repeat begins anew.
+      // Remove the container that failed to start, so that a retry creates a new one.
       const removed = await docker
         .getContainer(id)
         .remove({ force: true, v: true })
@@ -374,14 +374,14 @@ export class DockerRuntime implements Runtime {
 const hasOwnUsers = ({ SecurityOptions }: EngineFacts): boolean =>
   SecurityOptions?.some((option) => /^name=(userns|rootless)/.test(option)) ?? false
 
-/** It can leave nothing behind in a network: root could write to its lists of hosts and name servers. */
+/** Whether the task can use a reusable network namespace. Root cannot: it could modify /etc/hosts and /etc/resolv.conf. */
 const joinsOthers = ({ gang, peers, asks }: Launch) =>
   !gang && !peers && asks.user !== 'root' && !asks.network
 
-/** Whose network it is in; nobody's for one that is alone. */
+/** Returns the user whose network a gang's task joins, or undefined for a single task. */
 const personOf = ({ gang, person }: Launch) => (gang ? person.name : undefined)
 
-/** The task's folders become its user's, where this agent and the engine mean the same users by the same numbers. */
+/** Makes the task's user the owner of its directories, or relaxes their modes if the agent cannot do that. */
 async function handOver(launch: Launch, host: Host): Promise<void> {
   const { codeFolder, outputFolder, ownFolder, asks, person, secrets } = launch
   if (process.getuid?.() !== 0 || host.ownUsers) {
@@ -389,7 +389,7 @@ async function handOver(launch: Launch, host: Host): Promise<void> {
     return openUp(outputFolder, 'a+rwX').catch(absent)
   }
   const uid = asks.user === 'root' ? 0 : person.uid
-  // Where there is none, the engine says so.
+  // The engine reports a missing directory later.
   for (const folder of [
     codeFolder,
     outputFolder,
@@ -400,7 +400,7 @@ async function handOver(launch: Launch, host: Host): Promise<void> {
   if (secrets?.ticket) await chmod(path.join(secrets.folder, ticketFiles.cache), 0o600)
 }
 
-/** An answer of the engine means that it will not; none, that it cannot just now. */
+/** An error response from the engine becomes a StartFailure. A connection error is transient, and stays unchanged. */
 function refused(error: unknown): unknown {
   if (statusOf(error) === undefined) return error
   return new StartFailure(

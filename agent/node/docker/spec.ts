@@ -20,13 +20,13 @@ export interface Host {
   readonly cpus: number
   readonly cpuQuota: boolean
   readonly network: 'bridge' | 'host'
-  /** The network of ours that it joins, where containers are bridged. */
+  /** The bridge network that the container joins, if any. */
   readonly tenant?: string
-  /** The container whose place in that network it takes, where one is ready. */
+  /** The holder container whose network namespace it joins, if one is ready. */
   readonly joins?: string
-  /** Its users are others than the host's: a user namespace, or an engine without root. */
+  /** Whether container UIDs differ from the host's, as with user namespaces or a rootless engine. */
   readonly ownUsers?: boolean
-  /** How the engine is told of NVIDIA's devices: by its own runtime, or by the Container Device Interface. */
+  /** How NVIDIA GPUs are requested: through the NVIDIA runtime, or the Container Device Interface. */
   readonly nvidia?: 'runtime' | 'cdi'
   /** The devices of the attempt, as far as they are known here. */
   readonly gpus?: readonly Gpu[]
@@ -69,7 +69,7 @@ const rootCapabilities = [
   'SETUID',
 ]
 
-/** Data loaders and numeric libraries start threads by the hundred; a fork bomb starts them by the ten thousand. */
+/** High enough for data loaders and numeric libraries, which start hundreds of threads, but stops a fork bomb. */
 const pidsLimit = 16_384
 
 /**
@@ -165,11 +165,11 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
     Privileged: false,
     CapDrop: ['ALL'],
     CapAdd: launch.asks.user === 'root' ? [...rootCapabilities, ...(launch.asks.capabilities ?? [])] : [],
-    // Else the engine would start it again after a reboot, unseen by the cluster.
+    // Otherwise the engine would restart the container after a reboot, without the cluster knowing.
     RestartPolicy: { Name: 'no' },
     LogConfig: logConfig,
     Mounts: mounts(launch),
-    // Whom it joins knows the names already.
+    // The holder container already has the extra host entries.
     ...(host.joins
       ? { NetworkMode: `container:${host.joins}` }
       : {
@@ -181,7 +181,7 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
   }
 }
 
-/** The devices of the attempt, and those of the host that it was granted. */
+/** Adds the granted host devices to the attempt's GPUs. */
 function withAsked(given: DeviceConfig, asked: readonly string[]): DeviceConfig {
   return asked.length ? { ...given, Devices: [...(given.Devices ?? []), ...asked.map(asItIs)] } : given
 }
@@ -192,7 +192,7 @@ type DeviceConfig = Pick<HostConfig, 'DeviceRequests'> & {
   Devices?: ReturnType<typeof asItIs>[]
 }
 
-/** Exactly these devices: by UUID, which stays when the order on the bus changes. */
+/** Requests exactly these GPUs. Unlike indexes, UUIDs are stable when the bus order changes. */
 function devices(uuids: readonly string[], host: Host): DeviceConfig {
   if (vendorOf(host) === 'amd') {
     const nodes = ['/dev/kfd', ...(host.gpus ?? []).flatMap(({ device }) => device ?? [])]
@@ -254,9 +254,9 @@ function environment(launch: Launch, host: Host): Record<string, string> {
     ...(launch.cache ? cacheEnvironment(cacheTarget(launch.asks.user === 'root')) : {}),
     ...host.setup?.env,
     ...withoutDeviceVariables({ ...launch.env, ...launch.secrets?.env }),
-    // After them, so that neither the image nor the workload can ask for GPUs that are another task's.
+    // These come later, so that neither the image nor the workload can select another task's GPUs.
     ...visible,
-    // A container with devices of its own has no others: libraries count them from 0, as programs expect.
+    // A container with GPUs sees only its own, numbered from 0, so it does not need these variables.
     ...(launch.gpus.length ? {} : { CUDA_VISIBLE_DEVICES, ROCR_VISIBLE_DEVICES }),
     ...(launch.secrets ? { SUBMARINE_SECRETS: secretsMount } : {}),
     ...(launch.secrets?.ticket ? ticketEnvironment(secretsMount) : {}),

@@ -12,7 +12,7 @@ interface ContainerEvent {
 }
 
 const { SIGHUP, SIGUSR1, SIGUSR2, SIGCONT, SIGSTOP, SIGTSTP, SIGWINCH } = os.constants.signals
-/** They tell a program something; every other one is to end it. */
+/** The signals that do not count as a request to stop. */
 const passing: readonly number[] = [SIGHUP, SIGUSR1, SIGUSR2, SIGCONT, SIGSTOP, SIGTSTP, SIGWINCH]
 
 /**
@@ -38,7 +38,7 @@ export async function wasStopped(
   return since === undefined ? away : finished < since
 }
 
-/** What happened to it since its start: an engine remembers its newest few hundred events, and none of before it was started. */
+/** Returns the container's kill and die events. The engine retains a few hundred events, and loses them on restart. */
 async function eventsOf(
   docker: Docker,
   { Id, State }: Docker.ContainerInspectInfo,
@@ -50,13 +50,13 @@ async function eventsOf(
     const lines = await within(10_000, told, 'the Docker Engine')
     return lines.split('\n').flatMap((line) => (line ? (JSON.parse(line) as ContainerEvent) : []))
   } catch (error) {
-    // Where something before the engine refuses to tell, its exit code is all there is.
+    // A proxy in front of the engine may refuse this request. Only the exit code is available then.
     if (statusOf(error) === undefined) throw error
     return undefined
   }
 }
 
-/** When the engine was started: it makes its bridge anew then. undefined: it has none. */
+/** Returns the engine's start time, which is when it recreated its default bridge. Undefined if it has no bridge. */
 async function startOf(docker: Docker): Promise<number | undefined> {
   const bridge = (await docker.getNetwork('bridge').inspect().catch(gone)) as { Created: string } | undefined
   return bridge && Date.parse(bridge.Created)

@@ -2,11 +2,11 @@ import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { Person } from '../runtime.ts'
 
-/** The name under which the container knows its user: what an image calls its own people cannot be in its way. */
+/** Returns the user's name in the container. It is derived from the UID to avoid conflicts with the image's accounts. */
 const accountOf = ({ uid }: Person) => `u${uid}`
 export const homeOf = (person: Person): string => `/home/${accountOf(person)}`
 
-/** Where an image says nothing, the engine takes this. */
+/** The engine's default PATH for images that set none. */
 export const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
 /**
@@ -72,7 +72,7 @@ export const personFiles = (ownFolder: string) => ({
 export async function makePerson(ownFolder: string, person: Person, names: ImageNames): Promise<void> {
   const { home, passwd, group } = personFiles(ownFolder)
   await mkdir(home, { recursive: true })
-  // Where the folder cannot be given to the person; nobody but the agent passes above it.
+  // The agent may be unable to change the owner. This mode is safe, because only the agent can enter the parents.
   await chmod(home, 0o777)
   for (const [file, text] of [
     [passwd, withPerson(names.passwd, person)],

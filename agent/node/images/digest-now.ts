@@ -6,9 +6,9 @@ import type { Upstream } from './upstream.ts'
 export interface DigestNowOptions {
   readonly engine: Pick<DockerEngine, 'client'>
   readonly upstream: Pick<Upstream, 'path' | 'digestOf'>
-  /** Somebody waits for it. */
+  /** The timeout of a lookup. It is short, because a user is waiting. */
   readonly patienceMs?: number
-  /** A lab without a way to the internet is not made to wait each time. */
+  /** How long an unresponsive registry is skipped, so that an offline cluster does not wait every time. */
   readonly restMs?: number
 }
 
@@ -17,7 +17,7 @@ export interface DigestNowOptions {
  * does not respond, or the name already has a digest.
  */
 export function digestNow({ engine, upstream, patienceMs = 3000, restMs = 300_000 }: DigestNowOptions) {
-  /** Registries that did not answer, until when they are left alone. */
+  /** The time until which each unresponsive registry is skipped. */
   const silent = new Map<string | undefined, number>()
   return async (name: string): Promise<string | undefined> => {
     const parsed = parseImage(name)

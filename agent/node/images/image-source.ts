@@ -33,7 +33,7 @@ function need(state: State, reference: string): ImageRow {
   return row
 }
 
-/** A blob of any image and where it is; undefined when none has it: other uploads are nobody's images. */
+/** Returns the size and replicas of a blob. Returns undefined unless it belongs to an image, to protect other uploads. */
 function find(state: State, digest: string): { bytes: number; holders: string[] } | undefined {
   const rows = [...state.images.values()].filter((row) => blobsOf(row).some((blob) => blob.digest === digest))
   const blob = rows.flatMap(blobsOf).find((one) => one.digest === digest)

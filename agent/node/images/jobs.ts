@@ -70,12 +70,12 @@ export class ImageJobs {
       await reporter.check()
       await this.#tell(job, reason)
     } catch (err) {
-      // Looked at again soon: the engine is down, or there is no leader to tell.
+      // The engine is down or there is no leader. The job is retried soon.
       if (!this.#stopped.signal.aborted) log.warn({ err, image: job.image }, 'image job failed; retrying')
     }
   }
 
-  /** Why it cannot be done; undefined when it is. Throws what may pass. */
+  /** Runs a job. Returns the reason for a permanent failure, or undefined on success. Throws transient errors. */
   async #try({ kind, image }: ImageJobRow): Promise<StoredReason | undefined> {
     const { images } = this.#options
     try {
@@ -102,18 +102,18 @@ export class ImageJobs {
     )
   }
 
-  /** One round of freeing what the policy lets go: of this engine, and, by the leader, of the cluster. Never throws. */
+  /** Garbage-collects this engine's images by policy. The leader also collects the cluster's images. Never throws. */
   async collect(): Promise<void> {
     const { cluster, images, reporter, log, now = Date.now } = this.#options
     try {
-      // A replica that lags lacks what was asked for meanwhile: it must not judge.
+      // A stale replica could miss recent uses of an image.
       await cluster.barrier()
       const state = cluster.state()
       const found = garbage(state, policyOf(state), now())
       const ours = found.engines.filter(({ node }) => node === cluster.self.node)
       for (const { image } of ours) {
         await images.remove(image.id).catch((error: unknown) => {
-          // A container of somebody else was made of it.
+          // 409: a container still uses the image.
           if (statusOf(error) !== 409) throw error
         })
         log.info({ image: image.names[0] ?? image.id }, 'removed an unused image')
@@ -129,7 +129,7 @@ export class ImageJobs {
     try {
       await this.#options.cluster.propose({ type: 'image.remove', digest }, { kind: 'system' })
     } catch (error) {
-      // Wanted since it was looked at: it stays.
+      // The image has come into use or was removed since the check.
       if (!failedWith(error, 'conflict', 'not_found')) throw error
     }
   }

@@ -19,7 +19,7 @@ export class PulledImages {
   static async open(folder: string): Promise<PulledImages> {
     const file = path.join(folder, 'images.json')
     await mkdir(folder, { recursive: true, mode: 0o700 })
-    // Without its notes it removes nothing, which is safe.
+    // An unreadable file is safe to ignore: the agent then removes no images.
     const parsed = Kept.safeParse(await readJson(file).catch(() => undefined))
     return new PulledImages(file, parsed.success ? parsed.data : {})
   }
@@ -34,7 +34,7 @@ export class PulledImages {
     return this.#write()
   }
 
-  /** Forget those that are gone: somebody may bring the same image again himself. */
+  /** Forgets removed images, because a user may pull the same image manually later. */
   async keepOnly(ids: ReadonlySet<string>): Promise<void> {
     const left = Object.entries(this.#known).filter(([id]) => ids.has(id))
     if (left.length === Object.keys(this.#known).length) return

@@ -61,12 +61,12 @@ export class LoopbackRegistry {
     return registry
   }
 
-  /** HOST:PORT as it begins the names of images pulled from here. */
+  /** The HOST:PORT prefix of the image references that this registry serves. */
   get host(): string {
     return `127.0.0.1:${this.#port}`
   }
 
-  /** What the engine sends along. */
+  /** The credentials that the engine must send. */
   get credentials(): {
     readonly username: string
     readonly password: string
@@ -75,7 +75,7 @@ export class LoopbackRegistry {
     return { username: 'agent', password: this.#password, serveraddress: this.host }
   }
 
-  /** What the engine was refused last, if that was after the time: engines tell the HTTP status alone. */
+  /** Returns the last error since the given time. Engines report only the HTTP status. */
   problemSince(at: number): string | undefined {
     return this.#problem && this.#problem.at >= at ? this.#problem.message : undefined
   }
@@ -169,7 +169,7 @@ export class LoopbackRegistry {
       return void response.end()
     }
     await pipeline(body, response).catch((error: Error) => {
-      // The engine asks again for what it lacks; it may have left by itself, too.
+      // The engine retries incomplete downloads. Its own disconnect is not an error.
       if (!request.socket.destroyed) this.#problem = { at: performance.now(), message: error.message }
       response.destroy()
     })

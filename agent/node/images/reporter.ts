@@ -17,7 +17,7 @@ export interface ImageReporterOptions {
   readonly now?: () => number
 }
 
-/** The largest list that is told: beyond it the oldest images are of no interest to a planner. */
+/** The maximum number of images to report. The oldest are left out. */
 const mostImages = 1000
 
 interface Kind {
@@ -46,11 +46,11 @@ export class ImageReporter {
     await this.#checking
   }
 
-  /** Look, and tell what changed. Never throws; checks never run side by side. */
+  /** Lists the images and reports any change. Never throws, and checks never run concurrently. */
   check(): Promise<void> {
     this.#checking = this.#checking
       .then(() => this.#check())
-      // An engine that is down, or no leader: the next look tells it.
+      // The engine is down or there is no leader. The next check retries.
       .catch((err: unknown) => this.#options.log.debug({ err }, "failed to report the node's images"))
     return this.#checking
   }
@@ -91,7 +91,7 @@ export class ImageReporter {
     await cluster.propose({ type: 'node.images', node, images }, { kind: 'node', node })
   }
 
-  /** Asked once for each image: an id never means another one. */
+  /** Returns an image's platform. It is cached, because an ID always refers to the same content. */
   async #kindOf(docker: Docker, id: string): Promise<Kind | undefined> {
     const known = this.#kinds.get(id)
     if (known) return known

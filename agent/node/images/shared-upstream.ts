@@ -2,7 +2,7 @@ import { hexOf } from '../../state/images.ts'
 import type { Incoming } from '../../store/incoming.ts'
 import type { ImageSource } from './registry.ts'
 
-/** Smaller ones are asked for faster than other nodes. */
+/** Smaller layers are faster to download directly than to find on other nodes. */
 const worthSharing = 1024 ** 2
 
 /**
@@ -14,7 +14,7 @@ export function sharedUpstream(
   incoming: Pick<Incoming, 'read'>,
   others: () => readonly string[],
 ): ImageSource {
-  /** undefined: it cannot be read from any place on, or the registry has to say itself what is wrong. */
+  /** Returns a blob's size, or undefined if a range request for it fails. */
   const sizeOf = async (path: string, digest: string): Promise<number | undefined> => {
     const first = await upstream.blob(path, digest, { start: 0, end: 0 }).catch(() => undefined)
     first?.body.on('error', () => undefined).destroy()

@@ -9,7 +9,7 @@ import type { Manifest, Range, ImageSource } from './registry.ts'
 
 export interface UpstreamOptions {
   readonly state: () => Pick<State, 'registries'>
-  /** Opens what is sealed, here or on a voter. */
+  /** Decrypts a registry's credentials, locally or through a voter. */
   readonly credentials: (row: RegistryRow) => Promise<string>
 }
 
@@ -25,12 +25,12 @@ const accepted = [
 const mostManifest = 8 << 20
 const hub = 'docker.io'
 
-/** What is open to one registry; made anew when what is known of the registry changes. */
+/** The connections and tokens for one registry. They are recreated when its settings change. */
 interface Session {
   readonly row: RegistryRow
   readonly dispatcher: Agent
   readonly schemes: readonly string[]
-  /** By repository: what a bearer token was given for. */
+  /** The Authorization header for each repository. */
   readonly tokens: Map<string, string>
   secret: Promise<z.infer<typeof Secret> | null> | undefined
 }
@@ -47,7 +47,7 @@ export class Upstream implements ImageSource {
     this.#options = options
   }
 
-  /** What the engine asks our own registry for instead; undefined when nothing is known of the image's registry. */
+  /** Returns the image's path in the loopback registry, or undefined if its registry is not configured. */
   path({ registry, repository }: ImageReference): string | undefined {
     const host = registry ?? hub
     if (!this.#options.state().registries.has(host)) return undefined
@@ -119,7 +119,7 @@ export class Upstream implements ImageSource {
     return { digest, media_type: response.headers.get('content-type') ?? '', body }
   }
 
-  /** A request as whoever we are there; a first refusal says how to prove it. */
+  /** Sends a request, and authenticates if the registry responds with a challenge. */
   async #ask(
     host: string,
     repository: string,
@@ -173,7 +173,7 @@ export class Upstream implements ImageSource {
     let last: unknown
     for (const scheme of schemes) {
       try {
-        // Storage elsewhere is told by a redirect; fetch leaves our credentials out there.
+        // A registry may redirect to external storage. fetch drops our credentials on such a redirect.
         return await fetch(`${scheme}://${host}${path}`, {
           headers,
           dispatcher,
@@ -191,12 +191,12 @@ export class Upstream implements ImageSource {
     })
   }
 
-  /** The authorization that the registry asks for; undefined when we have nothing to show. */
+  /** Returns the Authorization header that answers a challenge, or undefined if there is none to offer. */
   async #prove(session: Session, repository: string, refused: Response): Promise<string | undefined> {
     const challenge = refused.headers.get('www-authenticate') ?? ''
     await refused.body?.cancel()
     session.secret ??= this.#secret(session.row)
-    // Opened anew at the next need: the voters may have been away.
+    // A failure is not cached, because the voters may be unreachable only briefly.
     session.secret.catch(() => (session.secret = undefined))
     const secret = await session.secret
     const basic = secret
@@ -223,7 +223,7 @@ export class Upstream implements ImageSource {
     const realm = part('realm')
     if (!/^bearer/i.test(challenge) || realm === undefined || !URL.canParse(realm)) return undefined
     const url = new URL(realm)
-    // A password goes to where TLS leads, unless an admin said that this registry has none.
+    // Send the password only over TLS, unless an admin marked the registry as insecure.
     if (url.protocol !== 'https:' && !row.insecure) return undefined
     const service = part('service')
     if (service !== undefined) url.searchParams.set('service', service)

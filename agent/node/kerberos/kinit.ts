@@ -10,9 +10,9 @@ export interface TicketOptions {
   readonly keytab: Buffer
   /** A krb5.conf. */
   readonly config: string
-  /** In memory, and not there yet; what lies in it is the caller's to remove. */
+  /** A directory to create on tmpfs. The caller must remove it. */
   readonly folder: string
-  /** Whose rights the programs have, where they can be given: not root's, for files and answers that others made. */
+  /** The UID to run the programs as, if possible. They parse untrusted input, so they should not run as root. */
   readonly uid: number
   readonly limitMs?: number
   readonly programs?: Programs
@@ -41,7 +41,7 @@ export async function getTicket(options: TicketOptions): Promise<Ticket> {
     await writeFile(files.keytab, keytab, { flag: 'wx', mode: 0o400 })
     await writeFile(files.config, config, { flag: 'wx', mode: 0o400 })
     if (owner) for (const at of [files.keytab, files.config, folder]) await chown(at, owner.uid, owner.gid)
-    // By names in its own folder: the user may not pass those above it.
+    // The paths are relative, because the user cannot enter the parent directories.
     const run = (program: string, words: readonly string[]) =>
       output(program, words, { ...options, ...(owner ? { owner } : {}) })
     await run(programs.kinit, ['-k', '-t', 'FILE:keytab', '-c', 'FILE:ticket', principal])
@@ -58,7 +58,7 @@ interface Running extends Pick<TicketOptions, 'principal' | 'folder' | 'limitMs'
   readonly owner?: { readonly uid: number; readonly gid: number }
 }
 
-/** What it prints. Nothing of the agent's environment reaches it, and no word is asked of anybody. */
+/** Runs a program with a minimal environment and no stdin, and returns its output. */
 async function output(program: string, words: readonly string[], running: Running): Promise<string> {
   const { principal, folder, limitMs = 30_000, owner } = running
   const env = {

@@ -21,9 +21,9 @@ export interface Lease {
 /** The leases that the watchdog enforces if the agent dies. Times are in ms since boot. */
 export interface Deadlines {
   readonly v: 1
-  /** Times of another boot say nothing. */
+  /** The boot ID. Times from another boot are meaningless. */
   readonly boot: string
-  /** When the last heartbeat was sent that a leader in office took. */
+  /** The send time of the last heartbeat that a confirmed leader accepted. */
   readonly heard: number
   readonly dockerSocket: string | null
   readonly leases: readonly Lease[]

@@ -14,7 +14,7 @@ export interface LeaseGuardOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state'>
   readonly dataDir: string
   readonly dockerSocket: string | null
-  /** End an attempt here: its lease is over. */
+  /** Stops an attempt whose lease has expired. */
   readonly expire: (task: string, attempt: number, graceSeconds: number) => void
   readonly log: Pick<Logger, 'warn'>
   /** Milliseconds on a clock that goes on while the host sleeps. */
@@ -31,16 +31,16 @@ const lookEveryMs = 1_000
  */
 export class LeaseGuard implements Leases {
   readonly #options: Required<LeaseGuardOptions>
-  /** When the last heartbeat was sent that counts. */
+  /** The send time of the last heartbeat that renewed the leases. */
   #heard: number
   #stopTimer: (() => void) | undefined
   #written = false
-  /** Keys of the attempts that may run: what has not begun waits for its node to be heard. */
+  /** The keys of the attempts that may be running. Others do not expire, but wait for a renewal. */
   readonly #begun = new Set<string>()
 
   constructor(options: LeaseGuardOptions) {
     this.#options = { clock: sinceBoot, ensureKeeper: ensureWatchdog, ...options }
-    // An agent that was away was not heard meanwhile.
+    // A restart of the agent must not renew the leases.
     this.#heard = readDeadlines(options.dataDir)?.heard ?? this.#options.clock()
   }
 
@@ -48,28 +48,28 @@ export class LeaseGuard implements Leases {
     this.#stopTimer ??= every(lookEveryMs, () => this.look())
   }
 
-  /** The watchdog goes on. */
+  /** Stops checking. The watchdog keeps running. */
   stop(): void {
     this.#stopTimer?.()
     this.#stopTimer = undefined
   }
 
-  /** A leader in office took a heartbeat that was sent then, or a majority of the voters knew no leader at that time. */
+  /** Renews the leases as of `at`, when a confirmed leader accepted a heartbeat or a majority of voters had no leader. */
   heard(at: number): void {
     this.#heard = Math.max(this.#heard, at)
   }
 
-  /** Is there anything here that a lease would end? */
+  /** Returns whether any attempt on this node has a lease. */
   hasLeases(): boolean {
     return this.#leases().length > 0
   }
 
-  /** Before an attempt is started: it is on record for the watchdog, and this node is not cut off. */
+  /** Records an attempt for the watchdog before it starts. Throws if its lease has already expired. */
   begin(task: TaskRow): void {
     const lease = this.#leaseOf(task)
     if (!lease) return
     this.#write(this.#leases())
-    // Told again by the next heartbeat that is taken: a node that was away is given work before that.
+    // A reconnected node can receive work before its next heartbeat is accepted. The caller retries.
     if (isOver(lease, this.#heard, this.#options.clock()))
       throw new Error('the lease has expired: this node has had no contact with a leader')
     this.holds(task)
@@ -88,7 +88,7 @@ export class LeaseGuard implements Leases {
     forgetStopped(this.#options.dataDir, task, attempt)
   }
 
-  /** Write down how things stand, and end what is over. */
+  /** Saves the deadlines, and stops the attempts whose leases have expired. */
   look(): void {
     const leases = this.#leases()
     if (!leases.length && !this.#written) return
@@ -106,7 +106,7 @@ export class LeaseGuard implements Leases {
       this.#written = leases.length > 0
       if (leases.length) this.#options.ensureKeeper(dataDir)
     } catch (error) {
-      // The watchdog then judges by an older heartbeat: it may end too early, never too late.
+      // The watchdog then uses an older heartbeat, so it may stop an attempt too early, but never too late.
       log.warn({ err: error }, 'failed to update the lease watchdog')
     }
   }

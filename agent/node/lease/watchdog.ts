@@ -1,5 +1,5 @@
-// Ends `lease` attempts on time when their agent cannot: it was killed, or hangs. Started by the agent, outlives it,
-// and goes when there is nothing to keep. Its only argument is the agent's data folder.
+// Stops attempts with expired leases when their agent was killed or hangs. The agent starts this program, which outlives
+// it and exits when there are no leases. Its only argument is the agent's data directory.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import http from 'node:http'
 import path from 'node:path'
@@ -12,9 +12,9 @@ import { watchdogFile, watchdogOf } from './watchdog-process.ts'
 import { noteStopped } from './stopped.ts'
 
 const lookEveryMs = 500
-/** The agent itself comes first: it knows more to say of the end. */
+/** The agent gets this much time to act first, because it can report more details. */
 const politenessMs = 3_000
-/** Without leases for so long it ends; the agent starts another when it needs one. */
+/** The watchdog exits after this long without leases. The agent starts another when it needs one. */
 const lingerMs = 60_000
 
 const dataDir = process.argv[2] ?? ''
@@ -23,7 +23,7 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal
 
 if (claim()) await keep()
 
-/** One watchdog for a folder: a second one leaves it to the first. */
+/** Returns false if another watchdog is already running for the data directory. */
 function claim(): boolean {
   const other = watchdogOf(dataDir)
   if (other && other.pid !== process.pid && isAlive(other)) return false
@@ -42,7 +42,7 @@ async function keep(): Promise<void> {
       const key = `${lease.task} ${lease.attempt}`
       if (stopping.has(key) || !isOver(lease, deadlines.heard, sinceBoot() - politenessMs)) continue
       stopping.add(key)
-      // Tried again as long as it is not done: nothing else will.
+      // Retry after a failure, because nothing else will stop the attempt.
       void end(lease, deadlines).catch(() => stopping.delete(key))
     }
   }

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import type { TaskCounters } from '../runtime.ts'
 
-/** Clock ticks a second and bytes of a page, as on every Linux that Node runs on with x64 or arm64's usual kernels. */
+/** Clock ticks per second and bytes per page, as on typical x64 and arm64 Linux kernels. */
 const [ticks, page] = [100, 4096]
 
 /** Returns the resource usage of a process group, including its reaped children. */
@@ -29,7 +29,7 @@ async function readProcess(pid: string, group: number) {
   const stat = await readFile(`/proc/${pid}/stat`, 'latin1').catch(() => '')
   const use = parseUse(stat)
   if (use?.group !== group) return undefined
-  // Another user's is not ours to read.
+  // This file is unreadable for another user's process.
   const io = await readFile(`/proc/${pid}/io`, 'latin1').catch(() => '')
   const bytes = (name: string) => Number(new RegExp(`^${name}: (\\d+)$`, 'm').exec(io)?.[1] ?? 0)
   const { cpuSeconds, memory } = use

@@ -6,9 +6,9 @@ import type { ProcessId } from './proc.ts'
 export function filesIn(folder: string) {
   const at = (name: string) => path.join(folder, name)
   return {
-    /** What is to run: on disk before anything is started. */
+    /** The command to run. It is written before anything starts. */
     launch: at('launch.json'),
-    /** Made by the one shim that may run it; a second one finds it and goes. */
+    /** Created by the shim that runs the command. A second shim finds it and exits. */
     claim: at('claim'),
     running: at('running.json'),
     spool: at('log'),
@@ -30,7 +30,7 @@ export interface Claim {
 }
 
 export interface Running {
-  /** null when it ended before anyone could look. */
+  /** Null if the process exited before it could be identified. */
   readonly leader: ProcessId | null
   readonly startedAt: string
 }

@@ -38,11 +38,11 @@ export interface ProcessOptions {
   readonly folder: string
   /** Program and first arguments that start the shim; default: this Node with shim.ts. */
   readonly shim?: readonly [string, ...string[]]
-  /** The host's devices, to tell whose driver a task's are of. */
+  /** Looks up a GPU of the host, to find its vendor. */
   readonly gpu?: (uuid: string) => Gpu | undefined
 }
 
-/** How often a change of another process is looked for, ms. */
+/** The interval for polling the state of another process, in ms. */
 const pollMs = 100
 /** How long the shim may take to begin, ms: it is a small program, but the host may be busy. */
 const beginMs = 30_000
@@ -68,7 +68,7 @@ export class ProcessRuntime implements Runtime {
   async start(launch: Launch): Promise<Found> {
     if (!launch.command.length && !launch.entrypoint?.length)
       throw new StartFailure('start_failed', message('start.no_command'))
-    // What a process is started with is kept in a file.
+    // The environment is written to a file on disk, so it must not contain secrets.
     if (Object.keys(launch.secrets?.env ?? {}).length)
       throw new StartFailure('secret_refused', message('secret.files_only'))
     if (launch.secrets?.ticket) await chmod(path.join(launch.secrets.folder, ticketFiles.cache), 0o600)
@@ -163,7 +163,7 @@ export class ProcessRuntime implements Runtime {
       stdio: ['ignore', 'ignore', errors],
     })
     closeSync(errors)
-    // Should it not start at all, `begun` says so in the end.
+    // If the shim fails to start, `begun` reports that.
     child.on('error', () => undefined)
     child.unref()
   }
@@ -190,7 +190,7 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
     PYTHONUNBUFFERED: '1',
     ...threadEnvironment(launch.resources.cpu / (launch.processes ?? 1), launch.env),
     ...withoutDeviceVariables(launch.env),
-    // Nothing keeps a process from another task's GPUs, but programs that mean well look here.
+    // Nothing enforces GPU isolation here, but well-behaved programs respect these variables.
     ...visibleDevices(gpus, vendor),
     SUBMARINE_OUTPUT: outputFolder,
     ...(secrets ? { SUBMARINE_SECRETS: secrets.folder } : {}),
@@ -217,7 +217,7 @@ async function begun(handle: string, of: { task: string; attempt: number }): Pro
   }
 }
 
-/** What the files and the process table say of an attempt. */
+/** Returns an attempt's state, from its files and the process table. */
 async function observe(handle: string, of: { task: string; attempt: number }): Promise<Found> {
   const files = filesIn(handle)
   const exit = async () => ((await readJson(files.exit)) as Exit | undefined) ?? null
@@ -236,11 +236,11 @@ async function observe(handle: string, of: { task: string; attempt: number }): P
     return found((await readJson(files.launch)) ? null : lost('container_lost', message('lost.container')))
   if (claim.bootId !== bootId()) return found(lost('host_restarted', message('lost.host_restarted', {})))
   if (isAlive(claim.shim)) return found(null)
-  // The shim may have ended in order between the two looks.
+  // The shim may have exited normally between the two checks.
   return found((await exit()) ?? (await abandoned(handle)))
 }
 
-/** Nobody keeps its output or its end any more: what is left of it is ended, so that it cannot run on unseen. */
+/** Kills an attempt whose shim has died, because nothing would record its output or its exit. */
 async function abandoned(handle: string): Promise<Exit> {
   await signalTask(handle, 'SIGKILL')
   return lost('container_lost', message('lost.supervisor'))

@@ -1,4 +1,4 @@
-// Runs one attempt's command and outlives the agent that started it: keeps its output with times, then how it ended.
+// Runs one attempt's command, and records its timestamped output and its exit. It outlives the agent that started it.
 // Its only argument is the attempt's folder. It must not need anything that changes when the agent is upgraded.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import type { Exit } from '../runtime.ts'
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { bootId, identify, signalGroup } from './proc.ts'
 
-/** How long to wait for output after the command has ended: somebody it left behind may hold the pipe open. */
+/** How long to wait for output after the command has exited. A leftover child process may hold the pipe open. */
 const drainMs = 2000
 
 const files = filesIn(process.argv[2] ?? '')
@@ -21,7 +21,7 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal
 
 if (claim()) await run(JSON.parse(readFileSync(files.launch, 'utf8')) as ProcessLaunch)
 
-/** Whoever makes the file runs the command: an agent that was killed may have started a shim before this one. */
+/** Only the shim that creates the claim file runs the command. A killed agent may have started another shim already. */
 function claim(): boolean {
   const shim = identify(process.pid)
   if (!shim) throw new Error('this system has no /proc')
@@ -51,14 +51,14 @@ async function run(launch: ProcessLaunch): Promise<void> {
   const child = spawn(program, words, {
     cwd: launch.cwd,
     env: launch.env,
-    // A session of its own: stopping it means everything it started, and nothing else.
+    // A separate session lets a signal reach the command and its children, and nothing else.
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const drained = Promise.all([keep(child.stdout, 'o', log), keep(child.stderr, 'e', log)])
   const ended = ending(child)
   const leader = (child.pid === undefined ? undefined : identify(child.pid)) ?? null
-  // What could not start never ran: whoever waits for its beginning must see the failure first.
+  // A command that failed to spawn must never appear to be running.
   if (child.pid !== undefined) write(files.running, { leader, startedAt } satisfies Running)
   const exit = await ended
   // Like a container, whose processes end with the first one.
@@ -66,7 +66,7 @@ async function run(launch: ProcessLaunch): Promise<void> {
   await Promise.race([drained, delay(drainMs)])
   for (const stream of [child.stdout, child.stderr]) stream.removeAllListeners('data')
   await log.end()
-  // A full disk empties again; until then there is no other place for this. A folder that is gone does not come back.
+  // Retry while the disk is full, unless the attempt's directory has been deleted.
   while (!written(exit) && existsSync(files.launch)) await delay(1000)
   process.exit(0)
 }

@@ -16,7 +16,7 @@ export interface Taken {
   readonly workload: WorkloadRow
   readonly record: AttemptRecord
   readonly found: Found | undefined
-  /** From its start, by its spec or its queue; null: no bound. It may be raised while it runs. */
+  /** Returns the time limit from the spec or the queue, or null for none. It can be raised while the attempt runs. */
   readonly limitSeconds: () => number | null
 }
 
@@ -30,7 +30,7 @@ export interface Finished {
   readonly rescued: { readonly folder: string; readonly why: string } | null
 }
 
-/** A clock that was not set is off by less. */
+/** A larger difference means that the wall clock was changed. */
 const clockDriftMs = 60_000
 
 /** One attempt on this node: its desired state, its state in the runtime, and the agent's record of it. */
@@ -91,7 +91,7 @@ export class Attempt {
     await this.save({ phase: 'ended', exit: this.#explained(exit), startedAt: this.#startedByNow() })
   }
 
-  /** When it started by the clock of now: one that was set meanwhile must not make its run longer than it was. */
+  /** Returns the start time, corrected for changes of the wall clock so that the duration stays right. */
   #startedByNow(): string | null {
     const { startedAt, beganAt, bootId: boot } = this.#record
     if (startedAt === null || beganAt === undefined || boot !== bootId()) return startedAt
@@ -99,7 +99,7 @@ export class Attempt {
     return Math.abs(now - Date.parse(startedAt)) < clockDriftMs ? startedAt : new Date(now).toISOString()
   }
 
-  /** An engine tells only some exit code of a container that was killed, or ended with the host. */
+  /** Adds the cause of a failure. The engine reports only an exit code after a violation or a reboot. */
   #explained(exit: Exit): Exit {
     if (this.#record.violation) return { ...exit, failure: this.#record.violation }
     if (this.#record.bootId === bootId()) return exit
@@ -148,7 +148,7 @@ export class Attempt {
       timeoutSeconds: this.limitSeconds(),
     })
     const outcome = lastLine ? withLogLine(plain, lastLine) : plain
-    // What filled the disk would do so again: that is why it is over, whatever became of its output.
+    // A retry would fill the disk again, so this code stays even if the outputs could not be saved.
     const isOverfull = outcome.reason?.code === 'disk_exceeded'
     const reason = rescued
       ? {

@@ -58,14 +58,14 @@ export interface NodeServices {
   readonly syncRequests?: SyncRequests | undefined
   readonly tracking?: TaskTracking | undefined
   readonly ports?: TaskPorts | undefined
-  /** Opens a secret of a task of this node: base64. */
+  /** Returns a decrypted secret of a task on this node, in base64. */
   readonly secretFor?: ((asked: TaskSecret) => Promise<string>) | undefined
   readonly uses?: TaskUses | undefined
   /** Returns the last values of a task's metrics. Never rejects. */
   readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined
   /** Returns a GPU's latest measurement. */
   readonly gpuUse?: ((uuid: string) => GpuUse | undefined) | undefined
-  /** Keeps the leases of this node; absent where there are none to keep. */
+  /** Enforces this node's leases, if it uses any. */
   readonly leases?: Leases | undefined
 }
 
@@ -84,7 +84,7 @@ export interface RunnerContext extends NodeServices {
   readonly reports: Reports
   readonly trees: TreeCache
   readonly node: string
-  /** Folder for files that exist for a moment. */
+  /** The directory for temporary files. */
   readonly scratch: string
   readonly timing: RunnerTiming
 }
@@ -106,11 +106,11 @@ export interface AttemptVolumes {
 }
 
 export interface Leases {
-  /** Throws when the lease of what is to start is over: it may be tried again when this node is heard. */
+  /** Throws if the task's lease has expired. The start can be retried after a renewal. */
   begin(task: TaskRow): void
-  /** It runs here, whoever started it. */
+  /** Records that the task runs here, even if an earlier agent started it. */
   holds(task: TaskRow): void
-  /** The watchdog ended it, in place of the agent. */
+  /** Returns whether the lease watchdog stopped the attempt. */
   endedByKeeper(task: string, attempt: number): boolean
   forget(task: string, attempt: number): void
 }
@@ -119,13 +119,13 @@ export interface Leases {
 export interface RunnerTiming {
   /** Between SIGTERM and SIGKILL. */
   readonly grace: number
-  /** Before something that failed is tried again. */
+  /** The delay before a retry. */
   readonly retry: number
-  /** How long an engine that does not answer, or a lost copy of the code, is waited for before a start fails. */
+  /** How long a start waits for an unresponsive engine or unavailable code before it fails. */
   readonly startPatience: number
-  /** How long a second node is waited for before what one node holds is reported. */
+  /** How long to wait for a second replica before reporting with only one. */
   readonly copyPatience: number
-  /** How long output that cannot be kept is tried again. */
+  /** How long to retry saving the outputs. */
   readonly keepPatience: number
   /** How long reading the log of an ended attempt may make no progress. */
   readonly drain: number

@@ -16,7 +16,7 @@ export async function endOnWrongDevices(
 ): Promise<void> {
   const { gpus, id } = attempt.task
   for (;;) {
-    // An engine that is away, or a container that just ended, says nothing of devices.
+    // The check is skipped if the engine is unreachable or the container has just exited.
     const wrong = await runtime.wrongDevices?.(found, gpus).catch(() => undefined)
     signal.throwIfAborted()
     if (wrong) {

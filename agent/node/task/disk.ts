@@ -7,7 +7,7 @@ import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { graceOf } from './stopper.ts'
 
-/** Looking through very many files takes long: at most so large a part of the time goes into it. */
+/** The largest fraction of the time spent on measuring, which is slow with many files. */
 const share = 1 / 20
 
 /** Seconds. A task that is over its request goes on writing during its grace period. */

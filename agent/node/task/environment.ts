@@ -26,7 +26,7 @@ export function taskEnvironment(
   }
 }
 
-/** Which part of the work is its own, for a task of an array. */
+/** Returns the variables that tell a task of an array which part of the work is its own. */
 function arrayEnvironment({ array_index }: TaskRow, { spec }: WorkloadRow): Record<string, string> {
   if (array_index === undefined || !spec.array) return {}
   return {

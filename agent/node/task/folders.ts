@@ -10,11 +10,11 @@ export interface AttemptFolder {
   readonly root: string
   readonly code: string
   readonly output: string
-  /** The runtime's own. */
+  /** Holds the runtime's own files. */
   readonly own: string
-  /** In memory: gone with the host's power, and never on a disk of ours. */
+  /** On tmpfs, so that secrets are not written to disk. */
   readonly secrets: string
-  /** In memory too, and for no task's eyes: where its Kerberos tickets are got. */
+  /** The working directory of kinit. It is on tmpfs, and hidden from tasks. */
   readonly kinit: string
   /** Holds the bind mounts of its host paths. Never delete it recursively. */
   readonly pins: string
@@ -24,7 +24,7 @@ export interface AttemptFolder {
 
 const rescuedMs = 7 * 24 * 3600_000
 
-/** A file system in memory of every Linux. */
+/** A tmpfs that every Linux host has. */
 const memory = '/dev/shm'
 
 /** The directories of attempts in the data directory: `tasks/TASK/ATTEMPT/{code,output}`. */
@@ -41,7 +41,7 @@ export class AttemptFolders {
   }
 
   async open(): Promise<void> {
-    // Nobody but the agent passes here, so that what lies below may be open to whatever user a container runs as.
+    // Only the agent can enter the root, so its subdirectories can be open to any container user.
     await mkdir(this.root, { recursive: true, mode: 0o700 })
     await chmod(this.root, 0o700)
   }
@@ -60,13 +60,13 @@ export class AttemptFolders {
     }
   }
 
-  /** New and empty: what an agent that died left half-made is thrown away. */
+  /** Creates empty directories for an attempt, and deletes any that a killed agent left. */
   async make(task: string, attempt: number, caFile: string | undefined): Promise<AttemptFolder> {
     const folder = this.of(task, attempt)
     await removeTree(folder.root)
     for (const open of [folder.root, folder.own, folder.code, folder.output]) {
       await mkdir(open, { recursive: true })
-      // Images run as users of their own, who must be able to write here; the umask must not decide.
+      // Any container user must be able to write here, regardless of the agent's umask.
       await chmod(open, open === folder.root || open === folder.own ? 0o755 : 0o777)
     }
     if (caFile) {
@@ -82,8 +82,8 @@ export class AttemptFolders {
     // The sweep finds leftover pins through the attempt's directory, so they go first.
     await unpin(pins)
     await removeTree(root)
-    // The last attempt takes the task's folder with it. One that was made this moment keeps it: nothing is removed but an
-    // empty folder.
+    // Remove the task's directory with its last attempt. rmdir fails on a non-empty directory, so an attempt that was
+    // just created is safe.
     await rmdir(path.dirname(root)).catch(() => undefined)
   }
 

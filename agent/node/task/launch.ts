@@ -58,7 +58,7 @@ export async function launched(
   if (found && (found.startedAt !== null || found.exit)) return found
   if (record.phase === 'running' || task.state === 'Running') throw nothingLeft(record.bootId)
   const either = AbortSignal.any([signal, stop])
-  // What is only created was prepared; what is not even that begins anew.
+  // An existing container has been prepared already. Otherwise the preparation starts over.
   if (!found) await prepare(attempt, context, either)
   else if (record.bootId !== bootId()) await attempt.save({ bootId: bootId() })
   return start(attempt, context, signal, either)
@@ -115,7 +115,7 @@ async function checkSpace({ space, timing }: RunnerContext, signal: AbortSignal)
   }
 }
 
-/** Nothing is started before the cluster has agreed, through its log, that this attempt is still the one. */
+/** Confirms through the Raft log that this attempt is still current. Nothing may start before that. */
 async function announce(attempt: Attempt, { reports }: RunnerContext, signal: AbortSignal): Promise<void> {
   const { id, attempt: number } = attempt.task
   const token_sha256 = sha256Of(attempt.record.token)
@@ -123,7 +123,7 @@ async function announce(attempt: Attempt, { reports }: RunnerContext, signal: Ab
   if (before && before !== token_sha256) throw new StartFailure('state_lost', message('lost.records'))
   const boot_id = bootId()
   const reported = await reports.send({ ...attempt.report('Starting'), token_sha256, boot_id }, signal)
-  // A late report is taken without complaint; whether it still counts the state says.
+  // A stale report causes no error, so check in the state whether it took effect.
   const after = reports.current(id, number)
   if (reported === 'refused' || after?.token_sha256 !== token_sha256) throw new Unwanted()
 }
@@ -137,11 +137,11 @@ async function start(
   const { runtime, timing, leases, log, reports } = context
   let deadline = Date.now() + timing.startPatience
   const tell = (reason: StoredReason) =>
-    // A late one does no harm: a task that runs does not start again.
+    // A late report is harmless, because a running task never goes back to Starting.
     void reports.send({ ...attempt.report('Starting'), reason }, either).catch(() => undefined)
   const tellPull = pullProgressReporter(tell)
   const onPull: Launch['onPull'] = (image, progress) => {
-    // A large image takes as long as it takes: only standing still counts.
+    // Progress extends the deadline, so that only a stalled pull times out.
     deadline = Date.now() + timing.startPatience
     tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
@@ -163,7 +163,7 @@ async function start(
   let awaited: string | undefined
   for (;;) {
     try {
-      // Once: the folder is not made anew under a container that may run already.
+      // Prepare the secrets only once, because a container may already have their directory mounted.
       secrets ??= await secretsOf(attempt, context)
       const whole = await withServer(secrets ? { ...launch, secrets } : launch, attempt, context)
       leases?.begin(attempt.task)
@@ -190,7 +190,7 @@ const startFailed = (runtime: Runtime, error: unknown) =>
     error,
   )
 
-/** A start that was called off may have come to something. */
+/** Returns the attempt if it started although the start was cancelled. Throws otherwise. */
 async function whatStarted(attempt: Attempt, { runtime }: RunnerContext): Promise<Found> {
   const { id, attempt: number } = attempt.task
   attempt.found = (await runtime.list()).find((one) => one.task === id && one.attempt === number)
@@ -198,13 +198,13 @@ async function whatStarted(attempt: Attempt, { runtime }: RunnerContext): Promis
   throw new Error('cancelled before it started')
 }
 
-/** What its name meant when it was submitted, where the cluster keeps it: all tasks and attempts run the same. */
+/** Pins the image to its digest at submission, if known, so that all tasks and attempts run the same image. */
 function imageOf(role: RoleSpec | undefined): string | null {
   if (role?.image === undefined) return null
   return role.image_digest === undefined ? role.image : pinnedImage(role.image, role.image_digest)
 }
 
-/** What was allowed when it was submitted may be forbidden by now. */
+/** Checks the container policy again, because it may have changed since submission. */
 function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
   try {
     checkContainer(cluster.state(), workload.spec, workload.owner)
@@ -214,7 +214,7 @@ function checkPolicy({ workload }: Attempt, { cluster }: RunnerContext): void {
   }
 }
 
-/** The tasks of an array are each on their own. */
+/** Whether the tasks form a gang. The tasks of an array are independent. */
 const worksTogether = ({ roles, array }: WorkloadSpec): boolean =>
   !array && Object.values(roles).reduce((sum, { replicas }) => sum + replicas, 0) > 1
 

@@ -48,7 +48,7 @@ function failed(code: string, text: Message): Outcome {
   return { state: 'Failed', reason: { code, text } }
 }
 
-/** What shells and engines mean by an exit code. */
+/** Explains an exit code by the conventions of shells and engines. */
 function exitText(code: number | null): Message {
   if (code === null) return message('exit.none')
   if (code === 126) return message('exit.not_executable')

@@ -20,23 +20,23 @@ export interface AttemptRecord {
   readonly attempt: number
   readonly workload: string
   readonly runtime: RuntimeName
-  /** Absent: not noted. */
+  /** The UUIDs of the attempt's GPUs, if they were recorded. */
   readonly gpus?: readonly string[]
-  /** With which the task calls the API; the cluster knows only its digest. Empty after an adoption. */
+  /** The task's API token. The cluster stores only its digest, so it is empty after an adoption. */
   readonly token: string
-  /** The boot of the host in which it was started. */
+  /** The host's boot ID when the attempt was started. */
   readonly bootId: string
   /**
-   * preparing: nothing was started. starting: it may have been. running: it was.
-   * ended: how is known, its output is being kept. collected: the final report is ready.
+   * preparing: not started. starting: possibly started. running: started.
+   * ended: the exit is known, and the outputs are being saved. collected: the final report is ready.
    */
   readonly phase: 'preparing' | 'starting' | 'running' | 'ended' | 'collected'
   readonly startedAt: string | null
-  /** The same in ms since that boot, whatever people set the clock to; absent: not noted. */
+  /** The start time in ms since boot, which is not affected by changes to the wall clock. */
   readonly beganAt?: number
   /** Why this agent ended it, if it did. */
   readonly stopped: StopCause | null
-  /** From SIGTERM to SIGKILL when this agent ends it; absent: not said yet. */
+  /** The time between SIGTERM and SIGKILL, once a stop has been ordered. */
   readonly graceSeconds?: number
   /** Why the agent made it fail: it saw other devices than its own, held too much disk, or its server was unready. */
   readonly violation?: StoredReason
@@ -90,7 +90,7 @@ export const bootOf = (task: TaskRow, record?: AttemptRecord) =>
   task.runtime === 'remote' ? bootId() : (record?.bootId ?? task.boot_id ?? bootId())
 
 export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | undefined): AttemptRecord {
-  // What an earlier boot announced may have run, and there is nothing to ask any more.
+  // An attempt that was announced before a reboot may have run, so it counts as started.
   const started = task.state === 'Running' || found?.startedAt != null || bootOf(task) !== bootId()
   return {
     v: 1,
@@ -145,7 +145,7 @@ export class AttemptRecords {
       return record?.v === 1 ? record : undefined
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error
-      // Damaged by more than a crash: set aside for people; the runtime and the cluster still know the attempt.
+      // Set the corrupt file aside for inspection. The runtime and the cluster still know the attempt.
       await rename(this.#at(name), this.#at(`${name}.damaged`)).catch(absent)
       return undefined
     }

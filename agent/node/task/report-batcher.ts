@@ -8,11 +8,11 @@ interface Waiting {
   readonly reject: (error: unknown) => void
 }
 
-/** After a report others are gathered for so long. */
+/** How long further reports are batched after one was sent. */
 const gatherMs = 50
 const mostAtOnce = 64
 
-/** These say nothing about what was proposed: the same is right later. */
+/** Transient errors. The same proposal can succeed later. */
 const passing = new Set([
   'no_leader',
   'busy',
@@ -67,7 +67,7 @@ export class ReportBatcher {
         else resolve()
       }
     } catch (error) {
-      // One of them is at fault for all: which, is found by telling each for itself.
+      // One bad report fails the whole batch, so retry each one separately.
       if (isRefusal(error)) await Promise.all(all.map((one) => this.#alone(one)))
       else for (const { reject } of all) reject(error)
     }

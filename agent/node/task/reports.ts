@@ -17,7 +17,7 @@ export class Reports {
   readonly #cluster: Pick<Cluster, 'self' | 'state' | 'propose' | 'onStatus'>
   readonly #together: ReportBatcher
   readonly #log: Pick<Logger, 'warn' | 'info'>
-  /** Between tries, ms: the first, and the longest. */
+  /** The initial and the maximum delay between retries, in ms. */
   readonly #pause: { readonly first: number; readonly longest: number }
 
   constructor(
@@ -38,12 +38,12 @@ export class Reports {
     return ours ? row : undefined
   }
 
-  /** Repeats until it is applied or refused; a repeat changes nothing, so what happened counts once. */
+  /** Retries until the report is applied or refused. Reports are idempotent. */
   async send(report: TaskReport, signal: AbortSignal): Promise<Reported> {
     for (let pause = this.#pause.first; ; pause = Math.min(pause * 2, this.#pause.longest)) {
       signal.throwIfAborted()
       try {
-        // A host whose cluster was founded anew has another name than when it wrote the report.
+        // The node ID may have changed in a cluster recovery since the report was written.
         await this.#together.propose({ ...report, node: this.#cluster.self.node })
         return 'applied'
       } catch (error) {
@@ -58,7 +58,7 @@ export class Reports {
     }
   }
 
-  /** Waits, but not once there is a new leader. */
+  /** Waits for `ms`, or until there is a new leader. */
   async #leaderOr(ms: number, signal: AbortSignal): Promise<void> {
     const woken = new AbortController()
     const unsubscribe = this.#cluster.onStatus((status) => {

@@ -9,7 +9,7 @@ import { openedSecret, secretReader } from './opened.ts'
 import { giveTicket } from './ticket.ts'
 import { storageSettings } from './storages.ts'
 
-/** What statfs(2) says of tmpfs. */
+/** The file system type that statfs(2) returns for tmpfs. */
 const tmpfs = 0x01021994
 
 /**
@@ -62,7 +62,7 @@ async function giveStorages(attempt: Attempt, context: RunnerContext, folder: st
   return env
 }
 
-/** Nobody but the agent passes above it, so what lies in it may be open to whatever user a container runs as. */
+/** Only the agent can enter the parent directory, so the contents can be open to any container user. */
 async function makeFolder(folder: string): Promise<void> {
   const above = path.dirname(folder)
   await mkdir(above, { recursive: true, mode: 0o700 })

@@ -1,15 +1,15 @@
 export interface Stoppable {
   readonly command: readonly string[]
-  /** SIGTERM is for all that it started: a shell hands no signal on. */
+  /** Whether SIGTERM must go to all processes, because a shell does not forward signals. */
   readonly toAll: boolean
 }
 
 const shell = /^(\/usr)?(\/bin\/)?(ba|da)?sh$/
-/** It has its own plan for SIGTERM, or makes way for a program itself. */
+/** Matches a script that traps SIGTERM or already uses `exec`. */
 const takesCare = /\btrap\b.*\b(SIG)?TERM\b|(^|[\s;&])exec\s+[a-z./$"']/i
 /** A program with its arguments and redirections, over one line or continued ones. */
 const oneProgram = /^([\w./-]+)(?: (?:\\\n|[<>]&|[^;&|()`\n])*)?$/
-/** What only a shell knows, so that `exec` would not find it (POSIX XCU 2.4, 2.15, 1.7; and bash's most used). */
+/** Shell keywords and built-ins, which `exec` cannot run (POSIX XCU 2.4, 2.15, 1.7, and common ones of Bash). */
 const ofShells = new Set([
   ...[
     '.',

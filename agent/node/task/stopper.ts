@@ -54,8 +54,8 @@ export const beganAt = (startedAt: string | null): number =>
   sinceBoot() - Math.max(0, Date.now() - Date.parse(startedAt ?? new Date().toISOString()))
 
 /**
- * What was asked for; undefined when its time is up. Counted from its start, so that a restart of the agent gives no
- * more time, and not by the clock: one that is set ahead must not end what runs.
+ * Waits for a stop order, or returns undefined at the time limit. The limit counts from the attempt's start on the boot
+ * clock, so neither a restart of the agent nor a change of the wall clock affects it.
  */
 async function stopOrder(
   { limitSeconds, record }: Attempt,

@@ -29,7 +29,7 @@ export async function giveTicket(attempt: Attempt, context: Context, name: strin
   const { secrets: folder } = folderOf(attempt, context)
   const config = path.join(folder, ticketFiles.config)
   await withTicket(attempt, context, name, async (ticket, text) => {
-    // Its runtime gives it to the task's user alone, where it knows whom; nobody but the agent passes above the folder.
+    // The runtime restricts the file to the task's user if it can. Only the agent can enter the parent directory.
     if (process.getuid?.() === 0) await chown(ticket.file, 0, 0)
     await chmod(ticket.file, 0o644)
     await rename(ticket.file, path.join(folder, ticketFiles.cache))
@@ -65,7 +65,7 @@ export async function renewTickets(attempt: Attempt, context: Context, signal: A
 
 const longestRetry = 60_000
 
-/** After a restart of the agent it is not known until when the ticket is good: a new one is got at once. */
+/** Returns the delay until the next renewal. After an agent restart the expiry is unknown, so it renews at once. */
 function pauseFor(until: number | undefined, failed: boolean, retry: number): number {
   const left = Math.max(0, (until ?? 0) - Date.now())
   if (failed) return Math.max(retry, Math.min(longestRetry, left / 10))
@@ -80,7 +80,7 @@ async function renew(attempt: Attempt, context: Context, name: string): Promise<
     const before = await stat(cache).catch(absent)
     if (process.getuid?.() === 0) await chown(file, uid, gid)
     await chmod(file, (before?.mode ?? 0o600) & 0o777)
-    // In one step: programs that read it have the old one or the new one.
+    // The rename is atomic, so readers see either the old ticket or the new one.
     await rename(file, cache)
   })
 }
@@ -105,7 +105,7 @@ async function withTicket(
   }
 }
 
-/** As they are now: since it was submitted the secret may have got another principal, and the cluster other realms. */
+/** Reads the current principal and realms, which may have changed since submission. */
 function settingsOf({ workload }: Attempt, { cluster }: Context, name: string) {
   const state = cluster.state()
   const id = resourceId(workload.owner, name)
@@ -133,9 +133,9 @@ function troubleOf(error: unknown, until: number | undefined): StoredReason {
   }
 }
 
-/** Tells what changes, in order, and holds nobody up. */
+/** Returns a function that reports changes of the renewal error, in order and in the background. */
 function tellTrouble(attempt: Attempt, { reports }: Context, signal: AbortSignal) {
-  // What an agent before this one told.
+  // An earlier agent may have reported an error already.
   let known = reports.current(attempt.task.id, attempt.task.attempt)?.reason?.code
   let telling: Promise<unknown> = Promise.resolve()
   return (trouble: StoredReason | undefined): void => {

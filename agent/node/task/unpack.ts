@@ -48,7 +48,7 @@ export async function unpack(
   return hash.digest('hex')
 }
 
-/** Besides, errors of the file system when entries contradict each other: a file as a folder. */
+/** File system errors that invalid or conflicting entries cause, such as a file that is used as a directory. */
 const contradiction = /^(EISDIR|ENOTDIR|EEXIST|ENAMETOOLONG|EINVAL|ENOENT)$/
 
 const contradicts = (error: unknown): error is Error =>
@@ -94,7 +94,7 @@ async function writeFile(
   at: string,
   space: Pick<Space, 'check'>,
 ): Promise<void> {
-  // No set-user-id programs; everything readable by whatever user the image runs as; no owner but the agent's.
+  // Drop the set-user-ID bit and the archive's owner, and make the file readable by any container user.
   await using file = await open(at, 'wx', ((entry.mode ?? 0) & 0o777) | 0o644)
   for await (const chunk of content) {
     space.check()
@@ -127,7 +127,7 @@ export class EntryChecker {
     this.#limits = limits
   }
 
-  /** undefined when it may be unpacked. */
+  /** Returns why an entry is rejected, or undefined if it is valid. */
   check(entry: ArchiveEntry): string | undefined {
     const shown = JSON.stringify(entry.path.slice(0, 200))
     const at = inside(entry.path)
@@ -145,8 +145,8 @@ export class EntryChecker {
   }
 
   /**
-   * A target may climb only at its beginning, from the link's real folder: "a/.." is a's real parent, which may be
-   * elsewhere when a is a link itself. What it goes down through are links that were checked the same way.
+   * A symlink's target may have ".." only at its beginning, because "a/.." can lead elsewhere if "a" is a symlink.
+   * Any symlinks in the rest of the target pass this same check.
    */
   #symbolic(at: string, target: string, shown: string): string | undefined {
     const parts = target.split('/')
@@ -160,7 +160,7 @@ export class EntryChecker {
     return undefined
   }
 
-  /** To a file of the archive; a second name for a link would move it to where its target means something else. */
+  /** A hard link to a symlink is rejected, because the symlink's relative target would resolve differently there. */
   #hard(target: string, shown: string): string | undefined {
     const at = inside(target)
     return at === undefined || this.#throughLink(at)
@@ -168,7 +168,7 @@ export class EntryChecker {
       : undefined
   }
 
-  /** Is the path itself, or a folder above it, a link? */
+  /** Returns whether the path or one of its parents is a symlink. */
   #throughLink(at: string): boolean {
     if (this.#links.size === 0) return false
     const parts = at.split('/')
@@ -176,7 +176,7 @@ export class EntryChecker {
   }
 }
 
-/** The path below the folder in its shortest form; undefined when it is absolute, climbs or holds a NUL. */
+/** Returns the normalized relative path, or undefined if it is absolute or contains ".." or NUL. */
 function inside(entry: string): string | undefined {
   if (entry.startsWith('/') || entry.includes('\0') || entry.split('/').includes('..')) return undefined
   return path.posix.normalize(entry).replace(/\/$/, '')

@@ -41,7 +41,7 @@ export class DoubleCluster implements Pick<
     return this.#state.tasks.get(id)
   }
 
-  /** As an applied entry would change it. */
+  /** Changes the state and notifies the listeners, as an applied entry would. */
   change(to: { task?: TaskRow; workload?: WorkloadRow; deletedTask?: string; state?: Partial<State> }): void {
     let { tasks, workloads } = this.#state
     const changed = new Map<'tasks' | 'workloads', Set<string>>()
@@ -61,7 +61,7 @@ export class DoubleCluster implements Pick<
     for (const { resolve } of met) resolve()
   }
 
-  /** Resolves when the state is so. */
+  /** Resolves when the state passes the test. */
   async until(test: (state: State) => boolean): Promise<void> {
     if (test(this.#state)) return
     await new Promise<void>((resolve) => this.#waiting.push({ test, resolve }))

@@ -5,7 +5,7 @@ import type { Exit, Found, Launch, Runtime } from '../runtime.ts'
 /** Attempts that run until a test ends them. */
 export class DoubleRuntime implements Runtime {
   readonly name = 'process' as const
-  /** Every start that made something new. */
+  /** The launches that created a new attempt. */
   readonly started: Launch[] = []
   readonly removed: string[] = []
   readonly stopped: { task: string; attempt: number; grace: number }[] = []
@@ -27,7 +27,7 @@ export class DoubleRuntime implements Runtime {
     return held.found
   }
 
-  /** As if it had been started by an earlier agent. */
+  /** Adds an attempt, as if an earlier agent had started it. */
   hold(task: string, attempt: number, startedAt: string | null = new Date().toISOString()): Held {
     const held = new Held({ task, attempt, handle: `${task}/${attempt}`, startedAt, exit: null })
     this.#attempts.set(held.found.handle, held)
@@ -44,7 +44,7 @@ export class DoubleRuntime implements Runtime {
     return this.#attempts.has(`${task}/${attempt}`)
   }
 
-  /** As if somebody had removed it. */
+  /** Simulates the external removal of an attempt. */
   lose(task = 'exp-1-worker-0', attempt = 1): void {
     this.#attempts.delete(`${task}/${attempt}`)
   }
@@ -78,7 +78,7 @@ export class DoubleRuntime implements Runtime {
   }
 }
 
-/** An attempt in a double's hands. */
+/** A simulated attempt of a `DoubleRuntime`. */
 export class Held {
   found: Found
   readonly #lines: LogRecord[] = []

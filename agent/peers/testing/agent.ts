@@ -47,7 +47,7 @@ export async function credentialsOf(
   return { ca: authority.cert, cert, key }
 }
 
-/** Everything that was logged, and a promise of the first line that holds a text. */
+/** Collects log lines, and lets a test wait for one that contains a text. */
 export class Lines {
   readonly all: string[] = []
   readonly #waiting = new Set<() => void>()
@@ -75,7 +75,7 @@ export class Lines {
   }
 }
 
-/** What came so far, and promises of what is still to come. */
+/** Collects items, and lets a test wait for more. */
 export class Inbox<T> {
   readonly all: T[] = []
   readonly #waiting = new Set<() => void>()
@@ -108,7 +108,7 @@ export class Inbox<T> {
   }
 }
 
-/** Its end, with or without an error; what still arrives is thrown away. */
+/** Discards a socket's input, and resolves when it closes, with or without an error. */
 export const closed = (socket: Duplex): Promise<void> =>
   socket.closed ? Promise.resolve() : new Promise((resolve) => socket.resume().once('close', () => resolve()))
 
@@ -136,7 +136,7 @@ export interface TestAgentOptions {
   readonly self?: Partial<Self>
 }
 
-/** An agent's wire as it is put together in earnest, on a free port of the loopback. */
+/** Starts an agent's real peer networking on a free loopback port. */
 export async function startAgent(member: number, options: TestAgentOptions = {}): Promise<TestAgent> {
   const lines = new Lines()
   const data = options.data ?? (await scratchFolder())

@@ -54,7 +54,7 @@ const hour = 3_600_000
 const day = 24 * hour
 const newKeys = () => webcrypto.subtle.generateKey(p256, true, ['sign', 'verify'])
 
-/** Lab hosts' clocks disagree: a certificate must already hold on a host that is a little behind. */
+/** Backdates a certificate, so that it is valid on hosts whose clocks are slightly behind. */
 const notBefore = (now: Date) => new Date(now.getTime() - hour)
 
 /** Creates a cluster's certificate authority. */
@@ -90,7 +90,7 @@ export async function succeedCa(old: Pair, now = new Date()): Promise<{ ca: Pair
 
 const inTenYears = (now: Date) => new Date(now.getTime() + 3653 * day)
 
-/** A certificate that may sign nodes': an authority's own, or one `by` another. */
+/** Creates a CA certificate: self-signed, or cross-signed if `by` is given. */
 async function certify(of: {
   readonly keys: webcrypto.CryptoKeyPair
   readonly subject: Name
@@ -114,7 +114,7 @@ async function certify(of: {
         new BasicConstraintsExtension(true, 0, true),
         new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
         await SubjectKeyIdentifierExtension.create(keys.publicKey, false, webcrypto),
-        // Of one name, they are told apart by their keys.
+        // The CAs share a name, so the key identifier tells them apart.
         ...(by ? [await AuthorityKeyIdentifierExtension.create(by, false, webcrypto)] : []),
       ],
     },

@@ -6,11 +6,11 @@ import { envelopeKey, keyId, openEnvelope } from './envelope.ts'
  */
 export class KeyRing {
   #keys: readonly Buffer[]
-  /** Off the disk, but good for what others still ask about the state of a moment ago. */
+  /** Retired keys. They stay in memory for requests from nodes whose state is slightly stale. */
   #former: readonly Buffer[] = []
   readonly #inUse: () => string | undefined
   readonly #write: (keys: readonly Buffer[]) => Promise<void>
-  /** The file is written once at a time. */
+  /** Serializes writes to the key file. */
   #writing: Promise<void> = Promise.resolve()
 
   /** `inUse` returns the active key's ID, or undefined before the first rotation. `write` must be durable. */

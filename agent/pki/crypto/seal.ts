@@ -77,7 +77,7 @@ export async function verifyPassword(password: string, hashed: string | undefine
 }
 const nobody = `$argon2id$v=19$m=${cost.memory},t=${cost.passes},p=${cost.parallelism}$${'A'.repeat(22)}$${'A'.repeat(43)}`
 
-/** Keyboards and systems write one letter in several ways: `ö` must be `ö`. */
+/** Normalizes Unicode, because systems encode letters such as `ö` in different ways. */
 const messageOf = (password: string) => Buffer.from(password.normalize('NFC'))
 
 /** Generates a token for a login, an API client or a task. The cluster stores only its digest. */

@@ -2,10 +2,7 @@ import type { Replica } from '../../cluster/testing/replica.ts'
 import { plan } from '../plan.ts'
 import { calm, type Surroundings } from '../surroundings.ts'
 
-/**
- * What the planner finds now is done, in its order, and throws where the rules refuse it; answers which workloads were
- * placed and which made to leave.
- */
+/** Plans and applies one pass. Returns the placed and preempted workloads, and throws if a command is rejected. */
 export function pass(
   replica: Replica,
   more: Partial<Surroundings> = {},
@@ -21,12 +18,12 @@ export function pass(
 export const begin = (replica: Replica, id: string): void =>
   replica.report(`${id}-worker-0`, 'Running', { started_at: replica.at })
 
-/** Whoever was made to leave has. */
+/** Reports that a preempted workload's first task has stopped. */
 export function leave(replica: Replica, id: string): void {
   replica.report(`${id}-worker-0`, 'Stopped', { finished_at: replica.at })
 }
 
-/** A pass as the leader makes it: it also tells why things wait. Answers what was placed. */
+/** Like `pass`, but also records pending reasons, as the leader does. Returns the placed workloads. */
 export function passAndTell(replica: Replica): string[] {
   const { commands, place, wait } = plan(replica.state, calm(replica.now))
   for (const command of commands) replica.do(command)

@@ -8,12 +8,12 @@ import { tableNames } from '../transaction.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Kinds whose commands are named otherwise than their objects. */
+/** Maps command prefixes to object kinds, where the two differ. */
 const kinds: Readonly<Record<string, string>> = {
   monitorTokens: 'monitorToken',
   authority: 'cluster',
 }
-/** What objects are called by in their commands, when not by their own kind. */
+/** The command fields that can hold an object's ID, if no field is named after its kind. */
 const idFields = ['id', 'subject', 'host', 'digest', 'name', 'user', 'node', 'task']
 
 const isResourceCommand = (command: Command): command is ResourceCommand =>
@@ -35,7 +35,7 @@ export function objectOf(action: string, command: Command): AuditRecord['object'
   const fields = command as unknown as Fields
   const named = [kind, ...idFields].map((field) => fields[field]).find((id) => typeof id === 'string')
   if (named !== undefined) return { kind, id: named }
-  // Digests of secrets stay whole in the state alone.
+  // The audit log gets only a prefix of a secret's digest.
   const { sha256 } = fields
   return { kind, id: typeof sha256 === 'string' ? sha256.slice(0, 12) : null }
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-/** Where a command came from: kept in its entry for the audit log, and of no other use. */
+/** The source of a command. It is stored in the log entry only for auditing. */
 export const Origin = z.object({
   address: z.string().max(100).optional(),
   request: z.string().max(100).optional(),

@@ -71,6 +71,6 @@ function contentOf(before: State, index: number, entry: Entry, { state, outcome,
   }
 }
 
-/** Made anew each time: remembering it for every row costs the garbage collector more than that. */
+/** Digests are not cached, because that would cost more in garbage collection than it saves. */
 const digestOf = (row: object | undefined): string | null =>
   row ? hash('sha256', JSON.stringify(row)) : null

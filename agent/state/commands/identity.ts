@@ -6,7 +6,7 @@ export type IdentityCommand =
       type: 'identityProvider.put'
       name: string
       settings: ProviderSettings
-      /** Its secret, sealed by the cluster key. null: it has none. Absent: the one of before. */
+      /** The encrypted secret. null removes it, and an absent field leaves it unchanged. */
       sealed?: string | null
       if_version?: number
     }
@@ -15,7 +15,7 @@ export type IdentityCommand =
   | {
       type: 'user.sync'
       provider: string
-      /** The provider's own id for them. */
+      /** The user's ID at the provider. */
       external_id: string
       name: string
       display_name?: string

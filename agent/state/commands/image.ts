@@ -3,7 +3,7 @@ import type { EngineImage, ImageManifest } from '../state.ts'
 
 /** Commands for images, their replicas, and registries. */
 export type ImageCommand =
-  /** Its blobs are durable on `holders`. A name becomes this one's, from no other image than those in `replaces`. */
+  /** Registers an image whose blobs are durable on `holders`. It can take names only from images in `replaces`. */
   | {
       type: 'image.import'
       digest: string
@@ -12,19 +12,19 @@ export type ImageCommand =
       names: readonly string[]
       holders: readonly string[]
       created_at: string | null
-      /** Digests, its own too where it is known: whoever imports it may change these. */
+      /** The digests of the existing images that the importer may change, possibly including this one. */
       replaces: readonly string[]
       /** Adds names to an image that another user imported, and changes nothing else of it. */
       names_only?: boolean
     }
-  /** Only the name, unless it is the last one or none is given. */
+  /** Removes a name. Deletes the image if this is its last name, or if no name is given. */
   | { type: 'image.remove'; digest: string; name?: string }
-  /** These nodes shall bring the image into their engines, or remove it from them. */
+  /** Asks nodes to pull or remove an image. */
   | { type: 'image.job'; kind: 'pull' | 'remove'; image: string; nodes: readonly string[] }
   /** A node finished an image job, or failed for a reason that a retry cannot fix. */
   | { type: 'image.done'; kind: 'pull' | 'remove'; node: string; image: string; reason?: StoredReason }
   | { type: 'image.policy'; policy: ImagePolicy }
-  /** All that the node's engine has. */
+  /** Replaces the list of images in a node's engine. */
   | { type: 'node.images'; node: string; images: readonly EngineImage[] }
   | {
       type: 'registry.put'

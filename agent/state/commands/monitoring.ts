@@ -1,5 +1,5 @@
 /** Commands for tokens that can only read the agents' metrics. */
 export type MonitoringCommand =
   | { type: 'monitorToken.create'; sha256: string; user: string; expires_at: string }
-  /** All of them. */
+  /** Revokes all monitoring tokens. */
   | { type: 'monitorTokens.revoke' }

@@ -1,7 +1,7 @@
 /** An admin's operations on a node. */
 export type NodeCommand =
   | { type: 'node.cordon'; node: string; reason: string }
-  /** Cordoned too; `power_off`: its vote and leadership go to others. */
+  /** Cordons and drains a node. With `power_off`, the node also gives up its vote and leadership. */
   | {
       type: 'node.drain'
       node: string
@@ -10,7 +10,7 @@ export type NodeCommand =
       grace_seconds: number | null
       power_off: boolean
     }
-  /** It will be restarted: drained until then, back in use when its new boot reports. */
+  /** Drains a node until it reports a new boot ID. */
   | {
       type: 'node.reboot_notice'
       node: string
@@ -19,7 +19,7 @@ export type NodeCommand =
       grace_seconds: number | null
     }
   | { type: 'node.uncordon'; node: string }
-  /** null takes a label away. */
+  /** A value of null removes the label. */
   | { type: 'node.label'; node: string; labels: Readonly<Record<string, string | null>> }
   | { type: 'node.rename'; node: string; name: string }
   /** Marks an unreachable node as down and releases its tasks. */

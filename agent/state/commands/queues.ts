@@ -3,14 +3,14 @@ import type { Calls, PricesRow } from '../state.ts'
 
 /** Commands for queues, quotas, reservations and prices. */
 export type QueueCommand =
-  /** Made if there is none; what is left out stays as it is. */
+  /** Creates or updates a queue. Omitted fields are unchanged. */
   | { type: 'queue.put'; name: string; change: QueueChange; if_version?: number }
   | { type: 'queue.delete'; name: string }
   | { type: 'quota.put'; subject: string; change: QuotaChange; if_version?: number }
   | { type: 'quota.delete'; subject: string }
   /** Adds a gateway's requests to the usage. A batch whose `sequence` is not above the node's last one is ignored. */
   | { type: 'calls.record'; node: string; sequence: number; calls: readonly Calls[] }
-  /** `over_running`: although tasks of others would still run there when it begins. */
+  /** `over_running` allows the reservation even if other users' tasks would still be running when it begins. */
   | ({ type: 'reservation.create'; over_running: boolean } & Omit<
       Reservation,
       'created_by' | 'resource_version'

@@ -2,7 +2,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 
 /** Commands of a rolling upgrade. */
 export type UpgradeCommand =
-  /** Its files are durable on `holders`. */
+  /** Registers a release whose files are durable on `holders`. */
   | {
       type: 'release.import'
       id: string
@@ -11,14 +11,14 @@ export type UpgradeCommand =
       holders: readonly string[]
     }
   | { type: 'upgrade.start'; version: string }
-  /** The leader gives a node its turn. */
+  /** The leader selects the next node to upgrade. */
   | { type: 'upgrade.turn'; node: string }
-  /** A node runs what it was to, and has caught up. */
+  /** A node runs the target version and has caught up. */
   | { type: 'upgrade.done'; node: string; version: string }
-  /** A node runs what it ran before. */
+  /** A node failed to upgrade and runs its previous version. */
   | { type: 'upgrade.failed'; node: string; version: string; message: string | Message }
   | { type: 'upgrade.pause' }
   | { type: 'upgrade.resume' }
   | { type: 'upgrade.rollback' }
-  /** The leader finds that every node had its turn. */
+  /** Completes the upgrade after all nodes have switched versions. */
   | { type: 'upgrade.finish' }

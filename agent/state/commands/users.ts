@@ -6,12 +6,12 @@ export type UserCommand =
       type: 'user.create'
       name: string
       role: UserRole
-      /** Empty where an identity provider checks it. */
+      /** Empty if an identity provider checks the password. */
       password_hash: string
       must_change?: boolean
-      /** Absent: the password is checked here. */
+      /** The identity provider. Absent for a local user. */
       source?: string
-      /** Absent: the next that is free. */
+      /** The default is the next free UID. */
       uid?: number
       groups?: readonly number[]
       display_name?: string
@@ -21,10 +21,10 @@ export type UserCommand =
   /** Revokes the user's logins, except the one with the digest `keep`. */
   | { type: 'user.password'; name: string; password_hash: string; must_change: boolean; keep?: string }
   | { type: 'user.delete'; name: string }
-  /** Made if there is none; what is left out stays as it is. */
+  /** Creates or updates a team. Omitted fields are unchanged. */
   | { type: 'team.put'; name: string; change: TeamChange; if_version?: number }
   | { type: 'team.delete'; name: string }
-  /** `role` null: a member no longer. */
+  /** A `role` of null removes the member. */
   | { type: 'team.member'; team: string; user: string; role: TeamRole | null }
   | {
       type: 'token.create'

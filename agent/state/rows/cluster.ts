@@ -23,7 +23,7 @@ export interface ClusterRow extends Versioned {
   readonly next_member: number
   /** The maximum number of voters. The default is 5. */
   readonly most_voters?: number
-  /** Node id of the last leader that lasted: only a change is worth an event. */
+  /** The node ID of the last stable leader. An event is recorded only when it changes. */
   readonly leader?: string
   /** ID of the environment for users who have no default of their own. */
   readonly default_environment?: string | null
@@ -72,9 +72,9 @@ export interface NodeRow extends Versioned {
   readonly inventory: Inventory | null
   /** Detected minus the reserve, or the explicit share. */
   readonly allocatable: Resources | null
-  /** UUIDs of the GPUs it may hand out. */
+  /** The UUIDs of the allocatable GPUs. */
   readonly gpus: readonly string[]
-  /** Reported here too, but another node's: never handed out. */
+  /** GPUs that this node reports but another node owns. They are never allocated here. */
   readonly refused_gpus?: readonly string[]
   /** When the leader last heard from the node, if it is unreachable. */
   readonly unreachable_since?: string | null
@@ -83,7 +83,7 @@ export interface NodeRow extends Versioned {
   /** Why the node's state replica is not trusted, if it is not. */
   readonly state_differs?: Message | null
   readonly labels?: Readonly<Record<string, string>>
-  /** The key of its certificates, which never changes, and the authority of the one it has: SHA-256, hex. */
+  /** The SHA-256 fingerprints (hex) of the node's key, which never changes, and of its certificate's CA. */
   readonly certificate?: { readonly key: string; readonly ca: string }
   /** Set while the node is cordoned. */
   readonly cordon?: Cordon | null
@@ -105,18 +105,18 @@ export interface Cordon {
   /** Set while the node is drained. Tasks that still run at the deadline are stopped. */
   readonly drain: {
     readonly deadline: string
-    /** null: each task's own. */
+    /** If null, each task gets its own grace period. */
     readonly grace_seconds: number | null
-    /** It is to be switched off: it should neither lead nor vote. */
+    /** The node will be powered off, so it should neither lead nor vote. */
     readonly power_off?: boolean
-    /** It is to be restarted, and takes new work when its new boot reports. */
+    /** The node will be rebooted, and is uncordoned when it reports a new boot ID. */
     readonly reboot?: boolean
   } | null
 }
 
 /** An imported release, whose files are in the blob store. The key is its version. */
 export interface ReleaseRow extends Versioned {
-  /** Byte for byte what the signature is over. */
+  /** The exact text that was signed. */
   readonly manifest: string
   /** Ed25519, base64: each node checks it again before it installs. */
   readonly signature: string
@@ -132,14 +132,14 @@ export interface UpgradeRow extends Versioned {
   readonly state: 'running' | 'paused' | 'failed' | 'done'
   readonly started_at: string
   readonly started_by: string
-  /** What each node ran when its turn came. */
+  /** The version that each node ran before its upgrade. */
   readonly from: Readonly<Record<string, string>>
   readonly done: readonly string[]
-  /** Never more than one. */
+  /** The node that is being upgraded. */
   readonly turn: string | null
-  /** Why it stopped. */
+  /** Why the upgrade stopped. */
   readonly message: Message | null
-  /** Form of the state that is written, and that was written when it began: once higher, no agent may go back. */
+  /** The state format level, now and before the upgrade. Once it has risen, rollback is impossible. */
   readonly level: number
   readonly level_before: number
 }

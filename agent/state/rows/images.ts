@@ -21,13 +21,13 @@ export interface ImageManifest extends BlobReference {
 
 /** An imported image, whose blobs are in the blob store. The key is its digest. */
 export interface ImageRow extends Versioned {
-  /** Of its manifest, or of the index over the manifests of several kinds of machine. */
+  /** The digest of the manifest, or of the index for a multi-platform image. */
   readonly digest: string
   readonly media_type: string
   readonly manifests: readonly ImageManifest[]
-  /** Normal spelling, each of one image only. None: another image has taken its last name. */
+  /** Normalized names, each unique to one image. Empty if other images have taken them all. */
   readonly names: readonly string[]
-  /** Nodes that keep every blob of it. */
+  /** The nodes that store all of the image's blobs. */
   readonly holders: readonly string[]
   readonly created_at: string | null
   readonly imported_at: string
@@ -41,12 +41,12 @@ export interface ImageRow extends Versioned {
 export interface EngineImage {
   readonly id: string
   readonly names: readonly string[]
-  /** Under which registries know it, where that is not its id. Absent: it was made or loaded on the host. */
+  /** The registry digests that differ from the ID. Absent for an image that was built or loaded on the host. */
   readonly digests?: readonly string[]
   readonly bytes: number
   readonly os: string
   readonly architecture: string
-  /** Where the agent got it from; null: somebody else brought it, so it is not ours to remove. */
+  /** Where the agent pulled the image from. If null, the agent did not pull it and must not remove it. */
   readonly brought: 'cluster' | 'registry' | null
   /** When the agent first saw it. */
   readonly since: string
@@ -63,7 +63,7 @@ export interface ImageJobRow extends Versioned {
   readonly kind: 'pull' | 'remove'
   readonly image: string
   readonly asked_by: string
-  /** Why it failed; it stays to be seen until it is asked for again. */
+  /** Why the job failed. The row stays visible until the request is repeated. */
   readonly reason: StoredReason | null
 }
 

@@ -34,7 +34,7 @@ export interface ReservationRow extends Versioned {
 /** Billed GPU-seconds of finished attempts, halved every seven days. The key is `user:NAME` or `team:NAME`. */
 export interface ShareRow extends Versioned {
   readonly gpu_seconds: number
-  /** Up to when they are decayed. */
+  /** The time up to which decay has been applied. */
   readonly at: string
 }
 
@@ -43,13 +43,13 @@ export interface LedgerRow extends Versioned {
   readonly day: string
   readonly owner: string
   readonly team: string | null
-  /** Of the workload; empty: of all whose names are forgotten. */
+  /** The workload's name. Empty in a row that combines old rows. */
   readonly name: string
   readonly attempts: number
   readonly cpu_seconds: number
   readonly gpu_seconds: number
   readonly memory_gib_seconds: number
-  /** Of attempts that failed, were preempted or lost. */
+  /** The usage of attempts that failed, were preempted or were lost. */
   readonly wasted_gpu_seconds: number
   readonly idle_gpu_seconds: number
   readonly money: number

@@ -9,10 +9,10 @@ export interface UserRow extends Versioned {
   readonly created_at: string
   readonly display_name?: string
   readonly email?: string
-  /** Name of the identity provider that checks the password; absent: the password is checked here. */
+  /** The identity provider that checks the password. Absent for a local user. */
   readonly source?: string
   readonly disabled?: boolean
-  /** The password is a one-time one: nothing else is allowed before it is changed. */
+  /** Set for a one-time password, which the user must change before doing anything else. */
   readonly must_change?: boolean
   /** The UID and GID of the user's containers. It is unique. */
   readonly uid: number

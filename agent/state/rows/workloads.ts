@@ -29,7 +29,6 @@ export interface WorkloadRow extends Versioned {
   readonly name: string
   readonly owner: string
   readonly spec: WorkloadSpec
-  /** Absent until somebody writes them. */
   readonly description?: string
   readonly tags?: Readonly<Record<string, string>>
   readonly state: RunState
@@ -42,19 +41,19 @@ export interface WorkloadRow extends Versioned {
   readonly created_at: string
   readonly started_at: string | null
   readonly finished_at: string | null
-  /** What its queue gave it then, where it asked for no time limit itself; absent: none. */
+  /** The queue's default time limit at submission. It applies if the spec has no limit. */
   readonly usual_limit_seconds?: number
   /** Ids of its tasks, in rank order. */
   readonly tasks: readonly string[]
   /** The capacity that was freed for it by preemption. Workloads of the same or lower priority may not take it. */
   readonly nominated?: Nomination | null
-  /** Absent: seen by its team, if it has one. */
+  /** By default, a workload is visible to its team, if it has one. */
   readonly sharing?: Sharing
   /** Set if an earlier sharing let other users open a shell. They may still have the token of a task. */
   readonly had_guests?: true
-  /** When it was preempted, the newest last; of an array, when any of its tasks was. */
+  /** The times at which the workload, or any task of an array, was preempted, oldest first. */
   readonly preempted?: readonly string[]
-  /** Entry by which it came back from the archive: it stays for a while. */
+  /** The index of the entry that restored the workload from the archive. It delays the next archiving. */
   readonly recalled?: number
 }
 
@@ -84,7 +83,7 @@ export interface SessionOf {
 
 export interface Nomination {
   readonly until: string
-  /** It is within what its owner or team is guaranteed: no class of others may take it either. */
+  /** The capacity is within the user's or team's guarantee, so other teams may not take it at any priority. */
   readonly guaranteed?: true
   /** Replicas were drained for it, so no other workload may take the capacity. */
   readonly exclusive?: true
@@ -127,7 +126,7 @@ export interface TaskRow extends Versioned {
   readonly node: string | null
   readonly runtime: RuntimeName | null
   readonly gpus: readonly string[]
-  /** SHA-256 of the token the running attempt may call the API with; it dies with the attempt. */
+  /** The SHA-256 of the attempt's API token, which is valid only while the attempt runs. */
   readonly token_sha256: string | null
   readonly exit_code: number | null
   readonly started_at: string | null
@@ -138,9 +137,9 @@ export interface TaskRow extends Versioned {
   readonly expired?: Expired
   /** The last values of up to 12 metrics, as of the end of its latest attempt. */
   readonly results?: Readonly<Record<string, number>>
-  /** Which GPUs it takes, beside how many. */
+  /** The GPU requirements other than the count. */
   readonly gpu?: GpuNeed
-  /** What shares or slices of GPUs come to in whole ones, since its newest placement. Absent: it takes whole ones. */
+  /** The GPU shares or slices of the latest placement, converted to whole GPUs. Absent if the task uses whole GPUs. */
   readonly whole_gpus?: number
   /** Its position among the tasks of a distributed experiment. */
   readonly rank?: number
@@ -148,7 +147,7 @@ export interface TaskRow extends Versioned {
   readonly port?: number
   /** Its place in a task array. */
   readonly array_index?: number
-  /** The boot of its node in which the attempt began. */
+  /** The node's boot ID when the attempt started. */
   readonly boot_id?: string | null
   /** Set while the attempt is being evicted. */
   readonly evict?: Eviction | null
@@ -160,9 +159,9 @@ export interface TaskRow extends Versioned {
   readonly oom_killed?: boolean
   /** The isolation that an external engine gave the attempt. */
   readonly isolation?: 'container' | 'none'
-  /** Failures that were tried again so far. */
+  /** The number of retries so far. */
   readonly retried?: number
-  /** Not placed before: the pause after a failure. */
+  /** The end of the retry delay. The task is not placed before this time. */
   readonly not_before?: string | null
   /** Earlier attempts, the newest last. */
   readonly past?: readonly PastAttempt[]
@@ -178,7 +177,7 @@ export interface Eviction {
   readonly reason: StoredReason
   /** From SIGTERM to SIGKILL. */
   readonly grace_seconds: number
-  /** When its node has ended it: wait for a place again, or be over. */
+  /** What happens to the task after its node has stopped it. */
   readonly then: 'queue' | 'stop' | 'fail'
   readonly at: string
 }
@@ -188,9 +187,9 @@ export interface PastAttempt {
   readonly node: string | null
   readonly gpus: readonly string[]
   readonly reason: StoredReason | null
-  /** It failed by itself, and was tried again. */
+  /** The attempt failed by itself and was retried. */
   readonly failed?: true
-  /** When it was asked to make room for others. */
+  /** When the attempt was preempted. */
   readonly preempted?: string
   readonly exit_code: number | null
   readonly started_at: string | null
@@ -209,11 +208,11 @@ export interface Archived {
 /** A summary of the archive, so that rules need not read it. The only row's key is `self`. */
 export interface ArchiveRow extends Versioned {
   readonly workloads: number
-  /** Entry by which one was last brought back: what was read of the archive before may be out of date. */
+  /** The index of the last entry that restored a workload. Earlier reads of the archive may be stale. */
   readonly recalled_at: number
-  /** How many logs, metrics and artifacts these nodes keep and no other, their ids joined by commas. */
+  /** The number of logs, metrics and artifacts per replica set. The key is the comma-separated node IDs. */
   readonly holders: Readonly<Record<string, number>>
-  /** When one of its tasks last ran from an image that an engine still has, by `NODE/ID`. */
+  /** When an archived task last used each image that is still on a node, by `NODE/ID`. */
   readonly images: Readonly<Record<string, string>>
   /** The bytes of outputs, logs and metrics, by owner. */
   readonly stored: readonly (readonly [owner: string, bytes: number])[]
@@ -221,9 +220,9 @@ export interface ArchiveRow extends Versioned {
 
 /** The days of event retention. The only row's key is `self`. */
 export interface EventDaysRow extends Versioned {
-  /** The newest one, by the clock of who led. */
+  /** When the current day began, on the leader's clock. */
   readonly began_at: string
-  /** The entries with which days began, the oldest first: of so many days events are kept. */
+  /** The log index at which each retained day began, oldest first. */
   readonly entries: readonly number[]
 }
 

@@ -8,14 +8,14 @@ import { billOf, gpusOf, sharersOf } from './billing.ts'
 
 const dayMs = 24 * 3600_000
 const GiB = 1024 ** 3
-/** So many days are kept, once there are many rows. */
+/** The number of days that are retained when the ledger is pruned. */
 export const keepDays = 400
 /**
  * Beyond this many ledger rows, the oldest lose their workload names. This bounds memory when every run has its own
  * name.
  */
 export const manyRows = 20_000
-/** Rows that lose their names at once: applying it holds nothing up. */
+/** The number of rows merged per pruning, which keeps `apply` fast. */
 const atOnce = 500
 
 /**
@@ -61,16 +61,16 @@ export function usedBy(state: State, workload: Workload, task: TaskRow, now: num
   })
 }
 
-/** Nothing came of it: it failed, was lost, or has to begin anew. Who stops something had it for what it was. */
+/** Whether the attempt failed, was lost or was requeued. An attempt that a user stopped is not wasted. */
 function isWasted({ state, reason, finished_at }: TaskRow): boolean {
   if (finished_at === null) return false
   return state !== 'Succeeded' && (state !== 'Stopped' || reason?.code === 'peer_failed')
 }
 
-/** How long it ran on each day it ran on; at least the day it ended on. */
+/** Splits an attempt's run time by UTC day. The result has at least one day. */
 function daysOf(workload: Workload, task: TaskRow, now: number): { day: string; seconds: number }[] {
   const end = task.finished_at === null ? now : Date.parse(task.finished_at)
-  // A host's clock may jump while it runs: no attempt is older than its workload.
+  // A host's clock can jump, so the workload's age bounds the run time.
   const most = Math.max(0, now - Date.parse(workload.created_at)) + dayMs
   const began = task.started_at === null ? end : Date.parse(task.started_at)
   const ran = Math.min(Math.max(0, end - began), most)
@@ -113,9 +113,9 @@ function add(tx: Transaction, ledgerKey: LedgerKey, amounts: Amounts): void {
 
 function pruneLedger(tx: Transaction): void {
   const { ledger } = tx.state
-  // Looking through all of them for each new row would cost more than they do.
+  // Pruning reads the whole table, so it runs only once per hundred new rows.
   if (ledger.size < manyRows || ledger.size % 100 !== 0) return
-  // By the days there are: a host whose clock is years ahead makes one of its own, not all others old.
+  // Count distinct days, so that a clock that is years ahead cannot expire all other rows.
   const days = new Set(ledger.valueSeq().map(({ day }) => day))
   const oldest = [...days].toSorted().at(-keepDays) ?? ''
   let first: string | undefined
@@ -123,7 +123,7 @@ function pruneLedger(tx: Transaction): void {
     if (day < oldest) tx.delete('ledger', key)
     else if (name !== '' && (first === undefined || day < first)) first = day
   const named = [...ledger].filter(([, { day, name }]) => name !== '' && day === first)
-  // Every member must come to the same sums: fractions add up to the same in the same order only.
+  // Floating-point sums depend on the order, which must be the same on every member.
   for (const [key, row] of named.toSorted(([a], [b]) => (a < b ? -1 : 1)).slice(0, atOnce)) {
     tx.delete('ledger', key)
     add(tx, { ...row, name: '' }, row)

@@ -43,9 +43,9 @@ export const billedFrom = 1_700_000_000
 export interface Allocations {
   readonly byNode: ImmutableMap<string, ImmutableMap<string, TaskRow>>
   readonly bySubject: ImmutableMap<string, Held>
-  /** How many tasks hold something, by workload, and whose they are. */
+  /** For each workload, the number of tasks that hold resources, and its quota subjects. */
   readonly byWorkload: ImmutableMap<string, { readonly tasks: number; readonly subjects: readonly string[] }>
-  /** Tasks that were asked to leave and have not yet. */
+  /** The evicted tasks that have not stopped yet. */
   readonly leaving: ImmutableMap<string, TaskRow>
 }
 
@@ -104,7 +104,7 @@ function withRow(
   return holds ? withAdded(left, state, holds) : left
 }
 
-/** Nothing that is counted differs: most reports of a node only tell how far a task is. */
+/** Whether two versions of a task add the same to the totals. Most reports change only its progress. */
 const isSameHold = (a: TaskRow, b: TaskRow) =>
   a.node === b.node &&
   a.workload === b.workload &&
@@ -127,7 +127,7 @@ function withAdded(allocations: Allocations, state: Tables, task: TaskRow): Allo
   const { byNode, byWorkload, leaving } = allocations
   const owner = byWorkload.get(task.workload)
   const row = state.workloads.get(task.workload)
-  // What nobody owns is nobody's: its workload is gone already.
+  // A task whose workload was deleted counts toward no subject.
   const subjects =
     owner?.subjects ?? (row ? subjectsOf({ owner: row.owner, team: row.spec.team ?? null }) : [])
   return {

@@ -38,7 +38,7 @@ export function archive(tx: Transaction, { ids }: CommandOf<'workloads.archive'>
 export function recall(tx: Transaction, { record, read_at }: CommandOf<'workload.recall'>): void {
   const { workload, tasks } = record
   if (tx.get('workloads', workload.id)) return
-  // Somebody may have brought it back since, and changed or deleted it.
+  // The workload may have been restored, and then changed or deleted, since it was read.
   if (read_at < archiveOf(tx.state).recalled_at)
     throw new ProblemError('busy', `${workload.name} is being restored from the archive.`, {
       hint: 'Try again.',
@@ -94,7 +94,7 @@ export function holdersIn({ tasks }: Archived): string[] {
     )
 }
 
-/** Images that left their engine are forgotten: nobody asks when they were used. */
+/** Returns when each image was last used, leaving out images that are no longer on their node. */
 function usedImages(
   { engineImages }: State,
   before: ArchiveRow['images'],

@@ -7,7 +7,7 @@ import { noticeDrained } from './drained.ts'
 import { failGang, taskEvent, tasksOf } from './status.ts'
 import { detachVolumes } from './volume-use.ts'
 
-/** So many earlier attempts of a task are remembered. */
+/** The number of earlier attempts that are retained per task. */
 const mostPast = 20
 
 export interface End {
@@ -88,7 +88,7 @@ export const continuedFrom = (past: readonly PastAttempt[] = []): PastAttempt | 
 export const withFiles = (task: TaskRow): Pick<PastAttempt, 'attempt' | 'artifacts'> =>
   task.artifacts ? task : (continuedFrom(task.past) ?? task)
 
-/** However many came to nothing since: its files are there only as long as it is remembered. */
+/** Trims the attempt history, but always retains the attempt whose files the task continues from. */
 function remembered(past: readonly PastAttempt[]): PastAttempt[] {
   const [kept, newest] = [continuedFrom(past), past.slice(-mostPast)]
   return !kept || newest.includes(kept) ? newest : [kept, ...newest.slice(1)]
@@ -112,7 +112,7 @@ function pastOf(task: TaskRow & { finished_at: string }): PastAttempt {
   }
 }
 
-/** Every end of every attempt comes by here, with its row as it was when it ended. */
+/** Called whenever an attempt ends, with the task's row at that time. */
 function attemptEnded(tx: Transaction, task: TaskRow): void {
   accountFor(tx, task)
   if (task.node === null) return

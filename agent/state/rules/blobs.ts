@@ -22,7 +22,7 @@ export function create(
     bytes,
     holders: [...known, ...holders.filter((node) => !known.includes(node))],
     created_at: row?.created_at ?? tx.at,
-    // A further copy alone is no use of it.
+    // Adding a replica does not count as use.
     used_at: by === undefined && row ? row.used_at : tx.at,
     ...uploadersOf(row, by),
     ...(by === undefined && row?.heir !== undefined && { heir: row.heir }),
@@ -64,7 +64,7 @@ export function forget(tx: Transaction, { sha256s, unused_since }: CommandOf<'bl
   for (const sha256 of sha256s) if (unused.has(sha256)) tx.delete('blobs', sha256)
 }
 
-/** Whoever sends all its bytes has it, so they may name it by its digest from then on. */
+/** Adds an uploader. Sending the content proves possession, so the uploader may then refer to it by digest. */
 function uploadersOf(row: BlobRow | undefined, by: string | undefined): Pick<BlobRow, 'uploaders'> {
   const known = row?.uploaders
   if (by === undefined || known?.includes(by)) return known ? { uploaders: known } : {}

@@ -36,14 +36,14 @@ export function monthUseOf(state: State, subject: string, now: number): MonthUse
 
 const noUse: MonthUse = { gpu_hours: 0, money: 0 }
 
-/** The last answers: a planner asks for thousands of workloads at the same time of the same state. */
+/** Caches recent results, because the planner checks thousands of workloads with the same state and time. */
 const running = new WeakMap<
   State['tasks'],
   { now: number; nodes: State['nodes']; prices: State['prices']; made: Map<string, MonthUse> }
 >()
 function runningThisMonth(state: State, subject: string, now: number): MonthUse {
   let known = running.get(state.tasks)
-  // Every member must come to the same answer, whatever it was asked before.
+  // Compare every input, so that the cache cannot make members diverge.
   if (known?.now !== now || known.nodes !== state.nodes || known.prices !== state.prices)
     running.set(state.tasks, (known = { now, nodes: state.nodes, prices: state.prices, made: new Map() }))
   let use = known.made.get(subject)
@@ -62,7 +62,7 @@ function useOfRunning(state: State, subject: string, now: number): MonthUse {
   }, noUse)
 }
 
-/** What somebody has begun and still holds, by id: fractions add up to the same in the same order only. */
+/** Returns a subject's started tasks, sorted by ID so that floating-point sums are deterministic. */
 function begunBy(state: State, subject: string): TaskRow[] {
   const { byNode, byWorkload } = allocationsOf(state)
   const found: TaskRow[] = []

@@ -6,7 +6,7 @@ import { type ClusterRow, type State, theCluster } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { checkKey } from './cluster-key.ts'
 
-/** Whoever slept through more replacements than this trusts nothing that is shown, and signs in or joins anew. */
+/** A client or node that misses more CA rotations than this must log in or join again. */
 const mostLinks = 4
 
 /** Returns the names of the nodes that have not reported a certificate from the current CA. */
@@ -32,7 +32,7 @@ export function rotate(
   checkKey(tx, sealed_ca_key)
   const ca_links = [link, ...(row.ca_links ?? [])].slice(0, mostLinks)
   tx.put('cluster', theCluster, { ...row, ca, sealed_ca_key, former_ca: row.ca, ca_links })
-  // They name the old authority, and whoever joined by one would not find it.
+  // Join tokens pin the old CA, so they no longer work.
   for (const key of tx.state.joinTokens.keys()) tx.delete('joinTokens', key)
   tx.record('cluster.ca_replaced', { kind: 'cluster', id: row.id }, { who: tx.who })
 }
@@ -48,7 +48,7 @@ export function finish(tx: Transaction): void {
 
 export function certificate(tx: Transaction, { node, key, ca }: CommandOf<'node.certificate'>): void {
   const row = tx.getOrThrow('nodes', node, 'node')
-  // It is by this key that a node is known when nothing else of its certificate counts any more.
+  // The key identifies the node even when its certificate is no longer valid.
   if (row.certificate && row.certificate.key !== key)
     throw new ProblemError('conflict', `${row.name} presented a different key than the one it registered.`)
   tx.put('nodes', node, { ...row, certificate: { key, ca } })

@@ -23,11 +23,11 @@ export function subtract(a: Resources, b: Resources): Resources {
 
 /** The free resources and devices of a node. */
 export interface Free {
-  /** `gpu`: how many devices nobody holds. */
+  /** `gpu` counts the unallocated devices. */
   readonly resources: Resources
-  /** UUIDs of the devices that nobody holds, shared ones too. */
+  /** The UUIDs of the unallocated devices, including shareable ones. */
   readonly gpus: readonly string[]
-  /** Bytes left of each shared device that no task holds alone. */
+  /** The free bytes of each shared device that is not held exclusively. */
   readonly shares: ReadonlyMap<string, number>
 }
 

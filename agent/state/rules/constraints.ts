@@ -62,13 +62,13 @@ function holds({ attribute, operator, values }: Constraint, actual: string | und
   return operator === '>=' ? order >= 0 : order <= 0
 }
 
-/** A model is named by a part of its name, as in a need. */
+/** Compares attribute values for equality. GPU models match by substring, as in a GPU request. */
 function isSame(attribute: string, actual: string, value: string): boolean {
   if (attribute === 'gpu.model') return actual.toLowerCase().includes(value.toLowerCase())
   return actual === value || compare(attribute, actual, value) === 0
 }
 
-/** Sizes as sizes, versions and numbers part by part, the rest as texts. */
+/** Compares GPU memory in bytes, and other values segment by segment, numerically where possible. */
 function compare(attribute: string, a: string, b: string): number {
   if (attribute === 'gpu.memory') {
     const [x, y] = [parseBytes(a), parseBytes(b)]

@@ -9,9 +9,9 @@ import { occupantsOf } from './allocations.ts'
 /** A device that a node reported and another owns. */
 export interface Refused {
   readonly uuid: string
-  /** Name of the node that has it. */
+  /** The name of the node that owns the device. */
   readonly owner: string
-  /** That node gave it up, and this task of it still runs there. */
+  /** A task that still uses the device, although the owning node has released it. */
   readonly task?: string
 }
 

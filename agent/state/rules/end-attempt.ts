@@ -9,7 +9,7 @@ import { evictPeers } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { completeGang, withRank } from './ranks.ts'
 
-/** A next attempt would end the same way: what filled the disk comes back into its /output. */
+/** A retry would fail in the same way. For example, files that filled the disk are restored to /output. */
 const notRetried = new Set(['timeout', 'code_invalid', 'idle', 'disk_exceeded', 'volume_full'])
 
 /** Handles the end of an attempt: the task finishes, or is queued again with its gang. */
@@ -26,7 +26,7 @@ export function endAttempt(tx: Transaction, task: TaskRow, end: End): void {
   if (evict?.then === 'queue') return requeue(tx, task, evict.reason)
   if (evict?.then === 'stop') return finish(tx, task, { state: 'Stopped', reason: evict.reason })
   if (evict) return retryOrFail(tx, task, workload, evict.reason)
-  // It stopped itself, so that it may start elsewhere: that is no failure of its own.
+  // The node stopped the task so that it can run elsewhere. This does not use a retry.
   if (end.reason?.code === 'lease_expired') return requeueGang(tx, task, end.reason)
   if (end.state === 'Failed')
     return retryOrFail(tx, task, workload, withRank(tx, task, end.reason ?? unexplained))
@@ -80,16 +80,16 @@ export function retryOrFail(tx: Transaction, task: TaskRow, workload: Workload, 
   requeueGang(tx, { ...task, retried, not_before }, { code: 'retry', text }, reason)
 }
 
-/** It is to run until somebody stops it. */
+/** Requeues a successful task whose restart policy keeps it running. */
 function restart(tx: Transaction, task: TaskRow, workload: Workload): void {
   const { retried, not_before, pause } = nextTry(tx, task, workload)
   const reason = { code: 'restarted', text: message('end.restart', { seconds: pause }) }
-  // Where retries are counted, a good end uses up none.
+  // A successful exit does not count against a retry limit.
   const counted = workload.retries.limit === Infinity ? retried : retried - 1
   requeue(tx, { ...task, state: 'Succeeded', retried: counted, not_before }, reason)
 }
 
-/** What runs until it is stopped is not made to wait for how it ended long ago. */
+/** With a restart policy, an attempt that runs this long resets the retry count and back-off. */
 const ranWellMs = 10 * 60_000
 
 function nextTry(tx: Transaction, task: TaskRow, workload: Workload) {
@@ -104,9 +104,9 @@ function nextTry(tx: Transaction, task: TaskRow, workload: Workload) {
   }
 }
 
-/** Seconds, after so many failures before. */
+/** Returns the retry delay in seconds after `before` failures. */
 function pauseAfter({ retries: { backoff_seconds, max_backoff_seconds } }: Workload, before: number): number {
-  // Bounded: 0 times Infinity is no number, and a time made of that would stop every agent that applies it.
+  // Cap the exponent: 0 * Infinity is NaN, and an invalid date would crash every agent that applies the entry.
   const doubled = backoff_seconds * 2 ** Math.min(before, 30)
   return Math.min(doubled, Math.max(backoff_seconds, max_backoff_seconds))
 }
@@ -135,7 +135,7 @@ export function requeueGang(
         ...peer,
         ...(task.retried === undefined ? {} : { retried: task.retried }),
         not_before: task.not_before ?? null,
-        // They were to fail together, and that is counted now.
+        // The gang's failure has been counted, so its peers are requeued instead of failed.
         ...(peer.evict?.then === 'fail' && { evict: { ...peer.evict, cause: 'retry', then: 'queue' } }),
       })
   const { grace_seconds } = workloadFor(tx, task)

@@ -6,7 +6,7 @@ import type { Transaction } from '../transaction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { failGang } from './status.ts'
 
-/** What ends a task outranks what lets it wait again: a second eviction never takes a first one back. */
+/** A later eviction replaces an earlier one only if its outcome is more severe. */
 const weight: Record<Eviction['then'], number> = { queue: 0, stop: 1, fail: 2 }
 
 /**
@@ -26,7 +26,7 @@ function evict(tx: Transaction, id: string, eviction: Eviction): void {
   const task = tx.getOrThrow('tasks', id, 'task')
   if (!holdsResources(task.state)) return
   if (task.evict && weight[task.evict.then] >= weight[eviction.then]) return
-  // Its gang waits for the next attempt already: what fails under the rest of this one is no further failure.
+  // The gang is already being retried, so further failures in this attempt do not count.
   if (task.evict?.cause === 'retry' && eviction.then === 'fail') return
   tx.put('tasks', id, { ...task, evict: eviction })
   tx.event(

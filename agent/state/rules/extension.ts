@@ -47,7 +47,7 @@ export function extend(tx: Transaction, { id, timeout_seconds }: CommandOf<'work
   )
 }
 
-/** Others count on its place from when their reservation begins: what has a time limit is not sent away for it. */
+/** Rejects an extension into another user's reservation, which would not evict a task with a time limit. */
 function checkReservations(
   tx: Transaction,
   workload: Workload,

@@ -40,8 +40,8 @@ export function chargeShares(tx: Transaction, subjects: readonly string[], gpuSe
     const before = tx.get('shares', subject) ?? { gpu_seconds: 0, at: tx.at }
     const seconds = (Date.parse(tx.at) - Date.parse(before.at)) / 1000
     const sum = decayed(before.gpu_seconds, seconds) + gpuSeconds
-    // The clock of another proposer may be behind: what is decayed already is not decayed again. One that was weeks
-    // ahead is not waited for.
+    // If this proposer's clock is behind, keep the later time, so that decay is not applied twice. A stored time that is
+    // ahead by a half-life or more is discarded.
     const at = before.at > tx.at && -seconds < halfLifeSeconds ? before.at : tx.at
     tx.put('shares', subject, { gpu_seconds: Math.round(sum * 1000) / 1000, at })
   }

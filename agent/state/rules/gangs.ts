@@ -21,7 +21,7 @@ export function tasksFor(tx: Transaction, workload: Workload): TaskRow[] {
 /** Returns the other tasks of a task's gang. A task of an array has none. */
 export function peersOf(tx: Transaction, task: TaskRow): TaskRow[] {
   const workload = workloadFor(tx, task)
-  // Placement takes gangs apart in one way only, so does this.
+  // This must group tasks in the same way as placement does.
   const gang = gangsOf(workload, tasksFor(tx, workload)).find((tasks) =>
     tasks.some(({ id }) => id === task.id),
   )

@@ -83,7 +83,7 @@ export function mayTakeFrom(
   return !losesGpus || isSameTeam(victim, workload) || isToSpare(state, victim, leaving)
 }
 
-/** Is the victim left with all it is guaranteed when these are gone, and all who were asked to leave already? */
+/** Whether the victim's guarantees are still met without these tasks and those already being evicted. */
 function isToSpare(state: State, victim: Workload, leaving: readonly TaskRow[]): boolean {
   if (!state.quotas.size) return true
   const lost = lostBy(state, leaving)
@@ -91,7 +91,7 @@ function isToSpare(state: State, victim: Workload, leaving: readonly TaskRow[]):
   return isBorrowed(state, victim, (subject) => lost.get(subject) ?? 0, useOf)
 }
 
-/** GPUs that each subject loses by those who leave, and by those who were asked to already. */
+/** Returns the GPUs that each subject loses through these tasks and those already being evicted. */
 function lostBy(state: State, leaving: readonly TaskRow[]): ReadonlyMap<string, number> {
   const lost = new Map<string, number>()
   const all = new Map([...leaving, ...allocationsOf(state).leaving.values()].map((task) => [task.id, task]))

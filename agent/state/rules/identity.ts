@@ -33,7 +33,7 @@ export function put(
   tx.event(before ? 'identity_provider.changed' : 'identity_provider.added', subject(name), text)
 }
 
-/** The ids by which people are known mean somebody else at another provider. */
+/** Rejects a new issuer or kind for a provider with users, because their IDs could then match other accounts. */
 function checkSameUsers(tx: Transaction, { name, settings: was }: IdentityProviderRow, is: ProviderSettings) {
   const same = was.kind === 'oidc' && is.kind === 'oidc' ? was.issuer === is.issuer : was.kind === is.kind
   if (same || !tx.state.users.some((user) => user.source === name)) return
@@ -85,8 +85,8 @@ export function sync(tx: Transaction, command: Sync): { name: string } {
 }
 
 /**
- * By the provider's own id, so that whoever is renamed there stays who they are here. A name alone is enough only for an
- * account that an admin made for this provider and that nobody has used: never for one of somebody else.
+ * Finds the user by external ID, which survives a rename at the provider. A name matches only an unused account that an
+ * admin created for this provider. Throws ProblemError `conflict` if another account has the name.
  */
 function findUser({ state }: Transaction, { provider, external_id, name }: Sync): UserRow | undefined {
   const known = state.users.find((user) => user.source === provider && user.external_id === external_id)
@@ -106,7 +106,7 @@ function newUser(tx: Transaction, { provider, name }: Sync, role: UserRow['role'
   return user
 }
 
-/** With groups for admins, only these make admins; who is no admin keeps what was given here. */
+/** Groups grant and revoke the admin role. Other users keep the role that was assigned locally. */
 const roleNow = (user: UserRow, byGroups: UserRow['role']): UserRow['role'] =>
   byGroups === 'admin' || user.role === 'admin' ? byGroups : user.role
 
@@ -134,7 +134,7 @@ function refresh(
 
 const isSynced = (team: TeamRow, user: string): boolean => team.synced?.includes(user) ?? false
 
-/** Only who came by a group goes with it: whom somebody made a member stays one. */
+/** Syncs a team membership with the user's groups. Members who were added manually are never removed. */
 function join(tx: Transaction, team: TeamRow, user: string, isIn: boolean): void {
   const isMember = Object.hasOwn(team.members, user)
   const others = (team.synced ?? []).filter((one) => one !== user)

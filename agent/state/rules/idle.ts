@@ -25,7 +25,7 @@ export function idle(tx: Transaction, { task: id, attempt, idle_seconds }: Comma
   tx.event('task.idle', { kind: 'task', id }, message('about', { name: id, text: reason.text }), reason)
   if (task.gpus.length) notifyOnce(tx, task, reason.text)
   const since = new Date(Date.parse(tx.at) - idle_seconds * 1000).toISOString()
-  // A new leader counts anew: what was known before is the longer time.
+  // A new leader counts from zero, so keep the earlier start of the idle period.
   tx.put('tasks', id, { ...task, idle_since: task.idle_since ?? since })
   const bound = tx.get('workloads', task.workload)?.spec.idle_stop_seconds
   if (bound === undefined || idle_seconds < bound || task.evict) return

@@ -43,13 +43,13 @@ export function importImage(tx: Transaction, command: CommandOf<'image.import'>)
 
 const union = <T>(some: readonly T[] = [], more: readonly T[]): T[] => [...new Set([...some, ...more])]
 
-/** It takes minutes to send one, and whose names are whose is looked at before the log is asked. */
+/** Name ownership is checked before the command is proposed, so a concurrent import can win the race. */
 const overtaken = (name: string) =>
   new ProblemError('conflict', `Another user imported ${name} in the meantime.`, {
     hint: 'See `submarine image list`, and import the image again if you still need it.',
   })
 
-/** A name means one image: the newest that it was given to. */
+/** Removes a name from other images, because it refers only to the latest import. */
 function takeName(tx: Transaction, name: string, digest: string, replaces: readonly string[]): void {
   for (const row of tx.state.images.values()) {
     if (row.digest === digest || !row.names.includes(name)) continue
@@ -145,7 +145,7 @@ function limitPulls(tx: Transaction, image: string): void {
 export function done(tx: Transaction, { kind, node: id, image, reason }: CommandOf<'image.done'>): void {
   const key = `${id}/${image}`
   const job = tx.get('imageJobs', key)
-  // Somebody asked for something else while it was done.
+  // The job was replaced while the node worked on it.
   if (job?.kind !== kind) return
   const name = tx.get('nodes', id)?.name ?? id
   const subject = { kind: 'node', id } as const

@@ -8,10 +8,10 @@ import { endAttempt, requeueGang, retryOrFail } from './end-attempt.ts'
 import { workloadFor } from './gangs.ts'
 import { fenceVolumesOf } from './volume-use.ts'
 
-/** Something that takes its node down each time must not go through the whole cluster. */
+/** A task that crashes its node must not go on to crash every other node. */
 const mostLosses = 5
 const withinMs = 24 * 3600_000
-/** Ends that a node tells of, and that were its host's doing. */
+/** The reported end reasons that are caused by the host. */
 const hostEnds = ['engine_stopped', 'host_restarted'] as const
 const lossCodes: ReadonlySet<string> = new Set(['node_lost', 'node_down', 'node_removed', ...hostEnds])
 
@@ -65,7 +65,7 @@ export function loseAllOn(tx: Transaction, node: string, reason: StoredReason): 
   return count
 }
 
-/** Tasks that a node holds, each as it is when its turn comes. */
+/** Yields the tasks that hold resources on a node. Each row is read again, because the caller changes them. */
 function* heldOn(tx: Transaction, node: string): Generator<TaskRow> {
   for (const { id, node: at } of tx.rows('tasks')) {
     const task = at === node ? tx.get('tasks', id) : undefined

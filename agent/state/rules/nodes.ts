@@ -51,7 +51,7 @@ export function joinNode(
 
 function addNode(tx: Transaction, name: string, address: string): Results['node.join'] {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
-  // Where hosts are named as ids are, none gets an id that another goes by.
+  // Skip IDs that another node uses as its name.
   const isTaken = (id: string) => id !== name && tx.state.nodes.some((node) => node.name === id)
   let member = cluster.next_member
   while (isTaken(nodeIdOf(member))) member++
@@ -77,7 +77,7 @@ export function reportReplica(tx: Transaction, { node, differs, text }: CommandO
   tx.event(differs ? 'node.state_differs' : 'node.state_equal', { kind: 'node', id: node }, text)
 }
 
-/** A host that was restarted runs nothing of before; what it has of that it tells itself, task by task. */
+/** Records a node's boot ID. After a reboot, the node itself reports the end of each earlier task. */
 function newBoot(tx: Transaction, row: NodeRow, boot: string): NodeRow {
   if (row.boot_id === boot) return row
   return row.boot_id == null ? { ...row, boot_id: boot } : rebooted(tx, row, boot)

@@ -30,7 +30,7 @@ export function place(tx: Transaction, { id, placements }: CommandOf<'workload.p
   checkQuota(tx, workload, tasks)
   if (workload.cluster) checkRemotePlacement(tx, workload, placements)
   const reserved = reservedOn(tx, workload)
-  // As they are before any of it: the tasks of one placement are counted beside them.
+  // Use the state from before the placement. The placement's own tasks are counted separately.
   const { state } = tx
   const occupants = (node: string) => occupantsOf(state, node)
   const free = freeFor(tx, workload, occupants)
@@ -59,7 +59,7 @@ export function place(tx: Transaction, { id, placements }: CommandOf<'workload.p
   failGang(tx, id)
 }
 
-/** The tasks of every gang that is named; a gang is named as a whole, and only when no part of it still runs. */
+/** Returns the tasks to place. Throws unless each gang is complete and none of its tasks is still running. */
 function namedTasks(tx: Transaction, workload: Workload, placed: ReadonlyMap<string, Placement>): TaskRow[] {
   const named: TaskRow[] = []
   for (const gang of gangsOf(workload, tasksFor(tx, workload))) {
@@ -96,7 +96,7 @@ function checkNode(node: NodeRow, { runtime }: Placement): void {
     throw new ProblemError('conflict', `Node ${node.name} has no ${runtime} runtime.`)
 }
 
-/** What its spec and its queue ask of a node, and of the GPUs on it. */
+/** Throws ProblemError `conflict` if the node or its GPUs violate a constraint of the spec or queue. */
 function checkConstraints(
   { constraints }: Workload,
   task: TaskRow,
@@ -118,7 +118,7 @@ function checkConstraints(
     )
 }
 
-/** What each node has left for this workload, looked up when it is first asked for. */
+/** Tracks the capacity that the workload may use on each node. It is computed on first use. */
 function freeFor(tx: Transaction, workload: Workload, occupants: (node: string) => readonly TaskRow[]) {
   const beside = leftBesideNominations(tx, workload)
   const known = new Map<string, Free>()
@@ -133,7 +133,7 @@ function freeFor(tx: Transaction, workload: Workload, occupants: (node: string) 
   }
 }
 
-/** What is left of a node after the placement; throws when it would be over-committed or a device had two owners. */
+/** Returns the node's free capacity after a placement. Throws if the task does not fit or a device is taken. */
 function take(task: TaskRow, node: NodeRow, { attempt, gpus }: Placement, free: Free): Free {
   if (attempt !== task.attempt + 1)
     throw new ProblemError('stale_attempt', `${task.id} is at attempt ${task.attempt}.`)

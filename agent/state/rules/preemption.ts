@@ -19,7 +19,7 @@ export const preemptionBounds = {
   youngestMs: 10 * 60_000,
   most: 2,
   withinMs: 24 * 3600_000,
-  /** What was freed waits so long for those it was freed for, after the last grace. */
+  /** How long freed capacity is held for the preemptor after the longest grace period. */
   nominatedMs: 5 * 60_000,
 } as const
 
@@ -39,7 +39,7 @@ export function preempt(
   const chosen = victims.map((victim) => {
     const checked = checkVictim(tx, preemptor, victim)
     leaving.push(...checked.tasks)
-    // What is borrowed is told of all victims together: each alone might leave its team enough.
+    // Check all victims so far, because together they can break a guarantee that none breaks alone.
     checkReason(tx, preemptor, waiting, checked.workload, leaving)
     return checked
   })
@@ -53,7 +53,7 @@ export function preempt(
   tx.put('workloads', id, { ...row, nominated: { until, places, ...guaranteed } })
 }
 
-/** Those who are to have the place. Each task of an array asks for itself: what the others ask for does not count. */
+/** Returns the pending tasks that get the freed capacity. For an array, only the nominated tasks count. */
 function waitingOf(tx: Transaction, preemptor: Workload, nominate: Nominees | undefined): TaskRow[] {
   const named = nominate && new Set(nominate.map(({ task }) => task))
   return gangsOf(preemptor, tasksFor(tx, preemptor))
@@ -102,8 +102,8 @@ export const preemptionsOf = (
     : gang.flatMap(({ past = [] }) => past.flatMap((attempt) => attempt.preempted ?? []))
 
 /**
- * A higher class takes from a lower one, but not what another team is guaranteed; and whoever is guaranteed GPUs gets
- * back what others borrowed of them.
+ * Throws unless the preemption is allowed. A higher priority may preempt a lower one, except within another team's
+ * guarantee. A user or team may also reclaim guaranteed GPUs that others have borrowed.
  */
 function checkReason(
   tx: Transaction,
@@ -140,7 +140,7 @@ function preemptVictim(
 const placesOf = (leaving: readonly TaskRow[]): Nomination['places'] =>
   leaving.flatMap(({ node, gpus, resources }) => (node === null ? [] : [{ node, gpus, resources }]))
 
-/** The planner's own choice, which may be made of what was free and of what is freed. */
+/** Returns the placements that the planner nominated, which can combine free and preempted capacity. */
 function namedPlaces(waiting: readonly TaskRow[], nominate: Nominees): Nomination['places'] {
   const byId = new Map(waiting.map((task) => [task.id, task]))
   return nominate.map(({ task, node, gpus }) => {

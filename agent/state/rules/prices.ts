@@ -59,7 +59,7 @@ export function moneyPerSecond(state: Pick<State, 'nodes' | 'prices'>, task: Hol
   return (gpus + cpu * prices.cpu + (memory / GiB) * prices.memory_gib) / hour
 }
 
-/** The price of the longest name that is part of the model's, else that of any GPU. */
+/** Returns the price for the longest matching part of the model name, or the default GPU price. */
 function priceOf({ gpu, gpu_models }: Pick<PricesRow, 'gpu' | 'gpu_models'>, model: string): number {
   const known = model.toLowerCase()
   const [best] = Object.keys(gpu_models)
@@ -79,7 +79,7 @@ function devicesOf({ nodes }: Pick<State, 'nodes'>, task: Holding): { model: str
 
 const devicesBy = (node: NodeRow | undefined) => new Map(node?.inventory?.gpus?.map((gpu) => [gpu.uuid, gpu]))
 
-/** In 1024ths: they add up to the same in whatever order. */
+/** Returns the fraction of a GPU, rounded up to 1/1024 so that sums are exact in any order. */
 function partOf(known: ReadonlyMap<string, Gpu>, device: Gpu | undefined, need: GpuNeed | undefined): number {
   const whole = device?.mig ? known.get(device.mig.parent) : device
   const held = device?.mig ? device.memory : (need?.share ?? whole?.memory ?? 0)

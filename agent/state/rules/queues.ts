@@ -74,7 +74,7 @@ const noLimits: QuotaRow['limits'] = {
 export function putQuota(tx: Transaction, { subject, change, if_version }: CommandOf<'quota.put'>): void {
   const before = tx.get('quotas', subject)
   checkVersion(`the quota of ${subject}`, before?.resource_version ?? 0, if_version)
-  // A first quota of one's own begins as what bound one before: a larger share must not lift all bounds.
+  // A new quota inherits the default limits, so that setting only a weight does not remove them.
   const shared = tx.get('quotas', subject.startsWith('team:') ? 'team:*' : 'user:*')
   const known = before ?? (subject.includes(':') ? shared : undefined)
   const limits = { ...noLimits, ...known?.limits, ...given(change.limits ?? {}) }

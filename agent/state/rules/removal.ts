@@ -27,7 +27,7 @@ export function removeNode(tx: Transaction, { node: id, force }: CommandOf<'node
     code: 'node_removed',
     text: message('lost.node_removed', { who: tx.who, node: node.name }),
   }
-  // While its row is there, which says what its GPUs cost.
+  // Accounting needs the node's row to price its GPUs, so this comes before the deletion.
   loseAllOn(tx, id, reason)
   leaveReservations(tx, node)
   tx.delete('nodes', id)
@@ -41,7 +41,7 @@ export function removeNode(tx: Transaction, { node: id, force }: CommandOf<'node
   retireIfDone(tx)
 }
 
-/** A host that comes back does so as another node: whoever counts on it has to be told now. */
+/** Removes a node from its reservations and records events. A host that rejoins gets a new node ID. */
 function leaveReservations(tx: Transaction, { id, name }: NodeRow): void {
   for (const row of reservationsOf(tx.state)) {
     if (!row.nodes.includes(id) || row.ends_at <= tx.at) continue
@@ -57,7 +57,7 @@ function leaveReservations(tx: Transaction, { id, name }: NodeRow): void {
   }
 }
 
-/** Nothing runs there, nobody counts on it, and nothing is kept there alone. */
+/** Throws ProblemError `conflict` if the node runs tasks, is reserved, or has the only replica of some data. */
 function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: readonly TaskRow[]): void {
   const isStopping = (task: TaskRow) => task.evict || workloadFor(tx, task).stop_requested
   const first = running.every(isStopping) ? 'Wait for them to finish stopping' : 'Stop them first'

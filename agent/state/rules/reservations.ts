@@ -8,7 +8,7 @@ import { workloadOf } from '../workloads.ts'
 import { occupantsOf } from './allocations.ts'
 import { endsBy, isHolder, overlaps, reservationsOf } from './reserved.ts'
 
-/** So long after its end a reservation is still shown, ms. */
+/** How long a reservation stays visible after it has ended. */
 const keepMs = 30 * 24 * 3600_000
 
 export function create(
@@ -40,7 +40,7 @@ export function create(
 const during = ({ starts_at, ends_at }: ReservationRow) =>
   `from ${formatUtc(starts_at)} to ${formatUtc(ends_at)}`
 
-/** No two reservations want the same, and nobody else is still there when it begins. */
+/** Throws ProblemError `conflict` if the reservation collides with another one or with other users' tasks. */
 function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunning: boolean): void {
   const all = node.gpus.length
   if (row.gpus !== null && row.gpus > all)
@@ -85,7 +85,7 @@ export function remove(tx: Transaction, { id }: CommandOf<'reservation.delete'>)
   )
 }
 
-/** Times are compared as texts, so there is one text for each. */
+/** Normalizes a timestamp, because timestamps are compared as strings. */
 function instant(time: string, pointer: string): string {
   const at = Date.parse(time)
   if (Number.isNaN(at)) throw refusal(pointer, invalid('time'))

@@ -26,9 +26,9 @@ export function endOf({ limit_seconds, drain_seconds, grace_seconds }: Workload,
 
 /** How much of a node a workload may use despite the reservations of others. */
 export interface Reserved {
-  /** Why it may have nothing of it. */
+  /** Why the workload may not use the node at all, or null. */
   readonly whole: StoredReason | null
-  /** So many devices more than are held now, free or not. */
+  /** How many more devices may be allocated, whether or not they are free now. */
   readonly gpus: number
   readonly reason: StoredReason | null
 }
@@ -86,7 +86,7 @@ export function endsBy(workload: Workload, { started_at }: TaskRow, at: number):
 const startOf = (row: ReservationRow) => Date.parse(row.starts_at)
 const isAt = (row: ReservationRow, at: number) => startOf(row) <= at && at < Date.parse(row.ends_at)
 
-/** Devices left at an instant: each reservation counts with what it keeps, or what its holders use if that is more. */
+/** Returns the devices available at `at`. Each reservation takes its size or its holders' usage, if that is larger. */
 function roomAt(
   state: State,
   node: NodeRow,

@@ -38,7 +38,7 @@ export function updateStatus(tx: Transaction, id: string): void {
   const tasks = tasksOf(tx, workload)
   const states = tasks.map((task) => task.state)
   const seen = workloadState(states, workload.spec.array !== undefined)
-  // Of some that ran, one that starts anew does not take the others back.
+  // A restarting task must not cause an illegal state transition of its workload.
   const state = seen === workload.state || isLegal(workload.state, seen) ? seen : workload.state
   const ended = isFinal(state)
   const next = {
@@ -46,11 +46,11 @@ export function updateStatus(tx: Transaction, id: string): void {
     state,
     reason: ended ? causeOf(tasks) : waitingFor(state, workload, tasks),
     started_at: workload.started_at ?? earliest(tasks.map((task) => task.started_at)),
-    // When it ended, not when it was told: its host may have been away in between.
+    // Use the tasks' end time, because the report from an unreachable node arrives late.
     finished_at: ended ? (latest(tasks.map((task) => task.finished_at)) ?? tx.at) : null,
     ...(ended && workload.nominated ? { nominated: null } : {}),
   }
-  // Every change of a task is a change of the workload that shows it, so its version moves too.
+  // Always write the row, so that its version changes with every change of a task.
   tx.put('workloads', id, next)
   if (state !== workload.state && state !== 'Accepted') stateEvent(tx, next, state)
 }

@@ -30,7 +30,7 @@ export function report(tx: Transaction, command: TaskReport): void {
   const { state, reason = null, results } = command
   if (state === 'Succeeded' || state === 'Failed' || state === 'Stopped') {
     const finished_at = command.finished_at ?? tx.at
-    // Its runtime may tell its end a moment before its begin, and a host's clock may have been ahead.
+    // The end can precede the start because of runtime timing or clock skew.
     const started_at = seen.started_at && seen.started_at > finished_at ? finished_at : seen.started_at
     const ended = {
       ...withFinalOutputs(tx, seen, command),
@@ -76,7 +76,7 @@ function withFinalOutputs(tx: Transaction, task: TaskRow, { artifacts }: TaskRep
   return withOutputs(task, artifacts, artifacts.holders.length < 2 && tx.state.nodes.size > 1)
 }
 
-/** It goes on, without something that it was given. */
+/** Records a problem that does not stop the task. */
 function troubled(tx: Transaction, { id }: TaskRow, reason: StoredReason): void {
   tx.event(
     'task.troubled',
@@ -97,14 +97,14 @@ export function reports(
       report(tx, one)
       return null
     } catch (error) {
-      // Half of it is in the state: then the whole entry is refused.
+      // A partly applied report rejects the whole entry.
       if (!(error instanceof ProblemError) || tx.state !== before) throw error
       return error.code
     }
   })
 }
 
-/** A host's clock may be far behind: nothing began before it was submitted. */
+/** Clamps the start time to the submission time, because a host's clock may be behind. */
 function beginOf(
   tx: Transaction,
   { workload }: TaskRow,

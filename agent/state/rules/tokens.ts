@@ -6,7 +6,7 @@ import type { Transaction } from '../transaction.ts'
 
 type Entry = readonly [sha256: string, token: TokenRow]
 
-/** The state is kept in memory: a script that signs in again and again must not fill it. */
+/** Keeps a script that logs in repeatedly from filling the in-memory state. */
 const maxLogins = 200
 const mostApiTokens = 200
 

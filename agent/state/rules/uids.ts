@@ -1,7 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { State } from '../state.ts'
 
-/** User ids from here on are far above those that hosts give to their own people. */
+/** This is far above the UIDs that hosts assign to their local users. */
 const firstUid = 20_000
 
 /** Returns a UID above those of all current and deleted users. */

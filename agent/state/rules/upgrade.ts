@@ -54,7 +54,7 @@ export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>):
   const done = [...tx.state.nodes.values()].filter(({ inventory }) => inventory?.agent_version === version)
   if (done.length === tx.state.nodes.size)
     throw new ProblemError('conflict', `All agents already run ${version}.`)
-  // Where an upgrade stopped half-way, those that went ahead still know what they ran before.
+  // When a failed upgrade is resumed, keep the previous versions of the nodes that were already upgraded.
   const from = before?.state === 'failed' && before.version === version ? before.from : {}
   tx.put('upgrade', key, {
     version,
@@ -72,7 +72,7 @@ export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>):
   tx.record('upgrade.started', cluster, { who: tx.who, version })
 }
 
-/** Refused as a whole before anything happens: half an upgrade helps nobody. */
+/** Checks the whole cluster before the upgrade starts, so that it does not fail halfway. */
 function checkAll(state: State, manifest: ReleaseManifest, level: number): void {
   const { version, upgrades_from, state_level } = manifest
   if (state_level < level)
@@ -128,7 +128,7 @@ export function turn(tx: Transaction, { node: id }: CommandOf<'upgrade.turn'>): 
 export function done(tx: Transaction, { node: id, version }: CommandOf<'upgrade.done'>): void {
   const row = tx.get('upgrade', key)
   const node = tx.getOrThrow('nodes', id, 'node')
-  // Told twice, or of an upgrade that is over.
+  // Ignore duplicate and late reports.
   if (!row || row.turn !== id || wantedOf(row, id) !== version) return
   tx.put('upgrade', key, { ...row, turn: null, done: [...row.done, id] })
   tx.record('upgrade.node_done', { kind: 'node', id }, { name: node.name, version })
@@ -171,7 +171,7 @@ export function rollback(tx: Transaction): void {
   const why = noWayBack(row)
   if (!row || why !== undefined)
     throw new ProblemError('conflict', `Cannot roll back: ${render(why ?? message('rollback.no_upgrade'))}.`)
-  // Who is in the midst of it is asked again, since nobody knows yet what it runs.
+  // A node that is in the middle of its upgrade gets another turn, because its version is not known yet.
   const next = { ...row, direction: 'back', state: 'running', turn: null, message: null, done: [] } as const
   tx.put('upgrade', key, next)
   tx.record('upgrade.rolling_back', cluster, { who: tx.who, version: row.version })

@@ -84,7 +84,7 @@ export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): voi
   )
 }
 
-/** An admin who can sign in whatever becomes of identity providers. */
+/** Whether the user is an admin who can log in without an identity provider. */
 const isLocalAdmin = ({ role, disabled, source }: UserRow): boolean =>
   role === 'admin' && !disabled && source === undefined
 

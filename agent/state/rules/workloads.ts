@@ -231,7 +231,7 @@ export function queue(tx: Transaction, { id, reason }: CommandOf<'workload.wait'
   }
   tx.put('workloads', id, { ...workload, reason })
   updateStatus(tx, id)
-  // That it waits now was told with its state. The sentence may name figures that change every second: only a new cause is told.
+  // A state change has its own event. Otherwise record only a new cause, because the numbers in a reason change often.
   const isNew = first.state !== 'Queued' || first.reason?.code !== reason.code
   if (isNew && tx.get('workloads', id)?.state === workload.state)
     workloadEvent(

@@ -18,7 +18,7 @@ const Identity = z.object({
   node: z.string().min(1),
   name: z.string().min(1),
   created_at: z.string(),
-  /** Who this host was before its cluster was founded anew: its containers still carry those names. */
+  /** This host's identities before cluster recoveries. Its containers may still be labelled with them. */
   formerly: z.array(z.object({ cluster: z.string(), node: z.string() })).optional(),
 })
 export type Identity = Readonly<Omit<z.infer<typeof Identity>, 'version'>>
@@ -52,7 +52,7 @@ export interface NewFolder {
 const identityFile = 'identity.json'
 const clusterKeyFile = 'cluster.key'
 const lockFile = 'agent.lock'
-/** Left by an agent that heard that its node was removed: nothing in the folder may take part again. */
+/** Marks the data directory of a removed node, which must not be used again. */
 const removedFile = 'removed.json'
 /** The staging directory of a recovery. Its contents replace the old log and identity in the last step. */
 export const recoveryFolder = 'recovery'
@@ -247,7 +247,7 @@ async function readClusterKeys(data: string): Promise<Buffer[]> {
   })
 }
 
-/** A folder put together from two clusters', or two members', must not start: it would vote in another's name. */
+/** Rejects a certificate that does not match the identity, because the agent could vote as another member. */
 function checkBelongs(data: string, identity: Identity, credentials: Credentials): void {
   const certified = memberOf(credentials.cert)
   const hint = `Restore a matching tls/ directory and ${identityFile}, or join again with an empty data directory.`
@@ -271,7 +271,7 @@ function checkBelongs(data: string, identity: Identity, credentials: Credentials
     )
 }
 
-/** Secrets that others may read are no secrets, and files of another user will fail later, half-way. */
+/** Rejects a mode that exposes secrets, and another user's files, which would cause failures later. */
 async function checkAccess(path: string, forbidden: number, right: string): Promise<void> {
   const { mode, uid } = await stat(path).catch((cause: unknown) => {
     throw missing(path, cause)

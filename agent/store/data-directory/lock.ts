@@ -6,7 +6,7 @@ import { parseJson } from '../../../contract/grammar/json.ts'
 import { ProblemError } from '../../../contract/index.ts'
 import { hasCode, whenAbsent } from '../disk.ts'
 
-/** Who holds a folder. A pid alone comes round again; with the boot and the process's start time it is one process. */
+/** The process that holds a lock. PIDs are reused, so the boot ID and the start time are included. */
 interface Holder {
   readonly pid: number
   readonly started: string
@@ -44,7 +44,7 @@ async function take(draft: string, path: string, generation: number): Promise<bo
   }
   const all = await generations(path)
   const won = Math.max(...all) === generation
-  // When we were slow, others have come and gone, and ours is one of the removed numbers again.
+  // A slow process may have recreated a number that was already deleted. It has lost, and removes its own file.
   for (const one of won ? all.filter((other) => other < generation) : [generation])
     await rm(`${path}.${one}`, { force: true })
   return won
@@ -89,7 +89,7 @@ function parse(text: string): Holder | undefined {
   return typeof pid === 'number' && typeof started === 'string' ? { pid, started } : undefined
 }
 
-/** Boot id and start time (field 22 of /proc/PID/stat; the name before it may hold spaces); empty when there is no such process. */
+/** Returns the boot ID and the start time (field 22 of /proc/PID/stat), or "" if the process does not exist. */
 function startOf(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')

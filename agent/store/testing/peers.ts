@@ -29,7 +29,7 @@ export class LoopbackPeers implements Peers {
   readonly node: string
   /** Every request that reached this agent: `PUT /blobs/…`. */
   readonly served: string[] = []
-  /** Looked at before a request is handled; it may kill, wait or throw. */
+  /** Called before a request is handled. It may kill the agent, wait or throw. */
   before: (request: http.IncomingMessage) => Promise<void> | void = () => undefined
   readonly judged = new Map<string, NodeLiveness>()
   readonly #network: LoopbackNetwork
@@ -57,7 +57,7 @@ export class LoopbackPeers implements Peers {
     this.#server = server
   }
 
-  /** As by kill -9: every connection breaks where it is, new ones are refused. */
+  /** Simulates kill -9: open connections break, and new ones are refused. */
   async kill(): Promise<void> {
     const server = this.#server
     this.#server = undefined

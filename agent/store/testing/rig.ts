@@ -104,12 +104,12 @@ export class Rig {
   }
 }
 
-/** Resolves as soon as it holds; the test's own time limit is the only other end. */
+/** Polls until the condition holds. It has no timeout besides the test's own. */
 export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await holds())) await new Promise((resolve) => setImmediate(resolve))
 }
 
-/** All of it, where waiting for the end is what is tested. */
+/** Collects all items of an async iterable. */
 export async function gather<T>(items: AsyncIterable<T>): Promise<T[]> {
   const gathered: T[] = []
   for await (const item of items) gathered.push(item)

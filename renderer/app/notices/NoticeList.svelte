@@ -24,13 +24,13 @@
       ...ended.map((experiment) => ({ at: Date.parse(experiment.finished_at ?? ''), experiment })),
     ].toSorted((a, b) => b.at - a.at),
   )
-  /** A link leads away from the list. */
+  /** Closes the list when a link is clicked. */
   const followed = (event: MouseEvent) =>
     event.target instanceof Element && event.target.closest('a') && close()
 </script>
 
 <Dialog open title={t.notices} {close}>
-  <!-- Links and buttons inside are what the keyboard reaches. -->
+  <!-- Keyboard users operate the links and buttons inside. -->
   <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
   <div class="parts" onclick={followed}>
     <Problems />

@@ -21,7 +21,7 @@
   let list = $state<HTMLElement>()
   let text = $state('')
   let at = $state(0)
-  // As it was when it was opened: what is chosen must not move away under the keys.
+  // The commands are computed once on opening, so that live updates do not move the selection.
   const handlers: CommandHandlers = {
     may: (route, asked) => login.may(route, asked),
     choose: (what, value) => preferences.choose(what, value),
@@ -108,7 +108,7 @@
   </div>
   <ul {id} role="listbox" aria-label={t.open} bind:this={list}>
     {#each found as command, index (command.key)}
-      <!-- The keys are heard by the field above, where the focus stays. -->
+      <!-- The search field keeps the focus and handles the keyboard. -->
       <!-- svelte-ignore a11y_click_events_have_key_events -->
       <li
         id="{id}-{index}"

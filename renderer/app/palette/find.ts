@@ -21,7 +21,7 @@ export function find(
     .map(({ command }) => command)
 }
 
-/** 0: each word begins a word of the title; more for words inside of words and for other names; nothing: not found. */
+/** Scores a match: 0 for word prefixes in the title, more for substrings and keywords, and undefined for no match. */
 function distance({ title, also = '' }: Command, words: readonly string[]): number | undefined {
   const [name, others] = [title.toLowerCase(), also.toLowerCase()]
   let far = 0

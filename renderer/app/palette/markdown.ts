@@ -42,7 +42,7 @@ function tableOf(table: HTMLTableElement): string {
   return [head, head.map(() => '---'), ...body].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }
 
-/** Its words in one line. */
+/** Returns an element's text as one line. */
 function lineOf(element: Element): string {
   if (element.matches(skipped)) return ''
   const parts = [...element.childNodes].map((node) =>

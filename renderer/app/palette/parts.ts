@@ -17,15 +17,15 @@ import type { Command, CommandHandlers } from './commands.ts'
 
 interface Part {
   readonly page: PlainPage
-  /** Absent: the one that the page opens with. */
+  /** If absent, the page's default tab opens. */
   readonly tab?: string
-  /** A tab, or what can be done there. */
+  /** The title of the tab or action. */
   readonly title: string
   readonly action?: string
   readonly needs?: RouteId
 }
 
-// These words come with their pages, so the palette has them when it is opened, not before.
+// These titles come from the pages' message modules, which are loaded when the palette opens.
 const parts: readonly Part[] = [
   { page: 'queue', title: queue.pending },
   { page: 'queue', tab: 'queues', title: queue.queues },

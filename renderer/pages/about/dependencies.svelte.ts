@@ -10,7 +10,7 @@ export class Dependencies {
   problem = $state('')
   words = $state('')
 
-  /** Those whose name or licence has every word that is looked for. */
+  /** The packages whose name or licence contains every search word. */
   readonly found = $derived.by(() => {
     const words = this.words.toLowerCase().split(/\s+/).filter(Boolean)
     return (this.all ?? []).filter(({ name, licence }) => {

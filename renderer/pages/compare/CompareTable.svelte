@@ -31,7 +31,7 @@
   <tr class="group"><th scope="rowgroup" colspan={columns}><span>{title}</span></th></tr>
 {/snippet}
 
-<!-- Wider than the page, it is scrolled by the arrow keys too. -->
+<!-- The table can be wider than the page, so it must be scrollable with the keyboard. -->
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
 <div class="sheet-scroll" role="region" aria-label={t.sideBySide} tabindex="0">
   <table class="sheet compare" style:--runs={subjects.length}>
@@ -119,7 +119,7 @@
     vertical-align: top;
     text-align: start;
   }
-  /* What a row is about stays in sight, however far the others are scrolled. */
+  /* Row headers stay visible while the table scrolls. */
   .compare :global(:is(td, th):first-child) {
     position: sticky;
     inset-inline-start: 0;

@@ -7,7 +7,7 @@
 
   interface Props {
     subject: Subject
-    /** The others are shown by how they differ from it. */
+    /** Whether this run is the baseline of the comparison. */
     isBase: boolean
     pin: () => void
     remove: () => void

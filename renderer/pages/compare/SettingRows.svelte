@@ -12,7 +12,7 @@
     base: number
     /** The table's column count. A larger colspan would distort the column widths. */
     columns: number
-    /** What to say where there is no row. */
+    /** The text to show if there are no rows. */
     none: string
   }
   const { settings, everything, base, columns, none }: Props = $props()

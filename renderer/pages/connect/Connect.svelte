@@ -13,7 +13,7 @@
   import Version from './Version.svelte'
   import ConnectOption from './ConnectOption.svelte'
 
-  // No cluster is chosen, and nobody signed in: this page stands without the rest of the console.
+  // This page renders outside the console shell, because there is no selected cluster or login yet.
   const preferences = new Preferences()
   preferences.apply()
   const unknown = new URLSearchParams(location.search).get('unknown')

@@ -9,7 +9,7 @@
 
   async function use(id: string) {
     const { starts } = await askDesktop('connections.use', { id })
-    // This page shows how far it is, and goes on.
+    // If the local cluster is still starting, the connect page shows its progress and then opens it.
     location.replace(starts ? '/connect?open' : '/')
   }
   async function forget(id: string) {

@@ -10,7 +10,7 @@
   let stopping = $state(false)
   const isOn = $derived(now?.state === 'starting' || now?.state === 'running')
 
-  /** Until it runs, which shows the console. */
+  /** Polls while the local cluster starts, and opens the console once it is running. */
   async function follow(first: Promise<LocalState>) {
     now = await first
     while (now.state === 'starting') {

@@ -76,7 +76,7 @@
   .what {
     overflow-wrap: anywhere;
   }
-  /* Among other words, colour alone does not tell a link. */
+  /* Colour alone is not enough to identify a link within text. */
   .what a {
     text-decoration: underline;
     text-decoration-color: color-mix(in oklab, currentcolor 45%, transparent);

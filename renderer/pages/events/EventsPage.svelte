@@ -44,7 +44,7 @@
     }
   })
 
-  /** The newest ones, or with a token those before. */
+  /** Loads the newest events, or older ones if a page token is given. */
   async function look(page_token?: string | null) {
     const mine = ++turn
     busy = true

@@ -7,7 +7,7 @@ import { localized } from '../../messages/localized.ts'
 
 export type Tone = 'good' | 'bad' | 'busy' | 'plain'
 
-/** Codes read `task.failed`, `node.unreachable`: the last word carries the weight. */
+/** Chooses a tone from the last part of an event code, such as `failed` in `task.failed`. */
 export function toneOf({ code }: Pick<Event, 'code'>): Tone {
   const word = code.split('.').at(-1) ?? ''
   if (/fail|unreach|lost|expel|refus|error|oom|kill|low/.test(word)) return 'bad'
@@ -25,7 +25,7 @@ interface Known {
   nodeName(id: string | null): string | null
 }
 
-/** A message cut at the name of what it is about, so that the name can be a link. */
+/** A message split around the name of its subject, so that the name can be a link. */
 export interface Told {
   readonly before: string
   readonly name: string
@@ -47,7 +47,7 @@ export function told(event: Pick<Event, 'subject' | 'message' | 'text'>, known: 
   if (kind !== 'task') return undefined
   const experiment = known.experiment(experimentOfTask(id))
   if (!experiment) return undefined
-  // The task's id is for machines; its experiment's name is what people know it by.
+  // Show the experiment's name instead of its ID.
   const name = `${experiment.name} ${id.slice(experiment.id.length + 1)}`
   return cut(message, id, name, href('experiment', { id: experiment.id }))
 }
@@ -58,7 +58,7 @@ function cut(message: string, wanted: string, name: string, at: string): Told | 
   return { before: message.slice(0, start), name, at, after: message.slice(start + wanted.length) }
 }
 
-/** Agents write times for machines too. */
+/** Replaces the RFC 3339 timestamps in a message with local times. */
 export const withLocalTimes = (message: string, now: number): string =>
   message.replaceAll(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z/g, (time) => localTime(time, now))
 
@@ -69,7 +69,7 @@ export function actorName(actor: string, known: Pick<Known, 'nodeName'>): string
   return kind === 'user' ? id : actor
 }
 
-/** Without what a lone task tells: its experiment tells the same. */
+/** Drops the task events of single-task experiments, because the experiment's events repeat them. */
 export function withoutDuplicateTaskEvents(
   events: readonly Event[],
   experiments: readonly ExperimentSummary[],
@@ -78,7 +78,7 @@ export function withoutDuplicateTaskEvents(
   return events.filter(({ subject }) => subject.kind !== 'task' || !lone.has(experimentOfTask(subject.id)))
 }
 
-/** Two lists of events as one, newest first, none twice. */
+/** Merges two lists of events, newest first and without duplicates. */
 export function merged(live: readonly Event[], read: readonly Event[]): readonly Event[] {
   const known = new Set(read.map(({ id }) => id))
   return [...live.filter(({ id }) => !known.has(id)), ...read].sort((a, b) =>

@@ -58,7 +58,7 @@
   verb={t.stop}
   close={() => (asking = undefined)}
   confirm={async () => {
-    // It goes on in the bar at the foot, where it can be ended.
+    // The batch continues in the status bar, where the user can cancel it.
     void stopAll(shell, stoppable)
     done()
   }}

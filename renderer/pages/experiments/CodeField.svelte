@@ -78,7 +78,7 @@
     outline-offset: 3px;
     border-radius: var(--radius-s);
   }
-  /* Field gives its inputs the whole width; this one is only its button's other half. */
+  /* Override Field's full width, because this input is operated through its button. */
   .row > input {
     width: 1px;
   }

@@ -24,7 +24,7 @@
     return cluster.events.filter(({ subject }) => ours.has(subject.id))
   })
   const events = $derived(merged(live, reading.value ?? []).toReversed())
-  /** What happened first may be kept no longer. */
+  /** Whether the earliest events may have expired. */
   const isOld = $derived(Date.now() - Date.parse(experiment.created_at) > eventsKeptDays * 24 * 3600_000)
 
   onMount(() => void reading.refresh())

@@ -16,7 +16,7 @@
   const { experiment }: { experiment: Experiment } = $props()
   const { cluster } = getConsole()
   const names = $derived(nodesOf(experiment).map((id) => cluster.nodeName(id) ?? id))
-  // Its tasks may start one after the other: the last of them tells.
+  // Tasks can start at different times, so the latest start determines the deadline.
   const endsBy = $derived.by(() => {
     const limit = experiment.limit_seconds
     const running = experiment.tasks.filter(({ state }) => state === 'Running')

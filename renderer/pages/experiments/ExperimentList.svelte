@@ -39,9 +39,9 @@
   const rows = $derived(found.filter((experiment) => shows(filter, experiment, today)))
   const metrics = $derived(metricsOf(topLevel, cluster.results))
   const metric = $derived(metrics.find((one) => one === router.query('metric')) ?? metrics[0])
-  // Whoever comes back from comparing them finds them ticked.
+  // Restore the selection when the user returns from the Compare page.
   let ticked = $state.raw<ReadonlySet<string>>(new Set(listed(router.query('chosen'))))
-  // What was deleted or filtered away must not be acted on unseen.
+  // Bulk actions must not affect rows that are deleted or hidden by a filter.
   const selected = $derived(new Set(rows.filter(({ id }) => ticked.has(id)).map(({ id }) => id)))
 
   const options = $derived(

@@ -23,7 +23,7 @@
     rows: readonly ExperimentSummary[]
     /** Fewer columns, for the overview. */
     brief?: boolean
-    /** Its newest value is shown of each. */
+    /** The metric whose latest value is shown for each experiment. */
     metric?: string | undefined
     selected?: ReadonlySet<string>
     select?: (selected: ReadonlySet<string>) => void

@@ -13,7 +13,7 @@
   const doing = { upload: t.uploading, submit: t.submitting, check: t.submit }
 </script>
 
-<!-- However long the form, what is done with it and what came of it stay in sight. -->
+<!-- The buttons and their result stay visible while the form scrolls. -->
 <div class="foot">
   <FormResult {form} />
   {#if form.fetched !== undefined}<p role="status">{source.fetching(bytes(form.fetched))}</p>{/if}

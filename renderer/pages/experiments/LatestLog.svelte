@@ -12,7 +12,7 @@
 
   const { experiment }: { experiment: Experiment } = $props()
   const { api } = getConsole()
-  // Why it failed stands in its last lines: of the task that failed, others were ended for it.
+  // After a failure, show more lines, from the task that caused it.
   const failed = untrack(() => experiment.state === 'Failed')
   const feed = new LogFeed(api, () => experiment, failed ? 30 : 10)
   const id = $derived(experiment.id)
@@ -24,7 +24,7 @@
   const title = $derived(culprit ? t.latestLinesOf(taskName(culprit)) : t.latestLines)
   let hidden = $state(document.hidden)
 
-  // Browsers allow few connections to one host: a window that nobody looks at must not hold one.
+  // Browsers limit the connections per host, so a hidden page must not hold one.
   $effect(() => {
     if (hidden || !id) return
     untrack(() => feed.open(culprit?.id ?? '', undefined))

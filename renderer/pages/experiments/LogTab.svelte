@@ -12,7 +12,7 @@
 
   const { experiment }: { experiment: Experiment } = $props()
   const { router } = getConsole()
-  // What is read stands in the address: it can be sent to somebody, and is found again after a look elsewhere.
+  // The selection is in the URL, so that it can be shared and survives navigation.
   const chosen = $derived(experiment.tasks.find(({ id }) => id === router.query('task')))
   const task = $derived(chosen?.id ?? '')
   const attempts = $derived((experiment.tasks.length === 1 ? experiment.tasks[0] : chosen)?.attempt ?? 0)
@@ -21,7 +21,7 @@
     return Number.isInteger(number) && number > 0 && number <= attempts ? number : undefined
   })
 
-  /** Columns beside each other; more would be too narrow to read. */
+  /** The maximum number of logs side by side. More would be too narrow to read. */
   const most = 6
   const beside = $derived(experiment.tasks.length > 1 && router.query('beside') !== '')
   let first = $state(0)

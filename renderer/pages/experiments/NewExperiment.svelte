@@ -40,7 +40,7 @@
   onDestroy(() => form.close())
   $effect(() => form.keep())
 
-  /** The choice is gone from the page then: the keyboard goes on in the form. */
+  /** Applies a template, and moves the focus to the form because the template buttons disappear. */
   function begin(name: keyof typeof templates) {
     form.beginWith(templates[name])
     element?.querySelector('input')?.focus()
@@ -119,7 +119,7 @@
     border-radius: var(--radius);
     background: var(--warn-soft);
   }
-  /* What gets the focus must not stand behind the foot, nor behind what that answers. */
+  /* Keep the focused field from being covered by the sticky footer and its messages. */
   fieldset > :global(section :is(input, textarea, button)) {
     scroll-margin-bottom: 10rem;
   }

@@ -34,7 +34,7 @@
     align-items: center;
     gap: 0.35rem 0.5rem;
   }
-  /* The button's words stand in line with the others; the button reaches further. */
+  /* Offset the button's padding to align its label with the surrounding text. */
   .bare {
     margin-inline-start: -0.5rem;
   }

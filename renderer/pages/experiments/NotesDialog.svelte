@@ -9,12 +9,12 @@
 
   const { experiment, close }: { experiment: Experiment; close: () => void } = $props()
   const { api, cluster } = getConsole()
-  // What this person saw: others may change it while the dialog is open.
+  // Remember the initial values, because other users may edit them while the dialog is open.
   const before = untrack(() => experiment)
   let description = $state(before.description)
   let tags = $state(tagLines(before.tags))
   const read = $derived(tagsFrom(tags))
-  // Tags are merged; of two descriptions only one can stay.
+  // Concurrent tag edits are merged, but saving would overwrite another user's description.
   const replaced = $derived(
     experiment.description !== before.description && description !== before.description
       ? t.changedMeanwhile(experiment.description)

@@ -15,7 +15,7 @@
   const { text, filter, owner = '' }: { text: string; filter: Filter; owner?: string | undefined } = $props()
   const { api, cluster } = getConsole()
   let found = $state.raw<readonly ExperimentSummary[]>([])
-  /** Where to go on; undefined: all were looked through. */
+  /** The next page token, or undefined after the last page. */
   let next = $state<string>()
   let busy = $state(false)
   let problem = $state.raw<ProblemError>()
@@ -31,11 +31,11 @@
       problem = undefined
       next = from
     })
-    // What is being looked for is for nobody once the page is left.
+    // Cancel the search in progress when the user leaves the page.
     return () => void turn++
   })
 
-  /** Until there is something more to show. */
+  /** Loads pages until one has a matching experiment. */
   async function look() {
     const mine = ++turn
     busy = true

@@ -32,7 +32,7 @@
       : []),
   ])
 
-  // Read again when the experiment changes, and now and then: others come and go.
+  // Reload when the experiment changes, and also periodically, because other jobs affect the reason.
   const turn = $derived(`${experiment.resource_version} ${Math.floor(clock.now / 10_000)}`)
   $effect(() => {
     if (turn) untrack(() => void reading.refresh())

@@ -31,7 +31,7 @@
     white-space: pre-wrap;
     overflow-wrap: anywhere;
   }
-  /* What does not fit goes on below its line, further in. */
+  /* Long lines wrap with a hanging indent. */
   .line {
     display: block;
     min-height: 1.6em;

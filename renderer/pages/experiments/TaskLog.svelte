@@ -10,11 +10,11 @@
 
   interface Props {
     experiment: Experiment
-    /** Empty: all of them. */
+    /** A task ID, or empty for all tasks. */
     task: string
-    /** Undefined: the newest. */
+    /** An attempt number, or undefined for the latest. */
     attempt: number | undefined
-    /** What to look for from the start, and who is told when that changes. */
+    /** The initial search text, and a callback for its changes. */
     search?: string
     searched?: (text: string) => void
   }
@@ -33,7 +33,7 @@
     const [only, number] = [task, attempt]
     const since = parseSince(period, Date.now())
     feed.filter = { ...(since && { since }), ...(grep && { search: grep }) }
-    // The feed looks at the experiment as it goes; its changes must not open it anew.
+    // The feed reads the experiment, but updates to the experiment must not reopen the stream.
     untrack(() => feed.open(only, number))
     return () => feed.close()
   })

@@ -22,7 +22,7 @@
 
   interface Props {
     tasks: readonly Task[]
-    /** On a node's page: which experiment, instead of which node. */
+    /** Shows the experiment column instead of the node column, for a node's page. */
     withExperiment?: boolean
   }
   const { tasks, withExperiment = false }: Props = $props()

@@ -30,9 +30,9 @@ export function explain(experiment: Experiment): Explanation | undefined {
     experiment.reason ?? (state === 'Failed' ? failed?.reason : waiting(tasks)?.reason) ?? null
   const exit = state === 'Failed' ? (failed?.exit_code ?? null) : null
   if (!cause) return exit ? { text: explainExit(exit), code: null, hint: null } : undefined
-  // A cause of its own, as "out of memory", needs no reading of the exit code.
+  // A specific reason, such as out of memory, needs no hint about the exit code.
   const hint = exit && cause.code === 'exit_code' ? (exitAdvice[exit] ?? null) : null
-  // Of several tasks one alone failed: which one says where to look.
+  // If there are several tasks, name the one that caused the failure.
   const which = tasks.length > 1 && failed?.reason?.message === cause.message ? `${taskName(failed)}: ` : ''
   return { text: which + sentence(cause), code: cause.code, hint }
 }

@@ -7,7 +7,7 @@ export type FieldName = Exclude<keyof FormValues, 'roles' | 'beside'>
 
 export interface PlacedErrors {
   readonly fields: Partial<Record<FieldName, string>>
-  /** Errors of no field that the form shows. */
+  /** Errors that belong to no visible field. */
   readonly rest: readonly FieldError[]
 }
 

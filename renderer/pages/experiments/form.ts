@@ -118,19 +118,19 @@ export const emptyForm = (): FormValues => ({
 const numeric = (text: string): string | number =>
   /^-?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : text.trim()
 
-/** What a field that was emptied leaves to the cluster's own default. */
+/** Drops empty fields, so that the cluster's defaults apply. */
 const given = <T>(values: Readonly<Record<string, T>>) =>
   Object.fromEntries(Object.entries(values).filter(([, value]) => value !== ''))
 
 function resourcesOf({ cpu, memory, gpus, gpuModel, gpuMemory, beside }: FormValues) {
   const count = numeric(gpus)
   const which = given({ model: gpuModel.trim(), memory: gpuMemory.trim(), ...beside.gpu })
-  // Without a card there is none to say more of.
+  // GPU requirements are omitted if no GPU is requested.
   const gpu = count === 0 || !Object.keys(which).length ? count : given({ count, ...which })
   return given({ cpu: numeric(cpu), memory: memory.trim(), gpu, ...beside.resources })
 }
 
-/** What the scheduler is told, as far as it is. */
+/** Returns the scheduling fields that are set. */
 function schedulingOf({
   timeout,
   cluster,
@@ -317,7 +317,7 @@ function wrongResources(value: object | null): Partial<FormValues> {
   )
 }
 
-/** Roles that say how many tasks there are, and nothing else. */
+/** Returns whether the roles specify only the number of workers. */
 const isCount = (roles: NonNullable<ExperimentInput['roles']>) =>
   Object.entries(roles).every(
     ([name, role]) => name === 'worker' && Object.keys(role).every((key) => key === 'replicas'),
@@ -375,7 +375,7 @@ function fromScheduling({ cluster, queue, priority, retries, array }: Experiment
     queue: queue ?? '',
     priority: priority ?? '',
     retries: String(limit),
-    // More of them than a text may hold: they stand in the spec beside the form.
+    // An index list that is too long for the text field appears only in the YAML.
     array: typeof indices === 'string' ? indices : '',
     ...(retries && !isUsual ? { beside: { retries: pauses } } : {}),
   }

@@ -7,7 +7,7 @@ import { LogModel } from '../../ui/log.svelte.ts'
 import { maxLines } from '../../ui/log-buffer.ts'
 import { followLog, type LogStatus } from './log-follow.ts'
 
-/** A log followed for so long without a line has none yet: an open stream says nothing else. */
+/** A log counts as empty after this time without a line, because the stream does not report that itself. */
 const patienceMs = 2500
 
 /** Limits a log to the lines since an RFC 3339 time, and to those that contain a text. */
@@ -27,9 +27,9 @@ export class LogFeed {
   readonly #tail: number
   #patience: ReturnType<typeof setTimeout> | undefined
   #stop: AbortController | undefined
-  /** Offsets are of one task's log. */
+  /** Whether a single task is shown. Paging needs that, because offsets are per task. */
   #isAlone = false
-  /** The line before which what it shows ends; undefined: it shows the newest. */
+  /** Only lines before this one are shown. If undefined, the newest lines are shown. */
   #before = $state.raw<LogLine>()
 
   /** `tail`: only the newest lines are asked for and kept. */
@@ -79,7 +79,7 @@ export class LogFeed {
     const { id } = this.#experiment()
     const { signal } = (this.#stop = new AbortController())
     const query = {
-      // One attempt alone is read to its end; followed, the later ones would come after it.
+      // Do not follow a specific attempt, because the stream would continue with later attempts.
       ...(attempt === undefined ? { follow: '1' as const } : { attempt }),
       ...(task ? { task } : {}),
       ...(before ? { before: before.offset } : {}),
@@ -103,7 +103,7 @@ export class LogFeed {
           }),
         line: (line) => {
           if (line.live) return this.model.push(line)
-          // Each task was asked for so many: who gave them may have more before them.
+          // A task that returns the full `tail` may have earlier lines.
           const key = `${line.task}#${line.attempt}`
           const number = (came.get(key) ?? 0) + 1
           came.set(key, number)

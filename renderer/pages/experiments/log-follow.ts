@@ -9,7 +9,7 @@ export type LogStatus = 'reading' | 'ended' | ProblemError
 
 /** The position from which an interrupted stream resumes. */
 export interface LogPlace {
-  /** Of the last event: says how far every task was read; absent for very many tasks. */
+  /** The ID of the last event, which encodes each task's position. Absent if there are too many tasks. */
   readonly id: string | undefined
   /** Time of the last line. */
   readonly time: string
@@ -38,7 +38,7 @@ export async function followLog(ports: LogPorts, signal: AbortSignal): Promise<v
         if (!data.live) place = { id, time: data.time }
         ports.line(data)
       }
-      // Over before the stream began: it held everything. Otherwise the last lines may still be on their way.
+      // The log is complete only if it had ended before this stream was opened.
       if (overBefore) return ports.status('ended')
     } catch (error) {
       if (signal.aborted) return

@@ -51,7 +51,7 @@ export class MetricsFeed {
         this.#problem = problemFrom(error)
         if (this.#problem.code === 'unauthenticated' || this.#problem.code === 'not_found') return
       }
-      // A hidden page measures nothing.
+      // Pause polling while the page is hidden.
       do await sleep(everyMs, signal)
       while (document.hidden && !signal.aborted)
     }

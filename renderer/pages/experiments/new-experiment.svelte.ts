@@ -16,7 +16,7 @@ import { type PlacedErrors, placeErrors } from './form-errors.ts'
 import { errorsOf, patched, readSpec, withoutPin } from './spec-text.ts'
 import { uploadCode } from './upload-code.ts'
 
-/** Stands for the digest of a folder that is sent on submit. */
+/** A placeholder for the digest of a directory that is uploaded at submission. */
 const notYetUploaded = '0'.repeat(64)
 const noErrors: PlacedErrors = { fields: {}, rest: [] }
 
@@ -38,7 +38,7 @@ export class NewExperiment {
   #errors = $state.raw<PlacedErrors>(noErrors)
   #problem = $state.raw<ProblemError>()
   #plan = $state.raw<Explanation | null>()
-  /** Something was changed while a check was on its way: it is to be done again. */
+  /** Whether the form changed during a dry run, which must then be repeated. */
   #isOutdated = false
   #text = $state('')
   #begun = $state(false)
@@ -81,7 +81,7 @@ export class NewExperiment {
     return this.#help
   }
   readonly written = $derived(readSpec(this.#text))
-  /** Faults that are shown: an empty form has none yet. */
+  /** The errors to show. An untouched form shows none. */
   readonly marks = $derived(this.#begun ? this.written.faults : [])
   get hasDemo(): boolean {
     return this.#demo !== undefined
@@ -93,7 +93,7 @@ export class NewExperiment {
   get canUndo(): boolean {
     return this.#replaced !== undefined
   }
-  /** Nobody has written anything yet. */
+  /** Whether the user has not entered anything yet. */
   get isEmpty(): boolean {
     return !this.#begun && !this.folder && JSON.stringify(this.values) === JSON.stringify(emptyForm())
   }
@@ -142,7 +142,7 @@ export class NewExperiment {
     this.#left.abort()
   }
 
-  /** The form says what the text says, as far as that can be read. */
+  /** Updates the form from the YAML, as far as it can be parsed. */
   #show(): void {
     const { input, faults } = this.written
     if (input === undefined) return
@@ -213,7 +213,7 @@ export class NewExperiment {
   /** Saves the content as a draft. */
   keep(): void {
     if (this.isEmpty) return
-    // A folder cannot be kept: it is to be chosen again.
+    // A draft cannot store the directory, so the user must choose it again.
     const text = this.folder ? patched(this.#text, { code: {} }, {}) : this.#text
     this.#drafts.keep(text)
   }
@@ -245,7 +245,7 @@ export class NewExperiment {
   }
 
   #fill(values: FormValues): void {
-    // Nothing of what stood there before is meant any more.
+    // Discard the previous YAML.
     this.#text = ''
     this.#told = undefined
     this.values = values
@@ -270,7 +270,7 @@ export class NewExperiment {
       const { plan = null } = await this.#api.call('experiments.create', { body, query: { dry_run: '1' } })
       if (this.#text === asked) this.#plan = plan
     })
-    // Written on meanwhile: what was answered is not about what stands there now.
+    // Discard the result if the user edited the spec during the request.
     if (asked !== undefined && this.#text !== asked) this.touched()
     if (!this.#isOutdated) return
     this.#isOutdated = false
@@ -289,7 +289,7 @@ export class NewExperiment {
       if (!this.#readable()) return undefined
       const input = this.#input
       const upload = this.folder && (await this.#upload(this.folder))
-      // Somebody stopped it: then nothing is submitted.
+      // The user cancelled the upload.
       if (this.folder && !upload) return undefined
       const body = { ...input, ...(await this.#download(input)), ...(upload ? { code: { upload } } : {}) }
       const text = JSON.stringify(body)

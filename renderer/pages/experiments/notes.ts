@@ -9,7 +9,7 @@ export const tagLines = (tags: Experiment['tags']): string => Object.entries(tag
 
 export function tagsFrom(text: string): { tags: Record<string, string> } | { error: string } {
   const tags: Record<string, string> = {}
-  // A value may have commas; words are separated by them where a spec is written.
+  // Commas separate plain tags, as in the spec form. A KEY=VALUE line is not split, because values can contain commas.
   const lines = text.split('\n').flatMap((line) => (line.includes('=') ? line : line.split(',')))
   for (const line of lines.filter((one) => one.trim())) {
     const at = line.includes('=') ? line.indexOf('=') : line.length

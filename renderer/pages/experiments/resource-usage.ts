@@ -18,11 +18,11 @@ const MB = 1e6
 interface Part {
   readonly title: string
   readonly scale: number
-  /** What tells its curves apart. */
+  /** Distinguishes the curves within one chart. */
   readonly label: string
 }
 
-/** `isSmall`: none of its tasks took a GiB. */
+/** `isSmall` means that no task used as much as 1 GiB. */
 function partOf(key: string, isSmall: boolean): Part | undefined {
   const gpu = /^system\/gpu_(\d+)_(percent|memory_bytes)$/.exec(key)
   if (gpu)
@@ -42,7 +42,7 @@ function partOf(key: string, isSmall: boolean): Part | undefined {
   return parts[key]
 }
 
-/** So many tasks can be told apart in a chart. */
+/** The maximum number of tasks in a chart. */
 const mostTasks = 8
 
 /** Returns whether all usage samples lie within two minutes, so that the axis should show seconds. */
@@ -71,16 +71,16 @@ export function usageCharts({ tasks }: Experiment, series: readonly MetricSeries
       )
       charts.set(part.title, [...(charts.get(part.title) ?? []), { label, points: drawn }])
     }
-  // Most tasks read and send nothing worth a chart.
+  // Omit the disk and network charts if all their values are zero.
   const isFlat = ({ points }: Curve) => points.every(([, value]) => !value)
   return [...charts]
     .filter(([title, curves]) => ![t.network, t.disk].includes(title) || !curves.every(isFlat))
     .map(([title, curves]) => ({ title, curves }))
 }
 
-/** Long enough to judge by, seconds. */
+/** The minimum run time for usage hints, in seconds. */
 const judged = 600
-/** Below this part of what was asked it was clearly too much. */
+/** A request counts as too large if less than this fraction was used. */
 const half = 0.5
 
 /**

@@ -74,7 +74,7 @@ function withFixes(text: string, faults: readonly Fault[]): Fault[] {
   ].sort((a, b) => a.from - b.from)
 }
 
-/** The value that a pointer names, or the key where there is no good value, or what is nearest. */
+/** Returns the text range of the value at a pointer. Falls back to its key, or to the nearest parent. */
 function placeOf(doc: Document, pointer: string, keyAlone: boolean): Pick<Fault, 'from' | 'to'> {
   let node: unknown = doc.contents
   let place: readonly number[] = firstKey(node) ?? [0, 1]
@@ -133,7 +133,7 @@ function change(doc: Document, path: readonly string[], before: Fields, after: F
   }
 }
 
-/** `mem` beside `memory`, `gpu.model` beside `gpu`: what is said anew must not be said twice. */
+/** Removes other spellings of a resource key, such as `mem` for `memory` or `gpu.model` for `gpu`, to avoid duplicates. */
 function forgetSpellings(doc: Document, path: readonly string[], key: string): void {
   const map = doc.getIn(path, true)
   const names = isMap(map) ? map.items.map((item) => String(item.key)) : []

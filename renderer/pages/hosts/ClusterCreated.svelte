@@ -8,7 +8,7 @@
   import RichText from '../../ui/RichText.svelte'
 
   const { name }: { name: string } = $props()
-  /** Gone from the page with this component. */
+  /** The page holds the password only while this component is mounted. */
   let admin = $state.raw<{ user: string; password: string }>()
   onMount(async () => {
     admin = await askDesktop('hosts.password', {}).catch(() => undefined)

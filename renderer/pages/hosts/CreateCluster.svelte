@@ -4,7 +4,7 @@
   import { Preferences } from '../../state/preferences.svelte.ts'
   import HostWizard from './HostWizard.svelte'
 
-  // There is no cluster yet, and nobody to sign in: this page stands without the rest of the console.
+  // This page renders outside the console shell, because there is no cluster or login yet.
   new Preferences().apply()
 </script>
 

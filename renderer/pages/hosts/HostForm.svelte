@@ -29,7 +29,7 @@
     wrong = found.wrong === undefined ? undefined : t.addressWrong(found.wrong)
     if (wrong !== undefined || !found.targets.length) return
     const login = way === 'file' ? { identity } : way === 'password' ? { password } : {}
-    // The page does not keep what it hands over.
+    // Do not retain the password in the page.
     password = ''
     try {
       await askDesktop('hosts.add', { targets: found.targets, ...login })

@@ -10,7 +10,7 @@
   import CodeBlock from '../../ui/CodeBlock.svelte'
 
   const { api } = getConsole()
-  // Made when it is asked for: whoever only looks in leaves no key to the cluster behind.
+  // Create the join token only on request, so that viewing the page leaves no unused token.
   const fresh = new Reading(() => api.call('joinTokens.create', {}))
 </script>
 

@@ -11,7 +11,7 @@
     view: HostsView
     /** Nodes that the cluster has already. */
     nodes: readonly ClusterNode[]
-    /** What the last button says, and does. */
+    /** The label and the action of the final button. */
     end: string
     finish: () => void
   }

@@ -5,7 +5,7 @@ const address = /^([^@\s]+@)?(\[[0-9a-fA-F:.%\w]+\]|[^@\s:[\]-][^@\s:[\]]*)(:\d{
 
 /** Parses a list of SSH addresses. `wrong` is the first invalid one. */
 export function addressesIn(text: string): { targets: string[]; wrong: string | undefined } {
-  // People paste what they typed in a terminal.
+  // Users often paste a whole ssh command.
   const words = text
     .replace(/^\s*ssh\s+/, '')
     .split(/[\s,;]+/)
@@ -16,7 +16,7 @@ export function addressesIn(text: string): { targets: string[]; wrong: string | 
 export const isBlocked = ({ checks, ignored }: HostView): boolean =>
   checks.some(({ id, state }) => state === 'failed' && !ignored.includes(id))
 
-/** Without them nothing could be installed, or the agent would not start: these cannot be ignored. */
+/** The checks that cannot be ignored, because the installation or the agent would fail. */
 const needed = ['sudo', 'system', 'architecture', 'port', 'agent']
 export const mayIgnore = ({ id, state }: HostCheck): boolean => state === 'failed' && !needed.includes(id)
 

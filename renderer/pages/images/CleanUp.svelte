@@ -17,7 +17,7 @@
   let engine = $state('')
   let kept = $state('')
   let busy = $state(false)
-  /** What a clean-up would take, while somebody is asked whether it shall. */
+  /** The dry-run result that the confirmation dialog shows. */
   let found = $state.raw<CallOutput<'images.collect'>>()
   const [engineSeconds, keptSeconds] = $derived([secondsOf(engine), secondsOf(kept)])
   const say = (seconds: number | null | undefined) => (seconds === undefined ? t.expectedDays : undefined)

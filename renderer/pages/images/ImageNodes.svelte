@@ -11,7 +11,7 @@
   interface Props {
     image: Image
     close: () => void
-    /** Something was asked for: the list is worth reading again. */
+    /** Called after a pull or removal request, so that the list can be reloaded. */
     changed: () => void
   }
   const { image, close, changed }: Props = $props()
@@ -20,7 +20,7 @@
   const name = $derived(nameOf(image))
 
   async function ask(kind: 'pull' | 'evict', nodes: readonly OnNode[]) {
-    // Brought by its name; taken away with all of its names.
+    // Pull by name, but evict by ID so that all of the image's names are removed.
     const body = { image: kind === 'pull' ? refOf(image) : image.id, nodes: nodes.map((on) => on.name) }
     try {
       await api.call(kind === 'pull' ? 'images.pull' : 'images.evict', { body })

@@ -44,7 +44,7 @@
     { key: 'do', title: words.edit, cell: change, quiet: true, end: true },
   ])
 
-  // Nothing pushes images: soon again while something moves, now and then else.
+  // Images are not on the watch stream. Poll them, more often while a pull or removal is in progress.
   let timer: ReturnType<typeof setTimeout>
   let left = false
   async function look() {
@@ -86,7 +86,7 @@
 
 <Card flush>
   {#if reading.value}
-    <!-- Stays where it is while images come and go: the focus returns to it. -->
+    <!-- This stays mounted when the list changes, so that dialogs can return the focus to it. -->
     <div class="sheet-top">
       <p>{t.imagesHint}</p>
       <div>

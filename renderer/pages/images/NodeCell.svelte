@@ -21,7 +21,7 @@
   .bar {
     min-width: 8rem;
   }
-  /* Row and column say it to those who see. */
+  /* The row and column headers already label the bar visually. */
   .bar :global(.label) {
     display: none;
   }

@@ -25,7 +25,7 @@
     const checked = RegistryInput.safeParse(body)
     return checked.success ? [] : fieldErrors(checked.error)
   })
-  /** Nothing is said of a field before something is in it. */
+  /** Returns a field's error, unless the field is still empty. */
   const at = (pointer: string, text: string) =>
     text ? errors.find((error) => error.pointer === pointer)?.message : undefined
 

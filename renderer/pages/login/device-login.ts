@@ -29,7 +29,7 @@ export async function logInWithDeviceCode(
     const answer = await api
       .call('login.poll', { params, body: { handle: begun.handle } })
       .catch((error: unknown) => {
-        // The person is confirming just now: an election must not cost them the code.
+        // Keep polling through a leader election, so that the user's code stays valid.
         if (!isTransient(error)) throw error
       })
     if (answer?.login) return answer.login

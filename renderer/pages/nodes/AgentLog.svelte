@@ -25,7 +25,7 @@
   const reading = new Reading(async () => {
     const [asked, from] = [level, after]
     const { lines, next } = await read({ level, ...(after ? { after } : {}) })
-    // Another answer came first, or another choice began anew.
+    // Ignore a stale response: another one arrived first, or the level has changed.
     if (asked !== level || from !== after) return
     after = next
     lines.forEach(show)

@@ -9,7 +9,7 @@
 
   const { node, close }: { node: Node; close: () => void } = $props()
   const { api, notices } = getConsole()
-  // What somebody writes is not changed by what the cluster tells meanwhile.
+  // Use the initial values, so that live updates do not overwrite the user's edits.
   // svelte-ignore state_referenced_locally
   const before = node
   let name = $state(before.name)

@@ -116,7 +116,7 @@
     align-items: center;
     gap: 0.3rem;
   }
-  /* A shape for each state: whoever does not see the colours sees these. */
+  /* Each state also has a shape, for users who cannot distinguish the colours. */
   .mark {
     width: 7px;
     height: 7px;

@@ -26,7 +26,7 @@
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, cluster, router, login } = getConsole()
   const node = $derived(cluster.nodeNamed(params['name'] ?? ''))
-  // Who looks at it stays with it when it gets another name.
+  // Redirect to the new URL if the node is renamed.
   let id: string | undefined
   $effect(() => {
     const renamed = node ? undefined : cluster.nodes.find((one) => one.id === id)
@@ -50,7 +50,7 @@
   const parent = { title: t.nodes, href: href('nodes') }
   const silence = $derived.by(() => {
     if (!node || node.liveness === 'ready' || node.silent_ms === null) return undefined
-    // A new leader counts silence from its election.
+    // A new leader measures `silent_ms` only from its election.
     const lost = node.unreachable_since ? clock.now - Date.parse(node.unreachable_since) : 0
     return t.noResponseFor(timeSpan(Math.max(node.silent_ms, lost) / 1000))
   })

@@ -22,7 +22,7 @@
     return titles.flatMap((label, which) => {
       const drawn = points.flatMap((point, at): Curve['points'] => {
         const before = points[at - 1]?.[0] ?? point[0]
-        // While the agent was down nothing was measured: no line leads across that.
+        // Leave a gap in the line for periods in which the agent was down.
         const gap: Curve['points'] = point[0] - before > 2 * every ? [[before + every, null]] : []
         return [...gap, [point[0], point[which + 1] ?? null]]
       })

@@ -78,7 +78,7 @@
 <p class="legend">{t.legend}</p>
 
 <style>
-  /* A bar with its figures above it stands in each row. */
+  /* Rows are taller, to fit a meter with its values above it. */
   .nodes :global(td) {
     height: calc(var(--row) * 1.4);
   }

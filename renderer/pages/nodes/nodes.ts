@@ -19,7 +19,7 @@ export interface Level {
 /** The last metrics of an unreachable node are not shown. */
 const live = (node: Node) => (node.liveness === 'unreachable' ? null : node.usage)
 
-/** Why there is no figure: a dash alone makes people wonder. */
+/** Returns the placeholder for a missing value, with the reason. */
 const noFigure = (node: Node) =>
   `${unknown} ${node.liveness === 'unreachable' ? t.unreachable : t.notMeasured}`
 
@@ -68,7 +68,7 @@ export type GpuState = 'free' | 'held' | 'foreign' | 'faulty' | 'cut' | 'unknown
 export interface GpuView {
   readonly gpu: Gpu
   readonly state: GpuState
-  /** Several where an admin lets them share it. */
+  /** The tasks that use the GPU. A shared GPU can have several. */
   readonly tasks: readonly string[]
   /** Why it is kept out of the pool. */
   readonly fault: string | null
@@ -154,7 +154,7 @@ export interface NodeNotice {
 
 /** Returns the node's cordon notice and warnings. `at` formats a time. */
 export function nodeNotices(node: Node, at: (time: string) => string): NodeNotice[] {
-  // A node repeats what the cluster found out from its report.
+  // Remove duplicates, because the node and the cluster can report the same warning.
   const { faults: found, fault_texts, usage } = node
   const faults = new Set(
     [...paired(found, fault_texts), ...paired(usage?.warnings, usage?.warning_texts)].map(localized),

@@ -17,7 +17,7 @@
   )
 
   onMount(async () => {
-    // A glance at the past; the Events page tells when it cannot be read.
+    // Ignore errors in this preview. The Events page reports them.
     const page = await api.read('events.list', { query: { page_size: 40 } }).catch(() => undefined)
     read = page?.value.items ?? []
   })

@@ -7,7 +7,7 @@
   import { totals } from './totals.ts'
 
   const { cluster, login } = getConsole()
-  // Of others' work only admins are told, while the hosts are reserved for all of it.
+  // Only admins see all experiments, but the allocated resources include every user's work.
   const seesAll = $derived(login.may('experiments.get'))
   const running = $derived(
     cluster.experiments.filter(({ state, progress }) => !progress && matches('Running', state)).length,

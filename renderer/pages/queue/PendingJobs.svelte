@@ -36,13 +36,13 @@
 
   $effect(() => {
     const stop = new AbortController()
-    // It looks at what waits as it goes; changes of that must not begin it anew. By class and age: in the order of the known
-    // places those asked about first would stay first, and what came since would never be asked about.
+    // Changes to the pending jobs must not restart polling. Poll by priority and age: sorting by known queue position
+    // would keep the explained jobs first, and newer jobs would never be explained.
     untrack(() => void reasons.follow(() => pendingOf(cluster.experiments), stop.signal))
     return () => stop.abort()
   })
 
-  /** Every rule in its way, quotas among them; before it is asked about, what the scheduler noted last. */
+  /** Returns all blocking rules, including quotas. Until they have loaded, returns the scheduler's last pending reason. */
   function whyOf({ id, reason }: ExperimentSummary): string {
     const rules = reasons.known.get(id)?.rules.map(sentence) ?? []
     return rules.join(' ') || (reason ? sentence(reason) : t.notEvaluated)

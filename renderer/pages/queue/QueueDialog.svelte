@@ -12,7 +12,7 @@
   import TextField from '../../ui/TextField.svelte'
 
   interface Props {
-    /** undefined: a new one. */
+    /** The queue to edit, or undefined to create one. */
     queue: Queue | undefined
     close: () => void
   }

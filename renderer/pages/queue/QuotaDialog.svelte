@@ -10,7 +10,7 @@
   import { parseLimit, subjectLabel } from './queue.ts'
 
   interface Props {
-    /** undefined: a new one. */
+    /** The quota to edit, or undefined to create one. */
     quota: QuotaUse | undefined
     close: () => void
   }

@@ -18,7 +18,7 @@
   let overRunning = $state(false)
   const most = $derived(parseLimit(gpus))
   const whole = $derived(name && holders.trim() && nodes.length && ends && !Number.isNaN(most))
-  /** The browser's own time, as the field has it, told to the cluster as UTC. */
+  /** Converts the field's local time to UTC. */
   const utcOf = (local: string) => new Date(local).toISOString()
 
   async function save(): Promise<string | undefined> {

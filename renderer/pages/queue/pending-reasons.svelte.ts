@@ -3,7 +3,7 @@ import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import type { Api } from '../../api/client.ts'
 import { sleep } from '../../api/retry.ts'
 
-/** To explain one, the planner looks at everything: of more than these nobody reads. */
+/** The maximum number of experiments to explain. Each explanation costs a full scheduling pass. */
 const most = 40
 const pauseMs = 10_000
 
@@ -30,7 +30,7 @@ export class PendingReasons {
         if (signal.aborted) return
         await this.#ask(id, signal)
       }
-      // Nobody reads a hidden page.
+      // Pause polling while the page is hidden.
       do await sleep(pauseMs, signal)
       while (document.hidden && !signal.aborted)
     }
@@ -41,7 +41,7 @@ export class PendingReasons {
       const found = await this.#api.call('experiments.explanation', { params: { experiment: id }, signal })
       this.#known = new Map(this.#known).set(id, found)
     } catch {
-      // It may have started or gone; what its row says of it stands there all the same.
+      // The experiment may have started or been deleted. Its row still shows the last known reason.
     }
   }
 }

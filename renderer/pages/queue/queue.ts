@@ -25,7 +25,7 @@ export function pendingOf(
 
 /** Lists the jobs that hold the requested resources: `unet (ana)`, or only `ana` if the user cannot see the job. */
 export function heldBy({ nodes, reason }: Explanation): string[] {
-  // Who is on the nodes says nothing of who uses up a quota.
+  // The jobs on the nodes are not necessarily those that use up the quota.
   if (['over_quota', 'quota_kept', 'budget_used'].includes(reason?.code ?? '')) return []
   const holders = nodes.flatMap(({ holders: found }) => found)
   return [

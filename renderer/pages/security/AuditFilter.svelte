@@ -6,7 +6,7 @@
 
   const { change }: { change: (wanted: AuditFilterValues) => void } = $props()
   const { router } = getConsole()
-  // It stands in the address, so that it can be passed on and come back to.
+  // The filter is in the URL, so that it can be shared and bookmarked.
   const before = filterFromQuery((name) => router.query(name))
   let { actor, action, object, from, to } = $state(before)
   let decision = $state<'all' | 'allowed' | 'refused'>(before.decision || 'all')

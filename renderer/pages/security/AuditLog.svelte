@@ -35,7 +35,7 @@
     { key: 'result', title: a.result, cell: result },
   ]
 
-  /** A page may hold nothing and yet have a next one: on until there is something to show. */
+  /** An empty page can have a next page, so continue until there are records to show. */
   async function read(before: readonly AuditRecord[], from: string | null) {
     const mine = ++turn
     busy = true

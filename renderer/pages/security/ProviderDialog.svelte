@@ -10,7 +10,7 @@
   import { fieldsOf, hintOf, type ProviderKind, secretIn, settingsFrom, textsOf } from './providers.ts'
 
   interface Props {
-    /** The one to change; undefined: a new one. */
+    /** The provider to edit, or undefined to create one. */
     provider: IdentityProvider | undefined
     close: () => void
   }
@@ -33,7 +33,7 @@
   async function save(): Promise<string | undefined> {
     const made = settingsFrom(kind, texts, before?.settings)
     errors = 'errors' in made ? made.errors : []
-    // What belongs to no field of the form is said below them.
+    // Errors that belong to no field are shown below the form.
     const isShown = ({ pointer }: FieldError) =>
       fieldsOf[kind].some(({ key }) => pointer.split('/')[1] === key)
     if ('errors' in made) return errors.find((error) => !isShown(error))?.message ?? ''

@@ -10,7 +10,7 @@
 
   type Realm = KerberosSettings['realms'][number]
 
-  /** `realm`: the one to change; undefined: a new one. */
+  /** `realm` is the one to edit, or undefined to create one. */
   const { realm, close }: { realm: Realm | undefined; close: () => void } = $props()
   const { api, notices } = getConsole()
   const before = untrack(() => realm)

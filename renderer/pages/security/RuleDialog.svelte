@@ -18,7 +18,7 @@
     ruleTitle,
   } from './policy.ts'
 
-  /** `rule`: the one to change; undefined: a new one. */
+  /** `rule` is the one to edit, or undefined to create one. */
   const { rule, close }: { rule: Rule | undefined; close: () => void } = $props()
   const { api, notices } = getConsole()
   const before = untrack(() => rule)

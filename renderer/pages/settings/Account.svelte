@@ -14,7 +14,7 @@
 <Card title={t.account}>
   <p><RichText text={t.loggedInAs} user={login.user} /></p>
   <div class="buttons">
-    <!-- A provider keeps the others' passwords. -->
+    <!-- Other users change their password at their identity provider. -->
     {#if login.me?.source === 'local'}
       <Button onclick={() => (changing = true)}>{t.changePassword}</Button>
     {/if}

@@ -13,14 +13,14 @@
   const differs = $derived(again !== '' && again !== passphrase)
 
   async function take(): Promise<undefined> {
-    // Loaded when it is needed: it is for this alone.
+    // Loaded on demand, because only backups need Argon2.
     const { backupKey } = await import('./passphrase.ts')
     const body = JSON.stringify(await backupKey(passphrase))
     const headers = { 'content-type': 'application/json' }
     const response = await api.raw('cluster.backup', { headers }, body)
     const day = new Date().toISOString().slice(0, 10)
     const file = `${login.version?.cluster.name ?? 'cluster'}-${day}.backup`
-    // Whole before it bears its name: one that is cut off on the way is no backup.
+    // Download the whole backup before saving it, so that an interruption leaves no partial file.
     save(file, await response.blob())
     notices.good(t.downloaded(file))
   }

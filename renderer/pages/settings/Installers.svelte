@@ -12,7 +12,7 @@
   const { api, login } = getConsole()
   const reading = new Reading(async () => (await api.call('releases.list', {})).items)
   void reading.refresh()
-  /** The one that fits the agents; else the newest, which is read first. */
+  /** The release that matches the agents' version, or else the newest one, which is listed first. */
   const release = $derived(
     reading.value?.find(({ version }) => version === login.version?.version) ?? reading.value?.[0],
   )

@@ -13,7 +13,7 @@
   const newest = $derived(cluster.events.find(({ code }) => code.startsWith('upgrade.'))?.id)
   const refresh = () => void reading.refresh()
 
-  // Each step is an event; what a step waits for is not.
+  // Each upgrade step emits an event, but changes to its waiting reason do not.
   $effect(() => {
     void newest
     untrack(refresh)

@@ -15,7 +15,7 @@ export async function backupKey(
   cost: Omit<BackupRequest['kdf'], 'name' | 'salt'> = passphraseCost,
 ): Promise<BackupRequest> {
   const { memory: m, passes: t, parallelism: p } = cost
-  // Keyboards and systems write one letter in several ways.
+  // Normalize, because systems can encode the same character differently.
   const key = await argon2idAsync(passphrase.normalize('NFC'), salt, { m, t, p, dkLen: 32 })
   return { key: base64url(key), kdf: { name: 'argon2id', salt: base64url(salt), ...cost } }
 }

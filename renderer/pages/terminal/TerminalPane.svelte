@@ -49,7 +49,7 @@
 
 {#if terminal.problem}<ProblemView problem={terminal.problem} />{/if}
 <section class="terminal" aria-label={t.ofTask(name)}>
-  <!-- The terminal inside takes the keys; one leads out of it. -->
+  <!-- The terminal handles all keys except the shortcut that moves the focus out of it. -->
   <div class="paper line" role="presentation" bind:this={screen} onkeydowncapture={key}></div>
   <footer bind:this={after}>
     <span role="status">{said}</span>

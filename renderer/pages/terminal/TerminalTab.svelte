@@ -1,5 +1,5 @@
 <script module lang="ts">
-  /** Task by experiment: what is on its screen stays to be read when the task has ended and the tab was left. */
+  /** The last task shown for each experiment. Its output stays readable after the task ends and the user switches tabs. */
   const lastShown = new Map<string, string>()
 </script>
 

@@ -79,7 +79,7 @@ export class TaskTerminal {
     this.#screen.dispose()
   }
 
-  /** Before the shell is there, nobody could take it. */
+  /** Sends the terminal size, once the shell has been opened. */
   #tellSize(): void {
     const { cols: columns, rows } = this.#screen
     if (this.#status === 'open' || this.#status === 'broken')
@@ -93,7 +93,7 @@ export class TaskTerminal {
       this.#status = 'open'
       if (this.#screen.cols !== columns || this.#screen.rows !== rows) this.#tellSize()
       const write = (bytes: Uint8Array) =>
-        // Taken at the pace of the screen, so that a flood stops at its source.
+        // Wait for the terminal to process the output, which applies backpressure to the command.
         new Promise<void>((resolve) => this.#screen.write(bytes, resolve))
       this.#end = await this.#shell.follow((_, bytes) => write(bytes))
     } catch (error) {

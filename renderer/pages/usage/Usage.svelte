@@ -37,7 +37,7 @@
       untrack(() => clock.now),
     ),
   )
-  // With what it was asked for: until the next answer is there, the last one stands under its own columns.
+  // Store the grouping with the response, so that the old rows keep their columns while new ones load.
   const reading = new Reading(async () => {
     const asked: Group = by
     return { by: asked, ...(await api.call('usage.get', { query: { by, ...days } })) }
@@ -53,7 +53,7 @@
     title,
     cell: value,
     end: true,
-    // However they are sorted, the sum stands last.
+    // The total is the last row in every sort order.
     by: (row) => (row === total ? null : row[key]),
   })
   const compute = [

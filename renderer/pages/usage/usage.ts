@@ -20,7 +20,7 @@ export const keyOf = ({ day, user, team, workload, endpoint }: UsageRow): string
 export const partOf = (row: UsageRow, part: (typeof groups)[Group][number]): string =>
   row[part] ?? (part === 'team' ? t.withoutTeam : t.earlier)
 
-/** So many months back can be chosen. */
+/** The number of months that the user can choose from. */
 const shown = 24
 
 /** Lists the last 24 months (UTC) in the form `2026-03`, newest first. */

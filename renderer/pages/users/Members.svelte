@@ -11,7 +11,7 @@
   const { api, notices } = getConsole()
   let added = $state('')
 
-  /** Enter adds, and does not send the form around. */
+  /** Enter adds the member instead of submitting the enclosing form. */
   function enter(event: KeyboardEvent) {
     if (event.key !== 'Enter') return
     event.preventDefault()

@@ -8,7 +8,7 @@
     title: string
     /** Shown this once. */
     secret: string
-    /** How the secret is called on the button that copies it. */
+    /** The name of the secret on the Copy button. */
     what: string
     note: string
     close: () => void

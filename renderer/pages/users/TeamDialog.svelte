@@ -9,7 +9,7 @@
   import Members from './Members.svelte'
 
   interface Props {
-    /** undefined: a new one. */
+    /** The team to edit, or undefined to create one. */
     team: Team | undefined
     changed: () => void
     close: () => void

@@ -10,7 +10,7 @@
   import TextField from '../../ui/TextField.svelte'
 
   interface Props {
-    /** undefined: a new one. */
+    /** The user to edit, or undefined to create one. */
     user: User | undefined
     /** The one-time password of a new account. */
     made: (name: string, password: string) => void

@@ -19,12 +19,12 @@ export interface EditorOptions {
 export interface Editor {
   /** Replaces the text, preserving the cursor position where possible. */
   readonly set: (text: string) => void
-  /** The faults have changed. */
+  /** Refreshes the error markers. */
   readonly mark: () => void
   readonly close: () => void
 }
 
-/** Marks changes that came from outside, and must not go back there. */
+/** Marks programmatic changes, which must not be reported as user edits. */
 const fromOutside = Annotation.define<boolean>()
 
 export function openEditor(place: HTMLElement, options: EditorOptions): Editor {
@@ -36,7 +36,7 @@ export function openEditor(place: HTMLElement, options: EditorOptions): Editor {
     set: (text) => {
       const old = view.state.doc.toString()
       if (old === text) return
-      // Only what differs, so that the cursor and the view stay.
+      // Replace only the changed range, to preserve the cursor and the scroll position.
       let from = 0
       while (from < old.length && old[from] === text[from]) from++
       let end = 0

@@ -14,7 +14,7 @@ export interface Schema {
 
 export interface Help {
   readonly root: Schema
-  /** What `$ref` names, by its last part. */
+  /** The targets of `$ref`, by the last segment of the reference. */
   readonly named: Readonly<Record<string, Schema>>
 }
 

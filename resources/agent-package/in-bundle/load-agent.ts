@@ -1,2 +1,2 @@
-/** Stands for cli/load-agent.ts in the bundle: a file of its own, read only when the agent is asked for. */
+/** Replaces cli/load-agent.ts in the bundle, where the agent is a separate file that is loaded on demand. */
 export const loadAgent = () => import('../../../agent/main.ts')

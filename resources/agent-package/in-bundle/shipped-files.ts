@@ -2,7 +2,7 @@ import path from 'node:path'
 
 const lib = import.meta.dirname
 
-/** Stands for agent/shipped-files.ts in the bundle, where all code lies in one folder. */
+/** Replaces agent/shipped-files.ts in the bundle, where all code is in one directory. */
 export const shippedFiles = {
   console: path.join(path.dirname(lib), 'console'),
   watchdog: path.join(lib, 'watchdog.js'),

@@ -34,21 +34,21 @@ export interface Faults {
 interface Container {
   readonly task: string
   readonly attempt: number
-  /** Gone by then: it was sent SIGTERM, and takes some of its grace. */
+  /** When the container exits. After SIGTERM, it uses a part of its grace period. */
   endsAt: number
   stopped: TaskReport['reason'] | null
 }
 
-/** A doubled node: an agent that does what the reconciler does, a watchdog, and containers that outlive both. */
+/** A simulated node: an agent that acts like the reconciler, a watchdog, and containers that outlive both. */
 export class Host {
   readonly id: string
   readonly running = new Map<string, Container>()
-  /** deposed: it hears only a leader that does not know that it is none any more; aside: all but the leader. */
+  /** `deposed` reaches only a stale leader. `aside` reaches every node except the leader. */
   link: 'up' | 'down' | 'deposed' | 'aside' = 'up'
   deposedAt = 0
   alive = true
   on = true
-  /** Whom it told, as a voter, that there is no leader. */
+  /** The nodes to which this voter has confirmed that there is no leader. */
   told: Told
   #boot = 1
   #heard: number
@@ -81,14 +81,14 @@ export class Host {
     this.told = new Told(this.#world.now * 1000)
   }
 
-  /** As a voter, asked by that node. */
+  /** Answers another node's question whether the cluster has no leader. */
   confirmsLeaderless(node: string): boolean {
     const hears = (this.link === 'up' && this.#world.leading) || this.link === 'deposed'
     if (!hears) this.told.tell(node, this.#world.now * 1000)
     return !hears
   }
 
-  /** Does it follow a leader that a majority follows? */
+  /** Whether the host follows a leader that has a quorum. */
   get led(): boolean {
     return this.link === 'up' && this.#world.leading
   }
@@ -154,7 +154,7 @@ export class Host {
       } else if (!container && this.led) this.#begin(task, Boolean(stop || task.evict))
     }
     if (!this.led || this.#world.faults.stubborn) return
-    // The newest state does not want it here.
+    // Stop the containers that are no longer assigned to this host.
     for (const [id, { attempt }] of this.running) {
       const row = this.#known.tasks.get(id)
       if (row?.node !== this.id || row.attempt !== attempt || isFinal(row.state))
@@ -219,13 +219,13 @@ export class Host {
     this.#reports.push({ type: 'task.report', task, attempt, node: this.id, state, reason })
   }
 
-  /** In any order, some twice, some later again: what was taken or refused for good is not kept. */
+  /** Delivers reports in random order, and repeats some of them later. */
   #deliver(): void {
     const late = this.#reports.splice(0).toSorted(() => this.#world.random() - 0.5)
     for (const report of late) {
       if (this.#world.chance(0.2)) this.#reports.push(report)
       this.#world.propose(report)
-      // A lost answer: it is sent once more.
+      // Simulate a retry after a lost response.
       if (this.#world.chance(0.2)) this.#reports.push(report)
     }
   }

@@ -1,4 +1,4 @@
-// What becomes of three hosts in virtual time, drawn from a seed.
+// Seeded fault scenarios for three hosts in virtual time.
 import type { Faults, Host } from './host.ts'
 import { type Planning, World } from './world.ts'
 
@@ -13,7 +13,7 @@ function randomFrom(seed: number): () => number {
   }
 }
 
-/** Partitions, deposed leaders, kill -9 of agents, power cuts, an admin who tells the truth. */
+/** Injects partitions, deposed leaders, agent crashes, power losses, and correct node-down confirmations. */
 export function disturb(world: World): void {
   const host = world.pick(world.hosts)
   if (!host) return
@@ -28,7 +28,7 @@ export function disturb(world: World): void {
   if (world.chance(0.01)) host.powerOff()
   if (world.chance(0.05)) host.powerOn()
   if (world.chance(0.02)) world.electedAt = world.now
-  // Who leads then may be who led before.
+  // The same leader may return.
   if (world.chance(world.leading ? 0.01 : 0.2)) world.leading = !world.leading
   if (!host.on && world.chance(0.1)) world.propose({ type: 'node.confirm_down', node: host.id })
   if (world.chance(0.01)) drain(world, host.id)
@@ -37,14 +37,14 @@ export function disturb(world: World): void {
   if (any && world.chance(0.01)) world.propose({ type: 'workload.stop', id: any })
 }
 
-/** One host stays so from the thirtieth second on, and work goes on. */
+/** Applies a permanent fault to one host after 30 seconds, while submissions continue. */
 export const afflicted = (so: (host: Host) => void) => (world: World) => {
   if (world.chance(0.08)) world.submit()
   const [host] = world.hosts
   if (host && world.now > 1_030) so(host)
 }
 
-/** It never reaches the leader, which loses touch with all others now and then and stays in office. */
+/** One host never reaches the leader, which sometimes loses its quorum without being replaced. */
 export function outOfTouch(world: World): void {
   afflicted((host) => (host.link = 'aside'))(world)
   if (world.chance(world.leading ? 0.2 : 0.5)) world.leading = !world.leading
@@ -55,7 +55,7 @@ function drain(world: World, node: string): void {
   world.propose({ type: 'node.drain', node, reason: '', deadline, grace_seconds: 3, power_off: false })
 }
 
-/** Of virtual time, with faults. */
+/** The duration of fault injection, in virtual time. */
 const seconds = 400
 
 export function run(seed: number, faults: Faults = {}, happens = disturb, planning?: Planning): World {
@@ -87,7 +87,7 @@ export function checkNeverTwice(seed: number, planning?: Planning): void {
   const overlaps = [...world.overlaps, ...run(seed, {}, outOfTouch, planning).overlaps]
   if (overlaps.length) throw new Error(overlaps.join('; '))
   heal(world)
-  // A tick may fall between a placement and its start: what stays so is lost.
+  // A placed task may not have started yet, so only lasting mismatches count.
   const stuck = new Set(world.unsettled())
   for (let at = 0; at < 20 && stuck.size; at++) {
     world.tick()

@@ -1,4 +1,4 @@
-// Hosts and a log in virtual time: the production rules, loss policies and lease arithmetic, with doubled nodes.
+// Simulates hosts and a log in virtual time, with the real rules, loss policies and lease arithmetic.
 import {
   type Actor,
   type WorkloadSpec,
@@ -27,47 +27,47 @@ const GiB = 1024 ** 3
 const confs = [[0, 1, 2]]
 const system: Actor = { kind: 'system' }
 
-/** What the leader proposes for what waits. `time`: its wall clock, ms. */
+/** Returns the leader's commands for pending workloads. `time` is its wall clock in ms. */
 export type Planning = (
   state: State,
   time: number,
   liveness: (node: string) => Liveness,
 ) => readonly Command[]
 
-/** Seconds that every workload and drain leave a task at most between SIGTERM and SIGKILL. */
+/** The longest grace period of any workload or drain, in seconds. */
 const mostGrace = 4
 /**
- * `replace-now` runs a task twice while its first host is not heard, and then for as long as stopping takes: the host
- * learns of it within a second, and its grace is over a second late at most.
+ * How long a replaced attempt may keep running under `replace-now` once its host is reachable. The host learns of the
+ * replacement within a second, and its grace period ends at most a second late.
  */
 const mostReplacedSeconds = mostGrace + 3
 
-/** Whole seconds pass; everything that happens is drawn from the seed. */
+/** A deterministic, seeded simulation in steps of one second. */
 export class World {
   readonly hosts: readonly Host[]
   readonly random: () => number
   readonly faults: Faults
   state: State = emptyState
   now = 1_000
-  /** Is there a leader that a majority follows? While there is none nothing can be written. */
+  /** Whether a leader has a quorum. Nothing can be written without one. */
   leading = true
   /** When the present leader was elected, and which heartbeats it took since. */
   electedAt = 0
   readonly heard = new Map<string, number>()
-  /** How long every task runs, seconds; undefined: drawn for each. */
+  /** The run time of every task in seconds. By default it is random. */
   lasts: number | undefined
-  /** What the log told of tasks: code and id. */
+  /** The code and task ID of each task event. */
   readonly told: string[] = []
   /** Tasks that ran twice at once although their policy forbids it, or for longer than it allows. */
   readonly overlaps: string[] = []
-  /** How long attempts that were replaced have run beside the next one while their host was heard, seconds. */
+  /** How many seconds each replaced attempt has overlapped with its successor while its host was reachable. */
   readonly #replaced = new Map<string, number>()
   readonly #planning: Planning | undefined
   #liveness: ReadonlyMap<string, NodeLiveness> = new Map()
   #index = 0
   #submitted = 0
 
-  /** Without `planning` tasks go anywhere, which tries more of what should not be. */
+  /** Without `planning`, tasks are placed arbitrarily, which exercises more edge cases. */
   constructor(random: () => number, faults: Faults = {}, planning?: Planning) {
     this.random = random
     this.faults = faults
@@ -137,7 +137,7 @@ export class World {
     })
   }
 
-  /** One second of everybody, the hosts in any order. */
+  /** Advances the simulation by one second, running the hosts in random order. */
   tick(): void {
     this.now++
     for (const host of this.hosts.toSorted(() => this.random() - 0.5)) host.tick()
@@ -191,7 +191,7 @@ export class World {
     for (const command of planning(this.state, time, liveness)) this.propose(command)
   }
 
-  /** Anywhere that answers: who goes where does not matter here. */
+  /** Places tasks on any reachable host. */
   #place(): void {
     for (const { id } of this.state.workloads.values()) {
       const workload = workloadOf(this.state, id)
@@ -216,7 +216,7 @@ export class World {
     return this.pick(fresh)?.id ?? 'node-1'
   }
 
-  /** The truth is on the hosts, not in the state. */
+  /** Checks the containers that really run on the hosts, not the replicated state. */
   #check(): void {
     const running = new Map<string, { readonly attempt: number; readonly host: Host }[]>()
     for (const host of this.hosts)
@@ -246,13 +246,13 @@ export class World {
     return workloadOf(this.state, task.split('-')[0] ?? '')?.loss_policy.kind
   }
 
-  /** A lease as its node knows it. */
+  /** Whether the task's lease has expired from its node's point of view. */
   leaseOver(state: State, task: TaskRow, heard: number): boolean {
     const policy = workloadOf(state, task.workload)?.loss_policy
     return policy?.kind === 'lease' && isOver(policy, heard * 1000, this.now * 1000)
   }
 
-  /** Every task that holds resources runs on the node it stands on, and nothing else runs. */
+  /** Returns the mismatches between the placed tasks and the containers on the hosts. */
   unsettled(): string[] {
     const held = [...this.state.tasks.values()].filter(({ state }) => holdsResources(state))
     const lost = held.filter(({ id, attempt, node }) => {
