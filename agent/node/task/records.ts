@@ -113,6 +113,8 @@ export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | un
 /** Stores the records of attempts, one small file each. */
 export class AttemptRecords {
   readonly #folder: string
+  /** Every task that ends lists the records. Without this cache, 150 tasks would open 22,500 files at once. */
+  readonly #cache = new Map<string, Promise<AttemptRecord | undefined>>()
 
   constructor(folder: string) {
     this.#folder = folder
@@ -124,7 +126,7 @@ export class AttemptRecords {
 
   async all(): Promise<AttemptRecord[]> {
     const names = (await readdir(this.#folder)).filter((name) => name.endsWith('.json'))
-    return (await Promise.all(names.map((name) => this.#read(name)))).flatMap((record) => record ?? [])
+    return (await Promise.all(names.map((name) => this.#cached(name)))).flatMap((record) => record ?? [])
   }
 
   async get(task: string, attempt: number): Promise<AttemptRecord | undefined> {
@@ -132,11 +134,20 @@ export class AttemptRecords {
   }
 
   async put(record: AttemptRecord): Promise<void> {
-    await writeJson(this.#at(fileName(record.task, record.attempt)), record)
+    const name = fileName(record.task, record.attempt)
+    await writeJson(this.#at(name), record).finally(() => this.#cache.delete(name))
   }
 
   async delete(task: string, attempt: number): Promise<void> {
-    await removeFile(this.#at(fileName(task, attempt)))
+    const name = fileName(task, attempt)
+    await removeFile(this.#at(name)).finally(() => this.#cache.delete(name))
+  }
+
+  async #cached(name: string): Promise<AttemptRecord | undefined> {
+    const reading = this.#cache.get(name) ?? this.#read(name)
+    this.#cache.set(name, reading)
+    if (!(await reading.catch(() => undefined))) this.#cache.delete(name)
+    return reading
   }
 
   async #read(name: string): Promise<AttemptRecord | undefined> {
