@@ -169,3 +169,20 @@ tests:
             exp_annotations:
               summary: 'A job in queue default has been pending for 1d 1h 0m 0s'
               description: 'Run submarine experiment why ID to see the pending reason.'
+  - name: an endpoint fails half of its requests
+    interval: 1m
+    input_series:
+      - { series: 'submarine_endpoint_requests_total{endpoint="ana/chat", status="2xx"}', values: '0+60x30' }
+      - {
+          series: 'submarine_endpoint_requests_total{endpoint="ana/chat", status="5xx"}',
+          values: '0x10 0+60x20',
+        }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: SubmarineEndpointErrors, exp_alerts: [] }
+      - eval_time: 25m
+        alertname: SubmarineEndpointErrors
+        exp_alerts:
+          - exp_labels: { severity: warning, endpoint: ana/chat }
+            exp_annotations:
+              summary: '50% of requests to endpoint ana/chat are failing'
+              description: 'Run submarine endpoint logs ana/chat to see the cause.'

@@ -147,3 +147,10 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.instance }} are failing'
           description: 'The usual causes are a missing leader and a full disk.'
+      - alert: SubmarineEndpointErrors
+        expr: sum by (endpoint) (rate(submarine_endpoint_requests_total{status="5xx"}[5m])) / sum by (endpoint) (rate(submarine_endpoint_requests_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of requests to endpoint {{ $labels.endpoint }} are failing'
+          description: 'Run submarine endpoint logs {{ $labels.endpoint }} to see the cause.'

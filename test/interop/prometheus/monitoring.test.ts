@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { needs } from '../../setup/needs.ts'
 import { eventually, freePorts, Lab } from '../../cluster/lab.ts'
 import { gpuHost } from '../../docker/gpu-host.ts'
+import { runCli } from '../../../cli/testing/run-cli.ts'
 
 const exec = promisify(execFile)
 const shipped = fileURLToPath(new URL('../../../resources/monitoring/', import.meta.url))
@@ -174,6 +175,17 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
   })
 
   it('has a dashboard whose every query is answered', async () => {
+    const env = { SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token, HOME: lab.folder }
+    const server = 'http.createServer((_, response) => response.end()).listen(process.env.PORT)'
+    // The pending experiment holds back work of the same priority.
+    const serve = 'serve --name web --priority high --cpu 0.1 --memory 256Mi --'.split(' ')
+    for (const args of [
+      [...serve, process.execPath, '-e', server],
+      ['endpoint', 'call', 'web', '--data', '{}'],
+    ]) {
+      const { code, stderr } = await runCli(args, { env })
+      expect(code, stderr).toBe(0)
+    }
     const queries = await dashboardQueries()
     expect(queries.length).toBeGreaterThan(25)
     // Nothing was refused, and no stream ended.
@@ -189,7 +201,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
 
   it('counts the cluster once, also after the leader is gone', async () => {
     expect(await prometheus.number('sum(submarine_cluster_nodes)')).toBe(3)
-    expect(await prometheus.number('sum(submarine_cluster_workloads{state="Running"})')).toBe(1)
+    expect(await prometheus.number('sum(submarine_cluster_workloads{state="Running"})')).toBe(2)
     expect(await prometheus.number('count(submarine_raft_role{role="leader"} == 1)')).toBe(1)
     const leader = await lab.leader()
     await leader.kill()
