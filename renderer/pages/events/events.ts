@@ -11,7 +11,7 @@ export type Tone = 'good' | 'bad' | 'busy' | 'plain'
 export function toneOf({ code }: Pick<Event, 'code'>): Tone {
   const word = code.split('.').at(-1) ?? ''
   if (/fail|unreach|lost|expel|refus|error|oom|kill|low/.test(word)) return 'bad'
-  if (/succeed|ready|joined|return|elected/.test(word)) return 'good'
+  if (/succeed|^ready|joined|return|elected/.test(word)) return 'good'
   if (/running|start|placed|created|accepted|signed_in/.test(word)) return 'busy'
   return 'plain'
 }
