@@ -91,6 +91,7 @@ const versionColumns: Column<ModelVersion>[] = [
 function details(version: ModelVersion): string {
   const { source, files, file } = version
   const run = source.kind === 'experiment' ? source : undefined
+  const { git, datasets } = source.kind === 'run' ? source : (run ?? {})
   const pairs: [string, string | null | undefined][] = [
     ['model', `${version.model}@${version.version}`],
     ['description', version.description],
@@ -100,9 +101,10 @@ function details(version: ModelVersion): string {
     ['format', version.format + (file ? ` (${file})` : '')],
     ['size', `${sizeOf(version)} in ${counted(files, 'file')}`],
     ['source', sourceText(source)],
-    ['commit', run?.git && run.git.commit + (run.git.dirty ? ' with uncommitted changes' : '')],
+    ['commit', git && git.commit + (git.dirty ? ' with uncommitted changes' : '')],
     ['image', run?.image],
     ['inputs', run && [...run.inputs, ...run.models].join(', ')],
+    ['datasets', datasets?.join(', ')],
     ['created', `${localTime(version.created_at)} by ${version.created_by}`],
   ]
   return properties(pairs.flatMap(([key, value]) => (value ? [[key, plain(value)] as const] : [])))

@@ -44,6 +44,11 @@ const Tags = z
   .record(TagKey, line(1000))
   .refine((tags) => Object.keys(tags).length <= limits.modelTags, `expected at most ${limits.modelTags} tags`)
 const Card = text(limits.modelCard)
+const Commit = z.object({ commit: z.string(), branch: z.string().optional(), dirty: z.boolean() })
+const Datasets = z
+  .array(z.string())
+  .optional()
+  .describe('The datasets that it mounted, as OWNER/NAME@VERSION.')
 
 /** Where a version came from. It is a copy, so it outlives the experiment. */
 export const ModelSource = z
@@ -54,14 +59,11 @@ export const ModelSource = z
       experiment: z.string().describe('ID of the experiment.'),
       name: z.string(),
       path: z.string().nullable().describe('null: all of its outputs.'),
-      git: z.object({ commit: z.string(), branch: z.string().optional(), dirty: z.boolean() }).nullable(),
+      git: Commit.nullable(),
       image: z.string().nullable(),
       inputs: z.array(z.string()).describe('The outputs that it read, as EXPERIMENT_ID[/PATH].'),
       models: z.array(z.string()).describe('The models that it mounted, as OWNER/NAME@VERSION.'),
-      datasets: z
-        .array(z.string())
-        .optional()
-        .describe('The datasets that it mounted, as OWNER/NAME@VERSION.'),
+      datasets: Datasets,
     }),
     z.object({
       kind: z.literal('run'),
@@ -70,6 +72,9 @@ export const ModelSource = z
       logged_model: z.string().nullable().describe("ID of MLflow's logged model."),
       path: z.string().nullable().describe('null: all of its files.'),
       uri: z.string().optional().describe('The source that an MLflow client gave.'),
+      experiment: z.string().optional().describe('ID of the experiment or session that logged it.'),
+      git: Commit.nullish(),
+      datasets: Datasets,
     }),
     z.object({
       kind: z.literal('hub'),

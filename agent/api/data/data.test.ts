@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Actor, parseSpec } from '../../../contract/index.ts'
 import type { InputOf } from '../../../contract/kinds/index.ts'
@@ -159,6 +160,18 @@ describe('datasets', () => {
       mounts: [{ path: '/data/v1', target: '/in', read_only: true }],
     })
     expect(parseSpec(specToInput(spec))).toHaveProperty('spec')
+  })
+
+  test('lineage includes a model that was saved through a run', async () => {
+    await services.datasets.put(ana, 'raw', { url: 'https://data.lab.example/raw.csv' })
+    const { id } = await submit(ana, { datasets: ['raw'] })
+    world.run(id)
+    const task = { kind: 'task', task: `${id}-worker-0`, workload: id, attempt: 1 } as const
+    await services.runFiles.upload(task, 'self', 'model.bin', Readable.from([Buffer.from('weights')]))
+    expect(await services.models.register(task, 'fitted', { from: { run: 'self' } })).toMatchObject({
+      source: { kind: 'run', experiment: id, datasets: ['ana/raw@1'] },
+    })
+    expect(await services.datasets.lineage(ana, 'raw', 'strong')).toMatchObject({ models: ['ana/fitted@1'] })
   })
 
   test('lineage leads both ways, and hides private experiments', async () => {

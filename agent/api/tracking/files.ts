@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { z } from 'zod'
 import { type Actor, limits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
-import type { RunFile } from '../../../contract/tracking/run.ts'
+import type { RunFile, RunJob } from '../../../contract/tracking/run.ts'
 import { comparePaths, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import type { VersionContent } from '../../kinds/model/register.ts'
 import { projectByNumber } from '../../state/projects.ts'
@@ -21,6 +21,12 @@ interface Incoming {
   readonly owner: string
   bytes: number
 }
+
+const lineageOf = ({ experiment, git, inputs }: RunJob) => ({
+  experiment,
+  git,
+  datasets: inputs.flatMap((input) => /^dataset:\/\/(.+)/.exec(input)?.[1] ?? []),
+})
 
 const Cursor = z.strictObject({ after: z.string() })
 
@@ -130,7 +136,7 @@ export class RunFiles {
         holders,
         stored: files.reduce((sum, { bytes }) => sum + bytes, manifest.bytes),
       },
-      source: { kind: 'run', ...ids, name: run.name, path: path || null },
+      source: { kind: 'run', ...ids, name: run.name, path: path || null, ...(run.job && lineageOf(run.job)) },
     }
   }
 

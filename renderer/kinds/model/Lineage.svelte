@@ -10,17 +10,14 @@
   const { version }: { version: ModelVersion } = $props()
   const { source } = $derived(version)
   const run = $derived(source.kind === 'experiment' ? source : undefined)
-  const commit = $derived(source.kind === 'hub' ? source.commit : run?.git?.commit)
+  const job = $derived(source.kind === 'run' && source.experiment ? source : run)
+  const commit = $derived(source.kind === 'hub' ? source.commit : job?.git?.commit)
   const facts = $derived<Fact[]>([
     { name: run ? words.experiment : t.source, value: origin },
     { name: t.registeredBy, value: version.created_by.replace(/^user:/, '') },
-    ...(commit ? [{ name: t.commit, value: `${commit} ${run?.git?.dirty ? t.dirty : ''}`, mono: true }] : []),
-    ...(run
-      ? [
-          { name: t.image, value: run.image ?? unknown },
-          { name: t.inputs, value: inputs },
-        ]
-      : []),
+    ...(commit ? [{ name: t.commit, value: `${commit} ${job?.git?.dirty ? t.dirty : ''}`, mono: true }] : []),
+    ...(run ? [{ name: t.image, value: run.image ?? unknown }] : []),
+    ...(run || job?.datasets?.length ? [{ name: t.inputs, value: inputs }] : []),
   ])
 </script>
 
@@ -46,10 +43,10 @@
     <div>{@render output(id, path)}</div>
   {/each}
   {#each run?.models ?? [] as model, at (at)}<div><a href={modelHref(model)}>{model}</a></div>{/each}
-  {#each run?.datasets ?? [] as dataset, at (at)}<div>
+  {#each job?.datasets ?? [] as dataset, at (at)}<div>
       <a href={datasetHref(dataset)}>{dataset}</a>
     </div>{/each}
-  {#if !run?.inputs.length && !run?.models.length && !run?.datasets?.length}{unknown}{/if}
+  {#if !run?.inputs.length && !run?.models.length && !job?.datasets?.length}{unknown}{/if}
 {/snippet}
 
 <Card><Facts {facts} /></Card>
