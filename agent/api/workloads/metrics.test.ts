@@ -37,6 +37,17 @@ describe('metric points', () => {
     expect(series[0]?.points[0]?.[2]).toBe('2026-03-01T08:00:00.000Z')
   })
 
+  it('do not reveal a parameter to a token that may only write', async () => {
+    world.submit('exp-1')
+    world.run('exp-1')
+    const log = (actor: Actor, url: string) =>
+      services[0]!.metrics.log(actor, 'exp-1', { points: [point('loss', 1, 1)], params: { url } })
+    await log(admin, 'private')
+    await expect(log({ ...admin, scopes: ['metric:write'] } as Actor, 'guess')).rejects.toThrow(
+      /^Parameter url already has another value\.$/,
+    )
+  })
+
   it('are apart from what the node measures of the task', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')

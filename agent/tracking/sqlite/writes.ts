@@ -180,14 +180,11 @@ function setFields(db: Connection, { n, kind: runKind }: RunHeader, fields: read
       'DELETE FROM fields WHERE run = ? AND kind = ? AND key = ? RETURNING value',
       ...[n, kind, key],
     )
+    // The error omits the stored value, because a token that may log cannot always read.
     if (kind === 'param' && before !== undefined && before !== value?.toWellFormed())
-      throw new ProblemError(
-        'conflict',
-        `Parameter ${key} already has the value "${before.slice(0, 100)}".`,
-        {
-          hint: 'Parameters cannot be changed. Start a new run, or use a tag.',
-        },
-      )
+      throw new ProblemError('conflict', `Parameter ${key} already has another value.`, {
+        hint: 'Parameters cannot be changed. Start a new run, or use a tag.',
+      })
     if (before !== undefined) added -= sizeOf(key + before)
     if (value === null) continue
     added += sizeOf(key + value)
