@@ -77,7 +77,7 @@ function readPorts(word: string): { local: number; remote: number } {
 }
 
 /** Listens until the task has ended or access is denied. Other failures end only one connection. */
-async function forward(
+export async function forward(
   { terminal }: Tool,
   pairs: readonly { local: number; remote: ForwardedPort }[],
   connect: (port: ForwardedPort) => Promise<Socket>,
@@ -88,7 +88,10 @@ async function forward(
   const serve = async (socket: Socket, port: ForwardedPort) => {
     sockets.add(socket.on('error', () => undefined).once('close', () => sockets.delete(socket)))
     try {
-      pipeline(socket, await connect(port), socket, () => undefined)
+      const remote = await connect(port)
+      // With a closed socket, `pipeline` throws and leaves the other one open.
+      if (socket.destroyed) remote.destroy()
+      else pipeline(socket, remote, socket, () => undefined)
     } catch (error) {
       socket.destroy()
       if (error instanceof ProblemError && [401, 403, 404].includes(error.status)) failed.resolve(error)

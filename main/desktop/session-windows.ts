@@ -38,11 +38,14 @@ export const sessionHandlers = (cluster: CurrentCluster, desktop: Desktop): Hand
   },
 })
 
-async function tunnel({ upstream, token, ended: signal }: Login, task: string, socket: Socket) {
+/** Connects a local socket to a session. Never throws. */
+export async function tunnel({ upstream, token, ended: signal }: Login, task: string, socket: Socket) {
   try {
     const { origin, dispatcher } = await upstream.findAgent(signal)
     const target = { origin, path: `/gateway/tasks/${task}/ports/session`, protocol: portForwardProtocol }
     const remote = await dispatcher.upgrade({ ...target, headers: { authorization: `Bearer ${token}` } })
+    // With a closed socket, `pipeline` throws and leaves the other one open.
+    if (socket.destroyed) return void remote.socket.destroy()
     pipeline(socket, remote.socket, socket, () => undefined)
   } catch {
     const head = 'HTTP/1.1 502 Bad Gateway\r\ncontent-type: text/plain\r\n\r\n'

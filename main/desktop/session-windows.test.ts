@@ -1,0 +1,22 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { Socket } from 'node:net'
+import { expect, it, onTestFinished } from 'vitest'
+import { listenOnLoopback } from './loopback.ts'
+import { tunnel } from './session-windows.ts'
+import { Upstream } from './upstream.ts'
+
+it("closes a tunnel whose client left during the handshake, because it counts toward the user's limit", async () => {
+  const ending = new AbortController()
+  const agent = createServer((_, response) => response.end())
+  const upstream = new Upstream({ addresses: [await listenOnLoopback(agent, ending.signal)] })
+  onTestFinished(() => upstream.close().then(() => ending.abort()))
+  const client = new Socket()
+  void tunnel({ upstream, token: 'token', ended: ending.signal }, 'task', client)
+
+  const [, remote] = (await once(agent, 'upgrade')) as [unknown, Socket]
+  await once(client.destroy(), 'close')
+  remote.resume().write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: test\r\n\r\n')
+
+  await expect.poll(() => remote.readable).toBe(false)
+})
