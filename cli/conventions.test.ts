@@ -93,6 +93,7 @@ it.each([
   ['storage retention show', 'storage retention get'],
   ['experiment artifacts x', 'experiment files x'],
   ['team remove a b', 'team remove a b'],
+  ['team rm a b', 'team remove a b'],
   ['runs ls', 'runs list'],
   ['run ls', 'run ls'],
   ['sweeps list', 'sweeps list'],

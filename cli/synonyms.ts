@@ -17,7 +17,7 @@ const synonyms = new Map([
   ['set', ['edit']],
   ['edit', ['set']],
   ['update', ['edit', 'set']],
-  ['rm', ['delete', 'remove']],
+  ['rm', ['remove', 'delete']],
   ['remove', ['delete']],
   ['revoke', ['delete']],
   ['delete', ['remove']],

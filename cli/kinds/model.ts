@@ -58,6 +58,7 @@ export const modelCommand: KindCommand<'model'> = {
     deleteVerb(group, tool, {
       names: 'NAME or NAME@VERSION',
       note: 'A name without @VERSION deletes all versions. This cannot be undone.',
+      find: (client, ref) => client.call('models.get', { params: { model: splitModelRef(ref).model } }),
       remove: (client, ref) =>
         client.call(ref.includes('@') ? 'models.delete_version' : 'models.delete', {
           params: splitModelRef(ref),

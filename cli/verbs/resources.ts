@@ -70,6 +70,7 @@ export function resourceVerbs(program: Command, tool: Tool, kind: KindName): voi
     deleteVerb(group, tool, {
       names: "NAME, or OWNER/NAME if it is another user's",
       note: 'This cannot be undone.',
+      find: (client, ref) => resourceClient(client, kinds[kind]).get(ref),
       remove: (client, ref) => resourceClient(client, kinds[kind]).delete(ref),
     })
 }

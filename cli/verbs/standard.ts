@@ -31,6 +31,8 @@ interface Deletion<Options> {
   note?: string
   /** Whether scripts must pass --yes. Otherwise only a terminal is asked. */
   requiresYes?: boolean
+  /** Throws if an object does not exist. Checked first, so that `volume delete home old.txt` deletes nothing. */
+  find?: (client: Client, name: string) => Promise<unknown>
   /** Deletes one object. If it returns a string, that replaces the standard message. */
   remove: (client: Client, name: string, options: Options) => Promise<unknown>
 }
@@ -38,7 +40,7 @@ interface Deletion<Options> {
 /** Adds `delete`, which asks once, deletes the objects in order, and stops at the first failure. */
 export function deleteVerb<Options>(group: Command, tool: Tool, deletion: Deletion<Options>): Command {
   const { terminal } = tool
-  const { noun = group.name(), note = '', requiresYes, remove } = deletion
+  const { noun = group.name(), note = '', requiresYes, find, remove } = deletion
   const plural = `${noun.replace(/ry$/, 'rie')}s`
   return verb(group, 'delete', `Delete ${plural}\n\n${note}`.trim())
     .argument('<names...>', deletion.names ?? `Names of the ${plural}`)
@@ -47,6 +49,7 @@ export function deleteVerb<Options>(group: Command, tool: Tool, deletion: Deleti
       connected(tool, options, async ({ client }) => {
         if (requiresYes && !options.yes && !terminal.interactive)
           throw confirmationRequired(`${group.name()} delete`)
+        if (find && names.length > 1) for (const name of names) await find(client, name)
         const question = `Delete ${names.length > 1 ? plural : noun} ${plain(names.join(', '))}? ${note}`
         await confirmIfInteractive(terminal, question.trim(), options.yes)
         for (const name of names) {

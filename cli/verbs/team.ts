@@ -37,6 +37,7 @@ export function teamVerbs(program: Command, tool: Tool): void {
   deleteVerb(team, tool, {
     names: 'Teams that have no pending or running experiments',
     requiresYes: true,
+    find: (client, name) => client.call('teams.get', { params: { team: name } }),
     remove: (client, name) => client.call('teams.delete', { params: { team: name } }),
   })
   describeArguments(team, { name: 'Team name', team: 'Team name', user: 'User name' })

@@ -115,3 +115,16 @@ describe('the command line of people', () => {
     expect(await otto('can-i', 'experiment:eat')).toMatchObject({ code: 2 })
   })
 })
+
+it.each([
+  ['team', 'otto'],
+  ['volume', 'old.txt'],
+  ['model', '1'],
+])('`%s delete vision %s` deletes nothing, because the second name does not exist', async (kind, part) => {
+  const admin = as('admin')
+  const create = kind === 'model' ? ['register', '--from', import.meta.filename] : ['set']
+  for (const name of ['vision', 'speech'])
+    expect(await admin(kind, ...create, name)).toMatchObject({ code: 0 })
+  expect(await admin(kind, 'delete', 'vision', part, '--yes')).toMatchObject({ code: 3, stdout: '' })
+  expect(await admin(kind, 'delete', 'vision', 'speech', '--yes')).toMatchObject(ended)
+})
