@@ -57,7 +57,8 @@ class _Packer:
 
     def add(self, file: Path) -> Json:
         """Returns the content fields of a manifest entry. Its `parts` are complete after `flush`."""
-        digest, parts = sha256(), []
+        digest = sha256()
+        parts: list[list[Any]] = []
         with file.open("rb") as stream:
             while piece := stream.read(_BLOB_BYTES - len(self._content)):
                 parts.append([None, len(self._content), len(piece)])
