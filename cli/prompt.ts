@@ -82,18 +82,18 @@ async function ask(terminal: Terminal, question: string, secret: boolean): Promi
   const lines = createInterface({ input: terminal.stdin, output, terminal: true })
   // Print the prompt only after echo is off, so that a fast reply is not shown. readline does not print it here.
   if (output === nowhere) terminal.err(question)
+  const { promise: interrupted, reject } = Promise.withResolvers<never>()
+  const leave = () => {
+    if (!secret) terminal.err('\n')
+    reject(new Exit(exitCode.interrupted))
+  }
+  // Ctrl-C, or Ctrl-D, which closes the input.
+  lines.once('SIGINT', leave).once('close', leave)
   try {
-    // Ctrl-C, or Ctrl-D, which closes the input.
-    const interrupted = new Promise<never>((_, reject) => {
-      const leave = () => {
-        if (!secret) terminal.err('\n')
-        reject(new Exit(exitCode.interrupted))
-      }
-      lines.once('SIGINT', leave).once('close', leave)
-    })
     return await Promise.race([lines.question(sanitize(question)), interrupted])
   } finally {
-    lines.removeAllListeners('close').close()
+    // readline's own listener must stay. Without it, this prompt would echo the input of later ones.
+    lines.off('close', leave).close()
     terminal.stdin.pause()
     if (secret) terminal.err('\n')
   }

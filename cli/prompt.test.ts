@@ -1,0 +1,18 @@
+import { PassThrough } from 'node:stream'
+import { expect, it } from 'vitest'
+import { askPassword, askText } from './prompt.ts'
+import type { Terminal } from './terminal.ts'
+
+it('does not echo a password that follows another question', async () => {
+  const [stdin, screen] = [new PassThrough(), new PassThrough()]
+  const terminal = { stdin, screen, err: (text: string) => screen.write(text) } as unknown as Terminal
+  const user = askText(terminal, 'User name: ')
+  stdin.write('ana\r')
+  expect(await user).toBe('ana')
+  expect(String(screen.read())).toContain('ana')
+
+  const password = askPassword(terminal, 'Password: ')
+  stdin.write('secret\r')
+  expect(await password).toBe('secret')
+  expect(String(screen.read())).toBe('Password: \n')
+})
