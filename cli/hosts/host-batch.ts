@@ -1,4 +1,3 @@
-import type { Client } from '../../contract/api/client.ts'
 import {
   type Check,
   check,
@@ -11,7 +10,8 @@ import {
   type CheckOptions,
 } from '../../onboarding/index.ts'
 import { type Context, findContext, loadConfig } from '../connection/config.ts'
-import { connect } from '../connection/open.ts'
+import { connect, type Connection } from '../connection/open.ts'
+import { refreshMembers } from '../connection/refresh-members.ts'
 import { readCa } from '../connection/trust.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
@@ -108,8 +108,8 @@ export async function createAll(
     const founder = done
       ? await withJoinMode(terminal, there.cluster.id, installFirst)
       : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', logIn })
-    const others = await withJoinMode(terminal, founder.cluster.id, (mode) =>
-      joinEach(terminal, rest, mode, bundles),
+    const others = await withJoinMode(terminal, founder.cluster.id, (mode, connection) =>
+      joinEach(terminal, connection, rest, mode, bundles),
     )
     const { ca = '', name, ssh } = await savedContext(terminal, founder.cluster.id)
     return {
@@ -123,15 +123,15 @@ export async function createAll(
   })
 }
 
-/** Installs the agent on the hosts and joins them to the cluster that `client` is logged in to. */
+/** Installs the agent on the hosts and joins them to the cluster that `connection` is logged in to. */
 export async function joinAll(
   terminal: Terminal,
-  client: Client,
+  connection: Connection,
   targets: readonly string[],
   options: HostBatchOptions,
 ): Promise<Installed[]> {
   const bundles = await bundlesFor(terminal, options)
-  const mode = await joinMode(client)
+  const mode = await joinMode(connection.client)
   return withHosts(terminal, targets, options, async (hosts) => {
     const wanted: CheckOptions = {
       platforms: [...bundles.keys()],
@@ -141,18 +141,21 @@ export async function joinAll(
     for (const host of hosts)
       checked.push({ host, checks: await runPreflight(terminal, host, wanted, options) })
     requireChecksPassed(checked, options.ignore ?? [])
-    return joinEach(terminal, hosts, mode, bundles)
+    return joinEach(terminal, connection, hosts, mode, bundles)
   })
 }
 
 /** Installs in parallel, because uploads take most of the time. A failure is thrown once all hosts have finished. */
 async function joinEach(
   terminal: Terminal,
+  connection: Connection,
   hosts: readonly Host[],
   mode: InstallMode,
   bundles: Parameters<typeof installAgent>[2]['bundles'],
 ): Promise<Installed[]> {
   const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, { bundles, mode })))
+  // The saved login needs the new nodes' addresses to survive the loss of the first node.
+  await refreshMembers(terminal, connection).catch(() => undefined)
   return ended.map((one) => {
     if (one.status === 'rejected') throw one.reason
     return one.value
@@ -168,12 +171,12 @@ async function savedContext(terminal: Terminal, cluster: string): Promise<Contex
 async function withJoinMode<T>(
   terminal: Terminal,
   cluster: string,
-  work: (mode: InstallMode) => Promise<T>,
+  work: (mode: InstallMode, connection: Connection) => Promise<T>,
 ): Promise<T> {
-  const { client, transport } = connect(terminal, await savedContext(terminal, cluster))
-  return joinMode(client)
-    .then(work)
-    .finally(() => transport.close())
+  const connection = connect(terminal, await savedContext(terminal, cluster))
+  return joinMode(connection.client)
+    .then((mode) => work(mode, connection))
+    .finally(() => connection.transport.close())
 }
 
 export const cleanHost = (

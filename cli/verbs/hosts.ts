@@ -33,8 +33,8 @@ export function hostVerbs(program: Command, cluster: Command, tool: Tool): void 
   installOptions(
     verb(cluster, 'join <hosts...>', 'Add hosts to the cluster by installing the agent over SSH'),
   ).action((targets: string[], options: HostOptions) =>
-    connected(tool, options, async ({ client }) => {
-      const nodes = await (await load()).joinAll(tool.terminal, client, targets, options)
+    connected(tool, options, async (connection) => {
+      const nodes = await (await load()).joinAll(tool.terminal, connection, targets, options)
       print(tool.terminal, options.output, { items: nodes }, () => nodeLines(nodes))
     }),
   )

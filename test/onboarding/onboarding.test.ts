@@ -140,6 +140,8 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
       `CA fingerprint:  ${formatFingerprint(ca_sha256)}`,
     ])
     expect([cluster.name, ...nodes.map(({ name }) => name)]).toEqual(['lab', 'gpu-1', 'gpu-2', 'gpu-3'])
+    const contexts = await submarine('context', 'list', '-o', 'json')
+    for (const { address } of nodes) expect(contexts.stdout).toContain(address)
     // What was secret about the beginning is nowhere on the host.
     const settings = await hosts[0]?.run('cat /etc/submarine/agent.env; ls /etc/submarine /var/tmp')
     expect(settings).toMatch(/^SUBMARINE_FIRST_START=""$/m)
