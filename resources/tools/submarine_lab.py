@@ -9,6 +9,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from importlib.metadata import version
 from pathlib import Path
 
 import psutil
@@ -177,6 +178,26 @@ def extend_page():
     LabHandler.render_template = lambda *args, **values: render(*args, **values).replace("</body>", BANNER)
 
 
+def fix_progress_bars():
+    """jupyter-server-nbmodel 0.2.9 cuts a cell's output at a character index, but pycrdt counts UTF-8 bytes.
+
+    A bar such as tqdm's then ends the cell's output with a panic. Remove this when the two agree.
+    """
+    from pycrdt import Doc, Text
+
+    delete = Text.__delitem__
+
+    def delete_characters(text, key):
+        # Other callers already pass byte offsets.
+        if sys._getframe(1).f_code.co_name == "_output_hook":
+            key = slice(len(str(text)[: key.start].encode()), None)
+        delete(text, key)
+
+    Doc()["probe"] = probe = Text("█")
+    if len(probe) > 1 and version("jupyter-server-nbmodel") == "0.2.9":
+        Text.__delitem__ = delete_characters
+
+
 def main():
     temporary = install_kernelspecs()
     os.chdir(workspace.root)
@@ -213,6 +234,8 @@ def main():
         "BaseFileIdManager.db_path": temporary / "files.db",
     }
     extend_page()
+    with suppress(ImportError):
+        fix_progress_bars()
     server = LabApp.initialize_server(["--no-browser", *(f"--{name}={value}" for name, value in options.items())])
     # Otherwise the reply to a widget's message marks a kernel as idle while its cell still runs. None is a restart.
     server.kernel_manager.track_message_type = lambda name: name in ("execute_request", None)

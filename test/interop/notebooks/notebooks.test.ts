@@ -98,6 +98,14 @@ describe(
       expect(requested.filter((url) => url.startsWith('http') && !url.startsWith(lab.base))).toEqual([])
     })
 
+    it('redraws a progress bar, and shows the output that follows', async () => {
+      await lab.run(
+        'for n in range(9): print("\\r|" + "█" * n + "|", n, end="", flush=True)\n"fin" + "ished"',
+      )
+      await lab.output('|████████| 8')
+      await lab.output('finished')
+    })
+
     it('saves the output of a cell that ends after the browser was closed', async () => {
       await lab.run(
         'import os, time; print("be" + "gun")\nwhile not os.path.exists("/tmp/go"): time.sleep(0.2)\nprint("sur" + "vived")',
