@@ -4,7 +4,7 @@ import { type Actor, limits, ProblemError, type TreeEntry } from '../../../contr
 import type { RunFile, RunJob } from '../../../contract/tracking/run.ts'
 import { comparePaths, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import type { VersionContent } from '../../kinds/model/register.ts'
-import { projectByNumber } from '../../state/projects.ts'
+import { allProjects, projectByNumber } from '../../state/projects.ts'
 import { checkStorage, checkTeamStorage } from '../../state/rules/storage.ts'
 import { trackingOf } from '../../state/rules/tracking.ts'
 import type { StoredFile } from '../../state/state.ts'
@@ -106,6 +106,25 @@ export class RunFiles {
     const caller = this.#runs.writer(actor)
     const { id } = await this.#runs.find(caller, ref, 'write')
     await this.#runs.write(caller, { type: 'delete_files', id, path })
+  }
+
+  /** Returns the ID of the newest model that an experiment logged, among the projects that the actor may read. */
+  async modelLoggedBy(actor: Actor, workload: string, name?: string): Promise<string | undefined> {
+    const caller = await this.#runs.reader(actor)
+    const { runs } = await this.#queries.searchIn(caller, allProjects(this.#deps.cluster.state()), {
+      kind: 'model',
+      workload,
+      view: 'active',
+      filter: Object.entries({ status: 'READY', ...(name && { name }) }).map(([key, value]) => ({
+        kind: 'attribute',
+        key,
+        operator: '=',
+        value,
+      })),
+      order: [],
+      limit: 1,
+    })
+    return runs[0]?.id
   }
 
   /** Returns a run's file, directory or logged model as the content of a model version. No file is copied. */

@@ -232,3 +232,36 @@ describe('a hostile member', () => {
     )
   })
 })
+
+describe('registering an experiment that logged a model', () => {
+  async function train(output: string) {
+    const task = taskOf('exp-1')
+    const caller = api.runs.writer(task)
+    const project = await ensureProject(world.deps(), caller, 'ana/vision')
+    const id = await api.runs.start(caller, project, {
+      kind: 'model',
+      name: 'model',
+      status: 'READY',
+    })
+    await upload(id, 'MLmodel')
+    world.finish(task.task, { artifacts: world.keep({ [output]: 'content' }) })
+  }
+  const register = (path?: string, actor: Actor = ana) =>
+    api.models.register(actor, 'net', { from: { experiment: 'exp-1', path } })
+
+  it.each([
+    ['kernel.lock.yml', undefined, 'mlflow'],
+    ['kernel.lock.yml', 'model', 'mlflow'],
+    ['model.joblib', undefined, 'sklearn'],
+    ['weights', 'weights', 'other'],
+  ])('with the output %s and the path %s gives the format %s', async (output, path, format) => {
+    await train(output)
+    expect(await register(path)).toMatchObject({ format })
+  })
+
+  it('refuses another name or another user', async () => {
+    await train('notes.txt')
+    await refused(register('typo'), 'not_found')
+    await refused(register('model', bob), 'not_found')
+  })
+})

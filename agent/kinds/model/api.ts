@@ -14,7 +14,7 @@ import {
   splitModelRef,
 } from '../../../contract/kinds/model.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
-import { authorize, authorizeOwn, ownTarget } from '../../api/access/authorize.ts'
+import { authorize, authorizeOwn, findExperiment, ownTarget } from '../../api/access/authorize.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import type { PageQuery } from '../../api/paging.ts'
@@ -35,6 +35,7 @@ import { type ModelRow, versionView } from '../../state/models.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { existing } from '../../state/rules/models.ts'
 import { TreeView } from '../../store/trees/view.ts'
+import { detectFormat } from './format.ts'
 import { addVersion, contentOf, type VersionContent } from './register.ts'
 
 /** `model` is `NAME` or `OWNER/NAME`, and `version` is a number, an alias or `latest`. */
@@ -82,8 +83,38 @@ export class ModelService {
     const content = () =>
       'run' in from
         ? this.#runFiles.asVersion(actor, from.run, from.path)
-        : contentOf(this.#deps, actor, from)
+        : 'experiment' in from
+          ? this.#resultOf(actor, from)
+          : contentOf(this.#deps, actor, from)
     return this.add(user, model, content, { ...fields, team }, idempotencyKey)
+  }
+
+  /** Returns an experiment's outputs, or its logged model if they have no model. Autologging saves no outputs. */
+  async #resultOf(actor: Actor, from: Extract<ModelRegistration['from'], { experiment: string }>) {
+    const outputs = contentOf(this.#deps, actor, from)
+    const hasModel = await outputs.then(
+      async ({ tree }) =>
+        !!from.path || (await detectFormat(await TreeView.open(this.#deps.blobs, tree))).format !== 'other',
+      (error: unknown) => {
+        if (failedWith(error, 'not_found')) return false
+        throw error
+      },
+    )
+    const logged = !hasModel && (await this.#loggedModel(actor, from.experiment, from.path))
+    return logged ? this.#runFiles.asVersion(actor, logged) : outputs
+  }
+
+  async #loggedModel(actor: Actor, experiment: string, name?: string): Promise<string | undefined> {
+    try {
+      const { row } = await findExperiment(this.#deps.cluster, actor, 'artifact:read', experiment, 'local')
+      const result = row.flow?.progress.result
+      return await (result
+        ? this.#loggedModel(actor, result, name)
+        : this.#runFiles.modelLoggedBy(actor, row.id, name))
+    } catch (error) {
+      if (failedWith(error, 'not_found') || failedWith(error, 'forbidden')) return undefined
+      throw error
+    }
   }
 
   /** Adds a version when it is the actor's turn. `content` must check the actor's access to the files. */
