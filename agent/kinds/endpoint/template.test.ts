@@ -90,6 +90,17 @@ describe('choosing a runtime', () => {
   })
 })
 
+test.each([
+  ['mlflow>=3', /^ml:1$/],
+  ['mlflow-skinny', /latest-full$/],
+])('with %s in the default environment, an MLflow model runs in %s', async (requirement, image) => {
+  await services
+    .resources('environment')
+    .put(ana, 'ml', { 'docker-image': 'ml:1', kernel: { pip: [requirement] } })
+  await services.environmentDefaults.set(ana, 'user', 'ml')
+  expect((await roleOf({}, model('mlflow')))?.image).toMatch(image)
+})
+
 test('a default environment supplies an image only if the runtime has none', async () => {
   await services.resources('environment').put(ana, 'torch', { 'docker-image': 'torch:1' })
   await services.environmentDefaults.set(ana, 'user', 'torch')

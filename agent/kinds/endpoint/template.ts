@@ -18,7 +18,7 @@ import { checkSecrets } from '../../state/secret-access.ts'
 import type { State, Template } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
-import { withEnvironments } from '../environment/api.ts'
+import { defaultHasPackage, withEnvironments } from '../environment/api.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
@@ -41,8 +41,14 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   const { name, owner, source, model } = request
   await cluster.barrier()
   const state = cluster.state()
-  const runtime = chooseRuntime(state, source, model)
-  const asked = specOf(state, request, runtime, clusterOf(state, actor, request))
+  const chosen = chooseRuntime(state, source, model)
+  const compute = clusterOf(state, actor, request)
+  // An MLflow model needs the packages that it was trained with, which MLflow's own image may lack.
+  const prefersDefault =
+    chosen.name === 'mlflow' && chosen.origin === 'built-in' && !source.environment && !compute
+  const runtime =
+    prefersDefault && defaultHasPackage(state, actor, 'mlflow') ? { ...chosen, image: null } : chosen
+  const asked = specOf(state, request, runtime, compute)
   // A user who may edit the endpoint may keep its code.
   const revisions = endpointOf(state, `${owner}/${name}`)?.status.revisions ?? []
   if (!revisions.some(({ template }) => template.spec.code?.upload === asked.code?.upload))

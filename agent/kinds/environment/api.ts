@@ -45,6 +45,15 @@ const defaultsOf = (state: State, actor: Actor): EnvironmentDefaults => ({
   cluster: state.cluster.get(theCluster)?.default_environment ?? null,
 })
 
+/** Whether the actor's default environment lists a conda or pip package. Throws ProblemError `invalid_spec`. */
+export function defaultHasPackage(state: State, actor: Actor, name: string): boolean {
+  const { user, cluster } = defaultsOf(state, actor)
+  const ref = user ?? cluster
+  if (ref === null) return false
+  const { conda, pip } = packagesOf(resolve(actor, state, ref, true).spec.kernel ?? {})
+  return [...conda, ...pip].some((one) => /^[\w.-]+/.exec(one)?.[0] === name)
+}
+
 /**
  * Gives each role without an image the image of its environment, or else of the user's or the cluster's default. The
  * spec records the version, so later edits do not affect the experiment. Without any default, the node chooses the
