@@ -143,7 +143,8 @@ function checkPart(
       errors: [
         {
           pointer: isPlain(spec) ? '/environment' : `/roles/${role}/environment`,
-          message: 'no image specified, and the cluster has no default image; use `--image`',
+          message:
+            'no image specified, and there is no default environment; choose an image (`--image`) or an environment (`--environment`)',
         },
       ],
     })

@@ -67,8 +67,8 @@ const checks = templates({
   'storage.separate': ['on a separate file system from task files', '与任务文件位于不同的文件系统'],
   'storage.shared': ['on the same file system as task files', '与任务文件位于同一文件系统'],
   'storage.why': [
-    'Recommended: put /var/lib/submarine on its own file system, so that a task that fills the disk cannot interrupt the agent. See "Disk space" in the operations guide.',
-    '建议将 /var/lib/submarine 放在独立的文件系统上，这样任务写满磁盘时不会中断 Agent。参见运维指南中的“Disk space”。',
+    'Recommended: put /var/lib/submarine on its own file system, so that a task that fills the disk cannot interrupt the agent. See "Disks and volumes" in the admin guide.',
+    '建议将 /var/lib/submarine 放在独立的文件系统上，这样任务写满磁盘时不会中断 Agent。参见管理员指南中的“Disks and volumes”。',
   ],
 
   'port.free': ['available', '可用'],

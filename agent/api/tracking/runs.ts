@@ -25,7 +25,10 @@ type RunStart = {
 const largeRunBytes = 128 * 1024
 
 const idFrom = (...parts: string[]) => hash('sha256', JSON.stringify(parts)).slice(0, 32)
-const notFound = (id: string) => new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`)
+const notFound = (id: string) =>
+  new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`, {
+    hint: "Use the run's ID, not its name. See `submarine runs list`.",
+  })
 const fieldsOf = (kind: Field[0], values: Record<string, string | null> = {}) =>
   Object.entries(values).map(([key, value]): Field => [kind, key, value])
 
