@@ -90,6 +90,8 @@ describe('ports of containers', needs.engine, () => {
     const { cli, ask } = await forward('shared', 6002, 7460)
     expect([await ask(6002), await ask(7460)]).toEqual(['hello THERE', ''])
     await cli.saw('no process of the task listens on it')
+    // The two replicas of the next test need all CPUs of the node.
+    await hosts.cli(['stop', '--force', 'shared'])
   })
 
   test('a replica becomes ready, and one that listens only on its loopback gets a hint', async () => {
