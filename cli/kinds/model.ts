@@ -102,6 +102,7 @@ function details(version: ModelVersion): string {
     ['format', version.format + (file ? ` (${file})` : '')],
     ['size', `${sizeOf(version)} in ${counted(files, 'file')}`],
     ['source', sourceText(source)],
+    ['experiment', source.kind === 'run' ? source.experiment : undefined],
     ['commit', git && git.commit + (git.dirty ? ' with uncommitted changes' : '')],
     ['image', run?.image],
     ['inputs', run && [...run.inputs, ...run.models].join(', ')],

@@ -36,7 +36,7 @@ export function loginVerbs(program: Command, tool: Tool): void {
   withTrustOptions(withOutput(program.command('login')))
     .argument('[address]', 'HOST[:PORT] of any node, or a public URL (default: the current context)')
     .description('Log in to a cluster')
-    .option('--user <name>', "User name (default: admin, or the context's user if no address is given)")
+    .option('--user <name>', "User name (default: the saved login's user, or a prompt; admin in scripts)")
     .option('--provider <name>', 'Log in through this OpenID Connect provider, with a browser on any device')
     .option('--password-stdin', 'Read the password from the first line of stdin')
     .option('--ssh <host>', 'Reach the cluster through this SSH host, now and in later commands')
@@ -66,7 +66,10 @@ async function resolveLoginTarget(
   options: LoginOptions,
 ): Promise<LoginTarget> {
   const before = address === undefined ? await previousContext(terminal, options.name) : undefined
-  const user = options.user ?? (before ? (before.user ?? (await askUser(terminal, options))) : 'admin')
+  const user =
+    options.user ??
+    before?.user ??
+    (before || (terminal.interactive && !options.passwordStdin) ? await askUser(terminal, options) : 'admin')
   const [first = ''] = before?.addresses ?? [originOf(address ?? '')]
   // Do not reuse the saved CA for plain HTTP, because the local agent may now belong to another cluster.
   if (before?.ca && first.startsWith('https:') && !options.ca && !options.trustFingerprint)
@@ -80,7 +83,7 @@ async function resolveLoginTarget(
   return { addresses: [first], authority, user, ...(before ? { before } : {}) }
 }
 
-/** Asks for the user of a context that no one has logged in to yet. A provider asks in the browser instead. */
+/** Asks for the user name. A provider asks in the browser instead. */
 async function askUser(terminal: Terminal, options: LoginOptions): Promise<string> {
   if (options.provider !== undefined) return ''
   if (terminal.interactive) return askText(terminal, 'User name: ')

@@ -10,7 +10,7 @@ export const problems = {
     'Not supported by this version',
     'Remove the unsupported option, or upgrade to a newer version.',
   ],
-  unauthenticated: [401, 'Not logged in', 'Run `submarine login`, or log in to the console.'],
+  unauthenticated: [401, 'Not logged in', 'Log in, and try again. In a terminal, run `submarine login`.'],
   bad_credentials: [
     401,
     'Wrong user name or password',

@@ -20,6 +20,8 @@ it('somebody at a terminal signs in with a password that is not shown, and is as
   }
   const submarine = (...args: string[]) => startInTerminal(folder, [process.execPath, entry, ...args], env)
   const signIn = await submarine('login', served.origin)
+  await signIn.sees('User name:')
+  signIn.type('admin\r')
   await signIn.sees('Password')
   signIn.type(`${password}\r`)
   expect(await signIn.ended, signIn.shown()).toBe(0)

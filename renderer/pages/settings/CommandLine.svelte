@@ -32,7 +32,7 @@
       {/if}
     </li>
     <li>{@render step(t.logIn, 'submarine login')}</li>
-    <li>{@render step(t.runCommand, 'submarine run --gpu 1 -- python train.py')}</li>
+    <li>{@render step(t.runCommand, 'submarine run -- python train.py')}</li>
   </ol>
 </Tabs>
 
