@@ -106,6 +106,7 @@ export default ts.config(
     files: ['**/*.svelte'],
     // The linter sees the props of generic components as any; svelte-check knows their types and checks them.
     rules: {
+      '@typescript-eslint/no-redundant-type-constituents': 'off',
       '@typescript-eslint/no-unsafe-argument': 'off',
       '@typescript-eslint/no-unsafe-assignment': 'off',
       '@typescript-eslint/no-unsafe-call': 'off',

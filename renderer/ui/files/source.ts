@@ -25,7 +25,7 @@ export interface FileSource {
   /** Returns the download URL of a file. The URL must support Range requests. */
   fileUrl(file: FileEntry): string
   /** Returns the URL that downloads a directory as one archive. */
-  archiveUrl?(directory: string): string
+  readonly archiveUrl?: (directory: string) => string
   /** Has the server read the first rows of a table. Returns undefined for other files. */
   table?(file: FileEntry): Promise<TablePreview> | undefined
 }
