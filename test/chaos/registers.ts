@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { type Client, type Experiment, isFinal, ProblemError } from '../../contract/index.ts'
+import { type Client, type Experiment, ProblemError } from '../../contract/index.ts'
 import type { Rng } from '../../raft/testing/rng.ts'
-import { eventually } from '../cluster/lab.ts'
 import { type KeyValueInput, type KeyValueOutput, keyValueModel } from '../history/key-value.ts'
 import { type HistoryRecorder, recordHistory, type UnderWay } from '../history/record.ts'
 import type { Fleet } from './fleet.ts'
@@ -28,11 +27,16 @@ export class Registers {
   static async make(fleet: Fleet, count: number, tally: Tally): Promise<Registers> {
     const client = fleet.client(await fleet.leader())
     const made: Experiment[] = []
+    // A register must never run. Otherwise it has a log, and re-replicating that log changes its version.
+    const nodes = (await client.call('nodes.list', {})).items.map(({ id }) => ({ node: id }))
+    for (const params of nodes) await client.call('nodes.cordon', { params, body: {} })
     for (let at = 0; at < count; at++) {
       const body = { name: `register-${at}`, command: 'true', resources: 'cpu=0.1, memory=16Mi' }
       const { id } = await client.call('experiments.create', { body })
-      made.push(await untilStill(client, id))
+      await client.call('experiments.stop', { params: { experiment: id } })
+      made.push(await client.call('experiments.get', { params: { experiment: id } }))
     }
+    for (const params of nodes) await client.call('nodes.uncordon', { params })
     return new Registers(made, tally)
   }
 
@@ -139,19 +143,4 @@ export class Registers {
     const counts = this.edits.get(key)
     if (counts) counts[end]++
   }
-}
-
-const isKeptTwice = ({ log, artifacts }: Experiment['tasks'][number]) =>
-  (log?.copies ?? 2) >= 2 && (artifacts?.copies ?? 2) >= 2
-
-/** Ended, and what it left on two nodes: from then on its version moves only when somebody edits it. */
-async function untilStill(client: Client, id: string): Promise<Experiment> {
-  let experiment: Experiment | undefined
-  await eventually(`register ${id} is still`, async () => {
-    experiment = await client.call('experiments.get', { params: { experiment: id } })
-    return isFinal(experiment.state) && experiment.tasks.every(isKeptTwice)
-  }).catch((error: unknown) => {
-    throw new Error(`${String(error)}; it is ${JSON.stringify(experiment)}`)
-  })
-  return experiment as Experiment
 }
