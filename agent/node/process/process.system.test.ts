@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
@@ -295,4 +295,19 @@ test('a wait and a log that nobody needs any more end', async () => {
   const both = Promise.allSettled([waiting, reading])
   over.abort()
   expect(await both).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
+})
+
+test('a command that starts and exits while it is observed has a start time', async () => {
+  const handle = path.join(folder, 'short')
+  const [files, startedAt] = [filesIn(handle), new Date().toISOString()]
+  await mkdir(handle, { recursive: true })
+  await writeFile(files.launch, JSON.stringify({ task: 'short', attempt: 1 }))
+  // The pipe holds the runtime at its read of the exit.
+  await promisify(execFile)('mkfifo', [files.exit])
+  const listing = new ProcessRuntime({ folder }).list()
+  const exit = await open(files.exit, 'w')
+  await writeFile(files.running, JSON.stringify({ leader: null, startedAt }))
+  await exit.writeFile(JSON.stringify({ exitCode: 0 }))
+  await exit.close()
+  expect(await listing).toMatchObject([{ startedAt, exit: { exitCode: 0 } }])
 })

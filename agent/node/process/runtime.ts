@@ -222,12 +222,12 @@ async function observe(handle: string, of: { task: string; attempt: number }): P
   const files = filesIn(handle)
   const exit = async () => ((await readJson(files.exit)) as Exit | undefined) ?? null
   const claim = (await readJson(files.claim).catch(() => undefined)) as Claim | undefined
-  const running = (await readJson(files.running)) as Running | undefined
-  const found = (ended: Exit | null): Found => ({
+  // Read the start after the exit. Otherwise a short command could seem never to have run, and lose its outputs.
+  const found = async (ended: Exit | null): Promise<Found> => ({
     task: of.task,
     attempt: of.attempt,
     handle,
-    startedAt: running?.startedAt ?? null,
+    startedAt: ((await readJson(files.running)) as Running | undefined)?.startedAt ?? null,
     exit: ended,
   })
   const ended = await exit()
