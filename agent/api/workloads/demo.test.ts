@@ -1,3 +1,4 @@
+import { utimes } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { Parser } from 'tar'
@@ -6,6 +7,7 @@ import type { Actor } from '../../../contract/index.ts'
 import { createServices } from '../index.ts'
 import { layerOf, savedArchive } from '../testing/image-archives.ts'
 import { admin, World } from '../testing/world.ts'
+import { shippedFiles } from '../../shipped-files.ts'
 
 let world: World
 let made: number
@@ -46,6 +48,14 @@ it('makes the image once, for all who ask, and sends the code in its language', 
     roles: { worker: { command: ['python3', 'train.py'], image: 'submarine-demo:python' } },
   })
   expect(await codeOf(code?.upload ?? '')).toEqual(['train.py', 'penguins.csv'])
+  await all.close()
+})
+
+it('recognizes a retry although the files have other times, as on another host', async () => {
+  const all = services()
+  const { id } = await all.demo.run(admin, 'key')
+  await utimes(`${shippedFiles.demo}/penguins.csv`, new Date(), new Date())
+  expect(await all.demo.run(admin, 'key')).toMatchObject({ id })
   await all.close()
 })
 

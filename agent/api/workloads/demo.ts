@@ -71,5 +71,9 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
   }
 }
 
+/** File times differ between hosts, and a retry through another agent must submit the same code. */
+const mtime = new Date('2026-01-01')
 const pack = (script: string): Readable =>
-  Readable.from(create({ cwd: shippedFiles.demo, gzip: true, portable: true }, [script, 'penguins.csv']))
+  Readable.from(
+    create({ cwd: shippedFiles.demo, gzip: true, portable: true, mtime }, [script, 'penguins.csv']),
+  )
