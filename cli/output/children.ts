@@ -38,6 +38,7 @@ export function childrenTable(
               needs.length > 4 ? `${needs.length} steps` : needs.join(', ') || '-',
           },
         ]),
+    ...(metric ? [{ title: 'RUN', cell: ({ run }: Child) => plain(run?.name ?? '-') }] : []),
     { title: 'REASON', cell: ({ reason }) => plain(reason?.message ?? '-') },
   ]
   return table(columns, children.toSorted((a, b) => order(a) - order(b)).slice(0, limit))

@@ -38,6 +38,10 @@ export const Child = z
       .number()
       .optional()
       .describe("The last value of the sweep's metric. Set when the trial has ended."),
+    run: z
+      .object({ id: z.string(), name: z.string() })
+      .optional()
+      .describe('The run that logged `value`. A top-level run takes precedence over nested runs.'),
     pruned: z.boolean().optional().describe('Whether early stopping ended the trial.'),
   })
   .meta({ id: 'Child' })

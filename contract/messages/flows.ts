@@ -45,9 +45,9 @@ export const flows = templates({
   'sweep.complete': ['The sweep needs no more trials.', '超参数搜索不再需要新的试验。'],
   'sweep.no_metric': [
     ({ metric }: Args<'metric'>) =>
-      `No trial logged a finite value for ${metric}. Log it with submarine.log_metric, MLflow or TensorBoard, and check its name.`,
+      `No trial logged a finite value for ${metric}. Log it with submarine.log_metric, MLflow or TensorBoard, and check its name. With nested runs, log it in the top-level run.`,
     ({ metric }) =>
-      `没有试验记录 ${metric} 的有限值。请使用 submarine.log_metric、MLflow 或 TensorBoard 记录该指标，并检查其名称。`,
+      `没有试验记录 ${metric} 的有限值。请使用 submarine.log_metric、MLflow 或 TensorBoard 记录该指标，并检查其名称。使用嵌套运行时，请在顶层运行中记录。`,
   ],
   'sweep.all_failed': [
     ({ cause }: Args<'cause'>) => `No trial succeeded. Trial 0: ${cause}`,

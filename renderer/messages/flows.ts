@@ -77,6 +77,7 @@ export const t = texts({
   minimize: ['Minimize', '最小化'],
   maximize: ['Maximize', '最大化'],
   algorithm: ['Algorithm', '算法'],
+  sourceRun: ['Source run', '来源运行'],
   trial: ['Trial', '试验'],
   trials: ['Trials', '试验'],
   maxTrials: ['Maximum trials', '最大试验数'],

@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, ProblemError } from '../../../contract/index.ts'
 import { templateKind } from '../../../contract/kinds/template.ts'
+import { parentTag } from '../../../contract/tracking/run.ts'
 import { ControllerRunner } from '../../controllers/runner.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
 import { createServices, type Services } from '../index.ts'
 import { admin, World } from '../testing/world.ts'
 
@@ -10,13 +12,16 @@ const bob = { ...ana, name: 'bob' }
 const everyone = { visibility: 'everyone' as const, shares: [] }
 let world: World
 let services: Services
+let tracking: TrackingStore
 let runners: ControllerRunner[]
 let warnings: object[]
 
 beforeEach(async () => {
   world = await World.create(2)
   for (const { name } of [ana, bob]) world.addUser(name)
-  services = createServices(world.deps())
+  const deps = world.deps()
+  tracking = deps.tracking
+  services = createServices(deps)
   warnings = []
   const log = { warn: (fields: object) => warnings.push(fields) }
   // Two runners stand for a former leader that has not noticed its successor.
@@ -222,6 +227,66 @@ describe('sweeps', () => {
     expect((await children()).map(({ parameters }) => parameters?.['x'])).toEqual([1, 2, 3])
     const { source } = await services.models.register(ana, 'best', { from: { experiment: 'job' } })
     expect(source).toMatchObject({ experiment: ids[1] })
+  })
+
+  describe('whose trials have several runs', () => {
+    let time = 0
+    async function trial(name: string) {
+      const id = await start(name)
+      const actor = { kind: 'task', workload: id, task: `${id}-worker-0`, attempt: 1 } as const
+      const log = (run: string, value: number) =>
+        services.runs.log(actor, run, { metrics: [{ key: 'loss', value, step: 1, time: ++time }] })
+      const run = async (parent?: string) =>
+        (await services.runs.create(actor, { name: 'cv', tags: parent ? { [parentTag]: parent } : {} })).id
+      const folds = async (parent: string | undefined, ...values: number[]) => {
+        for (const value of values) await log(await run(parent), value)
+      }
+      return { id, log, run, folds, finish: () => world.finish(actor.task, {}) }
+    }
+
+    it('ranks by the top-level run, and names it', async () => {
+      await sweep({ trials: 2, minimize: undefined, maximize: 'loss' })
+      const [good, poor] = [await trial('0'), await trial('1')]
+      // A parent outside the trial, such as one for the whole sweep, does not count.
+      const [first, second] = [await good.run(), await poor.run('outside')]
+      await good.folds(first, 0.9, 0.9, 0.6)
+      await good.log(first, 0.8)
+      await poor.log(second, 0.5)
+      await poor.folds(second, 0.4, 0.4, 0.7)
+      for (const one of [good, poor]) one.finish()
+      await reaches('Succeeded')
+      expect((await get('job')).progress).toMatchObject({ result: good.id, value: 0.8 })
+      expect(await children()).toMatchObject([
+        { value: 0.8, run: { id: first, name: 'cv' } },
+        { value: 0.5, run: { id: second } },
+      ])
+      const { series } = await services.metrics.read(ana, poor.id, { max_points: 2 })
+      expect(series.map(({ points }) => points[0]?.[1])).toEqual([0.5])
+      expect(await tracking.read('results', poor.id, `${poor.id}-worker-0`)).toEqual({ loss: 0.5 })
+    })
+
+    it('uses a mean that follows unnested folds, or a single nested run, but never one of several folds', async () => {
+      await sweep({ trials: 3 })
+      const [flat, single, several] = [await trial('0'), await trial('1'), await trial('2')]
+      const mean = await flat.run()
+      await flat.folds(undefined, 1, 3)
+      await flat.log(mean, 2)
+      await single.folds(await single.run(), 4)
+      await several.folds(await several.run(), 9, 1)
+      for (const one of [flat, single, several]) one.finish()
+      await reaches('Succeeded')
+      expect((await children()).map(({ value }) => value)).toEqual([2, 4, undefined])
+    })
+
+    it('does not offer a fold to early stopping', async () => {
+      await sweep({ trials: 1 })
+      const { id, run, folds, log } = await trial('0')
+      const parent = await run()
+      await folds(parent, 9)
+      expect((await tracking.read('objective', id, 'loss', [1]))?.at).toEqual([])
+      await log(parent, 2)
+      expect((await tracking.read('objective', id, 'loss', [1]))?.at).toEqual([2])
+    })
   })
 
   it('gives up if no trial logs the metric', async () => {

@@ -157,8 +157,20 @@ const notSubmitted = { id: null, state: null, reason: null, started_at: null, fi
 
 function childView(row: ChildRow): Child {
   const { id, started_at, finished_at, child } = row
-  const { name, parameters, value } = child
+  const { name, parameters, value, run } = child
   const [state, reason] = [childState(row), reasonView(child.failure ?? row.reason)]
   const pruned = child.pruned && state !== 'Succeeded'
-  return { name, id, type: row.spec.type, state, reason, started_at, finished_at, parameters, value, pruned }
+  return {
+    name,
+    id,
+    type: row.spec.type,
+    state,
+    reason,
+    started_at,
+    finished_at,
+    parameters,
+    value,
+    run,
+    pruned,
+  }
 }

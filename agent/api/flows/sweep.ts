@@ -59,11 +59,12 @@ async function observe({ tracking }: ServiceDeps, flow: Flow): Promise<ChildChan
     const rungs = [...known, ...(read?.at ?? []).map((value) => (Number.isFinite(value) ? value : null))]
     rungsById.set(id, rungs)
     if (isFinal(state) || rungs.length > known.length)
-      found.push({ id, state, rungs, from: known.length, value: read?.last ?? NaN })
+      found.push({ id, state, rungs, from: known.length, value: read?.last ?? NaN, run: read?.run })
   }
   const allAt = (rung: number) => [...rungsById.values()].flatMap((rungs) => rungs.slice(rung, rung + 1))
-  return found.map(({ id, state, rungs, from, value }) => {
-    if (isFinal(state)) return { id, rungs, checked: true, ...(Number.isFinite(value) && { value }) }
+  return found.map(({ id, state, rungs, from, value, run }) => {
+    if (isFinal(state))
+      return { id, rungs, checked: true, ...(run && Number.isFinite(value) && { value, run }) }
     const lost = rungs.findIndex((one, rung) => rung >= from && !passesRung(sweep, one, allAt(rung)))
     return lost < 0 ? { id, rungs } : { id, rungs: rungs.slice(0, lost + 1), pruned: true }
   })

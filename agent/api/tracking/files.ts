@@ -108,7 +108,10 @@ export class RunFiles {
     await this.#runs.write(caller, { type: 'delete_files', id, path })
   }
 
-  /** Returns the ID of the newest model that an experiment logged, among the projects that the actor may read. */
+  /**
+   * Returns the ID of the newest model that an experiment logged, among the projects that the actor may read. A model of
+   * a top-level run takes precedence.
+   */
   async modelLoggedBy(actor: Actor, workload: string, name?: string): Promise<string | undefined> {
     const caller = await this.#runs.reader(actor)
     const { runs } = await this.#queries.searchIn(caller, allProjects(this.#deps.cluster.state()), {
@@ -122,9 +125,10 @@ export class RunFiles {
         value,
       })),
       order: [],
-      limit: 1,
+      limit: 1000,
     })
-    return runs[0]?.id
+    const nested = new Set(runs.length > 1 ? await this.#queries.read(actor, 'nestedRuns', workload) : [])
+    return (runs.find(({ source_run }) => !nested.has(source_run ?? '')) ?? runs[0])?.id
   }
 
   /** Returns a run's file, directory or logged model as the content of a model version. No file is copied. */

@@ -26,6 +26,8 @@ export interface ChildOf {
   /** It has ended, and its parent has recorded `value` or `failure`. */
   readonly checked?: true
   readonly value?: number
+  /** The run that logged `value`. */
+  readonly run?: { readonly id: string; readonly name: string }
   /** Why a step counts as failed although its tasks succeeded. */
   readonly failure?: StoredReason
   /** The metric at each step where early stopping compares trials. null stands for NaN and the infinities. */

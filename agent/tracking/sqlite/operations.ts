@@ -2,10 +2,11 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Point } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
+import { nestedRuns, objective, results, workloadSeries } from './results.ts'
 import { expirableHistories, sizesByProject } from './retention.ts'
 import { headerOf, runOf } from './runs.ts'
 import { search } from './search.ts'
-import { pageOfPoints, sample, seriesOf, type SeriesRow, type Window } from './series.ts'
+import { pageOfPoints, sample, seriesOf, type Window } from './series.ts'
 import { applyBatches } from './writes.ts'
 
 /** Lets an operation take a run's ID instead of its row number. */
@@ -15,7 +16,6 @@ const byId =
     operation(db, headerOf(db, id)?.n ?? 0, ...args)
 
 const applied = (db: Connection) => db.column<number>('SELECT applied FROM progress')[0] ?? 0
-const taskSeries = `runs JOIN series ON run = runs.n WHERE workload = ? AND kind = 'run' AND deleted_at ISNULL`
 
 /** Everything that can be done with a run database. Arguments and results are copied between threads. */
 const operations = {
@@ -58,38 +58,10 @@ const operations = {
         : []
     }),
 
-  /** Returns up to 1,000 series. If several runs of a task have a key, the newest one counts. */
-  workloadSeries(db: Connection, workload: string, key: string | null, each: number, total: number) {
-    const rows = db.all<SeriesRow & { task: string }>(
-      `SELECT task, series.*, max(run) FROM ${taskSeries} AND key = coalesce(?, key) AND check_time()
-       GROUP BY task, key ORDER BY series.n LIMIT 1000`,
-      ...[workload, key],
-    )
-    const window = { x: 'step', max_points: Math.min(each, Math.floor(total / rows.length)) } as const
-    return rows.map((row) => ({ task: row.task, key: row.key, points: sample(db, row, window) }))
-  },
-
-  /** Returns the last values of up to 12 metrics of a task, for the list of experiments. */
-  results(db: Connection, workload: string, task: string): Record<string, number> {
-    const rows = db.all<{ key: string; last: number }>(
-      `SELECT key, last FROM ${taskSeries} AND task = ? AND abs(last) < 9e999 AND length(key) <= 100
-       AND key NOT LIKE 'system/%' ORDER BY runs.n DESC, series.n LIMIT 12`,
-      ...[workload, task],
-    )
-    return Object.fromEntries(rows.reverse().map(({ key, last }) => [key, last]))
-  },
-
-  /** Returns the last value of a workload's metric, and its first value from each of the steps that it has reached. */
-  objective(db: Connection, workload: string, key: string, steps: readonly number[]) {
-    const row = db.get<SeriesRow>(
-      `SELECT series.* FROM ${taskSeries} AND key = ? ORDER BY runs.n DESC LIMIT 1`,
-      workload,
-      key,
-    )
-    if (!row) return undefined
-    const valueFrom = (from: number) => sample(db, row, { x: 'step', from, max_points: 2 })[0]?.[1] ?? NaN
-    return { last: row.last ?? NaN, at: steps.filter((step) => step <= row.step).map(valueFrom) }
-  },
+  workloadSeries,
+  results,
+  objective,
+  nestedRuns,
 
   keys(db: Connection, project: number) {
     const keysIn = (table: string, order: string) =>

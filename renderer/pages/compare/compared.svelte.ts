@@ -3,6 +3,7 @@ import { t } from '../../messages/compare.ts'
 import { FullExperiments } from '../../state/full-experiments.svelte.ts'
 import { poll, Reading } from '../../ui/read.svelte.ts'
 import { loadRuns } from '../runs/load-runs.ts'
+import { loadSharedMetrics } from '../runs/shared-metrics.ts'
 import { experimentSubject, runSubject, withUniqueNames } from '../runs/subjects.ts'
 import { listed, maxCompared, maxComparedRuns } from './chosen.ts'
 
@@ -26,7 +27,13 @@ export function followCompared({ api, cluster, router }: Console) {
       ? [{ filter: ['run_id', 'IN', `(${list})`].join(' ') }]
       : asked.map((experiment) => ({ experiment }))
     const found = await Promise.all(searches.map((which) => loadRuns(api, which, router.query('metric'))))
-    const shared = new Map(found.map((one, at) => [asked[at], one.shared]))
+    // The cluster chooses the run that stands for an experiment, as it does for sweeps.
+    const metrics = await Promise.all(
+      found.map(async ({ items, shared }, at) =>
+        !ofRuns && items.length > 1 ? loadSharedMetrics(api, asked[at] ?? '') : shared,
+      ),
+    )
+    const shared = new Map(metrics.map((one, at) => [asked[at], one]))
     return {
       asked,
       shared,

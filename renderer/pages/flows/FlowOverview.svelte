@@ -62,6 +62,7 @@
     ...(sweep
       ? Object.keys(sweep.parameters).map(parameterColumn)
       : [{ key: 'needs', title: t.needs, cell: needs }]),
+    ...(sweep?.objective ? [{ key: 'run', title: t.sourceRun, cell: source }] : []),
     { key: 'reason', title: t.details, text: (row) => (row.reason ? localized(row.reason) : ''), grow: true },
     ...(items.some((row) => row.earlier?.length)
       ? [{ key: 'earlier', title: t.earlier, cell: earlier }]
@@ -75,6 +76,9 @@
 {/snippet}
 {#snippet status(row: Child)}{#if row.state}<Status state={row.state} />{:else}{t.notStarted}{/if}{/snippet}
 {#snippet result(row: Child)}{figure(row.value ?? null)}{/snippet}
+{#snippet source({ run }: Child)}
+  {#if run}<a href={href('run', { id: run.id })}>{run.name}</a>{:else}{unknown}{/if}
+{/snippet}
 {#snippet parameter(row: Child, key: string)}{valueText(row.parameters?.[key.slice(1)])}{/snippet}
 {#snippet needs(row: Child)}<span style:white-space="normal">{row.needs?.join(', ') || unknown}</span
   >{/snippet}

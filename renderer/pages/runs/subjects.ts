@@ -1,6 +1,12 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
 import { compareSettings, settingsOf } from '../../../contract/cluster/settings.ts'
-import type { MetricSummary, Run, RunSeries, RunStatus } from '../../../contract/tracking/run.ts'
+import {
+  type MetricSummary,
+  parentTag,
+  type Run,
+  type RunSeries,
+  type RunStatus,
+} from '../../../contract/tracking/run.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 import type { RunState } from '../../../contract/workload/states.ts'
 import { href } from '../../app/routes.ts'
@@ -76,14 +82,17 @@ export function runSubject(run: Run): Subject {
   }
 }
 
-/** If several runs of the experiment have the same parameter or metric, that of the newest run is used. */
+/** If several runs of the experiment have the same parameter or metric, the newest top-level run wins. */
 export function experimentSubject(
   experiment: Experiment,
   runs: readonly Run[],
   shared?: Subject['metrics'],
 ): Subject {
   const { id } = experiment
-  const own = runs.filter(({ job }) => job?.experiment === id).sort((a, b) => a.start_time - b.start_time)
+  const nesting = ({ tags }: Run) => Number(parentTag in tags)
+  const own = runs
+    .filter(({ job }) => job?.experiment === id)
+    .sort((a, b) => nesting(b) - nesting(a) || a.start_time - b.start_time)
   const { parameters, rest } = settingsOf(experiment)
   return {
     ...experiment,

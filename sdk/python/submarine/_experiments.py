@@ -71,7 +71,7 @@ class Experiment:
         self._client.experiments.stop(self.id)
 
     def children(self) -> list[Json]:
-        """Returns the steps of a pipeline, or the trials of a sweep with their `parameters` and `value`."""
+        """Returns the steps of a pipeline, or the trials of a sweep with their `parameters`, `value` and its `run`."""
         return list(self._client.experiments.children(self.id))
 
     def best_trial(self) -> Json | None:
