@@ -116,7 +116,8 @@ export async function start(
     nodeId: cluster.self.node,
     tracking: {
       live: host.liveEventFiles,
-      log: (...args) => services.runs.logForTask(...args),
+      log: (task, points, part, params) => services.runs.logForTask(task, points, part, params, true),
+      rewind: (...args) => services.runs.rewindForTask(...args),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
     },
     secretFor: (asked) => sealer.forTask(asked),

@@ -4,6 +4,8 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Run, RunData, RunInput, RunPatch } from '../../../contract/tracking/run.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
+import type { Rewind } from '../../state/rows/tracking.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Field, NewRun, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
 import { encodePoints, type Point } from '../../tracking/points.ts'
 import type { RunHeader, StoredRun } from '../../tracking/sqlite/runs.ts'
@@ -29,6 +31,7 @@ const notFound = (id: string) =>
   new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`, {
     hint: "Use the run's ID, not its name. See `submarine runs list`.",
   })
+const actorOf = ({ id, workload, attempt }: TaskRow): Actor => ({ kind: 'task', task: id, workload, attempt })
 const fieldsOf = (kind: Field[0], values: Record<string, string | null> = {}) =>
   Object.entries(values).map(([key, value]): Field => [kind, key, value])
 
@@ -105,23 +108,30 @@ export class RunService {
     })
   }
 
-  /** Logs any number of points to a task's own run, or to its further run named `part`. The run is created if needed. */
+  /**
+   * Logs any number of points to a task's own run, or to its further run named `part`. The run is created if needed.
+   * With `replaces`, a step that does not rise rolls its metric back.
+   */
   async logForTask(
     task: TaskRow,
     points: readonly LoggedPoint[],
     part = '',
     params?: RunData['params'],
+    replaces = false,
   ): Promise<void> {
-    const caller = this.writer({
-      kind: 'task',
-      task: task.id,
-      workload: task.workload,
-      attempt: task.attempt,
-    })
+    const caller = this.writer(actorOf(task))
     const id = await this.#ownRun(caller, part)
     if (params) await this.append(caller, id, [], fieldsOf('param', params))
     for (let at = 0; at < points.length; at += 1000)
-      await this.append(caller, id, points.slice(at, at + 1000))
+      await this.append(caller, id, points.slice(at, at + 1000), [], replaces && this.#canRollBack())
+  }
+
+  /** Rolls back metrics that `logForTask` has stored. */
+  async rewindForTask(task: TaskRow, rewind: Rewind, part = ''): Promise<void> {
+    if (!this.#canRollBack()) return
+    const caller = this.writer(actorOf(task))
+    const { id } = await this.find(caller, await this.#ownRun(caller, part), 'write')
+    await this.write(caller, { type: 'rewind', id, ...rewind })
   }
 
   /** Creates a run or a logged model, and returns its ID. */
@@ -168,14 +178,20 @@ export class RunService {
   }
 
   /** Stores up to 1,000 points and some fields, all or nothing. Throws ProblemError `conflict` for a changed parameter. */
-  async append(caller: Caller, ref: string, points: readonly LoggedPoint[], fields: readonly Field[] = []) {
+  async append(
+    caller: Caller,
+    ref: string,
+    points: readonly LoggedPoint[],
+    fields: readonly Field[] = [],
+    replaces = false,
+  ) {
     const { id } = await this.find(caller, ref, 'write')
     this.#deps.space.check(0.5)
     const series = [...Map.groupBy(points, ({ key }) => key)].map(
       ([key, some]) =>
         [key, encodePoints(some.map(({ step, value, time }): Point => [step, Number(value), time]))] as const,
     )
-    await this.write(caller, { type: 'log', id, fields, series })
+    await this.write(caller, { type: 'log', id, fields, series, ...(replaces && { replaces }) })
   }
 
   /** Returns a run with its fields and the summaries of its metrics. */
@@ -207,6 +223,10 @@ export class RunService {
     const isLateRun = job && write.type === 'create' && isFinal(job.task.state)
     const sender = job && !isLateRun ? { task: job.task.id, attempt: job.task.attempt } : undefined
     return this.#deps.tracking.write({ ...write, sender })
+  }
+
+  #canRollBack(): boolean {
+    return supportsLevel(this.#deps.cluster.state(), 2)
   }
 
   async #visible(caller: Caller, id: string) {

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../state/secret-access.ts'
+import type { Rewind } from '../../state/rows/tracking.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { Blobs, Space, Streams } from '../../store/store.ts'
 import type { Caches } from '../cache/caches.ts'
@@ -33,13 +34,14 @@ export type SyncRequests = Map<string, () => Promise<void>>
 /** Connects the event files of tasks to runs and to TensorBoard. */
 export interface TaskTracking {
   readonly live: Pick<LiveEventFiles, 'local'>
-  /** Stores points in the task's own run, or in its additional run named `part`. */
+  /** Stores points in the task's own run, or in its additional run named `part`. A step that does not rise is a rollback. */
   readonly log: (
     task: TaskRow,
     points: Scalar[],
     part?: string,
     params?: Record<string, string>,
   ) => Promise<unknown>
+  readonly rewind: (task: TaskRow, rewind: Rewind, part?: string) => Promise<unknown>
   readonly startTensorBoard: (workload: WorkloadRow) => Promise<void>
 }
 

@@ -9,8 +9,14 @@ import { defaultTiming, type TaskTracking } from '../task/context.ts'
 import { AttemptFolders } from '../task/folders.ts'
 import type { AttemptRecord, AttemptRecords } from '../task/records.ts'
 import { ScalarCollector } from '../tfevents/collector.ts'
+import { maskedCrc } from '../tfevents/records.ts'
 import type { Scalar } from '../tfevents/scalars.ts'
 import { taskRow, workloadRow } from './rows.ts'
+
+const withCrc = (bytes: Buffer) =>
+  Buffer.concat([bytes, Buffer.from(Uint32Array.of(maskedCrc(bytes)).buffer)])
+export const header = (length: bigint) => withCrc(Buffer.from(BigUint64Array.of(length).buffer))
+export const framed = (bytes: Buffer) => Buffer.concat([header(BigInt(bytes.length)), withCrc(bytes)])
 
 /** Returns a collector for a new attempt's directory, and the points and log lines that it stores. */
 export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPatience = 60_000) {
@@ -22,6 +28,7 @@ export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPati
   const log = vi.fn<TaskTracking['log']>(async (_, all, part) =>
     points.push(...all.map((one) => ({ ...one, part }))),
   )
+  const rewind = vi.fn<TaskTracking['rewind']>(async () => undefined)
   const append = async (_: unknown, lines: LogRecord[]) => notes.push(...lines.map(({ l }) => l))
   const attempt = new Attempt({ put: async () => undefined } as unknown as AttemptRecords, {
     task,
@@ -38,7 +45,15 @@ export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPati
       log: pino({ enabled: false }),
       timing: { ...defaultTiming, retry: 1, keepPatience },
     },
-    { live: { local: new Map() }, log, startTensorBoard: async () => undefined },
+    { live: { local: new Map() }, log, rewind, startTensorBoard: async () => undefined },
   )
-  return { root, folder: await folders.make(task.id, task.attempt, undefined), collector, points, notes, log }
+  return {
+    root,
+    folder: await folders.make(task.id, task.attempt, undefined),
+    collector,
+    points,
+    notes,
+    log,
+    rewind,
+  }
 }

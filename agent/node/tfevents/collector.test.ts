@@ -5,17 +5,12 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ProblemError } from '../../../contract/index.ts'
 import { writeBaseline } from '../task/baseline.ts'
-import { collectorRig } from '../testing/event-files.ts'
-import { maskedCrc } from './records.ts'
+import { collectorRig, framed, header } from '../testing/event-files.ts'
 import { scalarsOf } from './scalars.ts'
 
 const { signal } = new AbortController()
 const name = 'events.out.tfevents.1700000000.host'
 
-const withCrc = (bytes: Buffer) =>
-  Buffer.concat([bytes, Buffer.from(Uint32Array.of(maskedCrc(bytes)).buffer)])
-const header = (length: bigint) => withCrc(Buffer.from(BigUint64Array.of(length).buffer))
-const framed = (bytes: Buffer) => Buffer.concat([header(BigInt(bytes.length)), withCrc(bytes)])
 /** The event {step, summary: {value: {tag: "loss", simple_value: 1}}}. */
 const event = (step: number) =>
   Buffer.from([16, step, 42, 13, 10, 11, 10, 4, ...Buffer.from('loss'), 21, 0, 0, 128, 63])

@@ -8,7 +8,7 @@ import type { RunnerContext, TaskTracking } from '../task/context.ts'
 import { appendNotes } from '../task/notes.ts'
 import { EventFiles, eventFilesPerTask } from './files.ts'
 import { readRecords } from './records.ts'
-import { paramsOf, type Scalar, scalarsOf } from './scalars.ts'
+import { type Moment, mostTags, paramsOf, restartOf, type Scalar, scalarsOf } from './scalars.ts'
 import { seriesOf } from './series.ts'
 
 const pollMs = period(2000)
@@ -25,6 +25,10 @@ export class ScalarCollector {
   readonly #files: EventFiles
   readonly #positions = new Map<string, { inode: number; offset: number }>()
   readonly #scalarTags = new Set<string>()
+  /** The tags, and the step of the last restart, in each directory. */
+  readonly #tags = new Map<string, Set<string>>()
+  readonly #restarts = new Map<string, number>()
+  #tagCount = 0
   readonly #noted = new Set<string>()
 
   constructor(attempt: Attempt, context: Context, tracking: TaskTracking) {
@@ -101,8 +105,11 @@ export class ScalarCollector {
     const { records, next, isCorrupt } = await readRecords(file, offset, stats.size).finally(() =>
       file.close(),
     )
-    const { scalars, params, isMalformed } = this.#decode(records)
-    await this.#store(parentOf(path), scalars, signal)
+    const { sections, params, isMalformed } = this.#decode(records)
+    for (const { restart, scalars } of sections) {
+      if (restart) await this.#rewind(parentOf(path), restart, signal)
+      await this.#store(parentOf(path), scalars, signal)
+    }
     await this.#storeParams(parentOf(path), params, signal)
     this.#positions.set(path, { inode: stats.ino, offset: next })
     if (isCorrupt || isMalformed) await this.#note(`/${path} is corrupt. Some of its scalars are not shown.`)
@@ -110,23 +117,51 @@ export class ScalarCollector {
   }
 
   #decode(records: readonly Buffer[]) {
-    const scalars: Scalar[] = []
+    const sections: { restart?: Moment; scalars: Scalar[] }[] = [{ scalars: [] }]
     let params: [string, string][] = []
     try {
-      for (const record of records) for (const one of scalarsOf(record, this.#scalarTags)) scalars.push(one)
+      for (const record of records) {
+        const scalars = scalarsOf(record, this.#scalarTags)
+        for (const one of scalars) sections.at(-1)?.scalars.push(one)
+        const restart = !scalars.length && restartOf(record)
+        if (restart) sections.push({ restart, scalars: [] })
+      }
       params =
         records
           .values()
           .map(paramsOf)
           .find(({ length }) => length) ?? []
-      return { scalars, params, isMalformed: false }
+      return { sections, params, isMalformed: false }
     } catch {
-      return { scalars, params, isMalformed: true }
+      return { sections, params, isMalformed: true }
     }
+  }
+
+  async #rewind(directory: string, restart: Moment, signal: AbortSignal): Promise<void> {
+    // Every rank announces the same restart. A late one must not delete what the others have logged since.
+    if (this.#restarts.get(directory) === restart.step) return
+    const placed = Array.from(this.#tags.get(directory) ?? [], (tag) =>
+      seriesOf(directory, tag, this.#files.directories),
+    )
+    for (const [run, all] of Map.groupBy(placed, (one) => one.run))
+      for (let at = 0; at < all.length; at += pointsPerWrite) {
+        const keys = all.slice(at, at + pointsPerWrite).map(({ key }) => printable(key))
+        const written = this.#tracking.rewind(
+          this.#attempt.task,
+          { ...restart, keys },
+          await this.#partOf(run),
+        )
+        await unlessAborted(written, signal).catch((error: unknown) => this.#noteRefusal(error))
+        signal.throwIfAborted()
+      }
+    this.#restarts.set(directory, restart.step)
   }
 
   async #store(directory: string, scalars: readonly Scalar[], signal: AbortSignal): Promise<void> {
     const attempt = this.#attempt
+    const tags = this.#tags.get(directory) ?? new Set()
+    this.#tags.set(directory, tags)
+    for (const { key } of scalars) if (!tags.has(key) && this.#tagCount++ < mostTags) tags.add(key)
     const placed = scalars.map((one) => ({
       ...one,
       ...seriesOf(directory, one.key, this.#files.directories),

@@ -9,7 +9,9 @@ export interface Scalar {
   readonly time: number
 }
 
-const mostTags = 10_000
+export type Moment = Pick<Scalar, 'step' | 'time'>
+
+export const mostTags = 10_000
 const longestTag = 1000
 
 /**
@@ -18,9 +20,8 @@ const longestTag = 1000
  */
 export function scalarsOf(record: Buffer, scalarTags: Set<string>): Scalar[] {
   const event = messageOf(record)
-  const time = Math.round((event.get(1)?.readDoubleLE() ?? 0) * 1000)
-  const step = integerOf(event.get(2))
-  if (!Number.isSafeInteger(step) || !Number.isSafeInteger(time)) return []
+  const moment = momentOf(event)
+  if (!moment) return []
   const scalars: Scalar[] = []
   for (const [number, bytes] of fieldsOf(event.get(5))) {
     const fields = number === 1 && bytes.length ? messageOf(bytes) : undefined
@@ -30,9 +31,23 @@ export function scalarsOf(record: Buffer, scalarTags: Set<string>): Scalar[] {
     if (plugin?.toString() === 'scalars' && scalarTags.size < mostTags) scalarTags.add(key)
     const value =
       fields.get(2)?.readFloatLE() ?? (scalarTags.has(key) ? tensorValue(fields.get(8)) : undefined)
-    if (value !== undefined) scalars.push({ key, value, step, time })
+    if (value !== undefined) scalars.push({ key, value, ...moment })
   }
   return scalars
+}
+
+const sessionStart = 1
+
+/** Returns the step and time of a SessionLog.START record, which `purge_step` writes. Throws RangeError. */
+export function restartOf(record: Buffer): Moment | undefined {
+  const event = messageOf(record)
+  return integerOf(messageOf(event.get(7)).get(1)) === sessionStart ? momentOf(event) : undefined
+}
+
+function momentOf(event: ReadonlyMap<number, Buffer>): Moment | undefined {
+  const time = Math.round((event.get(1)?.readDoubleLE() ?? 0) * 1000)
+  const step = integerOf(event.get(2))
+  return Number.isSafeInteger(step) && Number.isSafeInteger(time) ? { step, time } : undefined
 }
 
 const hparamsTag = Buffer.from('_hparams_/session_start_info')

@@ -42,12 +42,30 @@ export interface RunChange {
   readonly deleted?: boolean | undefined
 }
 
+/** Deletes the points of these metrics from `step` on, except those logged after `time`. */
+export interface Rewind {
+  readonly keys: readonly string[]
+  readonly step: number
+  readonly time: number
+}
+
 /** A change to the run database. Each one is applied completely or not at all, and can be repeated. */
 export type TrackingWrite = (
   | { type: 'create'; run: NewRun; fields: readonly Field[] }
   | { type: 'edit'; id: string; change: RunChange }
-  /** `series` has the points of each key, as `encodePoints` returns them. */
-  | { type: 'log'; id: string; fields: readonly Field[]; series: readonly (readonly [string, string])[] }
+  /**
+   * `series` has the points of each key, as `encodePoints` returns them. With `replaces` (state level 2), a step that does
+   * not rise rolls its series back, as in TensorBoard.
+   */
+  | {
+      type: 'log'
+      id: string
+      fields: readonly Field[]
+      series: readonly (readonly [string, string])[]
+      replaces?: true
+    }
+  /** Needs state level 2. */
+  | ({ type: 'rewind'; id: string } & Rewind)
   | { type: 'put_file'; id: string; file: StoredFile }
   | { type: 'delete_files'; id: string; path: string }
   | { type: 'copied'; sha256: string; holders: readonly string[] }

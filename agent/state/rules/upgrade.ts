@@ -14,6 +14,16 @@ export const levelOf = (state: Pick<State, 'upgrade'>): number => upgradeOf(stat
 export const manifestOf = ({ manifest }: Pick<ReleaseRow, 'manifest'>): ReleaseManifest =>
   ReleaseManifest.parse(JSON.parse(manifest))
 
+/**
+ * Returns whether commands of a level may be proposed. Only a rolling upgrade raises `levelOf`, so for a new cluster, or
+ * one that was upgraded by hand, the levels of its nodes decide. Do not use this in `apply`.
+ */
+export function supportsLevel(state: Pick<State, 'upgrade' | 'nodes'>, level: number): boolean {
+  if (levelOf(state) >= level) return true
+  if (['running', 'paused'].includes(upgradeOf(state)?.state ?? '')) return false
+  return state.nodes.every(({ inventory }) => (inventory?.state_level ?? 1) >= level)
+}
+
 /** Returns the version that a node should run, or undefined if the upgrade does not affect it. */
 export function wantedOf({ direction, version, from }: UpgradeRow, node: string): string | undefined {
   return direction === 'forward' ? version : from[node]

@@ -66,6 +66,85 @@ export function appendPoints(db: Connection, run: number, key: string, given: Po
   return { added: points.length, isNew: !before }
 }
 
+/**
+ * Like `appendPoints`, but a step that does not rise replaces the earlier points from that step on, as in TensorBoard's
+ * default loader (tensorboard/data/server/reservoir.rs). `given` is in the order of writing. `added` can be negative.
+ */
+export function replacePoints(db: Connection, run: number, key: string, given: Point[]) {
+  const rising: Point[] = []
+  for (const point of given) {
+    while ((rising.at(-1)?.[0] ?? -Infinity) >= point[0]) rising.pop()
+    rising.push(point)
+  }
+  const [step, , time] = rising[0] as Point
+  const { removed, isGone } = rewindSeries(db, run, key, step, time, rising)
+  const { added, isNew } = appendPoints(db, run, key, rising)
+  return { added: added - removed, isNew: isNew && !isGone }
+}
+
+/**
+ * Deletes the points from `step` on. Points logged after `time` are from a concurrent writer, and stay unless one of the
+ * `successors` has their step. Returns the number of deleted points, and whether the series had no others.
+ */
+export function rewindSeries(
+  db: Connection,
+  run: number,
+  key: string,
+  step: number,
+  time: number,
+  successors: readonly Point[] = [],
+) {
+  const series = seriesOf(db, run, key)
+  if (!series || series.step < step) return { removed: 0, isGone: false }
+  const successorAt = new Map(successors.map((point) => [point[0], point]))
+  const stays = (point: Point) => {
+    const successor = successorAt.get(point[0])
+    return successor ? !byStep(point, successor) : point[0] < step || point[2] > time
+  }
+  let removed = db
+    .column<number>(
+      'DELETE FROM chunks WHERE series = ? AND min_step >= ? AND max_time <= ? RETURNING length(points)',
+      ...[series.n, step, time],
+    )
+    .reduce((sum, bytes) => sum + bytes / pointBytes, 0)
+  const overlapping = db.column<number>(
+    `SELECT n FROM chunks WHERE series = ? AND max_step >= ? AND (min_time <= ? OR min_step <= ?)
+     ORDER BY n DESC LIMIT ${comparedChunks}`,
+    ...[series.n, step, time, successors.at(-1)?.[0] ?? step],
+  )
+  const remainders: Point[][] = []
+  for (const n of overlapping) {
+    const points = pointsIn(db, n)
+    const rest = points.filter(stays)
+    if (rest.length === points.length) continue
+    removed += points.length - rest.length
+    db.run('DELETE FROM chunks WHERE n = ?', n)
+    if (rest.length) remainders.push(rest)
+  }
+  for (const rest of remainders) addChunk(db, series.n, rest)
+  const isGone = removed === series.count
+  if (isGone) db.run('DELETE FROM series WHERE n = ?', series.n)
+  else if (removed) summarize(db, series.n, series.count - removed)
+  return { removed, isGone }
+}
+
+/** Computes the summary of a series from its chunks. */
+function summarize(db: Connection, series: number, count: number): void {
+  const chunks = db.all<{ n: number; extremes: Uint8Array }>(
+    'SELECT n, extremes FROM chunks WHERE series = ? ORDER BY max_step DESC, max_time DESC, n DESC',
+    series,
+  )
+  const { min, max } = boundsOf(chunks.flatMap(({ extremes }) => unpackPoints(extremes)))
+  const [step, last, time] = pointsIn(db, chunks[0]?.n ?? 0)
+    .sort(byStep)
+    .at(-1) as Point
+  db.run(
+    `UPDATE series SET count = ?, last = ?, step = ?, time = ?, min = ?, max = ?, (min_step, min_time, max_time) =
+       (SELECT min(min_step), min(min_time), max(max_time) FROM chunks WHERE series = series.n) WHERE n = ?`,
+    ...[count, last, step, time, min, max, series],
+  )
+}
+
 function withoutStored(db: Connection, series: SeriesRow, points: Point[]): Point[] {
   const { minStep, maxStep, minTime, maxTime } = boundsOf(points)
   if (minStep > series.step || minTime > series.max_time) return points

@@ -10,7 +10,7 @@ import type { Connection } from './connection.ts'
 import { fileOf, filesIn } from './files.ts'
 import { expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
-import { appendPoints, dropHistory } from './series.ts'
+import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
 
 type Of<T extends TrackingWrite['type']> = Extract<TrackingWrite, { type: T }>
 type Sizes = Partial<Pick<RunHeader, 'field_bytes' | 'data_bytes' | 'file_bytes' | 'files'>>
@@ -71,15 +71,25 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     if (name) charge(db, run, { field_bytes: setFields(db, run, [['tag', nameTag, name]]) })
   },
 
-  log(db, { id, fields, series }) {
+  log(db, { id, fields, series, replaces }) {
     const run = active(db, id)
     const sizes = { field_bytes: setFields(db, run, fields), data_bytes: 0 }
-    for (const [key, points] of isRetry(db, id, series) ? [] : series) {
-      const { added, isNew } = appendPoints(db, run.n, key, decodePoints(points))
+    // An event file that is read again repeats its rollbacks, so the points after them must be stored again too.
+    for (const [key, points] of !replaces && isRetry(db, id, series) ? [] : series) {
+      const { added, isNew } = (replaces ? replacePoints : appendPoints)(db, run.n, key, decodePoints(points))
       sizes.data_bytes += added * pointBytes
       if (isNew) sizes.field_bytes += sizeOf(key)
     }
     charge(db, run, sizes)
+  },
+
+  rewind(db, { id, keys, step, time }) {
+    const run = active(db, id)
+    for (const key of keys) {
+      const { removed, isGone } = rewindSeries(db, run.n, key, step, time)
+      if (removed)
+        charge(db, run, { data_bytes: -removed * pointBytes, field_bytes: isGone ? -sizeOf(key) : 0 })
+    }
   },
 
   put_file(db, { id, file: { path, sha256, bytes, holders } }) {
