@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { createServer as createTls, type SecureContextOptions, Server as TlsServer } from 'node:tls'
 import type { Invocation, InvocationEvent } from '../../contract/api/routes/gateway.ts'
 import { limits, ProblemError } from '../../contract/index.ts'
+import { formatJsonValues } from '../../contract/grammar/spelling.ts'
 import type { Gateway } from './gateway.ts'
 import { isWebSocket } from './headers.ts'
 import { isPortForward, type PortForwards } from './port-forward.ts'
@@ -105,7 +106,7 @@ export class GatewayListener {
     signal: AbortSignal,
   ): AsyncGenerator<InvocationEvent> {
     const near = this.connect()
-    const json = body === undefined ? '' : JSON.stringify(body)
+    const json = body === undefined ? '' : formatJsonValues(body)
     const content = json
       ? { 'content-type': 'application/json', 'content-length': Buffer.byteLength(json) }
       : {}

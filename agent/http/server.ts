@@ -12,6 +12,7 @@ import type { Logger } from 'pino'
 import type { Answered } from '../monitoring/monitor.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 import { limits, ProblemError } from '../../contract/index.ts'
+import { carriesProgramValues, withJsonSpelling } from '../../contract/grammar/spelling.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
@@ -159,8 +160,17 @@ function readBodies(app: FastifyInstance): void {
         )
       void parse(request, body as string, (error, parsed) => {
         const told = error ? numbersTold(body as string) : body
-        if (told === body) done(error, parsed)
-        else void parse(request, told as string, done)
+        const finish = (failure: Error | null, value?: unknown) => {
+          if (failure ?? !carriesProgramValues(request.routeOptions.url)) return done(failure, value)
+          try {
+            value = withJsonSpelling(value, told as string)
+          } catch (tooDeep) {
+            return done(tooDeep as Error)
+          }
+          done(null, value)
+        }
+        if (told === body) finish(error, parsed)
+        else void parse(request, told as string, finish)
       })
     },
   )

@@ -1,9 +1,10 @@
 import type { TLSSocket } from 'node:tls'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { parse as parseYaml } from 'yaml'
+import { parseDocument } from 'yaml'
 import { z } from 'zod'
 import { isDocument } from '../../contract/flows/document.ts'
 import { formatBytes, limits, LoginRequest } from '../../contract/index.ts'
+import { yamlContent } from '../../contract/grammar/yaml-spelling.ts'
 import type { Services } from '../api/index.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
 import { invalid } from '../compat/mlflow/errors.ts'
@@ -83,7 +84,7 @@ async function readYaml({ routeOptions }: FastifyRequest, text: string): Promise
       'Send JSON.',
     )
   try {
-    return parseYaml(text, { maxAliasCount: 0, logLevel: 'error', prettyErrors: false })
+    return yamlContent(parseDocument(text, { logLevel: 'error', prettyErrors: false }), 'fields', 0)
   } catch (error) {
     throw invalid(`Invalid YAML: ${(error as Error).message.slice(0, 200)}.`, 'Correct it, or send JSON.')
   }

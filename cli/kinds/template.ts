@@ -3,9 +3,10 @@ import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { type Document, isDocument, omitFields } from '../../contract/flows/document.ts'
 import { typeOf } from '../../contract/flows/parameters.ts'
-import { escapePlaceholders } from '../../contract/flows/placeholders.ts'
+import { escapePlaceholders, wordsOf } from '../../contract/flows/placeholders.ts'
 import type { BuiltinTemplate, TemplateParameter } from '../../contract/kinds/template.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
+import type { Part } from '../../contract/grammar/spelling.ts'
 import { UsageError, ifMissing } from '../failure.ts'
 import { kernelField } from '../kernels/project.ts'
 import { print } from '../output/print.ts'
@@ -26,10 +27,13 @@ const summary: Column<BuiltinTemplate> = {
 }
 const parameterColumns: Column<TemplateParameter>[] = [
   { title: 'PARAMETER', cell: ({ name }) => name },
-  { title: 'TYPE', cell: (one) => plain(one.choices?.join('|') ?? typeOf(one) ?? 'any') },
+  {
+    title: 'TYPE',
+    cell: (one) => plain(one.choices ? wordsOf(one.choices).join('|') : (typeOf(one) ?? 'any')),
+  },
   {
     title: 'DEFAULT',
-    cell: (one) => (one.required ? '(required)' : plain(String(one.default ?? '')) || '-'),
+    cell: (one) => (one.required ? '(required)' : plain(wordsOf(one.default).join()) || '-'),
   },
   { title: 'DESCRIPTION', cell: ({ description = '-' }) => plain(description.trim()) },
 ]
@@ -146,8 +150,8 @@ async function set(
   })
 }
 
-async function readDocument({ terminal }: Tool, name: string) {
-  const file = await readYaml(terminal, name)
+async function readDocument({ terminal }: Tool, name: string, part?: Part) {
+  const file = await readYaml(terminal, name, part)
   if (isDocument(file.input)) return file
   throw new UsageError(`${name} does not contain fields.`, 'Expected lines of the form "name: value".')
 }
@@ -182,7 +186,7 @@ export async function runTemplate(
   more: Document = {},
 ): Promise<void> {
   const { terminal } = tool
-  const values = options.values ? (await readDocument(tool, options.values)).input : {}
+  const values = options.values ? (await readDocument(tool, options.values, 'values')).input : {}
   const overrides = {
     ...omitFields(specOf(terminal, [], options), options.name ? [] : ['name']),
     ...(await kernelField(terminal, options, undefined)),

@@ -3,7 +3,7 @@ import path from 'node:path'
 import type { ZodType } from 'zod'
 import { isNode, LineCounter, parseDocument, type Document, type YAMLParseError } from 'yaml'
 import { type FieldError, fieldErrors } from '../../contract/api/problem-schema.ts'
-import { keepEnvText } from '../../contract/grammar/env-text.ts'
+import type { Part } from '../../contract/grammar/spelling.ts'
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
 import { fieldLine, keysOf } from '../field.ts'
 import { SpecError, UsageError } from '../failure.ts'
@@ -11,6 +11,7 @@ import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
 import { yamlFixes } from '../../contract/grammar/yaml-fix.ts'
 import { formOf } from '../../contract/flows/document.ts'
+import { yamlContent } from '../../contract/grammar/yaml-spelling.ts'
 
 const largest = 1024 ** 2
 
@@ -50,10 +51,10 @@ export function checkSettings<T>(schema: ZodType<T>, input: unknown, file: strin
 }
 
 /** Reads a YAML or JSON file, or stdin for `-`, without validating its fields. */
-export const readYaml = async (terminal: Terminal, file: string): Promise<SpecFile> =>
-  parseSpecText(await textOf(terminal, file), file === '-' ? 'stdin' : file)
+export const readYaml = async (terminal: Terminal, file: string, part?: Part): Promise<SpecFile> =>
+  parseSpecText(await textOf(terminal, file), file === '-' ? 'stdin' : file, part)
 
-export function parseSpecText(text: string, name: string): SpecFile {
+export function parseSpecText(text: string, name: string, part?: Part): SpecFile {
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
   const place = (offset: number) => {
@@ -68,8 +69,7 @@ export function parseSpecText(text: string, name: string): SpecFile {
     )
   let input: unknown
   try {
-    keepEnvText(document)
-    input = document.toJS({ maxAliasCount: 100 })
+    input = yamlContent(document, part)
   } catch (error) {
     throw new SpecError(`${name} is not valid YAML: ${(error as Error).message}`, [])
   }

@@ -2,17 +2,25 @@
 import { limits } from '../api/limits.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
-import { parseJson } from '../grammar/json.ts'
 import { nearest } from '../grammar/nearest.ts'
+import {
+  formatJsonValues,
+  isLiteral,
+  parseJsonValues,
+  readLiteral,
+  spelled,
+  spellingOf,
+  withoutSpelling,
+} from '../grammar/spelling.ts'
 import type { TemplateParameter } from '../kinds/template.ts'
 import { type Document, isDocument } from './document.ts'
-import { Scalar, type Value } from './placeholders.ts'
-import type { Distribution } from './sweep.ts'
+import { type Value, wordsOf, Written } from './placeholders.ts'
+import type { WrittenDistribution } from './sweep.ts'
 
 /** Returns the declared type, or else that of the default. undefined accepts any value. */
 export function typeOf({ type, default: usual }: TemplateParameter): TemplateParameter['type'] {
   if (type ?? usual === undefined) return type
-  return Array.isArray(usual) ? 'list' : (typeof usual as 'string' | 'number' | 'boolean')
+  return Array.isArray(usual) ? 'list' : (typeof withoutSpelling(usual) as 'string' | 'number' | 'boolean')
 }
 
 const nouns = {
@@ -33,11 +41,13 @@ export function readValue(
   const type = typeOf(parameter)
   const value = convert(type, given)
   const { choices } = parameter
-  const got = JSON.stringify(given).slice(0, 60)
+  const got = formatJsonValues(given).slice(0, 60)
   if (value === undefined) return { error: `expected ${nouns[type ?? 'any']}, not ${got}` }
-  const allowed = new Set(choices?.map(String))
-  if (choices && ![value].flat().every((one) => allowed.has(String(one))))
-    return { error: `expected one of ${choices.join(', ').slice(0, 200)}, not ${got}` }
+  const isText = type !== 'number' && type !== 'integer' && type !== 'boolean'
+  const keyOf = (one: Written | null) => (isText ? spellingOf(one) : readLiteral(spellingOf(one)))
+  const allowed = new Set(choices?.map(keyOf))
+  if (choices && ![value].flat().every((one) => allowed.has(keyOf(one))))
+    return { error: `expected one of ${wordsOf(choices).join(', ').slice(0, 200)}, not ${got}` }
   return { value }
 }
 
@@ -45,28 +55,34 @@ function convert(type: TemplateParameter['type'], given: unknown): Value | undef
   const takesList = type === 'list' || type === 'data' || type === undefined
   if (Array.isArray(given))
     return takesList && given.length <= limits.parameterItems
-      ? Scalar.array().safeParse(given).data
+      ? Written.array().safeParse(given).data
       : undefined
-  const scalar = Scalar.safeParse(given).data
+  const scalar = Written.safeParse(given).data
   if (scalar === undefined || type === undefined) return scalar
-  const text = String(scalar)
-  if (takesList && text.startsWith('[')) return convert(type, parseJson(text))
+  const text = spellingOf(scalar)
+  if (takesList && text.startsWith('[')) return convert(type, parseJsonValues(text))
   if (type === 'list') return [scalar]
-  if (type === 'boolean') return /^(true|false)$/i.test(text) ? /^t/i.test(text) : undefined
-  if (type === 'string' || type === 'data') return text
-  const number = text.trim() ? Number(text) : NaN
-  return (type === 'integer' ? Number.isSafeInteger(number) : Number.isFinite(number)) ? number : undefined
+  return type === 'string' || type === 'data' ? text : convertLiteral(type, text.trim())
+}
+
+function convertLiteral(type: 'boolean' | 'integer' | 'number', text: string): Written | undefined {
+  const value = readLiteral(text)
+  if (value === undefined || !(type === 'boolean' ? typeof value === 'boolean' : Number.isFinite(value)))
+    return undefined
+  if (type !== 'integer' || /^([-+]?[\d_]+|0[box].+)$/i.test(text)) return spelled(value, text)
+  // The template promises its program an integer, which 1e3 and 2.0 are not to Python.
+  return Number.isSafeInteger(value) ? value : undefined
 }
 
 /** Stops at a name that is too long for a parameter, because every leaf below it would repeat that name. */
 const leavesOf = (given: Document, path: readonly string[] = []): { path: string[]; value: unknown }[] =>
   Object.entries(given).flatMap(([key, value]) =>
-    isDocument(value) && [...path, key].join('.').length < 100
+    isDocument(value) && !isLiteral(value) && [...path, key].join('.').length < 100
       ? leavesOf(value, [...path, key])
       : { path: [...path, key], value },
   )
 
-function readSwept(parameter: TemplateParameter, one: Distribution, placeholder: string) {
+function readSwept(parameter: TemplateParameter, one: WrittenDistribution, placeholder: string) {
   if (parameter.type === 'data') return { error: 'a parameter of the type data cannot be swept' }
   if (parameter.type === 'integer' && one.type.endsWith('uniform'))
     return { error: 'expected whole numbers; use int, logint or choice' }
@@ -85,9 +101,9 @@ function readSwept(parameter: TemplateParameter, one: Distribution, placeholder:
 export function readValues(
   parameters: readonly TemplateParameter[],
   given: Document,
-  space: Record<string, Distribution> = {},
+  space: Record<string, WrittenDistribution> = {},
 ) {
-  const swept = new Map<unknown, Distribution>(
+  const swept = new Map<unknown, WrittenDistribution>(
     Object.entries(space).map(([name, one]) => [`{{${name}}}`, one]),
   )
   const declared = new Map(parameters.map((one) => [one.name, one]))
@@ -111,7 +127,7 @@ export function readValues(
         ? { value: null }
         : readValue(parameter, value)
     if ('error' in read) refuse(name, read.error)
-    else if (parameter.required && ![read.value].flat().join('')) refuse(name, 'a value is required')
+    else if (parameter.required && !wordsOf(read.value).join('')) refuse(name, 'a value is required')
     else values.set(name, read.value)
   }
   return { values, errors }

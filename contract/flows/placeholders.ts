@@ -4,12 +4,19 @@ import { limits } from '../api/limits.ts'
 import type { FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
 import { nearest } from '../grammar/nearest.ts'
+import { Literal, spellingOf, withoutSpelling } from '../grammar/spelling.ts'
 import { type Document, isDocument } from './document.ts'
 
 export const Scalar = z.union([z.string(), z.number(), z.boolean()])
 export type Scalar = z.output<typeof Scalar>
+/** A scalar with the spelling that the user gave it. */
+export const Written = z.union([...Scalar.options, Literal])
+export type Written = z.output<typeof Written>
 /** null stands for an optional parameter without a value. */
-export type Value = Scalar | Scalar[] | null
+export type Value = Written | Written[] | null
+
+/** Returns the text of a value, or of each of its items. */
+export const wordsOf = (value: Value | undefined): string[] => [value ?? []].flat().map(spellingOf)
 
 export const ParameterName = z
   .string({ error: 'expected a name' })
@@ -83,7 +90,8 @@ class Filler {
       const lacksValue = [...item.matchAll(placeholders)].some(
         ([, , name = '']) => this.#values.get(name) === null,
       )
-      return lacksValue && at !== script ? [] : [filled].flat().map(String)
+      if (lacksValue && at !== script) return []
+      return place.path.includes('parameters') ? filled : [filled].flat().map(spellingOf)
     })
   }
 
@@ -95,7 +103,7 @@ class Filler {
       const value = this.#valueOf(name, place)
       if (value === undefined) return match
       if (match === text) whole = value
-      const words = [value ?? []].flat().map(String)
+      const words = wordsOf(value)
       if (!script || words.every((word) => plainWord.test(word))) return words.join(' ')
       if (script.isEvaluated)
         this.#refuse(
@@ -105,8 +113,7 @@ class Filler {
       return words.map((word) => script.reference(word, at)).join(' ')
     })
     if (script) return script.assignments.join('') + filled
-    if (whole === undefined || (whole !== null && place.path.at(-2) === 'env')) return filled
-    return whole ?? undefined
+    return whole === undefined ? filled : valueAt(place, whole)
   }
 
   #valueOf(name: string, place: Place): Value | undefined {
@@ -127,6 +134,15 @@ class Filler {
   #refuse({ path }: Place, message: string): void {
     this.errors.push({ pointer: pointer(path), message })
   }
+}
+
+/** Returns what replaces a string that is one placeholder. Only the cluster's own fields, such as `replicas`, drop the spelling. */
+function valueAt({ path }: Place, value: Value): unknown {
+  if (value === null) return undefined
+  if (path.at(-2) === 'env' || path.at(-2) === 'variables') return wordsOf(value).join(' ')
+  if (path.includes('parameters') || typeof path.at(-1) === 'number') return value
+  if (!Array.isArray(value)) return withoutSpelling(value)
+  return path.at(-1) === 'args' ? wordsOf(value) : value.map(withoutSpelling)
 }
 
 /** Returns enough of an entrypoint to recognize a shell. It is read again for every command, so it must be short. */

@@ -2,10 +2,12 @@
 import { z } from 'zod'
 import { limits } from '../api/limits.ts'
 import { line } from '../grammar/text.ts'
+import { parseJson } from '../grammar/json.ts'
+import { isLiteral, Literal, spelled, withoutSpelling } from '../grammar/spelling.ts'
 import type { Invalid } from '../messages/validation.ts'
 import { parsedBy } from '../workload/scheduling-input.ts'
 import { Document } from './document.ts'
-import { ParameterName, Scalar } from './placeholders.ts'
+import { ParameterName, Scalar, type Written } from './placeholders.ts'
 
 /** These algorithms are Optuna's samplers. They run as a child of the sweep. */
 export const optunaAlgorithms = ['tpe', 'cmaes', 'qmc'] as const
@@ -22,14 +24,26 @@ export const Distribution = z.union([
   z.strictObject({ type: z.literal('choice'), values: z.array(Scalar) }),
 ])
 export type Distribution = z.output<typeof Distribution>
+/** A distribution whose choices have their spelling. */
+export type WrittenDistribution = z.output<typeof Range> | { type: 'choice'; values: Written[] }
+
+/** Returns what identifies a choice in a trial's parameters. 1.0, 3.10 and 007 are text there, to differ from 1, 3.1 and 7. */
+export function choiceKey(choice: Written): Scalar {
+  if (!isLiteral(choice)) return choice
+  return /^[tf]|e-/i.test(choice.$literal) ? withoutSpelling<never>(choice) : choice.$literal
+}
+
+const withKeys = (one: WrittenDistribution): Distribution =>
+  one.type === 'choice' ? { ...one, values: one.values.map(choiceKey) } : one
 
 const expected =
   'expected uniform:LOW:HIGH, loguniform:LOW:HIGH, int:LOW:HIGH, logint:LOW:HIGH or choice:A,B,C'
 
 /** Parses text such as `loguniform:1e-5:1e-1`. A list is a choice. */
-export function parseDistribution(input: string | Scalar[]): Distribution | Invalid {
+export function parseDistribution(input: string | Written[]): WrittenDistribution | Invalid {
   if (typeof input !== 'string') {
-    const isValid = input.length > 0 && !input.includes('') && new Set(input).size === input.length
+    const isValid =
+      input.length > 0 && !input.includes('') && new Set(input.map(choiceKey)).size === input.length
     return isValid ? { type: 'choice', values: input } : { error: 'expected one or more different values' }
   }
   const [type = '', ...parts] = input.split(':')
@@ -44,15 +58,15 @@ export function parseDistribution(input: string | Scalar[]): Distribution | Inva
   return range
 }
 
-/** Text such as 3.10 or 007 stays text, because the command would otherwise get another spelling. */
-function readChoice(part: string): Scalar {
+/** The type matters to a notebook, where the text "False" would be true. Text such as 007 is not a number in JSON. */
+function readChoice(part: string): Written {
   const text = part.trim()
-  const isNumber = String(Number(text)) === text || /^-?\d(\.\d+)?e-\d+$/.test(text)
-  return isNumber && Number.isFinite(Number(text)) ? Number(text) : text
+  const value = parseJson(text.toLowerCase())
+  return typeof value === 'number' || typeof value === 'boolean' ? spelled(value, text) : text
 }
 
 /** Returns how many values a distribution has. */
-export function sizeOf(one: Distribution): number {
+export function sizeOf(one: WrittenDistribution): number {
   if (one.type === 'choice') return one.values.length
   return one.type.endsWith('int') ? one.high - one.low + 1 : Infinity
 }
@@ -69,7 +83,9 @@ const Space = z.preprocess(
     .record(
       ParameterName,
       parsedBy(
-        z.union([line(2000), z.array(z.union([line(500), z.number(), z.boolean()]))], { error: expected }),
+        z.union([line(2000), z.array(z.union([line(500), z.number(), z.boolean(), Literal]))], {
+          error: expected,
+        }),
         parseDistribution,
       ),
       { error: 'expected the parameters to search, such as {lr: "loguniform:1e-5:1e-1"}' },
@@ -160,6 +176,9 @@ export const SweepInput = SweepFields.transform(
     }
     return {
       ...given,
+      parameters: Object.fromEntries(
+        Object.entries(given.parameters).map(([name, one]) => [name, withKeys(one)]),
+      ),
       trials,
       ...(metric && { objective: { metric, goal: minimize ? 'minimize' : 'maximize' } }),
       ...(early_stopping && {

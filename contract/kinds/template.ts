@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { limits } from '../api/limits.ts'
 import { Document } from '../flows/document.ts'
-import { ParameterName, Scalar } from '../flows/placeholders.ts'
+import { ParameterName, Written } from '../flows/placeholders.ts'
 import { line, Name, text } from '../grammar/text.ts'
 import { defineKind } from './define.ts'
 
@@ -18,10 +18,10 @@ export const TemplateParameter = z.strictObject({
     ),
   required: z.boolean().optional().describe('Whether the parameter must have a value.'),
   default: z
-    .union([Scalar, z.array(Scalar)])
+    .union([Written, z.array(Written)])
     .optional()
     .describe('The value if none is given.'),
-  choices: z.array(Scalar).min(1).optional().describe('The allowed values.'),
+  choices: z.array(Written).min(1).optional().describe('The allowed values.'),
   description: text(1000).optional().describe('Help text for users.'),
 })
 export type TemplateParameter = z.output<typeof TemplateParameter>

@@ -1,12 +1,20 @@
 import { z } from 'zod'
 import { line } from '../grammar/text.ts'
+import { formatJsonValues, Literal, parseJsonValues } from '../grammar/spelling.ts'
 import { toolsPath } from '../kernels/kernel.ts'
 
 /** Values for the cell that has the tag `parameters`, as papermill injects them. */
 export const NotebookParameters = z
   .record(
     line(100).regex(/^[A-Za-z_][\w.]*$/, 'expected a variable name'),
-    z.union([z.string(), z.number(), z.boolean(), z.null(), z.array(z.union([z.string(), z.number()]))]),
+    z.union([
+      z.string(),
+      z.number(),
+      z.boolean(),
+      z.null(),
+      Literal,
+      z.array(z.union([z.string(), z.number(), z.boolean(), Literal])),
+    ]),
   )
   .refine((all) => JSON.stringify(all).length <= 4096, 'expected at most 4 KiB')
 export type NotebookParameters = z.output<typeof NotebookParameters>
@@ -33,7 +41,7 @@ export const notebookFileOf = (notebook: string): string =>
 export const notebookCommand = (notebook: string, parameters: NotebookParameters = {}): string[] => [
   'runipy',
   notebookFileOf(notebook),
-  `--parameters-json=${JSON.stringify(parameters)}`,
+  `--parameters-json=${formatJsonValues(parameters)}`,
 ]
 
 /** The command of a session. */
@@ -46,13 +54,8 @@ export const usesJupyter = ([program, option, script = '']: readonly string[]): 
 /** Reads `NAME=VALUE` pairs. A value that is valid JSON keeps its type, and any other is a string. */
 export function parseParameters(pairs: readonly string[]): NotebookParameters {
   const valueOf = (text: string) => {
-    try {
-      return JSON.parse(
-        text.replace(/^(True|False)$/, (word) => word.toLowerCase()),
-      ) as NotebookParameters[string]
-    } catch {
-      return text
-    }
+    const value = parseJsonValues(text.replace(/^(True|False)$/, (word) => word.toLowerCase()))
+    return (value === undefined ? text : value) as NotebookParameters[string]
   }
   const entries = pairs.filter((pair) => pair.trim()).map((pair) => pair.split(/=(.*)/s, 2))
   return Object.fromEntries(entries.map(([name = '', value = '']) => [name.trim(), valueOf(value.trim())]))
@@ -61,5 +64,5 @@ export function parseParameters(pairs: readonly string[]): NotebookParameters {
 /** Returns one `NAME=VALUE` line for each parameter. */
 export const formatParameters = (parameters: NotebookParameters = {}): string =>
   Object.entries(parameters)
-    .map(([name, value]) => `${name}=${JSON.stringify(value)}`)
+    .map(([name, value]) => `${name}=${formatJsonValues(value)}`)
     .join('\n')

@@ -2,9 +2,17 @@
 import { fieldErrors } from '../../../contract/index.ts'
 import { type Document, merge, omitFields, pickFields } from '../../../contract/flows/document.ts'
 import { parseSteps, type Step } from '../../../contract/flows/pipeline.ts'
-import { fill } from '../../../contract/flows/placeholders.ts'
-import { type Sweep, SweepFields, SweepInput, type TrialValues } from '../../../contract/flows/sweep.ts'
+import { fill, type Scalar, type Written } from '../../../contract/flows/placeholders.ts'
+import {
+  choiceKey,
+  type Sweep,
+  SweepFields,
+  SweepInput,
+  type TrialValues,
+  type WrittenDistribution,
+} from '../../../contract/flows/sweep.ts'
 import { Kernel, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
+import { floatText, spelled } from '../../../contract/grammar/spelling.ts'
 import { invalidSpec } from '../../kinds/template/expand.ts'
 import { shippedFiles } from '../../shipped-files.ts'
 import { memoize } from '../../state/memoize.ts'
@@ -34,12 +42,21 @@ export function readSweep(document: Document): Sweep {
 
 /** Throws ProblemError `invalid_spec`. */
 export function trialDocument(sweep: Document, values: TrialValues) {
+  const space = SweepFields.parse(sweep.sweep).parameters
   const filled = fill(
     omitFields(sweep, sweep.type === 'sweep' ? ['sweep', 'type'] : ['sweep']),
-    new Map(Object.entries(values)),
+    new Map(Object.entries(values).map(([name, value]) => [name, asWritten(value, space[name])])),
   )
   if (filled.errors.length) throw invalidSpec(filled.errors)
   return filled
+}
+
+/** A choice gets its spelling back. A drawn float is spelled so that no program takes it for an integer or for text. */
+function asWritten(value: Scalar, from: WrittenDistribution | undefined): Written {
+  if (from?.type === 'choice') return from.values.find((choice) => choiceKey(choice) === value) ?? value
+  return typeof value === 'number' && from?.type.endsWith('uniform')
+    ? spelled(value, floatText(value))
+    : value
 }
 
 const samplerPackages: Partial<Record<Sweep['algorithm'], string>> = { cmaes: 'cmaes', qmc: 'scipy' }

@@ -1,8 +1,9 @@
 // Environments and templates, which have the same five routes.
 import { z } from 'zod'
-import { fill, Scalar, type Value } from '../../../contract/flows/placeholders.ts'
+import { fill, Scalar, type Value, wordsOf, Written } from '../../../contract/flows/placeholders.ts'
 import type { ResourceOf } from '../../../contract/kinds/index.ts'
 import type { TemplateParameter } from '../../../contract/kinds/template.ts'
+import { spellingOf } from '../../../contract/grammar/spelling.ts'
 import {
   byId,
   type Context,
@@ -83,7 +84,7 @@ const Parameter = z.object({
   name: z.string(),
   description: Text,
   required: optional(Scalar),
-  value: optional(Scalar),
+  value: optional(Written),
 })
 const TemplateSpec = z.object({
   author: Text,
@@ -106,7 +107,7 @@ function toTemplate({
     .map(({ required, value, ...rest }): TemplateParameter =>
       value === undefined
         ? { ...rest, required: String(required) === 'true' }
-        : { ...rest, default: String(value) },
+        : { ...rest, default: spellingOf(value) },
     )
   const experiment = toExperiment(experimentSpec)
   const roles = Object.entries(experiment.roles).map(([role, task]) => {
@@ -147,7 +148,7 @@ export const templateRoutes = routesOf(
           name: one.name,
           description: one.description ?? null,
           required: String(!!one.required),
-          value: one.default?.toString() ?? null,
+          value: one.default === undefined ? null : wordsOf(one.default).join(),
         })),
         experimentSpec: specView({
           ...experiment,

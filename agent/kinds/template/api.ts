@@ -1,11 +1,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { parse } from 'yaml'
+import { parseDocument } from 'yaml'
 import { type Actor, pointer, ProblemError } from '../../../contract/index.ts'
 import { type Document, isDocument } from '../../../contract/flows/document.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { builtinOwner, BuiltinTemplate } from '../../../contract/kinds/template.ts'
+import { yamlContent } from '../../../contract/grammar/yaml-spelling.ts'
 import { authorizeOwn, mayKnowResource } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { userOf } from '../../api/data/sandboxes.ts'
@@ -29,7 +30,9 @@ const builtinTemplates = () =>
   (builtins ??= (existsSync(shippedFiles.templates) ? readdirSync(shippedFiles.templates) : []).map(
     (name) => {
       const directory = path.join(shippedFiles.templates, name)
-      const fields = parse(readFileSync(path.join(directory, 'template.yaml'), 'utf8')) as Document
+      const fields = yamlContent(
+        parseDocument(readFileSync(path.join(directory, 'template.yaml'), 'utf8')),
+      ) as Document
       const template = BuiltinTemplate.parse({ ...fields, id: `${builtinOwner}/${name}`, name })
       return { ...template, ...(readdirSync(directory).length > 1 && { directory }) }
     },

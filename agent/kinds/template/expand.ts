@@ -4,9 +4,10 @@ import { type FieldError, jsonBytes, limits, ProblemError } from '../../../contr
 import { type Document, isDocument, merge } from '../../../contract/flows/document.ts'
 import { inputsPath } from '../../../contract/flows/pipeline.ts'
 import { readValues } from '../../../contract/flows/parameters.ts'
-import { fill, type Scalar } from '../../../contract/flows/placeholders.ts'
+import { fill, type Written } from '../../../contract/flows/placeholders.ts'
 import { SweepFields } from '../../../contract/flows/sweep.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
+import { spellingOf } from '../../../contract/grammar/spelling.ts'
 import type { FoundTemplate } from './api.ts'
 
 /** Whether the user has a resource of this name. That tells NAME/PATH from OWNER/NAME. */
@@ -28,8 +29,8 @@ export function expand(template: FoundTemplate, call: Document, exists: Exists):
   if (jsonBytes(given) > limits.specBytes)
     throw invalidSpec([{ pointer: '/parameters', message: 'the values are too large for a spec' }])
   const sources = new Map<string, Document>()
-  const mount = (location: Scalar) => {
-    const { path, fields } = mountOf(String(location), exists)
+  const mount = (location: Written) => {
+    const { path, fields } = mountOf(spellingOf(location), exists)
     if (Object.keys(fields).length && sources.set(JSON.stringify(fields), fields).size > limits.inputs)
       throw invalidSpec([
         { pointer: '/parameters', message: 'too many locations; name their directory instead' },

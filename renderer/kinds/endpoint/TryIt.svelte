@@ -2,6 +2,7 @@
   import { untrack } from 'svelte'
   import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
   import { exampleRequest } from '../../../contract/serving/examples.ts'
+  import { parseJsonValues } from '../../../contract/grammar/spelling.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/endpoints.ts'
   import Button from '../../ui/Button.svelte'
@@ -25,7 +26,11 @@
   function send(event: SubmitEvent) {
     event.preventDefault()
     const path = form.path.trim().replace(/^\/?/, '/')
-    void call.send(endpoint.id, { method: body === undefined ? 'GET' : 'POST', path, body })
+    void call.send(endpoint.id, {
+      method: body === undefined ? 'GET' : 'POST',
+      path,
+      body: parseJsonValues(form.json),
+    })
   }
 </script>
 

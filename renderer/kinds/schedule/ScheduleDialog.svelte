@@ -9,7 +9,8 @@
   import { overlapNames, t } from '../../messages/schedules.ts'
   import { isDocument } from '../../../contract/flows/document.ts'
   import type { Schedule } from '../../../contract/kinds/schedule.ts'
-  import { parseDocument, stringify } from 'yaml'
+  import { formatYaml } from '../../../contract/grammar/yaml-spelling.ts'
+  import { readSpec } from '../../pages/experiments/spec-text.ts'
 
   /** `schedule` is the one to update, or undefined to create one. */
   const { schedule, close }: { schedule: Schedule | undefined; close: () => void } = $props()
@@ -20,7 +21,7 @@
     cron: before?.cron ?? '0 2 * * *',
     time_zone: before?.time_zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone,
     overlap: before?.overlap ?? 'skip',
-    experiment: before ? stringify(before.experiment) : '',
+    experiment: before ? formatYaml(before.experiment) : '',
     description: before?.description ?? '',
   })
   const fields = $derived({
@@ -35,9 +36,8 @@
 
   async function save(): Promise<string | undefined> {
     const { name, ...values } = form
-    const parsed = parseDocument(values.experiment)
-    const experiment: unknown = parsed.errors.length ? undefined : parsed.toJS()
-    if (!isDocument(experiment)) return `${t.invalidYaml} ${parsed.errors[0]?.message ?? ''}`
+    const { input: experiment, faults } = readSpec(values.experiment, () => [])
+    if (!isDocument(experiment)) return `${t.invalidYaml} ${faults[0]?.message ?? ''}`
     const { id } = await api.call('schedules.put', {
       params: { schedule: name.trim() },
       body: { ...values, cron: values.cron.trim(), experiment, paused: before?.paused },

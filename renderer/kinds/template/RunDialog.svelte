@@ -3,6 +3,7 @@
   import { typeOf } from '../../../contract/flows/parameters.ts'
   import type { BuiltinTemplate, TemplateParameter } from '../../../contract/kinds/template.ts'
   import { ended } from '../../../contract/messages/format.ts'
+  import { wordsOf } from '../../../contract/flows/placeholders.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t as flows } from '../../messages/flows.ts'
@@ -17,7 +18,7 @@
     $props()
   const { api, router } = getConsole()
   const { id, version, description, parameters } = untrack(() => template)
-  const defaultText = (one: TemplateParameter) => [one.default ?? []].flat().join('\n')
+  const defaultText = (one: TemplateParameter) => wordsOf(one.default).join('\n')
   let values = $state(Object.fromEntries(parameters.map((one) => [one.name, defaultText(one)])))
   let form = $state({ name: '', ...runtimeForm({}) })
   let code: DialogCodeField
@@ -37,7 +38,7 @@
       example: defaultText(one),
       rows: format || defaultText(one).includes('\n') ? 2 : undefined,
       options:
-        choices && [...new Set([defaultText(one), ...choices.map(String)])].map((key) => [key, key] as const),
+        choices && [...new Set([defaultText(one), ...wordsOf(choices)])].map((key) => [key, key] as const),
     }
   }
 

@@ -1,9 +1,9 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { stringify } from 'yaml'
   import type { FieldError } from '../../../contract/api/problem-schema.ts'
   import { createOnly } from '../../../contract/api/resource-client.ts'
   import { type Document, pickFields } from '../../../contract/flows/document.ts'
+  import { formatYaml } from '../../../contract/grammar/yaml-spelling.ts'
   import { problemFrom } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
@@ -25,7 +25,7 @@
   const { api, notices, router } = getConsole()
   const editable = untrack(() => pickFields(initial, ['description', 'author', 'parameters', 'experiment']))
   let form = $state({ name: untrack(() => id ?? '') })
-  let text = $state(stringify(editable, { lineWidth: 0 }))
+  let text = $state(formatYaml(editable, { lineWidth: 0 }))
   let refused = $derived<readonly FieldError[] | undefined>(void text)
   const { input, faults } = $derived(readSpec(text, () => refused ?? []))
 

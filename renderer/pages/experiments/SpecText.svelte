@@ -1,7 +1,7 @@
 <script lang="ts">
-  import { stringify } from 'yaml'
   import { t } from '../../messages/experiments.ts'
   import CopyButton from '../../ui/CopyButton.svelte'
+  import { formatYaml } from '../../../contract/grammar/yaml-spelling.ts'
 
   interface Props {
     value: unknown
@@ -9,7 +9,7 @@
   }
   const { value, format = 'yaml' }: Props = $props()
   const text = $derived(
-    format === 'json' ? JSON.stringify(value, null, 2) : stringify(value, { lineWidth: 0 }).trimEnd(),
+    format === 'json' ? JSON.stringify(value, null, 2) : formatYaml(value, { lineWidth: 0 }).trimEnd(),
   )
 </script>
 

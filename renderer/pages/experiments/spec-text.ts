@@ -2,11 +2,11 @@ import { type Document, isMap, isNode, isPair, isScalar, parseDocument } from 'y
 import type { FieldError } from '../../../contract/api/problem-schema.ts'
 import { formOf, unwrap } from '../../../contract/flows/document.ts'
 import { parseSteps } from '../../../contract/flows/pipeline.ts'
-import { keepEnvText } from '../../../contract/grammar/env-text.ts'
 import { resourceOf } from '../../../contract/grammar/resources.ts'
 import { yamlFixes } from '../../../contract/grammar/yaml-fix.ts'
 import { parseSpec } from '../../../contract/workload/spec.ts'
 import { fieldErrorText } from '../../../contract/messages/validation.ts'
+import { formatEdited, yamlContent } from '../../../contract/grammar/yaml-spelling.ts'
 import { pinFields } from '../../api/downloads.ts'
 import { language } from '../../messages/language.ts'
 import { yamlFault, yamlFixText } from '../../messages/yaml-errors.ts'
@@ -45,12 +45,11 @@ export function readSpec(
     }))
     return { input: undefined, faults: withFixes(text, faults) }
   }
-  keepEnvText(doc)
   let input: unknown
   try {
-    input = doc.toJS() ?? {}
+    input = yamlContent(doc) ?? {}
   } catch (error) {
-    // The parser does not report unknown aliases.
+    // The parser does not report unknown aliases and tags.
     return { input: undefined, faults: [{ from: 0, to: 1, message: (error as Error).message }] }
   }
   const faults = validate(input).map((error) => ({
@@ -109,7 +108,7 @@ export function patched(text: string, before: Fields, after: Fields, path: reado
   // The form shows the type that `nodes` and the command implied, and both may just have changed.
   if (!path.length && after['type'] && !doc.has('type') && !doc.has('experiment'))
     doc.set('type', after['type'])
-  return doc.toString({ lineWidth: 0 })
+  return formatEdited(doc)
 }
 
 /** Removes what the cluster recorded when it fetched the code. The URL stays as it is typed. */
@@ -117,7 +116,7 @@ export function withoutPin(text: string): string {
   const doc = parseDocument(text)
   const code = doc.get('code') ?? doc.getIn(['experiment', 'code'])
   if (isMap(code)) for (const key of pinFields) code.delete(key)
-  return doc.toString({ lineWidth: 0 })
+  return formatEdited(doc)
 }
 
 function change(doc: Document, path: readonly string[], before: Fields, after: Fields): void {

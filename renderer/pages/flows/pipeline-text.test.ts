@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { addStep, readPipeline, removeStep, setLink } from './pipeline-text.ts'
 
-const text = 'experiment:\n  steps:\n    - name: a # first\n      env: { V: 3.10 }\n'
+const text =
+  'experiment:\n  steps:\n    - name: a # first\n      env: { V: 3.10, A: 007, B: 1.0e-7, C: 12345678901234567891, D: True }\n'
 const graphOf = (yaml: string) => readPipeline(yaml).steps.map(({ name, needs }) => [name, ...needs])
 
 test('adding, linking and removing a step preserves the rest of the text', () => {

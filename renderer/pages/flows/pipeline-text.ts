@@ -1,6 +1,7 @@
 // The builder's edits to the YAML of a pipeline. They preserve comments and the fields that the builder does not show.
 import { isSeq, parseDocument } from 'yaml'
 import { type Document, isDocument, unwrap } from '../../../contract/flows/document.ts'
+import { formatEdited } from '../../../contract/grammar/yaml-spelling.ts'
 import { patched, readSpec } from '../experiments/spec-text.ts'
 import { listOf, textOf } from './form.ts'
 
@@ -36,7 +37,7 @@ export function addStep(text: string, fields: Document): string {
   const steps = doc.getIn(path)
   if (isSeq(steps) && steps.items.length) steps.add(doc.createNode(fields))
   else doc.setIn(path, doc.createNode([fields]))
-  return doc.toString({ lineWidth: 0 })
+  return formatEdited(doc)
 }
 
 /** Adds `need` to the `needs` of a step, or removes it. */
@@ -49,5 +50,5 @@ export function removeStep(text: string, { name, path }: DraftStep): string {
   const dependents = readPipeline(text).steps.filter(({ needs }) => needs.includes(name))
   const doc = parseDocument(dependents.reduce((edited, step) => setLink(edited, step, name, false), text))
   doc.deleteIn(path)
-  return doc.toString({ lineWidth: 0 })
+  return formatEdited(doc)
 }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import json
+import re
 import ssl
 import time
 import uuid
@@ -35,6 +36,12 @@ class Request:
     query: Mapping[str, Any] = field(default_factory=dict)
     #: The cluster applies requests with the same key once.
     key: str = field(default_factory=lambda: uuid.uuid4().hex)
+
+
+def _to_json(body: Any) -> str:
+    """Writes 1e-07 as 1.0e-07. A program gets a value as it is sent, and PyYAML would read the former as text."""
+    text = json.dumps(body, ensure_ascii=False)
+    return re.sub(r'"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])(\d)e', lambda m: f"{m[1]}.0e" if m[1] else m[0], text)
 
 
 def read_json(response: HTTPResponse) -> Any:
@@ -110,7 +117,7 @@ class Transport:
             headers["Content-Type"] = "application/octet-stream"
         elif body is not None:
             headers["Content-Type"] = "application/json"
-            body = json.dumps(body, ensure_ascii=False).encode(errors="replace")
+            body = _to_json(body).encode(errors="replace")
         if isinstance(body, Path):
             headers["Content-Length"] = str(body.stat().st_size)
             body = stack.enter_context(body.open("rb"))
