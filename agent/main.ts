@@ -12,6 +12,7 @@ import { ProblemError } from '../contract/index.ts'
 import { StoreError } from '../raft/index.ts'
 import { StateDamaged, StateDb } from './store/state-db.ts'
 import { compose, type RunningAgent } from './compose/agent.ts'
+import { startHangWatchdog } from './hang-watchdog.ts'
 import { createLog } from './http/log.ts'
 import { RecentLog } from './http/recent-log.ts'
 import { within } from './node/deadline.ts'
@@ -52,6 +53,7 @@ export async function startAgent(given: AgentOptions): Promise<{ stop(): Promise
   const start = () => runOnceWritable(options, log, recent, stopping.signal)
   let current = await start()
   announce(current.agent, given)
+  startHangWatchdog(process.env, log)
   const renew = async (): Promise<void> => {
     for (;;) {
       const why = await current.restartWanted

@@ -51,12 +51,17 @@ else
   echo "Tasks will run as plain processes, with no isolation. Containers need --privileged and an image with Docker Engine."
   set -- --no-docker --process-runtime "$@"
 fi
-[ -e /data/agent/identity.json ] || set -- --create --cluster-name mini "$@"
 echo "To use the CLI, run: docker exec -it $HOSTNAME submarine login localhost"
-# The name and address are fixed, because each new container has another hostname and IP address.
-submarine agent start --data /data/agent --name mini --advertise localhost:7460 --log-level warn "$@" &
-agent=$!
-wait -n
-status=$?
-if [ -n "$engine" ] && ! kill -0 "$engine" 2>/dev/null; then engine_failed; fi
-exit "$status"
+export SUBMARINE_WATCHDOG_SECONDS=${SUBMARINE_WATCHDOG_SECONDS:-30}
+while true; do
+  first=()
+  [ -e /data/agent/identity.json ] || first=(--create --cluster-name mini)
+  # The name and address are fixed, because each new container has another hostname and IP address.
+  submarine agent start --data /data/agent --name mini --advertise localhost:7460 --log-level warn "${first[@]}" "$@" &
+  agent=$!
+  wait -n
+  status=$?
+  if [ -n "$engine" ] && ! kill -0 "$engine" 2>/dev/null; then engine_failed; fi
+  # The watchdog kills a hung agent. Its tasks would end with the container.
+  [ "$status" = 137 ] || exit "$status"
+done
