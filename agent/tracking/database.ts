@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { Worker } from 'node:worker_threads'
+import pLimit from 'p-limit'
 import { type ProblemBody, ProblemError } from '../../contract/api/problem.ts'
 import { shippedFiles } from '../shipped-files.ts'
 import { syncFolder } from '../store/disk.ts'
@@ -29,6 +30,9 @@ const quick = new Set<Operation>([
   'awaitedTasks',
 ])
 
+/** Each slow query gets a thread of its own, up to this number, so that it does not delay other users' queries. */
+const mostReaders = 16
+
 /** One agent's copy of all runs. */
 export interface RunDatabase {
   /** Whether SQLite has found damage since the last `replace`. */
@@ -46,7 +50,8 @@ export class DiskDatabase implements RunDatabase {
   readonly #file: string
   readonly #space: Space | undefined
   #writer: Thread | undefined
-  #reader: Thread | undefined
+  #readers: Thread[] = []
+  readonly #reading = pLimit(mostReaders)
   #isOpen = true
 
   private constructor(directory: string, space: Space | undefined) {
@@ -63,13 +68,10 @@ export class DiskDatabase implements RunDatabase {
   }
 
   async call<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>> {
-    if (!this.#isOpen) throw new ProblemError('busy', "This agent's run database is restarting.")
-    const reused = (thread: Thread | undefined, readOnly: boolean) =>
-      thread?.isAlive ? thread : new Thread(this.#file, readOnly)
-    const thread = quick.has(name)
-      ? (this.#writer = reused(this.#writer, false))
-      : (this.#reader = reused(this.#reader, true))
-    return this.#resultOf(await thread.call(name, args)) as ResultOf<K>
+    const result = quick.has(name)
+      ? this.#callOn(name, args, () => this.#liveWriter())
+      : this.#reading(() => this.#callOn(name, args, () => this.#idleReader()))
+    return (await result) as ResultOf<K>
   }
 
   async export(): Promise<Readable> {
@@ -110,8 +112,24 @@ export class DiskDatabase implements RunDatabase {
 
   async close(): Promise<void> {
     this.#isOpen = false
-    await this.#reader?.close()
+    await Promise.all(this.#readers.map((thread) => thread.close()))
     await this.#writer?.close()
+  }
+
+  async #callOn(name: Operation, args: unknown[], thread: () => Thread): Promise<unknown> {
+    if (!this.#isOpen) throw new ProblemError('busy', "This agent's run database is restarting.")
+    return this.#resultOf(await thread().call(name, args))
+  }
+
+  #liveWriter(): Thread {
+    return this.#writer?.isAlive ? this.#writer : (this.#writer = new Thread(this.#file, false))
+  }
+
+  #idleReader(): Thread {
+    this.#readers = this.#readers.filter(({ isAlive }) => isAlive)
+    const reader = this.#readers.find(({ isIdle }) => isIdle) ?? new Thread(this.#file, true)
+    if (!this.#readers.includes(reader)) this.#readers.push(reader)
+    return reader
   }
 
   #temporary(): string {
@@ -143,6 +161,10 @@ class Thread {
       this.isAlive = false
       for (const answer of this.#waiting.splice(0)) answer({ error, isCorrupt: false })
     })
+  }
+
+  get isIdle(): boolean {
+    return !this.#waiting.length
   }
 
   call(name: Operation, args: unknown[]): Promise<Reply> {

@@ -7,6 +7,7 @@ import type { ClusterDouble } from '../api/testing/cluster-double.ts'
 import { World } from '../api/testing/world.ts'
 import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
 import { DiskDatabase } from './database.ts'
+import { parseFilter } from './filter.ts'
 import { trimBatches } from './maintenance.ts'
 import { TrackingStore } from './store.ts'
 
@@ -67,4 +68,29 @@ it('puts concurrent writes into one log entry, and fails only the bad one', asyn
   const results = await Promise.allSettled(writes.map((write) => store.write(write)))
   expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'fulfilled'])
   expect(world.log.state.trackingBatches.size).toBe(2)
+})
+
+it('answers a quick search while a slow one is still running', async () => {
+  const store = await open(0)
+  const fields = [['tag', 'note', `${'a'.repeat(7999)}b`]] as const
+  await Promise.all(Array.from({ length: 8 }, (_, at) => store.write({ ...create(`run-${at}`), fields })))
+  const search = (filter: string) =>
+    store.read('search', {
+      kind: 'run',
+      projects: [1],
+      view: 'all',
+      filter: parseFilter(filter),
+      order: [],
+      offset: 0,
+      limit: 1,
+    })
+  // Starts the threads.
+  await Promise.all([search(''), search('')])
+  const slow = search(
+    Array(32)
+      .fill(`tags.note LIKE '%${'a'.repeat(490)}b'`)
+      .join(' AND '),
+  )
+  expect(await Promise.race([slow.then(() => 'slow'), search('').then(() => 'quick')])).toBe('quick')
+  expect(await slow).toMatchObject({ total: 8 })
 })

@@ -1,4 +1,5 @@
 import { type Actor, actorName, ProblemError } from '../../../contract/index.ts'
+import type { State } from '../../state/state.ts'
 
 interface Held {
   used: number
@@ -78,6 +79,10 @@ export class UserSlots {
     )
   }
 }
+
+/** Returns one key for a user and all their tasks, so that more tasks do not give a larger share. */
+export const ownerOf = ({ workloads }: State, actor: Actor): string =>
+  actor.kind === 'task' ? `user:${workloads.get(actor.workload)?.owner}` : actorName(actor)
 
 /** The tasks of one experiment count together. */
 const keyOf = (user: Actor | string): string =>

@@ -138,7 +138,9 @@ export class RunFiles {
     const model = run.models.findLast(({ name }) => !path || name === path)
     if (model) return this.asVersion(actor, model.id)
     const one = await tracking.read('file', run.id, path)
-    const files = one ? [one] : await tracking.read('files', run.id, path, limits.modelEntries + 1)
+    const files = one
+      ? [one]
+      : await this.#queries.read(actor, 'files', run.id, path, limits.modelEntries + 1)
     if (!files.length)
       throw new ProblemError('not_found', `No files found at ${run.id}/${path.slice(0, 200)}.`, {
         hint: `Run \`submarine runs get ${run.id}\` to see its models, or \`submarine runs files ${run.id}\`.`,

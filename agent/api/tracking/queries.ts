@@ -8,7 +8,7 @@ import type { ArgsOf, Operation } from '../../tracking/sqlite/operations.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Search } from '../../tracking/sqlite/search.ts'
 import { mayKnowResource } from '../access/authorize.ts'
-import { UserSlots } from '../access/user-slots.ts'
+import { ownerOf, UserSlots } from '../access/user-slots.ts'
 import type { ServiceDeps } from '../context.ts'
 import { readToken, writeToken } from '../paging.ts'
 import { type Caller, callerMay, confinedError, reaches } from './caller.ts'
@@ -35,7 +35,7 @@ function withStatusName(condition: Condition): Condition {
 export class RunQueries {
   readonly #deps: ServiceDeps
   readonly #runs: RunService
-  /** All queries share one thread, so users take turns. */
+  /** A user and their tasks occupy at most one of the database's threads. */
   readonly #turns = new UserSlots(1, 'run queries in progress on one agent', limits.waitingRequestsPerUser)
 
   constructor(deps: ServiceDeps, runs: RunService) {
@@ -130,7 +130,9 @@ export class RunQueries {
 
   /** Runs an authorized query when it is the actor's turn. */
   read<K extends Operation>(actor: Actor, name: K, ...args: ArgsOf<K>) {
-    return this.#turns.run(actor, () => this.#deps.tracking.read(name, ...args))
+    return this.#turns.run(ownerOf(this.#deps.cluster.state(), actor), () =>
+      this.#deps.tracking.read(name, ...args),
+    )
   }
 
   #project(caller: Caller, ref: string): ProjectRow {
