@@ -1,6 +1,7 @@
 import prettier from 'eslint-config-prettier'
 import globals from 'globals'
 import { importX } from 'eslint-plugin-import-x'
+import regexp from 'eslint-plugin-regexp'
 import svelte from 'eslint-plugin-svelte'
 import ts from 'typescript-eslint'
 
@@ -85,6 +86,16 @@ export default ts.config(
       'no-restricted-globals': ['error', ...impureGlobals],
       'no-restricted-syntax': ['error', ...impureSyntax],
       'no-restricted-imports': ['error', impureImports],
+    },
+  },
+  {
+    // The agent runs these patterns on the thread that also sends Raft's heartbeats.
+    files: ['{agent,contract,raft}/**'],
+    ignores: ['**/*.test.ts', '**/testing/**'],
+    plugins: { regexp },
+    rules: {
+      'regexp/no-super-linear-backtracking': ['error', { report: 'potential' }],
+      'regexp/no-super-linear-move': ['error', { ignorePartial: false }],
     },
   },
   {

@@ -32,7 +32,7 @@ function ownAddress(): string {
 export function defaultName(): string {
   const name = hostname()
     .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
-    .replaceAll(/^[^A-Za-z0-9]+|[^A-Za-z0-9]+$/g, '')
+    .replaceAll(/^[^A-Za-z0-9]+|(?<=[A-Za-z0-9])[^A-Za-z0-9]+$/g, '')
   return name.slice(0, 63) || 'node'
 }
 

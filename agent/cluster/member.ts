@@ -1,6 +1,7 @@
 import { type Actor, type StoredAuditRecord, formatDuration, ProblemError } from '../../contract/index.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { NONE, type RaftDriver, RaftError, type Status } from '../../raft/index.ts'
+import { awaitTurn } from '../event-loop.ts'
 import type { Archive } from '../store/archive.ts'
 import type { Cluster, ClusterStatus, EventQuery, Peers } from './cluster.ts'
 import { actorInLog, originOf } from './audit/origin.ts'
@@ -81,6 +82,8 @@ export class Member implements Cluster {
         })
       return throwProblem(error)
     })
+    // One confirmation releases all waiting requests at once.
+    await awaitTurn()
   }
 
   staleMs(): number | null {

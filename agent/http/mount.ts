@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import {
+  type Action,
   type Actor,
   fieldErrors,
   limits,
@@ -12,6 +13,7 @@ import {
 } from '../../contract/index.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
 import type { Services } from '../api/index.ts'
+import { checkScope } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { type EventReply, sendEvents } from './events.ts'
 import { type FileReply, sendFile } from './files.ts'
@@ -104,8 +106,8 @@ function mountAll(
 }
 
 /**
- * Authenticates a request before its body is read, and holds it to its user's limits until the response has closed.
- * A response that is never read therefore blocks only its own user.
+ * Checks a request's token and its scope before the body is read, and holds the request to its user's limits until the
+ * response has closed. A response that is never read therefore blocks only its own user.
  */
 export function admission(services: Services) {
   const requests = new UserSlots(
@@ -122,6 +124,8 @@ export function admission(services: Services) {
       closed.abort(new ProblemError('too_slow', 'The client closed the connection.')),
     )
     const { actor } = await whoAsks(services, route, request)
+    request.actor = actor
+    if (request.headers['content-type'] && request.method !== 'GET') checkScope(actor, route.access as Action)
     // Uploads have limits of their own.
     if (route.upload) return
     const release = await (route.stream ? streams : requests).wait(actor, closed.signal)

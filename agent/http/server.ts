@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { hostname } from 'node:os'
+import { promisify } from 'node:util'
 import {
   fastify,
   type FastifyBaseLogger,
@@ -9,11 +10,14 @@ import {
   LogController,
 } from 'fastify'
 import type { Logger } from 'pino'
+import type { Services } from '../api/index.ts'
 import type { Answered } from '../monitoring/monitor.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
-import { limits, ProblemError } from '../../contract/index.ts'
 import { carriesProgramValues, withJsonSpelling } from '../../contract/grammar/spelling.ts'
+import { limits } from '../../contract/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
+import { awaitTurn, runInTurn } from '../event-loop.ts'
+import { checkJsonSize, mostValuesFor } from '../untrusted-json.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { createHandlers } from './handlers.ts'
@@ -68,7 +72,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
     return503OnClosing: false,
     frameworkErrors: (error, request, reply) => sendProblem(error, request, reply),
   })
-  readBodies(app)
+  readBodies(app, deps.services)
   addHooks(app, deps)
   limitBodies(app, deps.bodyMs ?? usualBodyMs)
   if (deps.answered) meterRequests(app, deps.answered)
@@ -97,6 +101,7 @@ function addHooks(app: FastifyInstance, deps: HttpDeps): void {
     const ca = cluster.replacedCa()
     if (ca !== undefined) reply.header('submarine-ca', ca)
   })
+  app.addHook('preHandler', (request, _reply, done) => runInTurn(senderOf(deps.services, request), done))
   app.addHook('onResponse', async (request, reply) => {
     const { method, url } = request
     // Otherwise, following the agent log would fill it with these requests.
@@ -115,6 +120,10 @@ function addHooks(app: FastifyInstance, deps: HttpDeps): void {
     return reply
   })
 }
+
+/** Returns the user whose share of the main thread a request uses, or the address of an anonymous caller. */
+const senderOf = ({ account }: Services, { actor, ip }: FastifyRequest) =>
+  actor ? account.ownerOf(actor) : ip
 
 const mostDrained = 32 * 1024 * 1024
 const drainMs = 2000
@@ -145,44 +154,26 @@ async function drained({ raw }: FastifyRequest): Promise<void> {
 }
 
 /** Accepts only JSON bodies, including merge patches. Upload routes are mounted separately. */
-function readBodies(app: FastifyInstance): void {
+function readBodies(app: FastifyInstance, services: Services): void {
   app.removeAllContentTypeParsers()
-  const parse = app.getDefaultJsonParser('error', 'error')
+  const parse = promisify<FastifyRequest, string, unknown>(app.getDefaultJsonParser('error', 'error'))
   app.addContentTypeParser(
     ['application/json', 'application/merge-patch+json'],
     { parseAs: 'string' },
-    (request, body, done) => {
+    async (request: FastifyRequest, body: string) => {
       // Many clients name a content type on requests without a body.
-      if (body === '') return done(null, undefined)
-      if (hasTooManyValues(body as string))
-        return done(
-          new ProblemError('too_large', `A JSON body can hold at most ${limits.bodyValues} values.`),
-        )
-      void parse(request, body as string, (error, parsed) => {
-        const told = error ? numbersTold(body as string) : body
-        const finish = (failure: Error | null, value?: unknown) => {
-          if (failure ?? !carriesProgramValues(request.routeOptions.url)) return done(failure, value)
-          try {
-            value = withJsonSpelling(value, told as string)
-          } catch (tooDeep) {
-            return done(tooDeep as Error)
-          }
-          done(null, value)
-        }
-        if (told === body) finish(error, parsed)
-        else void parse(request, told as string, finish)
-      })
+      if (body === '') return undefined
+      await awaitTurn(senderOf(services, request))
+      checkJsonSize(body, mostValuesFor(request.routeOptions.config.route?.access))
+      const json = /NaN|Infinity/.test(body) ? quoteNonFinite(body) : body
+      const value = await parse(request, json)
+      return carriesProgramValues(request.routeOptions.url) ? withJsonSpelling(value, json) : value
     },
   )
 }
 
-/** Validation reports every wrong value, which takes seconds for a megabyte of them. */
-const hasTooManyValues = (json: string) =>
-  json.length > limits.bodyValues &&
-  json.replace(/"(?:[^"\\]|\\.)*(?:"|$)|[^",[{]+/gs, '').length > limits.bodyValues
-
 /** Quotes the bare NaN and Infinity that Python's json module writes, so that they parse as a MetricValue. */
-const numbersTold = (json: string) =>
-  json.replace(/"(?:[^"\\]|\\.)*(?:"|$)|-?\b(?:NaN|Infinity)\b/gs, (part) =>
+const quoteNonFinite = (json: string) =>
+  json.replace(/"(?:[^"\\]|\\.)*"?|-?\b(?:NaN|Infinity)\b/gs, (part) =>
     part.startsWith('"') ? part : `"${part}"`,
   )

@@ -1,10 +1,8 @@
 import type { TLSSocket } from 'node:tls'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { parseDocument } from 'yaml'
 import { z } from 'zod'
 import { isDocument } from '../../contract/flows/document.ts'
 import { formatBytes, limits, LoginRequest } from '../../contract/index.ts'
-import { yamlContent } from '../../contract/grammar/yaml-spelling.ts'
 import type { Services } from '../api/index.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
 import { invalid } from '../compat/mlflow/errors.ts'
@@ -12,6 +10,7 @@ import { parse } from '../compat/mlflow/route.ts'
 import { submarineRoutes } from '../compat/submarine/index.ts'
 import { envelope } from '../compat/submarine/route.ts'
 import { type MountOptions, whoAsks } from './mount.ts'
+import { YamlParser } from './yaml.ts'
 
 const Login = z.object({ username: LoginRequest.shape.user, password: LoginRequest.shape.password })
 
@@ -22,7 +21,12 @@ export function mountSubmarine(
   { admit, handlers }: MountOptions,
 ): void {
   app.addHook('onRequest', admit)
-  app.addContentTypeParser('application/yaml', { parseAs: 'string' }, readYaml)
+  const yaml = new YamlParser()
+  app.addContentTypeParser(
+    'application/yaml',
+    { parseAs: 'string' },
+    (request: FastifyRequest, text: string) => readYaml(yaml, request, text),
+  )
 
   const login = { path: '/api/auth/token', access: 'public', body: LoginRequest } as const
   app.post('/auth/token', { config: { route: login } }, (request, reply) =>
@@ -77,15 +81,15 @@ function callOf(request: FastifyRequest, reply: FastifyReply) {
 }
 
 /** YAML is slow to parse, so it has a lower limit than JSON, and needs a login. */
-async function readYaml({ routeOptions }: FastifyRequest, text: string): Promise<unknown> {
-  if (!routeOptions.url?.startsWith('/api/v1/') || Buffer.byteLength(text) > limits.v1YamlBytes)
+async function readYaml(
+  yaml: YamlParser,
+  { routeOptions, actor }: FastifyRequest,
+  text: string,
+): Promise<unknown> {
+  if (!actor || !routeOptions.url?.startsWith('/api/v1/') || Buffer.byteLength(text) > limits.v1YamlBytes)
     throw invalid(
       `YAML is accepted only below /api/v1, and up to ${formatBytes(limits.v1YamlBytes)}.`,
       'Send JSON.',
     )
-  try {
-    return yamlContent(parseDocument(text, { logLevel: 'error', prettyErrors: false }), 'fields', 0)
-  } catch (error) {
-    throw invalid(`Invalid YAML: ${(error as Error).message.slice(0, 200)}.`, 'Correct it, or send JSON.')
-  }
+  return yaml.parse(actor, text)
 }

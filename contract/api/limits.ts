@@ -3,9 +3,12 @@ const MiB = 1024 ** 2
 
 /** Limits on what one user controls. Sizes are in bytes. `docs/reference/limits.md` documents each of them. */
 export const limits = {
-  /** A JSON request body, and the values in it. */
+  /** A JSON request body, the values in it, and their levels of nesting. */
   bodyBytes: MiB,
-  bodyValues: 20_000,
+  bodyValues: 8000,
+  bodyDepth: 100,
+  /** The values in a batch of points or files, or in a manifest. They are much faster to validate than those of a spec. */
+  batchValues: 20_000,
   /** The body of a request that needs no login. */
   anonymousBodyBytes: 64 * KiB,
   /** Requests from one address that an agent has not finished answering. */

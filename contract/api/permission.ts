@@ -158,7 +158,8 @@ export function permits(actor: Actor, action: Action, target?: AccessTarget): bo
   }
 }
 
-function inScope({ scopes, must_change }: UserActor, action: Action): boolean {
+/** Whether the user's token or login allows the action, whatever their role and the object. */
+export function inScope({ scopes, must_change }: UserActor, action: Action): boolean {
   if (must_change && !beforeChange.has(action)) return false
   return !scopes || action === 'self:read' || covers(scopes, action)
 }

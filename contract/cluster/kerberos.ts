@@ -8,7 +8,7 @@ const Realm = z
 /** A Kerberos principal. Host and service principals contain a `/`. */
 export const Principal = z
   .string({ error: 'expected a principal such as ana@LAB.EXAMPLE' })
-  .max(300, 'expected at most 300 characters')
+  .max(300, { error: 'expected at most 300 characters', abort: true })
   .regex(
     /^[A-Za-z0-9_][A-Za-z0-9._$-]*(\/[A-Za-z0-9][A-Za-z0-9._-]*)?@[A-Z0-9][A-Z0-9._-]*$/,
     'expected a principal with an upper-case realm, such as ana@LAB.EXAMPLE',
@@ -50,7 +50,7 @@ export const KerberosSettings = z
   .strictObject({
     realms: z
       .array(Settings)
-      .max(50)
+      .max(50, { abort: true })
       .refine(
         (all) => new Set(all.map(({ realm }) => realm)).size === all.length,
         'a realm is listed more than once',

@@ -200,7 +200,7 @@ function checkTargets(mounts: Mount[], ctx: z.RefinementCtx): void {
 export const containerInput = {
   mounts: z
     .array(MountInput)
-    .max(32)
+    .max(32, { abort: true })
     .superRefine(checkTargets, { when: ({ issues }) => issues.length === 0 })
     .optional()
     .describe('Host directories or files to mount, as PATH[:TARGET[:rw]]. A relative target is below /code.'),

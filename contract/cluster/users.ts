@@ -40,7 +40,7 @@ export const User = z
   .meta({ id: 'User' })
 export type User = z.infer<typeof User>
 
-const email = line(254).regex(/^$|^\S+@\S+$/, invalid('email'))
+const email = line(254).regex(/^$|^\S[^\s@]*@\S+$/, invalid('email'))
 const expectedGid = 'expected a GID of at least 100; lower ones are system groups'
 const Groups = z
   .array(z.int(expectedGid).min(100, expectedGid).max(2_147_483_646))

@@ -31,13 +31,13 @@ export function parseDataUrl(url: string): DataLocation | Invalid {
   if (!type) return { error: `expected ${dataUrlExamples}` }
   if (type === 'http')
     return faultOfServerUrl(url) ?? { type, authority, key: path.slice(1).replace(/[?#].*/, '') }
-  if (/:.*@/.test(authority)) return noPassword
+  if (/^[^:]*:.*@/.test(authority)) return noPassword
   const key = path.slice(1).replace(/\/$/, '')
   if (key && !isInside(key)) return { error: 'expected a path without ".", "..", "//" or backslashes' }
   if ((type === 'path' || type === 'nfs') && (/[:,]/.test(key) || key.length > 500))
     return { error: 'expected a path of at most 500 characters, without ":" or ","' }
   if (type === 'path' || type === 'hdfs') return { type, authority, key }
-  const [, first, account = ''] = /^([\w.-]+)(?:@(\w+)[\w.-]*)?$/.exec(authority) ?? []
+  const [, first, account = ''] = /^([\w.-]+)(?:@(\w+)(?:[.-][\w.-]*)?)?$/.exec(authority) ?? []
   if (!first || /^\.+$/.test(first) || (account && type !== 'azure'))
     return { error: `expected ${dataUrlExamples}` }
   if (type === 'nfs') return { type, authority, key }

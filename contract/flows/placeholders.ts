@@ -20,7 +20,7 @@ export const wordsOf = (value: Value | undefined): string[] => [value ?? []].fla
 
 export const ParameterName = z
   .string({ error: 'expected a name' })
-  .max(100)
+  .max(100, { abort: true })
   .regex(/^[A-Za-z][\w-]*(\.[\w-]+)*$/, 'expected a name such as lr or training.batch_size')
 
 const placeholders = /(\\?)\{\{ ?([A-Za-z][\w.-]{0,99}) ?\}\}/g

@@ -15,7 +15,7 @@ const attributes: Record<string, { readonly order?: 'bytes' | 'version' }> = {
 }
 const known = [...Object.keys(attributes), 'label.KEY'].join(', ')
 const labelKey = /^label\.[A-Za-z0-9](?:[A-Za-z0-9._/-]{0,61}[A-Za-z0-9])?$/
-const version = /^v?\d+(\.\d+)*([.+~-][A-Za-z0-9.+~-]*)?$/
+const version = /^v?\d+([.+~-][A-Za-z0-9.+~-]*)?$/
 const mostValues = 64
 
 const expected = (input: string) => invalid('constraint', { input: quote(input) })

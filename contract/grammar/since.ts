@@ -22,5 +22,5 @@ export const sinceExpected = 'expected a time such as 2026-01-31T12:00:00Z or a 
 /** A time with a zone, because the agent does not know the client's, or a duration. */
 export const Since = z
   .string()
-  .max(40)
+  .max(40, { abort: true })
   .refine((text) => zoned.safeParse(text).success || typeof parseDuration(text) === 'number', sinceExpected)

@@ -83,11 +83,9 @@ export function withSpelling(value: unknown, source: unknown, part: Part, depth 
 
 /** Applies `withSpelling` to `value`, which was parsed from the valid JSON text `json`. Takes linear time. */
 export function withJsonSpelling(value: unknown, json: string, part: Part = 'fields'): unknown {
-  let inString = false
-  const quoted = json.replaceAll(/\\.|"|[-\d][-+.\deE]*/g, (token) => {
-    if (token === '"') inString = !inString
-    return inString || token === '"' ? token : `"${token}"`
-  })
+  const quoted = json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"?|[-\d][-+.\deE]*/g, (token) =>
+    token.startsWith('"') ? token : `"${token}"`,
+  )
   return withSpelling(value, JSON.parse(quoted), part)
 }
 

@@ -16,7 +16,7 @@ const notInLine = new RegExp(`^[^\\u0000-\\u001f\\u007f${misleading}]*$`)
 export function line(max: number) {
   return z
     .string({ error: 'expected a string' })
-    .max(max, `expected at most ${max} characters`)
+    .max(max, { error: `expected at most ${max} characters`, abort: true })
 
     .regex(notInLine, 'must not contain control characters, line separators or text direction marks')
 }
@@ -25,7 +25,7 @@ export function line(max: number) {
 export function text(max: number) {
   return z
     .string({ error: 'expected a string' })
-    .max(max, `expected at most ${max} characters`)
+    .max(max, { error: `expected at most ${max} characters`, abort: true })
 
     .regex(/^[^\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]*$/, invalid('controlCharacters'))
 }
@@ -34,7 +34,7 @@ export function text(max: number) {
 export const Name = z
   .string({ error: 'expected a name' })
   .min(1, { error: 'expected at least one character', abort: true })
-  .max(63, 'expected at most 63 characters')
+  .max(63, { error: 'expected at most 63 characters', abort: true })
   .regex(/^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/, invalid('name'))
 
 /** RFC 3339 time in UTC. */
@@ -49,7 +49,7 @@ export const Sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 in 
 export const ArtifactPath = z
   .string({ error: 'expected a string' })
   .min(1, 'expected a path')
-  .max(limits.treePath, `expected at most ${limits.treePath} characters`)
+  .max(limits.treePath, { error: `expected at most ${limits.treePath} characters`, abort: true })
   .regex(/^[^\u0000-\u001f\u007f]*$/, invalid('controlCharacters'))
   .refine(
     (path) => isInside(path),

@@ -63,7 +63,7 @@ export const DatasetMount = z.strictObject({
 export type DatasetMount = z.output<typeof DatasetMount>
 
 /** Returns NAME of `[OWNER/]NAME[@VERSION]`. */
-export const datasetName = (ref: string): string => ref.replace(/^.*\/|@.*$/g, '')
+export const datasetName = (ref: string): string => ref.replace(/^.*\/|@.*/g, '')
 
 const expectedMount = 'expected NAME[@VERSION][:TARGET], such as imagenet:/data'
 

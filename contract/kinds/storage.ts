@@ -106,4 +106,4 @@ export type OutputLocation = z.output<typeof OutputLocation>
 
 /** Returns the name of the secret in which `submarine storage login` stores credentials for the storage `OWNER/NAME`. */
 export const storageSecretName = (id: string): string =>
-  `storage.${id.replace('/', '.')}`.slice(0, 63).replace(/[._-]+$/, '')
+  `storage.${id.replace('/', '.')}`.slice(0, 63).replace(/(?<![._-])[._-]+$/, '')

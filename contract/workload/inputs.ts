@@ -28,7 +28,7 @@ function readInput(given: {
   const mount = parseMount(`/input:${given.target}`)
   if ('error' in mount || !mount.read_only)
     return { error: 'error' in mount ? mount.error : 'inputs are read-only' }
-  const path = given.path?.replace(/^(\.\/)+|\/+$/g, '')
+  const path = given.path?.replace(/^(\.\/)+|(?<!\/)\/+$/g, '')
   const read = Input.safeParse({ experiment: given.experiment, ...(path && { path }), target: mount.target })
   return read.success ? read.data : { error: expected }
 }
@@ -36,7 +36,7 @@ function readInput(given: {
 /** Parses `EXPERIMENT[/PATH]:TARGET`. A relative target is below /code. */
 export function parseInput(text: string): Input | Invalid {
   const [, experiment, path, target] =
-    /^([^/:]+)(?:\/(.*))?:([^:]+)$/.exec(text.replace(/(:.+):ro$/, '$1')) ?? []
+    /^([^/:]+)(?:\/(.*))?:([^:]+)$/.exec(text.replace(/^([^:]*:.+):ro$/, '$1')) ?? []
   return experiment && target ? readInput({ experiment, path, target }) : { error: expected }
 }
 

@@ -50,7 +50,7 @@ export const ConstraintList = z
 
 export const defaultLease = 600
 function parseLossPolicy(input: string): LossPolicy | Invalid {
-  const [, kind = '', rest = ''] = /^([a-z-]+)\s*(.*)$/i.exec(input.trim()) ?? []
+  const [, kind = '', rest = ''] = /^([a-z-]+)(?![a-z-])\s*(\S.*)?$/i.exec(input.trim()) ?? []
   const word = kind.toLowerCase()
   if ((word === 'hold' || word === 'replace-now') && !rest) return { kind: word }
   const expected = { error: `expected hold, lease 10 min, or replace-now, not ${quote(input)}` }

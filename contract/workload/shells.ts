@@ -14,7 +14,7 @@ export const ShellRequest = z
       .array(
         z
           .string()
-          .max(131_072)
+          .max(131_072, { abort: true })
           .regex(/^[^\0]*$/, 'must not contain NUL characters'),
       )
       .max(1000)

@@ -92,7 +92,7 @@ const Command = z
       z
         .array(text(64 * 1024))
         .min(1, invalid('command'))
-        .max(1024)
+        .max(1024, { abort: true })
         .refine((words) => words[0] !== '', 'the first item must be a program name'),
     ],
     { error: 'expected a command as a string or a list of strings' },
@@ -108,7 +108,7 @@ const Entrypoint = z.union(
     line(1024).transform((program) => (program === '' ? [] : [program])),
     z
       .array(text(1024))
-      .max(32)
+      .max(32, { abort: true })
       .refine((words) => words[0] !== '', 'the first item must be a program name'),
   ],
   { error: 'expected a program, or a list of a program and its arguments' },

@@ -4,6 +4,7 @@ import {
   actorName,
   type AccessTarget,
   type targetKinds,
+  inScope,
   isFinal,
   levelOf,
   permits,
@@ -23,6 +24,16 @@ import { type Consistency, awaitConsistency } from '../context.ts'
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
   if (!permits(actor, action, target)) throw refusal(actor, action)
+}
+
+/**
+ * Throws ProblemError `forbidden` if a user's token cannot allow a route, whatever the request holds. A route that creates
+ * an object or leaves a team needs the scope to edit instead, if it replaces an object or removes another member.
+ */
+export function checkScope(actor: Actor, action: Action): void {
+  const orEdit = action.replace(/:(create|leave)$/, ':edit') as Action
+  if (actor.kind === 'user' && !inScope(actor, action) && !inScope(actor, orEdit))
+    throw refusal(actor, action)
 }
 
 function refusal(actor: Actor, action: Action): ProblemError {

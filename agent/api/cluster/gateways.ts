@@ -9,7 +9,7 @@ export const createGateways = ({ cluster }: ServiceDeps) => ({
     authorize(actor, 'self:read')
     const nodes = [...cluster.state().nodes.values()].sort((a, b) => a.member - b.member)
     return nodes.flatMap(({ address, gateway_port: port }) =>
-      port ? `https://${address.replace(/\d+$/, String(port))}` : [],
+      port ? `https://${address.replace(/\d{1,5}$/, String(port))}` : [],
     )
   },
   /** Returns the ID of an endpoint that the actor may call. Everyone who can see an endpoint may call it. */

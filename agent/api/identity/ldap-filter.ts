@@ -10,7 +10,7 @@ export const fillFilter = (template: string, values: Readonly<Record<string, str
 
 /** Returns the first value of a DN: `cn=ml,ou=groups,dc=lab` gives `ml`. Returns undefined for a multi-valued RDN. */
 export function leadingValue(dn: string): string | undefined {
-  const [, raw] = /^[\w.-]+\s*=\s*((?:\\.|[^\\,+])*)(?:,|$)/.exec(dn) ?? []
+  const [, raw] = /^[\w.-]+\s*=\s*(?!\s)((?:\\.|[^\\,+])*)(?:,|$)/.exec(dn) ?? []
   return raw === undefined ? undefined : unescapeDn(raw.trim())
 }
 

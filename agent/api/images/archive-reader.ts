@@ -5,6 +5,7 @@ import { limits, normalImage, parseImage, ProblemError } from '../../../contract
 import type { BlobReference, ImageManifest } from '../../state/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import { limited } from '../blobs.ts'
+import { checkJsonSize } from '../../untrusted-json.ts'
 import type { Stored, StoredFile } from './archive.ts'
 import { compressionOf, decompressed, notAnArchive } from './decompress.ts'
 
@@ -133,6 +134,7 @@ function refuseLookalikes(key: string, value: unknown): unknown {
 
 function parse(text: string, check?: typeof refuseLookalikes): unknown {
   try {
+    checkJsonSize(text)
     return JSON.parse(text, check)
   } catch (error) {
     if (error instanceof ProblemError) throw error

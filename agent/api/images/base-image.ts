@@ -230,7 +230,7 @@ async function addLibraries(image: Collection) {
     }),
   )
   const libraries = new Set(
-    Array.from(stdout.matchAll(/(?:=> |^\s+)(\/\S+) \(0x/gm), (match) => match[1] ?? ''),
+    Array.from(stdout.matchAll(/(?:=> |^[ \t]+)(\/\S+) \(0x/gm), (match) => match[1] ?? ''),
   )
   if (libraries.size === 0)
     throw new Error('Cannot build a base image on this host: ldd listed no libraries.')

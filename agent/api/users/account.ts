@@ -14,6 +14,7 @@ import type { State, UserRow } from '../../state/state.ts'
 import { stateWith } from '../workloads/archive.ts'
 import { targetOf, type ObjectRef, authorize } from '../access/authorize.ts'
 import { TokenReader } from '../access/actors.ts'
+import { ownerOf } from '../access/user-slots.ts'
 import { BackOff, RateLimited } from '../access/back-off.ts'
 import type { ServiceDeps } from '../context.ts'
 import type { Directories } from './directories.ts'
@@ -102,6 +103,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
      * periodically.
      */
     stillThere: (token: string) => tokens.read(cluster.state(), token),
+    ownerOf: (actor: Actor) => ownerOf(cluster.state(), actor),
   }
 }
 

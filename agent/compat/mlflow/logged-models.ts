@@ -65,7 +65,7 @@ export const loggedModelRoutes = {
     'project:log',
     { ...id, status: Status },
     async ({ model_id, status }, context) => {
-      const change = { status: status.replace(/.*_/, ''), end_time: (context.deps.now ?? Date.now)() }
+      const change = { status: status.replace(/^.*_/, ''), end_time: (context.deps.now ?? Date.now)() }
       await context.runs.change(context.caller, model_id, change)
       return get(context, model_id)
     },

@@ -7,6 +7,7 @@ import { readToken, writeToken } from '../../api/paging.ts'
 import type { Field } from '../../state/state.ts'
 import { parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue } from '../../tracking/points.ts'
+import { checkJsonSize } from '../../untrusted-json.ts'
 import { invalid, notFound } from './errors.ts'
 import { findProject, visibleProject } from './experiments.ts'
 import {
@@ -120,9 +121,11 @@ async function recordModel(id: string, { model_json }: { model_json: string }, c
     model_uuid: optionalText,
     flavors: z.unknown(),
   })
+  checkJsonSize(model_json)
   const models = [parseJson((await tagOf(context, id, key)) ?? '') ?? [], parse(Entry, parseJson(model_json))]
     .flat()
     .slice(-50)
+    .filter((model) => JSON.stringify(model).length < 8000)
   while (JSON.stringify(models).length > 8000) models.shift()
   await log(context, id, [], [['tag', key, JSON.stringify(models)]])
 }

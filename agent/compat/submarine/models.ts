@@ -36,7 +36,7 @@ const Description = z
 const described = { name: Ref, description: Description, tags: Texts }
 const served = { modelName: Ref, modelVersion: Integer }
 const outputPath = /^(?:s3:\/\/submarine\/)?experiment\/([^/]+)(?:\/(.+?))?\/?$/
-const BaseDir = z.string().max(2000).regex(outputPath, 'expected experiment/ID/PATH')
+const BaseDir = z.string().max(2000, { abort: true }).regex(outputPath, 'expected experiment/ID/PATH')
 const datasetTag = 'submarine.dataset'
 
 const toTags = (tags: string[] = []) => Object.fromEntries(tags.map((tag) => [tag, '']))

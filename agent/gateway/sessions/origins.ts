@@ -14,7 +14,7 @@ export const portOf = (origin: number, isEncrypted: boolean): number =>
 /** Returns the origin's URL for a browser that reaches this agent's API at `apiOrigin`. */
 export const originUrl = (state: State, origin: number, apiOrigin: string): string =>
   environmentSettingsOf(state).session_url?.replace('*', `s${origin}`) ??
-  apiOrigin.replace(/\d+$/, String(portOf(origin, apiOrigin.startsWith('https:'))))
+  apiOrigin.replace(/\d{1,5}$/, String(portOf(origin, apiOrigin.startsWith('https:'))))
 
 export interface Origin {
   readonly number: number

@@ -48,7 +48,7 @@ export function expand(template: FoundTemplate, call: Document, exists: Exists):
   if (filled.errors.length) throw invalidSpec(filled.errors)
   const mounts = [...sources.values()].reduceRight(merge, {})
   const tag = `template=${template.id}${template.version ? `@${template.version}` : ''}`.slice(0, 64)
-  const defaults = { name: template.id.replace(/.*\/|[._-]+$/g, ''), tags: [tag] }
+  const defaults = { name: template.id.replace(/^.*\/|(?<![._-])[._-]+$/g, ''), tags: [tag] }
   const retyped = type === undefined || type === 'template' || type === 'sweep' ? {} : { type }
   return [filled.document, mounts, overrides, retyped].reduce(merge, defaults)
 }

@@ -108,7 +108,7 @@ export async function du(unit: string, folders: readonly string[], signal?: Abor
     (error: unknown) => ((error as Error).cause as { readonly stdout?: string }).stdout,
   )
   signal?.throwIfAborted()
-  return Number(/(\d+)\t.*\n$/.exec(said ?? '')?.[1] ?? 0)
+  return Number(/(?:^|\n)(\d+)\t.*\n$/.exec(said ?? '')?.[1] ?? 0)
 }
 
 /** Deleted files that the processes still hold on the disk `dev` or in their container's layer. See proc(5). */
@@ -155,7 +155,9 @@ async function* openFiles(pid: number, allThreads: boolean, failed: (error: Erro
   // A process whose first thread has exited shows its mappings only under another thread's id.
   const live = threads.at(-1) ?? pid
   const maps = (await readFile(`/proc/${live}/maps`, 'latin1').catch(failed)) ?? ''
-  for (const [, from, to] of maps.matchAll(/(?<=^|\n)0*([0-9a-f]+)-0*([0-9a-f]+) [^\n]* \(deleted\)\n/g))
+  for (const [, from, to] of maps.matchAll(
+    /(?<=^|\n)0{0,15}([0-9a-f]{1,16})-0{0,15}([0-9a-f]{1,16}) [^\n]* \(deleted\)\n/g,
+  ))
     yield `/proc/${live}/map_files/${from}-${to}`
 }
 

@@ -20,7 +20,7 @@ const shell = /(^|\/)(ba|da|z)?sh$/
 const interpreter = /(^|\/)((ba|da|z)?sh|python[\d.]*|torchrun)$/
 const scriptName = /^\.\/|^[\w.][\w./-]*\.(py|sh|R|jl|js)$/
 const rootCommand =
-  /^[^#\n]*?(?<![\w./-])(?:\/usr)?(?:\/s?bin\/)?(gosu|su-exec|setpriv|runuser|sudo|chown|useradd|usermod|adduser|groupadd|apt-get|service|sshd|ldconfig)[ \t]/m
+  /^[^#\n\r\u2028\u2029]*?(?<![\w./-])(?:\/usr)?(?:\/s?bin\/)?(gosu|su-exec|setpriv|runuser|sudo|chown|useradd|usermod|adduser|groupadd|apt-get|service|sshd|ldconfig)[ \t]/m
 const checksUser = /\bid -u\b|\$\{?E?UID\b|\bwhoami\b/
 const execsArguments = /\bexec\b[^\n]{0,200}\$\{?[@*]/
 const skipEntrypoint = 'Use --entrypoint "" to run your command without it.'

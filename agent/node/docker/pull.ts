@@ -21,7 +21,7 @@ export async function pull(docker: Docker, image: string, options: PullOptions =
   const stalled = new AbortController()
   const idle = setTimeout(() => stalled.abort(new PullError(`no progress for ${idleMs / 1000} s`)), idleMs)
   const either = signal ? AbortSignal.any([signal, stalled.signal]) : stalled.signal
-  const tagged = /@|:[^/]*$/.test(image) ? image : `${image}:latest`
+  const tagged = /@|:[^/:]*$/.test(image) ? image : `${image}:latest`
   const meter = new Meter(options.total ?? null)
   let stream: Readable | undefined
   const stop = () => stream?.destroy()

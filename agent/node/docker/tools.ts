@@ -50,7 +50,7 @@ async function installLibraries(directory: string, found: string): Promise<void>
   const files = new Map<string, string>()
   // ldd prints `NAME => PATH (ADDRESS)` for a library, and only an absolute path for the dynamic loader.
   for (const [, name = '', file = name] of (await run('ldd', [found])).stdout.matchAll(
-    /^\s+(\S+)(?: => (\S+))? \(0x/gm,
+    /^[ \t]+(\S+)(?: => (\S+))? \(0x/gm,
   ))
     if (file.startsWith('/')) files.set(name.startsWith('/') ? 'ld.so' : name, file)
   // Before version 2.34, glibc loads this library to read /etc/passwd.

@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import type { Space } from '../../store/store.ts'
 import { absent } from '../files.ts'
+import { parseUntrustedJson } from '../../untrusted-json.ts'
 import { HelperError, type Link, printable } from './link.ts'
 import { isDiskLow } from '../task/restore.ts'
 
@@ -132,7 +133,7 @@ async function readListing(body: Readable) {
     if ((bytes += text.length) > maxListingBytes || rest.length > maxLineBytes)
       throw new HelperError("the helper's listing is too large")
     for (const line of lines) {
-      const entry = Entry.safeParse(JSON.parse(line)).data
+      const entry = Entry.safeParse(parseUntrustedJson(line)).data
       const isInside = entry && /^\/(code|output)\//.test(entry.path) && !/\/\.{0,2}(\/|$)/.test(entry.path)
       if (!isInside || entries.has(entry.path)) throw new HelperError('the helper listed an invalid file')
       entries.set(entry.path, entry)

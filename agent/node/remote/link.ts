@@ -1,6 +1,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2'
 import { Duplex, PassThrough, pipeline, type Readable } from 'node:stream'
 import { z } from 'zod'
+import { parseUntrustedJson } from '../../untrusted-json.ts'
 
 const idleMs = 60_000
 
@@ -95,6 +96,9 @@ async function accepted(
   return body
 }
 
+/** Enough for a block of the log that consists of one-byte writes. */
+const mostValues = 50_000
+
 async function parse<T>(stream: Readable, schema: z.ZodType<T>, maxBytes: number): Promise<T> {
   const chunks: Buffer[] = []
   let bytes = 0
@@ -103,7 +107,7 @@ async function parse<T>(stream: Readable, schema: z.ZodType<T>, maxBytes: number
     chunks.push(chunk)
   }
   try {
-    return schema.parse(JSON.parse(Buffer.concat(chunks).toString()))
+    return schema.parse(parseUntrustedJson(Buffer.concat(chunks).toString(), mostValues))
   } catch {
     throw new HelperError("the helper's response is invalid")
   }

@@ -44,7 +44,7 @@ async function choosePort({ records }: RunnerContext): Promise<number> {
 /** Lines that name a cause, best first: a Python or Java exception, any error, any text. */
 const causes = [/^[\w.]*(Error|Exception): /, /\b(error|fatal|panic)\b/i, /\p{L}/u]
 /** Passwords in URLs, and words that are long enough to be tokens. */
-const credentials = /(?<=:\/\/)[^\s/@]+(?=@)|(?=[\w-]*\d)[\w-]{32,}/g
+const credentials = /(?<=:\/\/)[^\s/@]+(?=@)|(?<![\w-])(?=[\w-]*\d)[\w-]{32,}/g
 
 /** Returns the log line that best explains why a server ended before it was ready, or why a build failed. API callers see it. */
 export async function lastLogLine(attempt: Attempt, context: RunnerContext): Promise<string | undefined> {

@@ -6,7 +6,7 @@ export interface Stoppable {
 
 const shell = /^(\/usr)?(\/bin\/)?(ba|da)?sh$/
 /** Matches a script that traps SIGTERM or already uses `exec`. */
-const takesCare = /\btrap\b.*\b(SIG)?TERM\b|(^|[\s;&])exec\s+[a-z./$"']/i
+const takesCare = /\btrap\b.{0,1000}\b(SIG)?TERM\b|(^|[\s;&])exec\s+[a-z./$"']/i
 /** A program with its arguments and redirections, over one line or continued ones. */
 const oneProgram = /^([\w./-]+)(?: (?:\\\n|[<>]&|[^;&|()`\n])*)?$/
 /** Shell keywords and built-ins, which `exec` cannot run (POSIX XCU 2.4, 2.15, 1.7, and common ones of Bash). */

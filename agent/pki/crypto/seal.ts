@@ -43,7 +43,7 @@ const derive = promisify<'argon2id', Argon2Parameters, Buffer>(argon2)
 
 /** 19 MiB and 2 passes, as OWASP recommends. A login takes tens of milliseconds and cannot exhaust an agent. */
 const cost = { memory: 19_456, passes: 2, parallelism: 1 }
-const unpadded = (bytes: Buffer) => bytes.toString('base64').replace(/=+$/, '')
+const unpadded = (bytes: Buffer) => bytes.toString('base64').replaceAll('=', '')
 
 /** Hashes a password and returns a PHC string: `$argon2id$v=19$m=…,t=…,p=…$salt$hash`. */
 export async function hashPassword(password: string): Promise<string> {

@@ -137,10 +137,10 @@ const locate = (tx: Transaction, row: ResourceRow, status: NotebookStatus) =>
 const nameOf = (path: string) =>
   path
     .slice(path.lastIndexOf('/') + 1)
-    .replace(/(\.ipynb)+$/, '')
+    .replace(/(\.ipynb){1,700}$/, '')
     .replaceAll(/[^\w.-]+/g, '-')
     .slice(0, 58)
-    .replaceAll(/^[._-]+|[._-]+$/g, '') || 'unnamed'
+    .replaceAll(/^[._-]+|(?<![._-])[._-]+$/g, '') || 'unnamed'
 
 /** A guest must not claim a name that the owner may later use for a private notebook. */
 function newId(tx: Transaction, { owner, name, session }: SessionRow, path: string): string {

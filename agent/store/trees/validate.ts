@@ -3,6 +3,7 @@ import { parseJson } from '../../../contract/grammar/json.ts'
 import { fieldErrors, formatBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { partsOf, UploadedEntry } from '../../../contract/trees/entry.ts'
 import { comparePaths, decodeName, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { checkJsonSize } from '../../untrusted-json.ts'
 import { blocksOf, linesIn } from './manifest.ts'
 
 export interface Validated {
@@ -49,6 +50,8 @@ const invalid = (line: number, fault: string) =>
   })
 
 function parseLine(line: string, number: number): Entry {
+  // Each part of a file is a list of three values.
+  if (line.length > limits.bodyValues) checkJsonSize(line, 5 * limits.treeBlobs)
   const value = parseJson(line)
   if (value === undefined) throw invalid(number, 'expected a JSON object')
   const parsed = UploadedEntry.safeParse(value)

@@ -83,13 +83,13 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'experiments.edit': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   404 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'experiments.extend': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   404 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'experiments.stop': {
@@ -126,7 +126,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'experiments.log_metrics': {
     own:    '401 401 404 404 404 +   404 +   403 +',
     team:   '401 401 403 404 403 +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   404 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'experiments.artifacts': {
@@ -144,7 +144,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'experiments.artifact_batch': {
     own:    '401 401 404 404 404 +   404 +   403 +',
     team:   '401 401 +   404 +   +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   404 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 +   +   +   +   +   +   403 404',
   },
   'experiments.archive': {
@@ -253,7 +253,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'experiments.share': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   404 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'environments.list': '401 401 +   +   +   +   +   +   403 403',
@@ -388,7 +388,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'shells.open': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   404 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'shells.output': {
@@ -400,7 +400,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'shells.input': {
     own:    '401 401 404 404 404 +   404 +   403 403',
     team:   '401 401 403 404 403 +   +   +   403 404',
-    other:  '401 401 404 +   404 404 404 +   404 404',
+    other:  '401 401 404 +   404 404 404 +   403 404',
     shared: '401 401 403 +   403 403 403 +   403 404',
   },
   'shells.close': {

@@ -5,6 +5,7 @@ import { type Dispatcher, fetch, type Response } from 'undici'
 import { z } from 'zod'
 import { ProblemError } from '../../../../contract/index.ts'
 import { line, Sha256 } from '../../../../contract/grammar/text.ts'
+import { parseUntrustedJson } from '../../../untrusted-json.ts'
 
 const GitId = z.string().regex(/^[0-9a-f]{40}$/)
 const Entry = z.object({
@@ -26,6 +27,7 @@ export interface Hub {
 
 const mostPages = 20
 const mostPageBytes = 8 * 1024 ** 2
+const mostPageValues = 100_000
 const mostFailures = 5
 export const offlineHint =
   'Download the model yourself with `hf download ORG/REPO --local-dir DIR`, then run `submarine model register NAME --from ./DIR`.'
@@ -65,7 +67,7 @@ export class HubRepository {
       for (const entry of await this.#parse(response, z.array(Entry)))
         if (entry.type === 'file') files.push(entry)
       // Only the query is used, so that the token stays with this hub.
-      query = /\?([^>]*)>; *rel="next"/.exec(response.headers.get('link') ?? '')?.[1]
+      query = /\?([^>?]*)>; *rel="next"/.exec(response.headers.get('link') ?? '')?.[1]
     }
     return { commit, files }
   }
@@ -155,7 +157,7 @@ export class HubRepository {
         if ((bytes += chunk.length) > mostPageBytes) break
         chunks.push(chunk)
       }
-      return schema.parse(JSON.parse(Buffer.concat(chunks).toString()))
+      return schema.parse(parseUntrustedJson(Buffer.concat(chunks).toString(), mostPageValues))
     } catch {
       throw failed(`The hub sent an invalid file list for ${this.#name}.`)
     }

@@ -38,7 +38,7 @@ export function selectFiles<File extends Named>(
   const ggufs = files.filter(({ path }) => path.endsWith('.gguf') && !/mmproj/i.test(nameOf(path)))
   const choices = [...new Set(ggufs.map(({ path }) => withoutShard(path)))]
   // The example is pasted into a shell.
-  const example = choices.find((one) => /^[\w./-]*q4_k_m[\w.*-]*$/i.test(one)) ?? '*Q4_K_M*'
+  const example = choices.find((one) => /^(?=.*q4_k_m)[\w./*-]+$/i.test(one)) ?? '*Q4_K_M*'
   if (choices.length > 1)
     throw new ProblemError('invalid_request', `${repository} has several GGUF models: ${listed(choices)}`, {
       hint: `Choose one, for example 'hf://${repository}/${example}'.`,

@@ -1,0 +1,224 @@
+// Sends hostile values in every field of all three APIs to the leader. HOSTILE_ROUNDS=30 tries every kind of long string.
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { z } from 'zod'
+import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts'
+import { mlflowRoutes } from '../../agent/compat/mlflow/index.ts'
+import { submarineRoutes } from '../../agent/compat/submarine/index.ts'
+import { mostValuesFor } from '../../agent/untrusted-json.ts'
+import { SweepFields } from '../../contract/flows/sweep.ts'
+import { type Action, limits, permits, type Route, routes } from '../../contract/index.ts'
+import { kinds } from '../../contract/kinds/index.ts'
+import { type Agent, Lab, password } from '../cluster/lab.ts'
+import { calls, type RouteName, usual } from '../unit/permissions/calls.ts'
+import { addMlflowObjects, compatClient, locate } from '../unit/permissions/compat-calls.ts'
+import { mlflowRows, type Row, submarineRows } from '../unit/permissions/compat-expected.ts'
+import { fieldsOf, hostileValues, type Schema } from './hostile-values.ts'
+
+type Fields = Record<string, unknown>
+/** A valid request to a route, and the schemas of its parts. */
+interface Target extends Pick<Route, 'path' | 'access'> {
+  readonly method: string
+  readonly params: Fields
+  readonly query?: Fields | undefined
+  readonly body?: unknown
+  readonly contentType?: string
+  readonly schemas?: { query?: z.ZodType | undefined; body?: z.ZodType | undefined }
+}
+
+const rounds = Number(process.env['HOSTILE_ROUNDS'] ?? 1)
+const ana = { kind: 'user', name: 'ana', role: 'member' } as const
+const spec = { name: 'exp-own', command: 'true', resources: 'cpu=1, memory=64Mi' }
+const submit: Target = {
+  method: 'POST',
+  access: 'experiment:create',
+  path: '/api/v2/experiments',
+  params: {},
+}
+let lab: Lab
+let leader: Agent
+let token: string
+let mlflowFields: Fields
+
+beforeAll(async () => {
+  lab = await Lab.start()
+  leader = await lab.leader()
+  const client = lab.client()
+  // The hostile commands must stay pending.
+  for (const { name } of lab.agents) await client.call('nodes.cordon', { params: { node: name }, body: {} })
+  await client.call('users.create', { body: { name: 'ana', password } })
+  token = (await client.call('login.create', { body: { user: 'ana', password } })).token
+  mlflowFields = await addMlflowObjects(compatClient(leader.url, token))
+  expect(await send({ ...submit, body: spec })).toBe(201)
+  for (const { plural, examples } of Object.values(kinds))
+    await send({ ...submit, method: 'PUT', path: `/api/v2/${plural}/example`, body: examples[0] })
+})
+afterAll(() => lab.stop())
+
+/** Sends a request as a member if she may, and otherwise as an admin. Returns the status. */
+async function send({
+  method,
+  path,
+  access,
+  params,
+  query = {},
+  body,
+  contentType,
+}: Target): Promise<number> {
+  const filled = path.replaceAll(/\{(\w+)\*?\}/g, (_, key: string) => encodeURIComponent(String(params[key])))
+  const pairs = Object.entries(query).flatMap(([key, value]) =>
+    [value].flat().map((one) => [key, String(one)] as [string, string]),
+  )
+  const response = await fetch(
+    `${leader.url}${filled}?${new URLSearchParams(pairs).toString().slice(0, 15_000)}`,
+    {
+      method,
+      redirect: 'manual',
+      headers: {
+        authorization: `Bearer ${permits(ana, access as Action, { owner: 'ana' }) ? token : lab.token}`,
+        'content-type': contentType ?? 'application/json',
+      },
+      body: contentType ? (body as string | Uint8Array) : JSON.stringify(body),
+    },
+  )
+  await (response.headers.get('content-type')?.includes('json') ? response.text() : response.body?.cancel())
+  return response.status
+}
+
+function* attacksOn(target: Target): Generator<[string, Target]> {
+  const names = [...target.path.matchAll(/\{(\w+)/g)].map(([, name = '']) => [name, z.string().max(200)])
+  const schemas = { ...target.schemas, params: z.object(Object.fromEntries(names)) }
+  for (const part of ['params', 'query', 'body'] as const) {
+    const schema: Schema | undefined = schemas[part]?.toJSONSchema({ io: 'input', unrepresentable: 'any' })
+    // Node refuses a URL of more than 16 KiB, and escaping triples its size.
+    const bytes = part === 'body' ? limits.bodyBytes - 4096 : 4800
+    const values = mostValuesFor(target.access)
+    for (const field of schema ? fieldsOf(schema, target[part] ?? {}) : [])
+      for (const [label, value] of field.path || part !== 'params'
+        ? hostileValues(field, { bytes, values, rounds })
+        : [])
+        yield [
+          `${target.method} ${target.path}: ${part}${field.path} = ${label}`,
+          { ...target, [part]: field.put(value) },
+        ]
+  }
+}
+
+/** Runs the attack while another user keeps reading from the same agent. Fails if a read times out, or on an election. */
+async function withoutStall(label: string, attack: () => Promise<unknown>): Promise<void> {
+  const read = async () => {
+    const signal = AbortSignal.timeout(5000)
+    const status = lab.client(leader).call('cluster.get', { signal })
+    await expect(status, label).resolves.toMatchObject({ leader: leader.node })
+    return (await status).term
+  }
+  const term = await read()
+  const done = attack().then(() => true)
+  for (let isDone = false; !isDone; expect(await read(), label).toBe(term))
+    isDone = await Promise.race([done, new Promise<boolean>((resolve) => setTimeout(resolve, 100, false))])
+}
+
+const burst = (request: Target, length: number) => Promise.all(Array.from({ length }, () => send(request)))
+
+/** Sends each attack once, and then the slowest one many times at once. */
+async function attackAll(targets: Target[]): Promise<void> {
+  let slowest = { ms: 0, label: '', request: submit }
+  const statuses = new Map<number, number>()
+  const isLast = ({ method, path }: Target) => Number(method === 'DELETE' || /delete|stop/.test(path))
+  for (const target of targets.toSorted((a, b) => isLast(a) - isLast(b)))
+    await withoutStall(`${target.method} ${target.path}`, async () => {
+      for (const [label, request] of attacksOn(target)) {
+        const began = performance.now()
+        const status = await send(request)
+        const ms = performance.now() - began
+        expect.soft(status, label).not.toBe(500)
+        statuses.set(status, (statuses.get(status) ?? 0) + 1)
+        if (ms > slowest.ms) slowest = { ms, label, request }
+      }
+    })
+  // Requests that all fail early would prove nothing.
+  expect(statuses.get(200)).toBeGreaterThan(20)
+  expect(await send({ ...submit, body: spec })).toBe(201)
+  await withoutStall(slowest.label, () => burst(slowest.request, 16))
+}
+
+const compatTargets = (
+  table: typeof submarineRoutes | typeof mlflowRoutes,
+  rows: readonly Row[],
+  shared: Fields,
+) =>
+  rows.map(([key, , own]): Target => {
+    const { access = 'public', schema } = table[key] ?? {}
+    const { method, path } = locate(key)
+    const fields: Fields = { ...shared, ...own }
+    const part = method === 'GET' ? 'query' : 'body'
+    const params = { ...fields, rest: fields['*'] }
+    const template = path.replaceAll(/:(\w+)/g, '{$1}').replace('*', '{rest}')
+    return { method, access, params, path: template, [part]: fields, schemas: { [part]: schema } }
+  })
+
+it('refuses an email address of a million @ signs', async () => {
+  const edit: Target = { method: 'PATCH', access: 'user:admin', path: '/api/v2/users/ana', params: {} }
+  const body = { email: `${'@'.repeat(1_000_000)} ` }
+  await withoutStall('email', async () => expect(await send({ ...edit, body })).toBe(400))
+})
+
+it('keeps its leader while it parses YAML with thousands of keys', async () => {
+  const body = `{${Array.from({ length: 7300 }, (_, at) => (at + 13_000).toString(36)).join()}}`
+  await withoutStall('YAML', () =>
+    burst({ ...submit, path: '/api/v1/experiment', contentType: 'application/yaml', body }, 3),
+  )
+})
+
+it('keeps its leader while it reads manifests with hundreds of thousands of values', async () => {
+  const upload = { ...submit, contentType: 'application/octet-stream' }
+  const many = Array<string>(300_000).fill('')
+  const tree = `${JSON.stringify({ path: 'a', type: 'file', parts: many })}\n`
+  const image = savedArchive([{ layers: [layerOf('tool')], names: many }])
+  for (const [route, body] of [
+    ['trees.create', tree],
+    ['images.import', image],
+  ] as const)
+    await withoutStall(route, async () =>
+      expect(await burst({ ...upload, path: `/api/v2${routes[route].path}`, body }, 4)).toContain(413),
+    )
+})
+
+it('keeps its leader under hostile values in the MLflow API', { timeout: rounds * 120_000 }, async () => {
+  await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
+})
+
+it(
+  'keeps its leader under hostile values in the Apache Submarine API',
+  { timeout: rounds * 120_000 },
+  async () => {
+    await attackAll(compatTargets(submarineRoutes, submarineRows, {}))
+  },
+)
+
+it('keeps its leader under hostile values in API v2', { timeout: rounds * 300_000 }, async () => {
+  const targets = Object.entries<Route>(routes).map(([name, route]): Target => {
+    const call = calls[name as RouteName]?.('own') ?? {}
+    // The valid requests must not drain a node, disable the attacker or start a command.
+    const params = {
+      ...usual('own'),
+      ...call.params,
+      run: mlflowFields['run_id'],
+      node: 'none',
+      user: 'noor',
+    }
+    const body = name === 'experiments.create' ? spec : call.body
+    return { ...route, query: call.query, body, params, path: `/api/v2${route.path}`, schemas: route }
+  })
+  // The route's schema leaves these documents open, because they can hold placeholders.
+  const sweep = { parameters: { lr: [1, 2] }, minimize: 'loss', trials: 2 }
+  const documents: Target[] = [
+    {
+      ...submit,
+      body: { ...spec, command: 'true {{lr}}', sweep },
+      schemas: { body: z.looseObject({ sweep: SweepFields }) },
+    },
+    { ...submit, body: { name: 'flow', steps: [spec] }, schemas: { body: z.unknown() } },
+    { ...submit, body: { template: 'example', parameters: { lr: '1' } }, schemas: { body: z.unknown() } },
+  ]
+  await attackAll([...documents, ...targets])
+})
