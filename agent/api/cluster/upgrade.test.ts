@@ -170,6 +170,15 @@ describe('an upgrade', () => {
     await expect(upgrade.rollback(admin)).rejects.toThrow('already rolled back')
   })
 
+  it('can be rolled back if every node supported the level before', async () => {
+    for (const node of world.log.state.nodes.keys())
+      world.report(node, { agent_version: '1.0.0', state_level: 2 })
+    await give({ state_level: 2 })
+    await upgrade.start(admin, { version: '2.0.0' })
+    all('2.0.0')
+    expect(await upgrade.get(admin, strong)).toMatchObject({ state: 'done', no_way_back: null })
+  })
+
   it('raises the form of the state when all run it, and then there is no way back', async () => {
     await give({ state_level: 2 })
     await upgrade.start(admin, { version: '2.0.0' })

@@ -21,8 +21,11 @@ export const manifestOf = ({ manifest }: Pick<ReleaseRow, 'manifest'>): ReleaseM
 export function supportsLevel(state: Pick<State, 'upgrade' | 'nodes'>, level: number): boolean {
   if (levelOf(state) >= level) return true
   if (['running', 'paused'].includes(upgradeOf(state)?.state ?? '')) return false
-  return state.nodes.every(({ inventory }) => (inventory?.state_level ?? 1) >= level)
+  return levelOfNodes(state) >= level
 }
+
+const levelOfNodes = ({ nodes }: Pick<State, 'nodes'>): number =>
+  nodes.map(({ inventory }) => inventory?.state_level ?? 1).min() ?? 1
 
 /** Returns the version that a node should run, or undefined if the upgrade does not affect it. */
 export function wantedOf({ direction, version, from }: UpgradeRow, node: string): string | undefined {
@@ -59,7 +62,8 @@ export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>):
     throw new ProblemError('conflict', `An upgrade to ${before.version} is already ${before.state}.`, {
       hint: 'See `submarine upgrade status`.',
     })
-  const level = levelOf(tx.state)
+  // A level that every node supports may be in use already, so it does not prevent a rollback.
+  const level = Math.max(levelOf(tx.state), levelOfNodes(tx.state))
   checkAll(tx.state, manifestOf(release), level)
   const done = [...tx.state.nodes.values()].filter(({ inventory }) => inventory?.agent_version === version)
   if (done.length === tx.state.nodes.size)
