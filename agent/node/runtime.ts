@@ -18,8 +18,10 @@ export interface Runtime {
   wait(found: Found, signal: AbortSignal): Promise<Exit>
   /** Resolves when a process of a running attempt has been killed for lack of memory. Throws if it cannot tell now. */
   untilOom?(found: Found, signal: AbortSignal): Promise<void>
-  /** Returns a reason if a running attempt sees the wrong GPUs. Absent if the runtime does not isolate devices. */
-  wrongDevices?(found: Found, gpus: readonly string[]): Promise<StoredReason | undefined>
+  /** Checks which GPUs a running attempt sees. Absent if the runtime does not isolate devices. */
+  checkDevices?(found: Found, gpus: readonly string[]): Promise<DeviceCheck>
+  /** Sends SIGKILL without SIGTERM, so that the attempt cannot exit with code 0. Required with `checkDevices`. */
+  kill?(found: Found): Promise<void>
   /** Returns the resource counters of a running attempt, or undefined if it has just ended. */
   counters?(found: Found): Promise<TaskCounters | undefined>
   /** Where an attempt can hold disk space outside its own directory. */
@@ -236,3 +238,10 @@ export class StartFailure extends Error {
 
 /** The attempts that each runtime has. A runtime that did not respond is absent, which differs from an empty list. */
 export type Observed = ReadonlyMap<RuntimeName, readonly Found[]>
+
+export interface DeviceCheck {
+  /** Set if the attempt was seen to have other GPUs than its own. */
+  readonly mismatch?: StoredReason | undefined
+  /** Why the probe failed, as part of a sentence. */
+  readonly warning?: string | undefined
+}

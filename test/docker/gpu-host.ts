@@ -37,7 +37,15 @@ config=$(echo "$state" | sed -n 's/.*"bundle":"\\([^"]*\\)".*/\\1/p')/config.jso
 ids=$(sed -n 's/.*"NVIDIA_VISIBLE_DEVICES=\\([^"]*\\)".*/\\1/p' "$config")
 rootfs=$(sed -n 's/.*"root":{"path":"\\([^"]*\\)".*/\\1/p' "$config")
 [ -e '${root}/wrong' ] && ids='${all.map(({ uuid }) => uuid).join()}'
-${all.map(({ uuid, minor }) => `case ",$ids," in *,${uuid},*) nsenter -t "$pid" -m mknod -m 666 "$rootfs/dev/nvidia${minor}" c 1 3 ;; esac`).join('\n')}
+${all
+  .map(
+    ({
+      uuid,
+      minor,
+    }) => `case ",$ids," in *,${uuid},*) nsenter -t "$pid" -m mknod -m 666 "$rootfs/dev/nvidia${minor}" c 1 3
+  nsenter -t "$pid" -m sh -c "mkdir -p $rootfs/dev/dri; mknod $rootfs/dev/dri/renderD${128 + minor} c 1 3" ;; esac`,
+  )
+  .join('\n')}
 exit 0`,
   )
   const topology = `\tGPU0\tGPU1\tCPU Affinity\tNUMA Affinity\nGPU0\t X \tNV4\t0-3\t0\nGPU1\tNV4\t X \t0-3\t0\n`

@@ -116,9 +116,55 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(await lab.logOf(id)).toEqual([given?.uuid, `nvidia${given?.minor}`])
   })
 
+  /** Returns an environment whose nvidia-smi runs a script. */
+  async function withNvidiaSmi(repo: string, script: string) {
+    const Cmd = ['sh', '-c', 'echo "$0" >/bin/nvidia-smi; chmod +x /bin/nvidia-smi', `#!/bin/sh\n${script}`]
+    const container = await engine.docker.createContainer({ Image: image, Cmd })
+    await container.start()
+    await container.wait()
+    await container.commit({ repo, tag: 'v1' })
+    await container.remove()
+    return { image: `${repo}:v1` }
+  }
+
+  it('lets every task succeed that exits while its GPUs are checked', async () => {
+    // The probe fails, as it does in a container that is exiting. The second command always exits at that moment.
+    const environment = await withNvidiaSmi('quick', '[ "$1" != -L ] || { touch /tmp/probed; exit 128; }')
+    const commands = ['nvidia-smi', 'until [ -e /tmp/probed ]; do sleep 0.05; done; sleep 0.1']
+    for (let round = 0; round < 10; round++) {
+      const ends = commands.map(async (command, at) => {
+        const { id } = await lab.submit({
+          name: `quick-${round}-${at}`,
+          environment,
+          command,
+          resources: resources(1),
+        })
+        expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded' })
+      })
+      await Promise.all(ends)
+    }
+  }, 240_000)
+
+  it('warns in the log, and lets the task run, if nvidia-smi fails', async () => {
+    const environment = await withNvidiaSmi('broken', 'echo Failed to initialize NVML; exit 255')
+    const { id } = await lab.submit({
+      name: 'warned',
+      environment,
+      command: 'sleep 600',
+      resources: resources(1),
+    })
+    await eventually('the log warns', async () => (await lab.logOf(id)).join().includes('initialize NVML'))
+    await lab.client().call('experiments.stop', { params: { experiment: id } })
+    expect(await lab.ended(id)).toMatchObject({ state: 'Stopped' })
+  })
+
   it('ends a task that sees others too, and says what to look at', async () => {
     await host.misconfigure(true)
-    const { id } = await lab.submit({ name: 'too-many', command: 'sleep 600', resources: resources(1) })
+    const { id } = await lab.submit({
+      name: 'too-many',
+      command: 'trap "exit 0" TERM; sleep 600 & wait',
+      resources: resources(1),
+    })
     const done = await lab.ended(id)
     expect(done).toMatchObject({ state: 'Failed', reason: { code: 'gpu_mismatch' } })
     expect(done.reason?.message).toMatch(/unexpected: (?!none)/)

@@ -6,7 +6,7 @@ import type Docker from 'dockerode'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Gpu } from '../../../contract/index.ts'
 import { reasonView } from '../../../contract/messages/cluster.ts'
-import { mismatch } from './devices.ts'
+import { checkDevices } from './devices.ts'
 
 let proc: string
 beforeEach(async () => {
@@ -23,7 +23,12 @@ const gpu = (uuid: string, part: Partial<Gpu> = {}): Gpu => ({
   ...part,
 })
 const host = {
-  gpus: [gpu('GPU-a'), gpu('GPU-b'), gpu('MIG-1', { mig: { parent: 'GPU-a', profile: '1g.5gb' } })],
+  gpus: [
+    gpu('GPU-a'),
+    gpu('GPU-b'),
+    gpu('MIG-1', { mig: { parent: 'GPU-a', profile: '1g.5gb' } }),
+    gpu('AMD-c', { vendor: 'amd', device: '/dev/dri/renderD128' }),
+  ],
   minors: new Map([
     ['GPU-a', 3],
     ['GPU-b', 0],
@@ -38,7 +43,11 @@ async function files(...names: string[]) {
 }
 
 /** An engine's double with one container, pid 7; `inside` is what nvidia-smi -L writes there, none without one. */
-function engine(inside?: { output: string; exitCode: number }, running = true): Docker {
+function engine(
+  inside?: { output: string; exitCode: number },
+  running = true,
+  granted: string[] = [],
+): Docker {
   const exec = {
     start: () => {
       const stream = new PassThrough()
@@ -53,7 +62,11 @@ function engine(inside?: { output: string; exitCode: number }, running = true): 
   }
   const container = {
     exec: () => (inside ? Promise.resolve(exec) : Promise.reject(new Error('executable file not found'))),
-    inspect: () => Promise.resolve({ State: { Running: running, Pid: 7 } }),
+    inspect: () =>
+      Promise.resolve({
+        State: { Running: running, Pid: 7 },
+        HostConfig: { Devices: granted.map((PathInContainer) => ({ PathInContainer })) },
+      }),
   }
   return { getContainer: () => container } as unknown as Docker
 }
@@ -61,6 +74,7 @@ const list = (...uuids: string[]) => ({
   output: uuids.map((uuid, at) => `GPU ${at}: NVIDIA L4 (UUID: ${uuid})\n`).join(''),
   exitCode: 0,
 })
+const mismatch = async (...args: Parameters<typeof checkDevices>) => (await checkDevices(...args)).mismatch
 const check = (docker: Docker, wanted: string[]) => mismatch(docker, 'id', wanted, host, proc)
 
 test('exactly its own, seen from inside, is right; more, less or others is not', async () => {
@@ -78,16 +92,43 @@ test('a slice is right by its own UUID', async () => {
   expect(await check(engine({ output, exitCode: 0 }), ['MIG-1'])).toBeUndefined()
 })
 
-test('a container that lost its way to the driver is told apart from one that sees others', async () => {
-  const lost = await check(engine({ output: 'Failed to initialize NVML: Unknown Error\n', exitCode: 255 }), [
-    'GPU-a',
-  ])
-  expect(lost).toMatchObject({ code: 'gpu_unreachable' })
-  expect(reasonView(lost)?.message).toContain('Failed to initialize NVML: Unknown Error')
-})
+test.for([
+  [255, 'Failed to initialize NVML: Unknown Error'],
+  [18, 'Failed to initialize NVML: Driver/library version mismatch'],
+  [139, ''],
+  [0, ''],
+] as const)(
+  'nvidia-smi that exits with %i and prints %j causes only a warning',
+  async ([exitCode, output]) => {
+    await files('nvidia3')
+    const { mismatch, warning } = await checkDevices(
+      engine({ output, exitCode }),
+      'id',
+      ['GPU-a'],
+      host,
+      proc,
+    )
+    expect(mismatch).toBeUndefined()
+    expect(warning).toContain(output || `code ${exitCode}`)
+    await files('nvidia0')
+    expect((await check(engine({ output, exitCode }), ['GPU-a']))?.code).toBe('gpu_mismatch')
+  },
+)
 
-test('a task that ends during the check does not fail', async () => {
-  expect(await check(engine({ output: '', exitCode: 137 }, false), ['GPU-a'])).toBeUndefined()
+test.for([0, 1, 128, 137])(
+  'a task that ends during the check has no finding (probe exit %i)',
+  async (exitCode) => {
+    expect(
+      await checkDevices(engine({ ...list('GPU-b'), exitCode }, false), 'id', ['GPU-a'], host, proc),
+    ).toEqual({})
+  },
+)
+
+test('the render node of an NVIDIA GPU and granted devices are expected', async () => {
+  await files('nvidia3', 'dri/renderD129')
+  expect(await check(engine(), ['GPU-a'])).toBeUndefined()
+  await files('dri/renderD128')
+  expect(await check(engine(undefined, true, ['/dev/dri/renderD128']), ['GPU-a'])).toBeUndefined()
 })
 
 test('without nvidia-smi in the image the device files tell, by their numbers', async () => {

@@ -6,6 +6,7 @@ import type { Gpu, StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { listedUuids } from '../detect/nvidia-mig.ts'
 import { within } from '../deadline.ts'
+import type { DeviceCheck } from '../runtime.ts'
 import { FrameParser } from './frames.ts'
 
 /** What the node knows of its host's devices. */
@@ -23,33 +24,32 @@ export async function deviceGroups(gpus: readonly Gpu[]): Promise<string[]> {
 }
 
 /**
- * Returns a reason if a running container does not see exactly its allocated GPUs. It uses nvidia-smi inside the
- * container if possible, and otherwise inspects it from outside. Returns undefined if it cannot tell.
+ * Checks that a running container sees exactly its allocated GPUs. It uses nvidia-smi inside the container if that works,
+ * and otherwise inspects it from outside. Throws if the engine is unreachable.
  */
-export async function mismatch(
+export async function checkDevices(
   docker: Docker,
   id: string,
   wanted: readonly string[],
   host: HostDevices,
   proc = '/proc',
-): Promise<StoredReason | undefined> {
+): Promise<DeviceCheck> {
   // A host without GPUs has none to show.
-  if (!host.gpus.length) return undefined
+  if (!host.gpus.length) return {}
   const container = docker.getContainer(id)
   const vendor = host.gpus.find(({ uuid }) => wanted.includes(uuid))?.vendor
-  const listing = vendor === 'nvidia' ? await listedInside(container) : undefined
-  if (listing !== undefined) return judgeInside(listing, wanted)
-  const { State: state } = await container.inspect()
-  return state.Running ? judgeOutside(await deviceFiles(proc, state.Pid), wanted, host) : undefined
+  const { uuids, warning } = vendor === 'nvidia' ? await listedInside(container) : {}
+  const { State: state, HostConfig: config } = await container.inspect()
+  if (!state.Running) return {}
+  const granted = ((config.Devices ?? []) as { PathInContainer: string }[]).map((one) => one.PathInContainer)
+  const mismatch = uuids
+    ? judge(uuids, wanted)
+    : judgeOutside(await deviceFiles(proc, state.Pid), wanted, granted, host)
+  return { mismatch, warning }
 }
 
-interface Listing {
-  readonly output: string
-  readonly exitCode: number
-}
-
-/** Runs nvidia-smi in the container. Returns undefined if the image lacks it or the container has exited. */
-async function listedInside(container: Docker.Container): Promise<Listing | undefined> {
+/** Runs nvidia-smi in the container. Returns neither field if the image lacks it. */
+async function listedInside(container: Docker.Container): Promise<{ uuids?: string[]; warning?: string }> {
   try {
     const exec = await container.exec({
       Cmd: ['nvidia-smi', '-L'],
@@ -60,26 +60,21 @@ async function listedInside(container: Docker.Container): Promise<Listing | unde
     const told = await within(30_000, buffer(stream), 'nvidia-smi in the container')
     const output = Buffer.concat(new FrameParser().push(told).map(({ payload }) => payload)).toString()
     const { ExitCode: exitCode } = await exec.inspect()
-    // 126 and 127 mean that it could not start. 137 means that it was killed, as happens when a short task ends first.
-    return exitCode === null || [126, 127, 137].includes(exitCode) ? undefined : { output, exitCode }
-  } catch {
-    return undefined
+    if (exitCode === 126 || exitCode === 127) return {}
+    const uuids = exitCode === 0 ? listedUuids(output) : []
+    if (uuids.length) return { uuids }
+    // A process that has opened its GPUs keeps them when NVML fails for new ones, for example after a systemd reload.
+    return { warning: `nvidia-smi exited with code ${exitCode} (${firstLine(output) || 'no output'})` }
+  } catch (error) {
+    return { warning: firstLine((error as Error).message) }
   }
-}
-
-function judgeInside({ output, exitCode }: Listing, wanted: readonly string[]): StoredReason | undefined {
-  if (exitCode !== 0)
-    return {
-      code: 'gpu_unreachable',
-      text: message('gpu.unreachable', { cause: firstLine(output) }),
-    }
-  return judge(listedUuids(output), wanted)
 }
 
 /** From outside the container, a MIG slice is visible only as its parent device. */
 function judgeOutside(
   files: readonly string[] | undefined,
   wanted: readonly string[],
+  granted: readonly string[],
   { gpus, minors }: HostDevices,
 ): StoredReason | undefined {
   if (!files) return undefined
@@ -89,7 +84,13 @@ function judgeOutside(
   // Without minor numbers, device files cannot be matched to GPUs.
   if (mine.some((file) => file === undefined)) return undefined
   const own = [...new Set(mine.flatMap((file) => file ?? []))]
-  return judge(files, own)
+  // NVIDIA's toolkit also adds the render node of each GPU. Only an AMD GPU is allocated by its render node.
+  const isGpu = (file: string) => file.startsWith('/dev/nvidia') || gpus.some(({ device }) => device === file)
+  const isGranted = (file: string) => granted.some((one) => file === one || file.startsWith(`${one}/`))
+  return judge(
+    files.filter((file) => own.includes(file) || (isGpu(file) && !isGranted(file))),
+    own,
+  )
 }
 
 function judge(seen: readonly string[], wanted: readonly string[]): StoredReason | undefined {

@@ -2,13 +2,14 @@ import { chmod } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type Docker from 'dockerode'
-import { ProblemError, type StoredReason, ticketFiles } from '../../../contract/index.ts'
+import { ProblemError, ticketFiles } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { within } from '../deadline.ts'
 import { canRaiseLimits } from '../gang/rdma.ts'
 import { absent } from '../files.ts'
 import type { LogBatch } from '../log/spool.ts'
 import {
+  type DeviceCheck,
   type Bind,
   type ExecRequest,
   type Execution,
@@ -24,7 +25,7 @@ import {
 import { createWorkdir } from '../task/workdir.ts'
 import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
-import { deviceGroups, type HostDevices, mismatch } from './devices.ts'
+import { checkDevices, deviceGroups, type HostDevices } from './devices.ts'
 import { type DockerEngine, type EngineFacts, gone, messageOf, statusOf } from './engine.ts'
 import { execIn } from './exec.ts'
 import { footprintOf } from './footprint.ts'
@@ -162,9 +163,9 @@ export class DockerRuntime implements Runtime {
     return untilOom(await this.#options.engine.client(), found.handle, signal)
   }
 
-  async wrongDevices(found: Found, gpus: readonly string[]): Promise<StoredReason | undefined> {
+  async checkDevices(found: Found, gpus: readonly string[]): Promise<DeviceCheck> {
     const docker = await this.#options.engine.client()
-    return mismatch(docker, found.handle, gpus, this.#devices())
+    return checkDevices(docker, found.handle, gpus, this.#devices())
   }
 
   async exec(found: Found, asked: ExecRequest): Promise<Execution> {
@@ -221,6 +222,16 @@ export class DockerRuntime implements Runtime {
     } catch (error) {
       // 304: it has ended already; 404: it is gone.
       if (statusOf(error) !== 304 && statusOf(error) !== 404) throw error
+    }
+  }
+
+  async kill(found: Found): Promise<void> {
+    const docker = await this.#options.engine.client()
+    try {
+      await docker.getContainer(found.handle).kill()
+    } catch (error) {
+      // 409: it has ended already.
+      if (statusOf(error) !== 404 && statusOf(error) !== 409) throw error
     }
   }
 

@@ -102,6 +102,7 @@ export class Attempt {
   /** Adds the cause of a failure. The engine reports only an exit code after a violation or a reboot. */
   #explained(exit: Exit): Exit {
     if (this.#record.violation) return { ...exit, failure: this.#record.violation }
+    if (this.#record.wrongGpus && exit.exitCode === 137) return { ...exit, failure: this.#record.wrongGpus }
     if (this.#record.bootId === bootId()) return exit
     const before = Date.parse(exit.finishedAt) < Date.now() - os.uptime() * 1000
     const byItself = exit.failure ? exit.failure.code !== 'engine_stopped' : exit.exitCode === 0 || before

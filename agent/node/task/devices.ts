@@ -1,30 +1,48 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { render } from '../../../contract/messages/cluster.ts'
-import type { Found } from '../runtime.ts'
+import type { DeviceCheck, Found } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
+import { appendNotes } from './notes.ts'
+
+/** The engine reports an exiting container as running for a moment, while probes of it already fail. */
+const confirmAfterMs = 1000
 
 /**
- * Stops a task that does not see exactly its own GPUs. A misconfigured engine exposes all GPUs, and a systemd reload
- * can revoke them. Tasks without GPUs are checked once, others while they run.
+ * Kills a task that is seen twice to have other GPUs than its own, as with a misconfigured engine. A probe that fails
+ * only adds a warning to the task's log. Tasks without GPUs are checked once, others while they run.
  */
 export async function endOnWrongDevices(
   attempt: Attempt,
   found: Found,
-  { runtime, timing, log }: RunnerContext,
+  context: RunnerContext,
   signal: AbortSignal,
 ): Promise<void> {
-  const { gpus, id } = attempt.task
-  for (;;) {
-    // The check is skipped if the engine is unreachable or the container has just exited.
-    const wrong = await runtime.wrongDevices?.(found, gpus).catch(() => undefined)
+  const { runtime, timing, log } = context
+  const { gpus, id, attempt: number } = attempt.task
+  async function check(): Promise<DeviceCheck> {
+    const result = await runtime
+      .checkDevices?.(found, gpus)
+      .catch((err: unknown) => void log.warn({ err, task: id }, 'failed to check the GPUs of a task'))
     signal.throwIfAborted()
-    if (wrong) {
-      log.error({ task: id, code: wrong.code }, render(wrong.text))
-      await attempt.save({ violation: wrong })
-      return await runtime.stop(found, 0)
+    return result ?? {}
+  }
+  for (let hasWarned = false; runtime.checkDevices; await delay(timing.devices, undefined, { signal })) {
+    const first = await check()
+    const second =
+      (first.mismatch ?? first.warning) ? await delay(confirmAfterMs, undefined, { signal }).then(check) : {}
+    if (first.mismatch && second.mismatch) {
+      log.error({ task: id, code: second.mismatch.code }, render(second.mismatch.text))
+      await attempt.remember({ wrongGpus: second.mismatch })
+      return await runtime.kill?.(found)
     }
-    if (!gpus.length || !runtime.wrongDevices) return
-    await delay(timing.devices, undefined, { signal })
+    if (second.warning && !hasWarned) {
+      hasWarned = true
+      log.warn({ task: id, cause: second.warning }, 'failed to check the GPUs of a task')
+      await appendNotes(context, id, number, [
+        `Failed to check the task's GPUs: ${second.warning}. The task continues. If it cannot use its GPUs, see /docs/admin/nodes in the console.`,
+      ])
+    }
+    if (!gpus.length) return
   }
 }

@@ -38,8 +38,10 @@ export interface AttemptRecord {
   readonly stopped: StopCause | null
   /** The time between SIGTERM and SIGKILL, once a stop has been ordered. */
   readonly graceSeconds?: number
-  /** Why the agent made it fail: it saw other devices than its own, held too much disk, or its server was unready. */
+  /** Why the agent made it fail: it held too much disk, or its server was unready. */
   readonly violation?: StoredReason
+  /** Why the agent sent SIGKILL after a GPU check. Has no effect if the attempt exited by itself first. */
+  readonly wrongGpus?: StoredReason
   /** Bytes of disk that the task requested. */
   readonly diskRequest?: number
   readonly diskBaseline?: Baseline
