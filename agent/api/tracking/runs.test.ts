@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Actor, UserActor } from '../../../contract/index.ts'
-import { type RunData, RunSearch } from '../../../contract/tracking/run.ts'
+import { parentTag, type RunData, RunSearch } from '../../../contract/tracking/run.ts'
 import { storageOf } from '../../state/rules/storage.ts'
 import { endRuns, publishUsage, purgeRuns } from '../../tracking/maintenance.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
@@ -257,6 +257,19 @@ describe('registering an experiment that logged a model', () => {
   ])('with the output %s and the path %s gives the format %s', async (output, path, format) => {
     await train(output)
     expect(await register(path)).toMatchObject({ format })
+  })
+
+  it("prefers the top-level run's model to a newer one of a fold", async () => {
+    const task = taskOf('exp-1')
+    const caller = api.runs.writer(task)
+    const project = await ensureProject(world.deps(), caller, 'ana/vision')
+    const parent = await api.runs.start(caller, project, {})
+    const fold = await api.runs.start(caller, project, {}, [['tag', parentTag, parent]])
+    const model = (source_run: string, start_time: number) =>
+      api.runs.start(caller, project, { kind: 'model', status: 'READY', source_run, start_time })
+    const wanted = await model(parent, 1)
+    await model(fold, 2)
+    expect(await api.runFiles.modelLoggedBy(ana, 'exp-1')).toBe(wanted)
   })
 
   it('refuses another name or another user', async () => {

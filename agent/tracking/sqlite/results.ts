@@ -14,13 +14,12 @@ const workloadRuns = `(
     (parent.n NOT NULL) + (grandparent.n NOT NULL) AS depth
   FROM runs ${joinParent('parent', 'runs')} ${joinParent('grandparent', 'parent')}
   WHERE runs.workload = ? AND runs.kind = 'run' AND runs.deleted_at ISNULL)`
-const allSeries = `${workloadRuns} CROSS JOIN series USING (run)`
 
 /** The series that started last belongs to the latest attempt, or is a summary of the others. */
 const preference = 'depth, length(task), task, min_time DESC, n DESC'
-const preferredSeries = (condition: string) =>
+const preferredSeries = (runs: string, condition: string) =>
   `(SELECT *, row_number() OVER (PARTITION BY task, key ORDER BY ${preference}) AS place
-    FROM ${allSeries} WHERE ${condition}) WHERE place = 1`
+    FROM ${runs} CROSS JOIN series USING (run) WHERE ${condition}) WHERE place = 1`
 
 /** Returns the IDs of the runs that are nested in another run of the workload. */
 export const nestedRuns = (db: Connection, workload: string) =>
@@ -35,7 +34,7 @@ export function workloadSeries(
   total: number,
 ) {
   const rows = db.all<SeriesRow & { task: string }>(
-    `SELECT * FROM ${preferredSeries('key = coalesce(?, key) AND check_time()')}
+    `SELECT * FROM ${preferredSeries(workloadRuns, 'key = coalesce(?, key) AND check_time()')}
      ORDER BY depth, length(task), task, n LIMIT 1000`,
     ...[workload, key],
   )
@@ -45,8 +44,10 @@ export function workloadSeries(
 
 /** Returns the last values of up to 12 metrics of a task, for the list of experiments. */
 export function results(db: Connection, workload: string, task: string): Record<string, number> {
+  // This query shares its thread with writes, and a task can have thousands of runs.
+  const runs = `(SELECT * FROM ${workloadRuns} WHERE task = ? ORDER BY depth, run DESC LIMIT 50)`
   const rows = db.all<{ key: string; last: number }>(
-    `SELECT key, last FROM ${preferredSeries("task = ? AND length(key) <= 100 AND key NOT LIKE 'system/%'")}
+    `SELECT key, last FROM ${preferredSeries(runs, "length(key) <= 100 AND key NOT LIKE 'system/%'")}
      AND abs(last) < 9e999 ORDER BY depth, run DESC, n LIMIT 12`,
     ...[workload, task],
   )
@@ -59,7 +60,7 @@ export function results(db: Connection, workload: string, task: string): Record<
  */
 export function objective(db: Connection, workload: string, key: string, steps: readonly number[]) {
   const [row, next] = db.all<SeriesRow & { id: string; name: string; parent: number | null }>(
-    `SELECT * FROM ${allSeries} WHERE key = ? ORDER BY ${preference} LIMIT 2`,
+    `SELECT * FROM ${workloadRuns} CROSS JOIN series USING (run) WHERE key = ? ORDER BY ${preference} LIMIT 2`,
     ...[workload, key],
   )
   if (!row || (row.parent && row.parent === next?.parent)) return undefined
