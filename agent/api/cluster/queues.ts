@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import {
   invalidField,
   type QueueInput,
@@ -29,6 +28,7 @@ import type { QueueRow, QuotaRow, State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
+import { newId } from '../workloads/submit.ts'
 import { nodeFor } from './nodes.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
 import { present } from '../present.ts'
@@ -117,7 +117,7 @@ export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
     async reserve(actor: Actor, input: z.output<typeof ReservationInput>): Promise<Reservation> {
       authorize(actor, 'queue:admin')
       await cluster.barrier()
-      const id = `res-${now().toString(36)}-${randomBytes(3).toString('hex')}`
+      const id = newId(now(), 'res')
       const nodes = input.nodes.map((ref) => nodeFor(cluster.state(), ref).id)
       const starts_at = input.starts_at ?? new Date(now()).toISOString()
       const { name, holders, gpus = null, ends_at, over_running } = input

@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash, randomInt } from 'node:crypto'
 import {
   invalidSpecField,
   parseSpec,
@@ -270,9 +270,16 @@ export function preview(spec: ExperimentSpec, owner: string, { now = Date.now }:
   }
 }
 
+const idSuffixes = 2 ** 24
+let idSuffix = randomInt(idSuffixes)
+/** An odd stride visits every suffix before it repeats one. A random one keeps agents from moving in step. */
+const idStride = randomInt(idSuffixes) | 1
+
 /** Returns a time-ordered ID that is valid as a host, container and file name: `exp-mh2k9c3x-7f3a1c`. */
-export const newId = (now: number, prefix = 'exp') =>
-  `${prefix}-${now.toString(36)}-${randomBytes(3).toString('hex')}`
+export function newId(now: number, prefix = 'exp'): string {
+  idSuffix = (idSuffix + idStride) % idSuffixes
+  return `${prefix}-${now.toString(36)}-${idSuffix.toString(16).padStart(6, '0')}`
+}
 
 /** Returns the digest of a spec's canonical form, so that equivalent requests match. */
 function digestOf(spec: object): string {
