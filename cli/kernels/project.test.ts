@@ -1,15 +1,19 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { processTerminal } from '../terminal.ts'
 import { kernelField } from './project.ts'
 
-async function kernelOf(files: Record<string, string | Buffer>) {
+async function kernelOf(files: Record<string, string | Buffer>, project = '.') {
   const cwd = await mkdtemp(path.join(os.tmpdir(), 'project-'))
   onTestFinished(() => rm(cwd, { recursive: true }))
-  for (const [name, content] of Object.entries(files)) await writeFile(path.join(cwd, name), content)
-  return (await kernelField({ ...processTerminal(), cwd, err: () => undefined }, {}, cwd)).kernel
+  for (const [name, content] of Object.entries(files)) {
+    await mkdir(path.dirname(path.join(cwd, name)), { recursive: true })
+    await writeFile(path.join(cwd, name), content)
+  }
+  return (await kernelField({ ...processTerminal(), cwd, err: () => undefined }, {}, path.join(cwd, project)))
+    .kernel
 }
 
 test('a requirements file is read with its includes, and without local packages', async () => {
@@ -44,5 +48,76 @@ test('files outside the project and passwords are not sent', async () => {
   await expect(kernelOf({ 'requirements.txt': '-r .env', '.env': 'KEY=1' })).rejects.toThrow('Cannot include')
   await expect(kernelOf({ 'requirements.txt': '-i https://ana:pw@index.lab\nsix' })).rejects.toThrow(
     'is not valid',
+  )
+})
+
+const needing = (requirement: string) => `[project]\nname = "app"\ndependencies = ["${requirement}"]\n`
+const project = needing('My_Lib[fast]>=1')
+const lab = 'name = "lab"\nurl = "https://index.lab/simple"\n'
+const uvSource = (source: string) => `${project}[tool.uv.sources]\n"my.lib" = ${source}\n`
+
+test.for([
+  uvSource('{ path = "vendor/lib" }'),
+  uvSource('{ git = "https://git.lab/lib" }'),
+  uvSource('{ url = "https://files.lab/lib.whl" }'),
+  uvSource('{ workspace = true }'),
+  `${uvSource('{ index = "lab" }')}[[tool.uv.index]]\n${lab}explicit = true`,
+  uvSource(
+    `[{ index = "a", marker = "sys_platform == 'darwin'" }, { index = "b", marker = "sys_platform != 'darwin'" }]`,
+  ),
+  `${project}[tool]\nuv.sources.my-lib.path = "lib"`,
+  `${project}[tool.uv]\noverride-dependencies = ["my-lib @ git+https://git.lab/lib"]`,
+  `${project}[tool.poetry.dependencies]\nmy-lib = { source = "lab" }`,
+  `${project}[tool.poetry.dependencies]\nmy-lib = [{ git = "https://git.lab/lib" }]`,
+  '[tool.poetry.dependencies]\nmy-lib = { path = "../lib", develop = true }',
+  `${project}[tool.pdm.dev-dependencies]\ndev = ["-e file:///\${PROJECT_ROOT}/lib#egg=my-lib"]`,
+  `${project}[tool.pdm.resolution.overrides]\nmy-lib = "https://files.lab/lib.whl"`,
+  `${project}[tool.pixi.pypi-dependencies]\nmy-lib = { path = "lib" }`,
+  needing('my-lib @ file:///${PROJECT_ROOT}/work'),
+  needing('my-lib@{root:uri}/lib'),
+])('a dependency with its own source is refused: %j', async (text) => {
+  await expect(kernelOf({ 'pyproject.toml': text })).rejects.toThrow(/Cannot install.*my-lib/)
+})
+
+test.for([
+  { 'pyproject.toml': `${project}[[tool.uv.index]]\n${lab}` },
+  { 'pyproject.toml': `${project}[tool.uv]\nfind-links = ["wheels"]` },
+  { 'pyproject.toml': `${project}[[tool.pdm.source]]\n${lab}` },
+  { 'pyproject.toml': `${project}[[tool.poetry.source]]\n${lab}priority = "supplemental"` },
+  { 'pyproject.toml': project, 'uv.toml': `[[index]]\n${lab}` },
+])('an additional index is refused: %j', async (files) => {
+  await expect(kernelOf(files as Record<string, string>)).rejects.toThrow('additional package index')
+})
+
+test.for([
+  `[[tool.uv.index]]\n${lab}default = true`,
+  `[[tool.poetry.source]]\n${lab}`,
+  `[[tool.pdm.source]]\n${lab.replace('lab', 'pypi')}`,
+])('an index that replaces PyPI is used: %j', async (text) => {
+  const kernel = await kernelOf({ 'pyproject.toml': project + text })
+  expect(kernel?.pip).toEqual(['--index-url https://index.lab/simple', 'My_Lib[fast]>=1'])
+})
+
+test.for([
+  `${project}[tool.uv.sources]\nlinter = { path = "linter" }\n[[tool.uv.index]]\n${lab}explicit = true`,
+  uvSource(`{ index = "lab", marker = "sys_platform == 'win32'" }`),
+  uvSource('{ index = "lab", extra = "cuda" }'),
+  `${uvSource('{ index = "pypi" }')}[[tool.uv.index]]\nname = "pypi"\nurl = "https://pypi.org/simple/"`,
+  `${project}[tool.poetry.dependencies]\nmy-lib = { version = "^1", source = "PyPI" }`,
+  needing('my-lib @ git+https://git.lab/lib'),
+])('a source that changes nothing is accepted: %j', async (text) => {
+  expect((await kernelOf({ 'pyproject.toml': text }))?.pip).toHaveLength(1)
+})
+
+test('only the members of a workspace inherit its sources', async () => {
+  const root = `${uvSource('{ workspace = true }')}[tool.uv.workspace]\nmembers = ["./apps/*"]\nexclude = ["apps/b"]`
+  const files = { 'pyproject.toml': root, 'apps/a/pyproject.toml': project, 'apps/b/pyproject.toml': project }
+  await expect(kernelOf(files, 'apps/a')).rejects.toThrow('my-lib')
+  expect((await kernelOf(files, 'apps/b'))?.pip).toHaveLength(1)
+})
+
+test('a local package in a requirements file is not replaced with the public one', async () => {
+  await expect(kernelOf({ 'requirements.txt': 'six @ file:///home/ana/work/six' })).rejects.toThrow(
+    'Cannot install',
   )
 })

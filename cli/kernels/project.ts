@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import type { Command } from 'commander'
-import { parse as parseToml } from 'smol-toml'
 import { limits } from '../../contract/api/limits.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import {
@@ -17,6 +16,7 @@ import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
+import { dependenciesIn, unsupportedSource } from './pyproject.ts'
 
 const projectFiles = ['environment.yml', 'environment.yaml', 'pyproject.toml', 'requirements.txt']
 
@@ -68,7 +68,7 @@ export async function readDefinition(terminal: Terminal, given: string): Promise
     ? parseDefinition(text, source)
     : {
         kernel: {
-          pip: file.endsWith('.toml') ? dependenciesIn(terminal, text) : requirementLines(text),
+          pip: file.endsWith('.toml') ? dependenciesIn(terminal, file, text) : requirementLines(text),
         } as Kernel,
       }
   const { kernel } = definition
@@ -88,22 +88,8 @@ async function readText(terminal: Terminal, file: string): Promise<string> {
   return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
 }
 
-/** Reads `project.dependencies` (PEP 621). */
-function dependenciesIn(terminal: Terminal, text: string): string[] {
-  try {
-    const { project } = parseToml(text) as { project?: { dependencies?: unknown[] } }
-    if (/^\[+tool\.(poetry\.dependencies|uv\.(sources|index))/m.test(text))
-      terminal.err(
-        'warning: Only project.dependencies in pyproject.toml is read, not the settings of Poetry or uv.\n',
-      )
-    return project?.dependencies?.map(String) ?? []
-  } catch (error) {
-    throw new ProblemError(
-      'invalid_spec',
-      `pyproject.toml is not valid: ${(error as Error).message.split('\n')[0]}`,
-    )
-  }
-}
+/** `pip freeze` in a conda environment prints the directories in which conda-build built the packages. */
+const condaBuildPath = / @ file:\S*(\/work(\s|$)|_\d{10,13}\/work\/|\/(conda-bld|feedstock_root|croot)\/)/
 
 /** A build does not get the project's files, so included files are read here, and local packages are left out. */
 async function expanded(
@@ -133,7 +119,8 @@ async function expanded(
       terminal.err(
         `warning: Skipped the local package "${plain(line)}". To import it, add its directory to PYTHONPATH.\n`,
       )
-    // `pip freeze` in a conda environment prints paths of the machine that built the packages.
+    else if (line.includes(' @ file:') && !condaBuildPath.test(line))
+      throw unsupportedSource(path.basename(files.at(-1) ?? ''), `${line.split(' ')[0]} is a local package`)
     else
       all.push(
         line
