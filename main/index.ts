@@ -24,6 +24,7 @@ import { sessionHandlers } from './desktop/session-windows.ts'
 import { shippedWith } from './desktop/shipped.ts'
 import { trayNotice, hasTray, trayOf } from './desktop/tray.ts'
 import { createUpdateCheck, updateHandlers } from './desktop/update.ts'
+import { uploadHandlers } from './desktop/uploads.ts'
 import { Vault, vaultHandlers } from './desktop/vault.ts'
 import {
   allowsPermission,
@@ -61,6 +62,7 @@ async function start(): Promise<void> {
   const bridge: Handlers = {
     ...createConnections(store, cluster, dialogs, switchCluster),
     ...vaultHandlers(vault),
+    ...uploadHandlers(process.env),
     ...localHandlers(local),
     ...updateHandlers(cluster, installed, app.downloadsFolder()),
     ...hostHandlers(hosts),

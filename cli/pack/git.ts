@@ -39,11 +39,6 @@ export async function readGitState(directory: string): Promise<GitState | undefi
   return { commit, ...(branch && branch !== '(detached)' ? { branch: branch.slice(0, 256) } : {}), dirty }
 }
 
-/** Files below a directory that git tracks although an ignore file matches them. Empty outside a repository. */
-export async function trackedButIgnored(directory: string): Promise<string[]> {
-  return fieldsOf(await git(directory, 'ls-files', '-z', '--cached', '--ignored', '--exclude-standard'))
-}
-
 /**
  * Returns the changes of tracked files since `commit` as a patch of at most about 1 MiB, or undefined if there are
  * none. Covers only the paths that `mayShow` accepts, and no file that held a private key. If git fails, the patch

@@ -3,18 +3,20 @@ import { realpath, stat } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { counted } from '../../contract/grammar/counted.ts'
-import { holdsKey, largestKeyFile, UploadRules } from '../../contract/workload/upload-rules.ts'
+import { CodeFilter } from '../../contract/workload/code-filter.ts'
+import { holdsKey, largestKeyFile } from '../../contract/workload/upload-rules.ts'
 import { configPath } from '../connection/config.ts'
 import { UsageError } from '../failure.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
 import { type LocalEntry, reading, scanDirectory, type ScanFilter } from '../transfer/scan.ts'
 import { unchanged, UploadCache } from '../transfer/upload-cache.ts'
-import { type GitState, readGitState, trackedButIgnored } from './git.ts'
+import { isRepository, readGitRules, textOf } from './git-rules.ts'
+import { type GitState, readGitState } from './git.ts'
 
 /** Entries of an ignored directory that are looked at to estimate its size. */
 const mostSampled = 2000
-const gitignore = Buffer.from('.gitignore')
+const [gitignore, dotGit] = [Buffer.from('.gitignore'), Buffer.from('.git')]
 
 /** The paths that an upload leaves out. They are relative to the directory, with "/" between parts. */
 export interface Exclusions {
@@ -24,6 +26,8 @@ export interface Exclusions {
   readonly keys: string[]
   /** `.env` files and the like. */
   readonly credentials: string[]
+  /** Virtual environments and conda environments. */
+  readonly environments: string[]
   /** Ignored bytes by directory. `isSample`: there is more than was counted. */
   readonly ignored: Map<string, { bytes: number; isSample: boolean }>
 }
@@ -40,12 +44,7 @@ export interface Listing extends Exclusions {
 
 interface Walk {
   readonly root: string
-  /** The root's path inside its git repository: "" or ending in "/". */
-  readonly base: string
-  /** Tracked files that a `.gitignore` matches, and their directories. As in git, they are not ignored. */
-  readonly tracked: ReadonlySet<string>
-  /** The rules without any `.gitignore`. */
-  readonly ownRules: UploadRules
+  readonly env: Terminal['env']
   readonly exclusions: Exclusions
 }
 
@@ -64,11 +63,17 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   // Git runs in the background during the scan.
   const git = readGitState(root)
   const cache = new UploadCache(env, `code ${root}`)
-  const [tracked, cached] = await Promise.all([trackedButIgnored(root), cache.latest()])
+  const cached = await cache.latest()
   const loginFile = Buffer.from(await resolved(configPath(env)))
-  const { base, rules, ownRules } = rulesAround(root, homes)
-  const exclusions: Exclusions = { special: [], keys: [], credentials: [], ignored: new Map() }
-  const walk = { root, base, tracked: new Set(tracked.flatMap(withParents)), ownRules, exclusions }
+  const rules = CodeFilter.atRoot(textOf(root, '.submarineignore'), readGitRules(root, env), existsIn(root))
+  const exclusions: Exclusions = {
+    special: [],
+    keys: [],
+    credentials: [],
+    environments: [],
+    ignored: new Map(),
+  }
+  const walk = { root, env, exclusions }
   const entries: LocalEntry[] = []
   const progress = new ProgressLine(terminal, 'Scanning')
   try {
@@ -81,14 +86,14 @@ export async function listDirectory(terminal: Terminal, given: string, force = f
   } finally {
     progress.clear()
   }
-  const isExcluded = (at: string) => ownRules.exclusion(base + at, false) !== undefined
+  const isExcluded = (at: string) => rules.excludesTracked(at)
   return { ...exclusions, root, entries, git: await git, cache, isExcluded }
 }
 
 const isKeyFile = ({ type, bytes, path: at, location }: LocalEntry) =>
   type === 'file' && bytes <= largestKeyFile && holdsKey(reading(at, () => readFileSync(location, 'latin1')))
 
-const withParents = (file: string) => file.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
+const existsIn = (directory: string) => (name: string) => existsSync(path.join(directory, name))
 const resolved = (file: string) => realpath(file).catch(() => path.resolve(file))
 
 function orElse<T>(fallback: T, read: () => T): T {
@@ -99,51 +104,32 @@ function orElse<T>(fallback: T, read: () => T): T {
   }
 }
 
-const textOf = (...parts: string[]) => orElse('', () => readFileSync(path.join(...parts), 'utf8'))
-
 /** Whether `file` is `folder` or lies below it. */
 function isInside(folder: string, file: string): boolean {
   const relative = path.relative(folder, file)
   return relative !== '..' && !relative.startsWith(`..${path.sep}`) && !path.isAbsolute(relative)
 }
 
-/** The rules of the git repository around `root`. A repository of dotfiles in the home directory does not count. */
-function rulesAround(
-  root: string,
-  homes: readonly string[],
-): { base: string; rules: UploadRules; ownRules: UploadRules } {
-  let top = root
-  while (!existsSync(path.join(top, '.git')) && path.dirname(top) !== top) top = path.dirname(top)
-  if (!existsSync(path.join(top, '.git')) || homes.includes(top)) top = root
-  const parts = path.relative(top, root).split(path.sep).filter(Boolean)
-  const folderOf = (depth: number) =>
-    parts
-      .slice(0, depth)
-      .map((part) => `${part}/`)
-      .join('')
-  const base = folderOf(parts.length)
-  const ownRules = new UploadRules(base, textOf(root, '.submarineignore'))
-  let rules = ownRules.withGitignore('', textOf(top, '.git/info/exclude'))
-  for (const folder of parts.map((_, depth) => folderOf(depth)))
-    rules = rules.withGitignore(folder, textOf(top, folder, '.gitignore'))
-  return { base, rules, ownRules }
-}
-
 /** `directory` is "" or ends in "/". */
-function filterOf(rules: UploadRules, directory: string, walk: Walk): ScanFilter {
-  const { root, base, tracked, ownRules, exclusions } = walk
+function filterOf(rules: CodeFilter, directory: string, walk: Walk): ScanFilter {
+  const { root, env, exclusions } = walk
   return {
     enter(inner, children) {
-      const hasRules = children.some(({ name }) => name.equals(gitignore))
-      const within = hasRules ? rules.withGitignore(base + inner, textOf(root, inner, '.gitignore')) : rules
+      const has = (wanted: Buffer) => children.some(({ name }) => name.equals(wanted))
+      const location = path.resolve(root, inner)
+      let within = rules
+      if (inner && has(dotGit) && isRepository(location))
+        within = within.withRepository(inner, readGitRules(location, env))
+      if (has(gitignore)) within = within.withGitignore(inner, textOf(location, '.gitignore'))
       return filterOf(within, inner, walk)
     },
     accepts(at, child) {
       const isDirectory = child.isDirectory()
       const shown = isDirectory ? `${at}/` : at
-      const exclusion = (tracked.has(at) ? ownRules : rules).exclusion(base + at, isDirectory)
+      const exclusion = rules.exclusion(at, isDirectory ? existsIn(path.join(root, at)) : undefined)
       if (exclusion === 'key') exclusions.keys.push(shown)
       else if (exclusion === 'credentials') exclusions.credentials.push(shown)
+      else if (exclusion === 'environment') exclusions.environments.push(shown)
       else if (exclusion === 'ignored') addIgnored(at, isDirectory || !directory ? shown : directory, walk)
       else if (!exclusion && isSpecial(child)) exclusions.special.push(at)
       return !exclusion

@@ -25,7 +25,7 @@ export function showListing(
 }
 
 /** One line for each kind of file that an upload leaves out. */
-function exclusionNotices({ special, keys, credentials, ignored }: Listing): string {
+function exclusionNotices({ special, keys, credentials, environments, ignored }: Listing): string {
   const big = [...ignored]
     .filter(([, { bytes, isSample }]) => isSample || bytes >= large)
     .toSorted(([, a], [, b]) => b.bytes - a.bytes)
@@ -39,6 +39,11 @@ function exclusionNotices({ special, keys, credentials, ignored }: Listing): str
       'ignored',
       sized,
       `To upload it, add a line such as "!${plain(big[0]?.[0] ?? '')}" to .submarineignore.`,
+    ),
+    notice(
+      'virtual environment',
+      environments,
+      `If it is code, add "!${plain(environments[0] ?? '')}" to .submarineignore.`,
     ),
     notice('special files', special, ''),
   ].join('')

@@ -32,7 +32,7 @@ const credentialFiles = [
 const credentials = ignore().add(credentialFiles)
 
 /** Why a path is not uploaded. */
-export type Exclusion = 'tool' | 'key' | 'credentials' | 'ignored'
+export type Exclusion = 'tool' | 'key' | 'credentials' | 'ignored' | 'environment'
 
 /**
  * Decides which paths of a directory are uploaded: the `.gitignore` files apply first, then the list of credential files,
@@ -42,26 +42,38 @@ export class UploadRules {
   readonly #base: string
   readonly #own: string
   readonly #git: readonly string[]
+  readonly #ignoreCase: boolean
   readonly #rules: Ignore
   readonly #fragments = new Set<string>()
   /** Matches every ignored path and few others. One test is much faster than trying each pattern. */
   #candidates: RegExp | undefined
 
   /** `base` is the uploaded directory, "" or ending in "/". `own` is the text of its `.submarineignore`. */
-  constructor(base: string, own: string, git: readonly string[] = []) {
+  constructor(base: string, own: string, git: readonly string[] = [], ignoreCase = false) {
+    this.#ignoreCase = ignoreCase
     this.#base = base
     this.#own = own
     this.#git = git
     // The directory itself is uploaded even if the repository around it ignores it.
     const opened = parentsOf(base).map((folder) => `!/${escaped(folder)}`)
-    this.#rules = ignore({ ignorecase: false, allowRelativePaths: true })
+    this.#rules = ignore({ ignorecase: ignoreCase, allowRelativePaths: true })
     this.#add([...git, ...opened, ...patternsIn(base, credentialFiles)])
     for (const pattern of patternsIn(base, own)) this.#addOwn(pattern)
   }
 
   /** These rules plus the `.gitignore` of a directory, which is "" or ends in "/". */
   withGitignore(folder: string, text: string): UploadRules {
-    return new UploadRules(this.#base, this.#own, [...this.#git, ...patternsIn(folder, text)])
+    return new UploadRules(
+      this.#base,
+      this.#own,
+      [...this.#git, ...patternsIn(folder, text)],
+      this.#ignoreCase,
+    )
+  }
+
+  /** Whether git ignores a directory, whatever `.submarineignore` says. */
+  isIgnoredByGit(directory: string): boolean {
+    return !!new UploadRules(this.#base, '', this.#git, this.#ignoreCase).exclusion(directory, true)
   }
 
   exclusion(path: string, isFolder: boolean): Exclusion | undefined {
@@ -70,7 +82,7 @@ export class UploadRules {
     if (parts.some((part) => toolFolders.includes(part))) return 'tool'
     if (parts.some((part) => keyFolders.includes(part))) return 'key'
     const end = isFolder ? '/' : ''
-    this.#candidates ??= new RegExp([...this.#fragments].join('|'))
+    this.#candidates ??= new RegExp([...this.#fragments].join('|'), this.#ignoreCase ? 'i' : '')
     if (!this.#candidates.test(path) || !this.#rules.ignores(path + end)) return undefined
     return credentials.ignores(`_/${inside}${end}`) ? 'credentials' : 'ignored'
   }

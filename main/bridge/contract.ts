@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { GitRules } from '../../contract/workload/code-filter.ts'
 import { hostChannels } from './hosts.ts'
 import type { ChannelName } from './names.ts'
 
@@ -59,6 +60,14 @@ export const channels = {
   },
   'sessions.open': { in: z.strictObject({ session: id, notebook: id.optional() }), out: nothing },
   'gateway.listen': { in: nothing, out: z.strictObject({ url: z.string() }) },
+  /**
+   * Returns git's rules for the directory `up` levels above a file that the user has chosen. The page passes a File, which
+   * the preload script replaces with its path, or with "" if it has none. The result then has only the global rules.
+   */
+  'uploads.gitRules': {
+    in: z.strictObject({ file: z.unknown(), up: z.int().min(1).max(1000) }),
+    out: GitRules.extend({ isComplete: z.boolean() }),
+  },
   ...hostChannels,
   'vault.state': { in: nothing, out: vault },
   'vault.protect': { in: z.strictObject({ passphrase }), out: vault },

@@ -8,6 +8,7 @@ export const channelNames = [
   'links.open',
   'sessions.open',
   'gateway.listen',
+  'uploads.gitRules',
   'hosts.watch',
   'hosts.begin',
   'hosts.add',

@@ -26,7 +26,10 @@ describe('the bridge', () => {
   it('serves exactly the channels of the contract, and the page gets a function for each', async () => {
     expect(bridge().names).toEqual([...channelNames])
     const sent: unknown[] = []
-    const api = makeDesktopApi((...args) => Promise.resolve(void sent.push(args)))
+    const api = makeDesktopApi(
+      (...args) => Promise.resolve(void sent.push(args)),
+      () => '',
+    )
     expect(Object.keys(api)).toEqual([...channelNames])
     await api['connections.use']({ id: 'c1' })
     expect(sent).toEqual([['connections.use', { id: 'c1' }]])

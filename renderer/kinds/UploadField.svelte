@@ -1,6 +1,8 @@
 <script lang="ts">
   import { onDestroy } from 'svelte'
+  import { inDesktop } from '../api/desktop.ts'
   import { getConsole } from '../app/context.ts'
+  import { t as code } from '../messages/new-experiment.ts'
   import { t } from '../messages/resources.ts'
   import { folderOf } from '../pages/experiments/folder.ts'
   import { uploadCode } from '../pages/experiments/upload-code.ts'
@@ -45,4 +47,5 @@
   {/snippet}
 </Field>
 <label><input type="checkbox" bind:checked={isDirectory} />{t.pickDirectory}</label>
+{#if isCode && isDirectory && !inDesktop()}<p class="muted">{code.outerRules}</p>{/if}
 {#if running}<Progress sent={running.sent} size={running.size} />{/if}

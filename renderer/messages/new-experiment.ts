@@ -82,6 +82,10 @@ export const t = texts({
   ],
   notRead: ['Could not read the directory', '无法读取目录'],
   dropOne: ['Drop a single directory.', '请拖放单个目录。'],
+  outerRules: [
+    'This page cannot read ignore files outside the directory, such as your global git ignore file. List private files in .submarineignore, or use the CLI.',
+    '本页无法读取该目录之外的忽略文件，例如 git 的全局忽略文件。请在 .submarineignore 中列出私密文件，或使用 CLI。',
+  ],
   notUploaded: [(names: string) => `Excluded: ${names}`, (names) => `已排除：${names}`],
   choose: ['Choose directory', '选择目录'],
   folder: [

@@ -8,7 +8,7 @@ export const directories: Readonly<Record<string, readonly string[]>> = {
   'onboarding/': ['contract/'],
   'sdk/': ['contract/'],
   'cli/': ['contract/', 'onboarding/'],
-  'main/': ['contract/', 'onboarding/'],
+  'main/': ['contract/', 'onboarding/', 'cli/pack/git-rules.ts'],
   'renderer/': ['contract/', 'main/bridge/'],
 }
 

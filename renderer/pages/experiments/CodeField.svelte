@@ -62,6 +62,7 @@
       {#if form.folder?.skipped}<p class="muted">
           {t.notUploaded(form.folder.skippedNames.slice(0, 12).join(', '))}
         </p>{/if}
+      {#if form.folder && !form.folder.hasAllRules}<p class="muted">{t.outerRules}</p>{/if}
     {/snippet}
   </Field>
 </CodeSource>

@@ -1,5 +1,8 @@
-import { describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { folderOf } from './folder.ts'
+
+beforeEach(() => void vi.stubGlobal('window', {}))
+afterEach(() => void vi.unstubAllGlobals())
 
 describe('a picked folder', () => {
   const file = (webkitRelativePath: string, size = 3) =>

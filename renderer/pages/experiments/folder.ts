@@ -1,6 +1,9 @@
 import pMap from 'p-map'
-import { holdsKey, largestKeyFile, UploadRules } from '../../../contract/workload/upload-rules.ts'
+import { CodeFilter } from '../../../contract/workload/code-filter.ts'
+import { holdsKey, largestKeyFile } from '../../../contract/workload/upload-rules.ts'
 import { t } from '../../messages/new-experiment.ts'
+import { gitRulesOf } from './picked-git.ts'
+import { type PickedFile, type PickedNode, treeOfEntry, treeOfFiles } from './picked-tree.ts'
 
 export interface PickedEntry {
   readonly path: string
@@ -14,93 +17,77 @@ export interface PickedFolder {
   readonly entries: readonly PickedEntry[]
   readonly bytes: number
   readonly skipped: number
-  /** The files that are left out, by their top-level directory if they are in one. */
+  /** The files and directories that are left out. */
   readonly skippedNames: readonly string[]
-}
-
-interface PickedFile extends Blob {
-  readonly name: string
-  readonly lastModified: number
-  readonly webkitRelativePath: string
+  /** False if git's ignore files outside the directory could not be read, as in a browser. */
+  readonly hasAllRules: boolean
 }
 
 /**
  * Selects the files to upload from a picked directory, applying the ignore rules. Returns undefined if no
  * files were picked.
  */
-export async function folderOf(
-  files: readonly PickedFile[],
-  pruned: readonly string[] = [],
-): Promise<PickedFolder | undefined> {
-  if (!files.length) return undefined
+export function folderOf(files: readonly PickedFile[]): Promise<PickedFolder | undefined> {
   const name = files[0]?.webkitRelativePath.split('/')[0] ?? ''
-  const byPath = new Map(
-    files.map((file) => [file.webkitRelativePath.slice(name.length + 1) || file.name, file]),
-  )
-  const rules = await rulesOf(byPath)
+  const named = files.map((file) => ({
+    file,
+    names: (file.webkitRelativePath.slice(name.length + 1) || file.name).split('/'),
+  }))
+  return select(name, treeOfFiles(named))
+}
+
+/** Like `folderOf`, for a dropped directory. */
+export const droppedFolder = (root: FileSystemDirectoryEntry, onFile: () => void) =>
+  select(root.name, treeOfEntry(root), onFile)
+
+const textOf = async (node: PickedNode | undefined) => (await node?.read?.())?.text() ?? ''
+
+async function select(
+  name: string,
+  root: PickedNode,
+  onFile?: () => void,
+): Promise<PickedFolder | undefined> {
   const entries: PickedEntry[] = []
-  const skippedNames = new Set(pruned)
-  for (const [path, file] of byPath) {
-    const isLeftOut =
-      rules.exclusion(path, false) ?? (file.size <= largestKeyFile && holdsKey(await file.text()))
-    if (isLeftOut) skippedNames.add(path.replace(/\/.*/, '/…'))
-    else entries.push({ path, file, modified: file.lastModified })
+  const skipped: string[] = []
+  async function walk(children: ReadonlyMap<string, PickedNode>, directory: string, outer: CodeFilter) {
+    const filter = outer.withGitignore(directory, await textOf(children.get('.gitignore')))
+    // Each entry costs a round trip to the browser's main process.
+    await pMap(
+      children,
+      ([child, node]) => (node.list ? addDirectory : addFile)(directory + child, node, filter),
+      { concurrency: 16 },
+    )
   }
+  async function addFile(path: string, node: PickedNode, filter: CodeFilter): Promise<void> {
+    const file = filter.exclusion(path) ? undefined : await node.read?.()
+    if (!file || (file.size <= largestKeyFile && holdsKey(await file.text()))) skipped.push(path)
+    else entries.push({ path, file, modified: file.lastModified })
+    onFile?.()
+  }
+  async function addDirectory(path: string, node: PickedNode, filter: CodeFilter): Promise<void> {
+    // An excluded directory can be huge, so it is not listed.
+    const children = filter.exclusion(path, () => false) ? undefined : await node.list?.()
+    if (!children || filter.exclusion(path, (child) => children.has(child)))
+      return void skipped.push(`${path}/…`)
+    const git = children.has('.git') ? await gitRulesOf(root, `${path}/`, node) : undefined
+    await walk(children, `${path}/`, git?.isRepository ? filter.withRepository(`${path}/`, git) : filter)
+  }
+
+  const top = await root.list?.()
+  if (!top?.size) return undefined
+  const git = await gitRulesOf(root, '', root)
+  await walk(
+    top,
+    '',
+    CodeFilter.atRoot(await textOf(top.get('.submarineignore')), git, (child) => top.has(child)),
+  )
   entries.sort((a, b) => (a.path < b.path ? -1 : 1))
   return {
     name: name || (entries.length === 1 ? (entries[0]?.path ?? '') : t.files(entries.length)),
     entries,
     bytes: entries.reduce((sum, { file }) => sum + file.size, 0),
-    skipped: files.length - entries.length + pruned.length,
-    skippedNames: [...skippedNames],
+    skipped: skipped.length,
+    skippedNames: skipped.sort((a, b) => a.split('/').length - b.split('/').length || (a < b ? -1 : 1)),
+    hasAllRules: git.isComplete,
   }
-}
-
-/** Lists a dropped directory for `folderOf`. Excluded directories can be huge, so they are not entered. */
-export async function droppedFolder(root: FileSystemDirectoryEntry, onFile: () => void) {
-  const files: PickedFile[] = []
-  const pruned: string[] = []
-  async function walk(directory: FileSystemDirectoryEntry, base: string, inherited?: UploadRules) {
-    const entries = await entriesOf(directory.createReader())
-    const textOf = async (name: string) => {
-      const entry = entries.find((one) => one.isFile && one.name === name)
-      return entry ? (await fileOf(entry)).text() : ''
-    }
-    const above = inherited ?? new UploadRules('', await textOf('.submarineignore'))
-    const gitignore = await textOf('.gitignore')
-    const rules = gitignore ? above.withGitignore(base, gitignore) : above
-    const visit = async (entry: FileSystemEntry) => {
-      const path = base + entry.name
-      if (entry.isFile) {
-        const value = `${root.name}/${path}`
-        files.push(Object.defineProperty(await fileOf(entry), 'webkitRelativePath', { value }))
-        onFile()
-      } else if (rules.exclusion(path, true)) pruned.push(`${path}/…`)
-      else await walk(entry as FileSystemDirectoryEntry, `${path}/`, rules)
-    }
-    // Each entry costs a round trip to the browser's main process.
-    await pMap(entries, visit, { concurrency: 16 })
-  }
-  await walk(root, '')
-  return folderOf(files, pruned)
-}
-
-const fileOf = (entry: FileSystemEntry) =>
-  new Promise<File>((resolve, reject) => (entry as FileSystemFileEntry).file(resolve, reject))
-
-/** A reader returns at most 100 entries per call. */
-async function entriesOf(reader: FileSystemDirectoryReader): Promise<FileSystemEntry[]> {
-  const batch = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject))
-  return batch.length ? batch.concat(await entriesOf(reader)) : batch
-}
-
-async function rulesOf(files: ReadonlyMap<string, Blob>): Promise<UploadRules> {
-  let rules = new UploadRules('', (await files.get('.submarineignore')?.text()) ?? '')
-  // A deeper file overrides the ones above it, so it comes later.
-  for (const [path, file] of [...files].toSorted(([a], [b]) => a.length - b.length)) {
-    const folder = /^(.*\/)?\.gitignore$/.exec(path)
-    const isRead = folder && !(folder[1] && rules.exclusion(folder[1].slice(0, -1), true))
-    if (isRead) rules = rules.withGitignore(folder[1] ?? '', await file.text())
-  }
-  return rules
 }

@@ -178,7 +178,8 @@ const inPage = (preload: string) => `{
   delete window.toMain
   const exposeInMainWorld = (name, api) =>
     Object.defineProperty(window, name, { value: Object.freeze(api), enumerable: true })
-  const electron = { contextBridge: { exposeInMainWorld }, ipcRenderer: { invoke: toMain } }
+  const webUtils = { getPathForFile: () => '' }
+  const electron = { contextBridge: { exposeInMainWorld }, ipcRenderer: { invoke: toMain }, webUtils }
   const require = (name) => {
     if (name === 'electron') return electron
     throw new Error('a sandboxed preload has no ' + name)

@@ -1,0 +1,13 @@
+import { realpath } from 'node:fs/promises'
+import path from 'node:path'
+import { readGitRules } from '../../cli/pack/git-rules.ts'
+import type { HandlersOf } from '../bridge/serve.ts'
+
+/** Gives the page the ignore rules that are outside a chosen directory. */
+export const uploadHandlers = (env: NodeJS.ProcessEnv): HandlersOf<'uploads'> => ({
+  async 'uploads.gitRules'({ file, up }) {
+    const isComplete = typeof file === 'string' && path.isAbsolute(file)
+    const directory = isComplete ? path.resolve(file, '../'.repeat(up)) : path.sep
+    return { ...readGitRules(await realpath(directory), env), isComplete }
+  },
+})

@@ -1,0 +1,164 @@
+// Every client must select the files that git itself lists.
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs'
+import os from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { listDirectory } from '../../../cli/pack/listing.ts'
+import type { Terminal } from '../../../cli/terminal.ts'
+import { makeDesktopApi } from '../../../main/bridge/preload.ts'
+import type { In } from '../../../main/bridge/contract.ts'
+import { uploadHandlers } from '../../../main/desktop/uploads.ts'
+import { folderOf } from './folder.ts'
+import { commands } from '../../../test/setup/needs.ts'
+
+let home: string
+let env: Record<string, string>
+beforeEach(() => {
+  home = realpathSync(mkdtempSync(path.join(os.tmpdir(), 'selection-')))
+  env = { HOME: home, XDG_CONFIG_HOME: '', GIT_CONFIG_NOSYSTEM: '1', PATH: process.env['PATH'] ?? '' }
+})
+afterEach(() => {
+  vi.unstubAllGlobals()
+  rmSync(home, { recursive: true })
+})
+
+const functions = `
+  put() { file=$1; shift; mkdir -p "$(dirname "$file")"; printf '%s\\n' "$@" >"$file"; }
+  files() { for one; do put "$one"; done; }
+  commit() { git -c user.name=a -c user.email=a@b commit -q --allow-empty -m a; }`
+const run = (cwd: string, program: string, ...args: string[]) =>
+  execFileSync(program, args, { cwd, env, encoding: 'utf8', stdio: 'pipe' })
+/** Runs a script in a new repository, and returns the directory in which it ends. */
+const prepare = (script: string) =>
+  run(home, 'sh', '-ec', `${functions}\ngit init -q repo; cd repo\n${script}\npwd`).trim()
+
+function gitFiles(root: string): string[] {
+  const names = run(root, 'git', 'ls-files', '-zco', '--exclude-standard').split('\0').filter(Boolean)
+  return names.flatMap((name) =>
+    /\bsub\/?$/.test(name) ? gitFiles(path.join(root, name)).map((inner) => path.join(name, inner)) : name,
+  )
+}
+
+async function picked(root: string, inDesktop: boolean) {
+  const locations = new Map<unknown, string>()
+  const files = readdirSync(root, { recursive: true, withFileTypes: true })
+    .filter((one) => one.isFile())
+    .map(({ parentPath, name }) => {
+      const location = path.join(parentPath, name)
+      const file = new File([readFileSync(location)], name)
+      locations.set(file, location)
+      return Object.assign(file, { webkitRelativePath: path.relative(path.dirname(root), location) })
+    })
+  const desktop = makeDesktopApi(
+    async (_, asked) => ({
+      ok: true,
+      value: await uploadHandlers(env)['uploads.gitRules'](asked as In<'uploads.gitRules'>),
+    }),
+    (file) => locations.get(file) ?? '',
+  )
+  vi.stubGlobal('window', inDesktop ? { desktop } : {})
+  return (await folderOf(files))?.entries.map((one) => one.path) ?? []
+}
+
+let python: string | undefined
+const selectInPython = `
+import sys; from pathlib import Path; from submarine._code import _select
+root = Path(sys.argv[1])
+for one in _select(root, Path.home()):
+    if one.is_file(): print(one.relative_to(root))`
+const clients = {
+  async cli(root: string) {
+    const { entries } = await listDirectory({ env } as unknown as Terminal, root)
+    return entries.flatMap((one) => (one.type === 'file' ? one.path : []))
+  },
+  sdk(root: string) {
+    python ??= execFileSync('python3', ['-c', 'import sys; print(sys.executable)']).toString().trim()
+    const sdk = path.join(import.meta.dirname, '../../../sdk/python')
+    return run(sdk, python, '-Bc', selectInPython, root).split('\n').filter(Boolean)
+  },
+  desktop: (root: string) => picked(root, true),
+  browser: (root: string) => picked(root, false),
+}
+
+async function expectSelected(root: string, expected: string[], { browser = true } = {}) {
+  for (const [name, select] of Object.entries(clients))
+    if (browser || name !== 'browser')
+      expect.soft((await select(root)).sort(), name).toEqual(expected.toSorted())
+}
+
+const submodule = `git init -q ~/lib; (cd ~/lib; put .gitignore '*.o'; files forced.o; git add -f .; commit)
+  git -c protocol.file.allow=always submodule -q add ~/lib third/sub
+  put .gitignore '*.bin'; put .git/modules/third/sub/info/exclude /private
+  files a.bin private third/sub/a.bin third/sub/a.o third/sub/private`
+
+describe('an upload', commands('git', 'python3'), () => {
+  test.for(
+    Object.entries({
+      'info/exclude': `put .git/info/exclude '*~'; put .gitignore '!b~'; files a~ b~`,
+      'force-added files': `put .gitignore lib/; files lib/a lib/b lib/c/d lib/c/e; git add -f lib/a; git add -fN lib/c/d`,
+      'index version 4': `put .gitignore lib/; files lib/a lib/ab lib/b lib/c; git add -f lib/a* lib/b; git update-index --index-version 4`,
+      'a submodule': submodule,
+      'a submodule in an ignored directory': `${submodule}; put .gitignore third/; files third/other`,
+      'a nested repository': `put .gitignore '*.bin'; git init -q sub; put sub/.git/info/exclude b; files sub/a.bin sub/b`,
+      'core.ignoreCase': `git config core.ignoreCase true; put .gitignore '*.csv'; files a.CSV b`,
+      'unusual patterns': String.raw`put .gitignore 'a/**' '!a/keep' 'end\ ' 'pad  ' '[[:digit:]]x' '\!b' '[!a-c]y' 'c/**/d' 'e**f' '[z-a]q' '[open' '[]]w'
+      files a/keep a/b 'end ' end pad 1x ax '!b' ay dy c/d c/1/2/d c/e e1f e/f mq '[open' ']w'`,
+      'an allow list': `put .gitignore '*' '!*/' '!*.py'; files a.py b c/d.py c/e`,
+    }),
+  )('follows git for %s', async ([, script]) => {
+    const root = prepare(script)
+    await expectSelected(root, gitFiles(root))
+  })
+
+  test.for(
+    Object.entries({
+      'the default global file': `put ~/.config/git/ignore private '*.swp'; put .gitignore '!b.swp'; files private a.swp b.swp`,
+      'core.excludesFile': `put ~/.config/git/ignore a; put ~/'my list' b; git config --global core.excludesFile '~/my list'; files a b`,
+      "the repository's relative core.excludesFile": `put list /app/b; git config core.excludesFile list; files app/a app/b; cd app`,
+      'parent directories': `put .gitignore /x/y/a; put x/.gitignore b; files x/y/a x/y/b x/y/c; cd x/y`,
+      'a worktree': `commit; put .git/info/exclude a; git worktree add -q ../other; cd ../other; files a b`,
+    }),
+  )('follows %s, with and without git installed', async ([, script]) => {
+    const root = prepare(script)
+    const expected = gitFiles(root)
+    await expectSelected(root, expected, { browser: false })
+    env['PATH'] = home
+    await expectSelected(root, expected, { browser: false })
+  })
+
+  test('follows a conditional include of the git configuration', async () => {
+    const root =
+      prepare(`git config --global includeIf.gitdir:~/repo/.path work; put ~/work '[core]' 'excludesFile=~/list'
+      put ~/list a; files a b`)
+    await expectSelected(root, gitFiles(root), { browser: false })
+  })
+
+  test('outside a repository has the files that it would have after `git init`', async () => {
+    env['XDG_CONFIG_HOME'] = `${home}/settings`
+    const root = prepare('put ~/settings/git/ignore a; put .gitignore b; files a b c')
+    const expected = gitFiles(root)
+    rmSync(`${root}/.git`, { recursive: true })
+    await expectSelected(root, expected, { browser: false })
+  })
+
+  test('leaves out virtual environments of any name, unless .submarineignore names them', async () => {
+    const root =
+      prepare(`files py/pyvenv.cfg py/bin/pip a/gpu/conda-meta/history a/gpu/x env/maze.py test/pyvenv.cfg
+      git add py; put .submarineignore '!test/'`)
+    await expectSelected(root, ['.submarineignore', 'env/maze.py', 'test/pyvenv.cfg'])
+  })
+
+  test('retains the code of a directory that is itself a virtual environment', async () => {
+    await expectSelected(prepare('files pyvenv.cfg bin/pip lib/python3/six.py src/lib/a.py'), [
+      'src/lib/a.py',
+    ])
+  })
+
+  test('has only the file that .submarineignore restores from an ignored repository', async () => {
+    const root = prepare(
+      `put .gitignore data/; put .submarineignore '!data/a/b'; git init -q data; files data/a/b data/a/c data/d`,
+    )
+    await expectSelected(root, ['.gitignore', '.submarineignore', 'data/a/b'])
+  })
+})

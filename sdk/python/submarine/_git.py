@@ -1,0 +1,113 @@
+"""Reads and matches git's ignore rules, as gitignore(5) describes them. See also cli/pack/git-rules.ts."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+from pathlib import Path
+from typing import NamedTuple
+
+_TOKEN = re.compile(r"(?<![^/])\*{2,}(?:/|$)|\*+|\\.|\[[!^]?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]|.")
+_CLASSES = {
+    **{"alnum": "a-zA-Z0-9", "alpha": "a-zA-Z", "blank": r" \t", "cntrl": r"\0-\x1f\x7f", "digit": "0-9", "graph": "!-~"},
+    **{"lower": "a-z", "print": " -~", "punct": r"!-/:-@\[-`{-~", "space": r"\s", "upper": "A-Z", "xdigit": "0-9a-fA-F"},
+}
+
+
+class Rule(NamedTuple):
+    """One line of an ignore file, which applies below the directory `base`."""
+
+    base: Path
+    line: str
+    pattern: re.Pattern[str]
+
+
+class Repository(NamedTuple):
+    """The rules from outside a directory, and the paths in it that git tracks although a rule matches them."""
+
+    rules: list[Rule]
+    tracked: set[Path]
+    ignore_case: bool
+
+
+def run_git(directory: Path, *args: str) -> str | None:
+    """Returns the output, or None if git fails or is not installed."""
+    try:
+        # A downloaded repository must not run a program through its configuration.
+        command = ["git", "-C", str(directory), "-c", "core.fsmonitor=", *args]
+        return os.fsdecode(subprocess.run(command, capture_output=True, check=True, timeout=10).stdout).rstrip("\n")
+    except (OSError, subprocess.SubprocessError):
+        return None
+
+
+def text_of(file: Path) -> str:
+    """Returns a file's text. As in git, a file that is missing or unreadable counts as empty."""
+    try:
+        return file.read_text("utf-8-sig", "replace")
+    except OSError:
+        return ""
+
+
+def git_directory(top: Path) -> Path:
+    """Returns `.git`, or the directory that it names in a worktree or a submodule."""
+    return top / (text_of(top / ".git").partition("gitdir: ")[2].strip() or ".git")
+
+
+def read_repository(directory: Path, home: Path) -> Repository:
+    """Reads the rules around a directory. The user's global rules apply outside a repository too."""
+    top = next((one for one in (directory, *directory.parents) if one != home and (one / ".git").exists()), directory)
+    common = git_directory(top) / text_of(git_directory(top) / "commondir").strip()
+    xdg = Path(os.environ.get("XDG_CONFIG_HOME") or home / ".config", "git")
+    config = "\n".join(map(text_of, (xdg / "config", home / ".gitconfig", common / "config")))
+
+    def setting(name: str, kind: str, default: str) -> str:
+        value = run_git(directory, "config", kind, f"core.{name}")
+        written: list[str] = [default, *re.findall(rf"(?im)^[ \t]*{name}[ \t]*=([^#;\n]*)", config)]
+        return os.path.expanduser(written[-1].strip().replace('"', "")) if value is None else value
+
+    ignore_case = setting("ignoreCase", "--bool", "") == "true"
+    files = [(top, top / setting("excludesFile", "--path", str(xdg / "ignore"))), (top, common / "info/exclude")]
+    files += [(top / one, top / one / ".gitignore") for one in reversed(directory.relative_to(top).parents)]
+    names = (run_git(directory, "ls-files", "-z", "--cached", "--ignored", "--exclude-standard") or "").split("\0")
+    return Repository(
+        [rule for base, file in files for rule in parse_rules(base, text_of(file), ignore_case)],
+        {path for name in names for path in (directory / name, *(directory / name).parents)},
+        ignore_case,
+    )
+
+
+def parse_rules(base: Path, text: str, ignore_case: bool = False) -> list[Rule]:
+    """Parses the text of an ignore file in the directory `base`."""
+    rules = []
+    for written in text.split("\n"):
+        line = re.sub(r"(?<!\\) +$", "", written)
+        glob = re.sub("^!|/$", "", line)
+        if glob and not line.startswith("#"):
+            source = _TOKEN.sub(_translate, re.sub("^/", "", glob) if "/" in glob else f"**/{glob}")
+            rules.append(Rule(base, line, re.compile(source, re.S | re.I if ignore_case else re.S)))
+    return rules
+
+
+def verdict(path: Path, rules: list[Rule]) -> bool | None:
+    """Returns True if the last rule that matches a path ignores it, False if it restores it, and None without a match."""
+    for base, line, pattern in reversed(rules):
+        if pattern.fullmatch("/".join(path.parts[len(base.parts) :])):
+            if not line.endswith("/") or (path.is_dir() and not path.is_symlink()):
+                return not line.startswith("!")
+    return None
+
+
+def _translate(match: re.Match[str]) -> str:
+    token, before, after = match[0], match.string[: match.start()], match.string[match.end() :]
+    if token.startswith("*"):
+        is_everything = len(token) > 1 and not after and before[-1:] in ("", "/")
+        return "(?:.*/)?" if token.endswith("/") else ".+" if is_everything else "[^/]*"
+    if not token.startswith("["):
+        return "[^/]" if token == "?" else re.escape(token[-1])
+    negated = token[1:2] in ("!", "^")
+    members = "".join(
+        _CLASSES.get(name, "") + re.escape(low) + (f"-{re.escape(high)}" if high > low else "")
+        for name, low, high in re.findall(r"\[:(\w+):\]|\\?(.)(?:-\\?(.))?", token[1 + negated : -1])
+    )
+    return f"(?!/)[{'^' * negated}{members}]" if members else "(?!)"
