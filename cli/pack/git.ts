@@ -58,7 +58,7 @@ export async function readGitDiff(
   for (const path of changed) {
     if (hidden.has(path) || characters + path.length > mostPathCharacters) continue
     // A path also selects everything below it, which matters if a file has replaced a directory.
-    if (hidden.values().some((other) => isBelow(other, path))) continue
+    if ([...hidden].some((other) => isBelow(other, path))) continue
     paths.push(path)
     characters += path.length + 3
   }
