@@ -132,6 +132,13 @@ describe('logging in', () => {
     expect((await cli('node', 'list')).code).toBe(4)
   })
 
+  it('fails a logout that cannot revoke the token, and still forgets it', async () => {
+    for (const agent of at.cluster.agents) agent.kill()
+    const done = await runCli(['logout'], { env: { ...at.env, SUBMARINE_PATIENCE_SECONDS: '0.1' } })
+    expect([done.code, done.stderr]).toEqual([6, expect.stringContaining('could not be revoked')])
+    expect(await readFile(at.config, 'utf8')).not.toContain('known-token')
+  })
+
   it('lists contexts without their tokens and switches between them', async () => {
     const listed = await cli('context', 'list', '-o', 'yaml')
     expect(listed.stdout).toContain('name: lab')

@@ -10,9 +10,10 @@ if (startsAgent) {
 const { runCommand } = await import('./command.ts')
 const { processTerminal } = await import('./terminal.ts')
 
-// `submarine … | head` closes stdout early, which is not a failure.
+// `submarine … | head` closes stdout early, which needs no message. The command is cut short, though, and a job
+// that it follows may still fail. 141 is the code of other programs in that case (SIGPIPE).
 for (const stream of [process.stdout, process.stderr])
-  stream.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1))
+  stream.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 141 : 1))
 
 const code = await runCommand(processTerminal(), process.argv.slice(2))
 if (code !== 0) process.exitCode = code

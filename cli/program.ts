@@ -68,6 +68,7 @@ Exit codes:
   6    Cluster or node unreachable
   124  Timed out while waiting
   130  Interrupted
+  141  Output closed early, such as by \`| head\`
   \`run\` and \`experiment submit --wait\` exit with the task's exit code.`
 
 type AddCommands = (program: Command, tool: Tool) => void

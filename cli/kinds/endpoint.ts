@@ -4,7 +4,7 @@ import type { Client } from '../../contract/api/client.ts'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import { exampleRequest } from '../../contract/serving/examples.ts'
 import type { Connection } from '../connection/open.ts'
-import { UsageError } from '../failure.ts'
+import { Exit, exitCode, UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { endpointDetails, replicaCount } from '../output/endpoint.ts'
 import { print } from '../output/print.ts'
@@ -107,7 +107,7 @@ function logsVerb(group: Command, tool: Tool): void {
     signal: AbortSignal,
   ) => {
     const { follow = false, tail, output } = options
-    const logs = new Map<string, Promise<void>>()
+    const logs = new Map<string, Promise<boolean>>()
     do {
       const { replicas } = await connection.client.call('endpoints.get', { params: { endpoint }, signal })
       // The newest failed replica explains why an update or a start failed.
@@ -120,6 +120,7 @@ function logsVerb(group: Command, tool: Tool): void {
       }
     } while (follow && (await sleep(1000, true, { signal })))
     if (logs.size === 0) terminal.err(`Endpoint ${plain(endpoint)} has no replicas.\n`)
+    if ((await Promise.all(logs.values())).includes(false)) throw new Exit(exitCode.failure)
   }
   endpointVerb(group, 'logs', "Show the logs of an endpoint's replicas")
     .option('-f, --follow', 'Stream the logs, including those of new replicas')

@@ -13,7 +13,7 @@ import {
 import { trustedCa, type TrustOptions, withTrustOptions } from '../connection/confirm-ca.ts'
 import { connect, memberOrigins, type Target } from '../connection/open.ts'
 import { type CaCertificate, readCa } from '../connection/trust.ts'
-import { UsageError } from '../failure.ts'
+import { Exit, exitCodeOf, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'
 import { askText, readPassword } from '../prompt.ts'
@@ -194,8 +194,9 @@ async function logout(tool: Tool, name: string | undefined): Promise<void> {
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     if (error.code !== 'unauthenticated')
-      terminal.err(
-        `warning: The login token could not be revoked and stays valid until it expires. ${error.message}\n`,
+      throw new Exit(
+        exitCodeOf(error),
+        `error: The login token was removed from this computer, but could not be revoked. ${error.message}\nhint: The token stays valid until it expires. To end it sooner, log in and use \`submarine token\`.`,
       )
   } finally {
     await transport.close()

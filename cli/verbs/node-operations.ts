@@ -115,7 +115,11 @@ function drainVerbs(node: Command, tool: Tool): void {
         if (!request.power_off) return
         const isSafe = await checkDataSafety(tool.terminal, client, done.id, 'power off')
         const keepsQuorum = done.role !== 'voter' || (await checkQuorum(tool.terminal, client, done.id))
-        if (!isSafe || !keepsQuorum) throw new Exit(exitCode.failure)
+        if (done.tasks)
+          tool.terminal.err(
+            `warning: Not safe to power off: the node still has ${counted(done.tasks, 'task')}. Wait for the node.drained event, then repeat this command.\n`,
+          )
+        if (done.tasks || !isSafe || !keepsQuorum) throw new Exit(exitCode.failure)
       }),
     )
   drainOptions(
@@ -135,9 +139,16 @@ function drainVerbs(node: Command, tool: Tool): void {
 /** Returns whether the cluster can work without a voter. Warns if no learner can replace it. */
 async function checkQuorum(terminal: Terminal, client: Client, voter: string): Promise<boolean> {
   const { members, may_fail } = await client.call('cluster.get', {})
-  if (members.some(({ role, reachable }) => role === 'learner' && reachable !== false)) return true
+  if (members.some(({ node, role }) => node === voter && role === 'learner')) return true
   const isDown = members.some(({ node, reachable }) => node === voter && reachable === false)
   const spare = isDown ? may_fail : may_fail - 1
+  if (members.some(({ role, reachable }) => role === 'learner' && reachable !== false)) {
+    if (spare < 0)
+      terminal.err(
+        'warning: Not safe to power off: the node has not handed over its vote yet. Repeat this command in a few seconds.\n',
+      )
+    return spare >= 0
+  }
   const then = spare < 0 ? 'cannot accept changes' : `tolerates ${counted(spare, 'more node failure')}`
   terminal.err(
     `warning: No other node can take over as voter. While this node is off, the cluster ${then}.\n`,
