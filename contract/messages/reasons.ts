@@ -77,8 +77,10 @@ export const reasons = templates({
   'exit.not_executable': ['Exited with code 126 (command not executable).', '退出码 126（命令不可执行）。'],
   'exit.not_found': ['Exited with code 127 (command not found).', '退出码 127（找不到命令）。'],
   'exit.signal': [
-    ({ code, signal }: Args<'signal', 'code'>) => `Exited with code ${code} (killed by ${signal}).`,
-    ({ code, signal }) => `退出码 ${code}（被 ${signal} 终止）。`,
+    ({ code, signal }: Args<'signal', 'code'>) =>
+      `Exited with code ${code} (killed by ${signal}).${signal === 'SIGPIPE' ? ' If the script closes a pipe early on purpose, start it with "set +o pipefail".' : ''}`,
+    ({ code, signal }) =>
+      `退出码 ${code}（被 ${signal} 终止）。${signal === 'SIGPIPE' ? '如果脚本有意提前关闭管道，请在开头加上 "set +o pipefail"。' : ''}`,
   ],
   'exit.code': [
     ({ code }: { code: number }) => `Exited with code ${code}.${code ? ' See the log for details.' : ''}`,

@@ -2,6 +2,25 @@
 export const scriptOf = ([shell, option, script, ...more]: readonly string[]): string | undefined =>
   shell === '/bin/sh' && option === '-c' && !more.length ? script : undefined
 
+const withArguments = 'submarine-script'
+
+/** Returns the command for a script with `args` appended to its last line. */
+export const scriptWith = (script: string, args: readonly string[]): string[] => [
+  '/bin/sh',
+  '-c',
+  `${script.trim()} "$@"`,
+  withArguments,
+  ...args,
+]
+
+/** Whether a stored command was given as text. */
+export const isScript = (command: readonly string[]): boolean =>
+  scriptOf(command[3] === withArguments ? command.slice(0, 3) : command) !== undefined
+
+/** Returns a list in a form that is not taken for text. The added word is the shell's $0, and has its default value. */
+export const asList = (words: string[]): string[] =>
+  scriptOf(words) === undefined ? words : [...words, '/bin/sh']
+
 /** Formats a command as a user types it: a script unchanged, and an argument list with shell quoting. */
 export function commandText(words: readonly string[]): string {
   const script = scriptOf(words)

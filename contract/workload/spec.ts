@@ -35,6 +35,7 @@ import { Server } from './server.ts'
 import { ModelMount, ModelMountsInput } from '../kinds/model.ts'
 import { GpuNeed, schedulingFields } from './scheduling.ts'
 import { line, Name, Sha256, text } from '../grammar/text.ts'
+import { asList } from './command-text.ts'
 import { fieldError, invalid } from '../messages/validation.ts'
 import { Code, CodeInput } from '../data/sources.ts'
 import { dataFields, dataFieldsOf, dataInput, faultsOfData } from '../data/spec-fields.ts'
@@ -81,7 +82,7 @@ const Environment = z.union(
   },
 )
 
-/** A list is run as it is; a text is run by `sh -c`. */
+/** A list is run as it is; a text is a script, for which the node chooses the shell. */
 const Command = z
   .union(
     [
@@ -93,7 +94,8 @@ const Command = z
         .array(text(64 * 1024))
         .min(1, invalid('command'))
         .max(1024, { abort: true })
-        .refine((words) => words[0] !== '', 'the first item must be a program name'),
+        .refine((words) => words[0] !== '', 'the first item must be a program name')
+        .transform(asList),
     ],
     { error: 'expected a command as a string or a list of strings' },
   )
@@ -167,7 +169,7 @@ const SpecInput = z.strictObject({
   ),
   code: CodeInput.optional().describe('Files to place in /code: an upload, a git repository or an archive.'),
   command: Command.optional().describe(
-    "Command to run. A string is run by sh, and a list is run directly. Default: the image's CMD. Files written to /code and /output are saved.",
+    "Command to run. A string is run by bash (or else sh) and stops at its first failing line. A list is run directly. Default: the image's CMD. Files written to /code and /output are saved.",
   ),
   entrypoint: Entrypoint.optional().describe(
     "Replaces the image's ENTRYPOINT, which receives the command as its arguments. An empty string removes it.",

@@ -71,7 +71,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
   it('shows no device to a task without GPUs, whatever the task asks for, and says so in its log', async () => {
     const { id } = await lab.submit({
       name: 'none',
-      command: 'echo "$NVIDIA_VISIBLE_DEVICES [$CUDA_VISIBLE_DEVICES]"; ls /dev | grep nvidia; true',
+      command: 'echo "$NVIDIA_VISIBLE_DEVICES [$CUDA_VISIBLE_DEVICES]"; ls /dev | grep nvidia || true',
       env: { NVIDIA_VISIBLE_DEVICES: 'all', CUDA_VISIBLE_DEVICES: '0' },
       resources: resources(0),
     })
@@ -91,7 +91,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
       const { id } = await lab.submit({
         name: `greedy-${gpus}`,
         environment: { image: 'greedy:v1' },
-        command: 'echo "$NVIDIA_VISIBLE_DEVICES"; ls /dev | grep nvidia; true',
+        command: 'echo "$NVIDIA_VISIBLE_DEVICES"; ls /dev | grep nvidia || true',
         resources: resources(gpus),
       })
       const done = await lab.ended(id)

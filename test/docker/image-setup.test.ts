@@ -64,6 +64,7 @@ describe('the set-up of an image', needs.engine, () => {
       'as-root': ['ENTRYPOINT ["/as-root.sh"]'],
       conda: ['ENV PATH=/root/conda/bin:/usr/bin:/bin'],
       app: ['WORKDIR /app', 'ENTRYPOINT ["./start.sh"]', 'VOLUME /store'],
+      lenient: ['CMD false; echo continued'],
       jovyan: ['USER jovyan'],
     }
     for (const [repo, changes] of Object.entries(configs)) {
@@ -140,6 +141,24 @@ describe('the set-up of an image', needs.engine, () => {
       expect(lines.filter((line) => line !== 'Terminated')).toEqual(['up', 'saved'])
     },
   )
+
+  test.each([baseImageTag, 'activate', 'parent'])(
+    'text runs in bash and stops at a failure in %s',
+    async (image) => {
+      const command = sh('source <(echo LR=5)\necho $LR\nfalse\necho registered')
+      expect((await run(image, { command })).lines).toEqual(['5'])
+    },
+  )
+
+  test('text stops at a failure in an image without bash', async () => {
+    const entrypoint = ['sh', '-c', 'rm -f /bin/bash /usr/bin/bash; exec "$@"', 'sh']
+    const command = sh('echo $0 | cat\nfalse\necho registered')
+    expect((await run(baseImageTag, { entrypoint, command, asks: { user: 'root' } })).lines).toEqual(['sh'])
+  })
+
+  test("an image's own CMD continues after a failure, as in Docker", async () => {
+    expect((await run('lenient', {})).lines).toEqual(['continued'])
+  })
 
   test('an ENTRYPOINT that needs root is named, with a remedy that works', async () => {
     const { notes } = await run('as-root', { command: ['true'] })

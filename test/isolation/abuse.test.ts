@@ -70,14 +70,17 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
       'sleep 3; cat /dev/zero > /output/x',
       { resources: 'cpu=1, memory=256Mi, disk=10Mi' },
     ],
-    ['slowly, with many files', 'n=0; while :; do fallocate -l 20M /output/$((n += 1)); sleep 0.1; done'],
+    [
+      'slowly, with many files',
+      'set +e; n=0; while :; do fallocate -l 20M /output/$((n += 1)); sleep 0.1; done',
+    ],
     ['by fallocate in its container', `: > /tmp/x; ${grab('/tmp/x')}`],
     [
       'by fallocate in a volume',
       `: > /tmp/x; ${grab('/tmp/x')}`,
       { environment: { image: 'mallory/volume:1' } },
     ],
-    ['by fallocate, and exits at once', 'fallocate -l 10G /output/x; exit 0'],
+    ['by fallocate, and exits at once', 'fallocate -l 10G /output/x || exit 0'],
     [
       'below a path that is too long to name',
       `cd; n=0; while [ $((n += 1)) -lt 25 ]; do mkdir ${'d'.repeat(250)}; cd -P d*; done; : > x; ${grab('x')}`,

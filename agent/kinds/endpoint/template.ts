@@ -7,6 +7,7 @@ import {
 } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
+import { scriptWith } from '../../../contract/workload/command-text.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { checkCode, checkTeam, pinned, withSecrets } from '../../api/workloads/submit.ts'
@@ -142,8 +143,7 @@ function commandOf(
   { command, args = [] }: Deployment,
   runtime: ServingRuntime,
 ): string | string[] | undefined {
-  if (typeof command === 'string')
-    return args.length ? ['/bin/sh', '-c', `${command.trim()} "$@"`, 'sh', ...args] : command
+  if (typeof command === 'string') return args.length ? scriptWith(command, args) : command
   const words = [...(command ?? runtime.command), ...args]
   return words.length ? words : undefined
 }

@@ -1,8 +1,9 @@
 import { lstat } from 'node:fs/promises'
 import path from 'node:path'
 import { message } from '../../../contract/messages/cluster.ts'
-import { scriptOf } from '../../../contract/workload/command-text.ts'
+import { isScript } from '../../../contract/workload/command-text.ts'
 import { type Launch, StartFailure } from '../runtime.ts'
+import { listCommand, takesScript, taskCommand } from '../task/script.ts'
 import { outlastWrapper, type Stoppable, stoppable } from '../task/stoppable.ts'
 import { workdirOf } from '../task/workdir.ts'
 import { bootstrap } from './bootstrap.ts'
@@ -65,7 +66,10 @@ export async function imageCommand(
   }
 }
 
-const scriptWords = (command: readonly string[]) => scriptOf(command)?.split(/[\s;&|]+/, 32) ?? []
+const scriptWords = (command: readonly string[]) =>
+  command
+    .findLast((_, at) => command[at - 2] === '/bin/sh' && command[at - 1] === '-c')
+    ?.split(/[\s;&|]+/, 32) ?? []
 
 /** Returns the words of a command that are relative paths of scripts in a directory of the image. */
 async function scriptsIn(
@@ -73,7 +77,7 @@ async function scriptsIn(
   directory: string,
   command: readonly string[],
 ): Promise<string[]> {
-  const words = [...command, ...scriptWords(command.slice(-3))]
+  const words = [...command, ...scriptWords(command)]
   const found: string[] = []
   for (const word of words.filter((one) => one.length < 200 && scriptName.test(one)).slice(0, 4)) {
     const file = (await files.resolve(path.posix.join(directory, word))).found
@@ -111,10 +115,10 @@ async function wrapperOf(
     const { found } = await files.resolve(path.posix.resolve(workdir, directory, word))
     if (!found || found.isDirectory) continue
     const text = await files.text(found.path)
-    const isScript = /^#![^\n]*\b(ba|da|z)?sh\b/.test(text) || word.endsWith('.sh')
+    const isShellScript = /^#![^\n]*\b(ba|da|z)?sh\b/.test(text) || word.endsWith('.sh')
     // A script that is passed to a shell only has to be readable.
     const mode = entrypoint.some((one) => shell.test(one)) ? found.mode | 0o001 : found.mode
-    return { file: found.path, mode, script: isScript ? text : '' }
+    return { file: found.path, mode, script: isShellScript ? text : '' }
   }
   return { script: '' }
 }
@@ -123,19 +127,14 @@ function combined(
   entrypoint: readonly string[],
   command: readonly string[],
   script: string,
-  { interactive, kernels }: Launch,
+  { interactive, kernels, command: given }: Launch,
 ): Stoppable {
   const [program = '', ...options] = entrypoint
-  if (!entrypoint.length) return stoppable(command)
-  // After `bash -c`, a command line is the script itself.
-  if (shell.test(program) && /^-\w*c$/.test(options.at(-1) ?? '')) {
-    const line = scriptOf(command)
-    const inner = stoppable(['sh', '-c', ...(line === undefined ? command : [line])])
-    return { ...inner, command: [...entrypoint, ...inner.command.slice(2)] }
-  }
+  const inner = (given.length ? taskCommand : listCommand)(command, entrypoint)
+  if (!entrypoint.length || takesScript(entrypoint))
+    return { ...inner, command: [...entrypoint, ...inner.command] }
   if (shell.test(program) && options[0] === '-c' && !execsArguments.test(script))
-    return stoppable([...entrypoint, ...command])
-  const inner = stoppable(command)
+    return stoppable([...entrypoint, ...(isScript(given) ? inner.command : command)])
   const isCondaRun = /(^|\/)(conda|mamba)$/.test(program) && options[0] === 'run'
   // Such an entrypoint may activate a conda environment of the image, which would hide the kernels.
   const again = isCondaRun || /^[ \t]*exec "\$@"/m.test(script) ? bootstrap(kernels?.names) : []

@@ -5,7 +5,7 @@ import { cacheEnvironment, cacheTarget } from '../cache/task-view.ts'
 import type { Launch } from '../runtime.ts'
 import { firstBootstrap, kernelsLabel } from './bootstrap.ts'
 import { homeOf, personEnvironment, personFiles } from './task-user.ts'
-import { stoppable } from '../task/stoppable.ts'
+import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { withTracking } from '../task/tracking.ts'
@@ -105,7 +105,7 @@ export function containerSpec(
   owner: Owner,
   host: Host,
 ): ContainerCreateOptions & { name: string } {
-  const { command, toAll } = host.setup ?? stoppable(launch.command)
+  const { command, toAll } = host.setup ?? taskCommand(launch.command)
   const [program, ...words] = [...firstBootstrap(launch, !host.setup?.ownCode), ...command]
   const own = environment(launch, host)
   // The engine's init is tini.

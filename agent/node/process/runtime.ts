@@ -23,7 +23,7 @@ import {
   type TaskNetwork,
 } from '../runtime.ts'
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
-import { stoppable } from '../task/stoppable.ts'
+import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { withTracking } from '../task/tracking.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
@@ -200,7 +200,7 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
   return {
     task,
     attempt,
-    command: [...(launch.entrypoint ?? []), ...stoppable(command).command],
+    command: [...(launch.entrypoint ?? []), ...taskCommand(command, launch.entrypoint).command],
     cwd,
     env: withTracking({ ...env, ...proxyVariables(launch, env) }, shippedFiles.pythonSdk),
   }

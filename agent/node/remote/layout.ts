@@ -8,7 +8,7 @@ import { firstBootstrap } from '../docker/bootstrap.ts'
 import { homeOf, personEnvironment } from '../docker/task-user.ts'
 import type { Bind, Launch } from '../runtime.ts'
 import { proxyVariables } from '../task/proxy.ts'
-import { stoppable } from '../task/stoppable.ts'
+import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { withTracking } from '../task/tracking.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
@@ -74,7 +74,7 @@ export function commandOf(launch: Launch, { root, directories, apiPort, token }:
     SUBMARINE_API: `https://127.0.0.1:${apiPort}`,
     SUBMARINE_TOKEN: token,
   }
-  const { command, toAll } = stoppable(launch.command)
+  const { command, toAll } = taskCommand(launch.command, launch.entrypoint)
   const cwd = workdirOf(launch) ?? (launch.withoutCode && !root ? '' : '/code')
   return {
     command: [...firstBootstrap(launch, true), ...(launch.entrypoint ?? []), ...command].map(moved),

@@ -41,6 +41,7 @@ const ofShells = new Set([
   ],
   ...['set', 'shift', 'shopt', 'source', 'test', 'time', 'times', 'trap', 'true', 'type', 'ulimit', 'umask'],
   ...['unalias', 'unset', 'wait'],
+  ...['builtin', 'compgen', 'dirs', 'mapfile', 'popd', 'pushd', 'readarray', 'typeset'],
 ])
 
 /**

@@ -94,7 +94,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     await keep('hdfs', await realm.keytab('brief'), 'brief')
     const next =
       'next() { a=$(klist | grep krbtgt); until b=$(klist | grep krbtgt) && [ "$a" != "$b" ]; do sleep 0.1; done; kvno HTTP/web.lab.test && echo renewed; }'
-    const { id } = await submit(`${next}; next; next; while :; do next; done`)
+    const { id } = await submit(`set +e; ${next}; next; next; while :; do next; done`)
     const renewals = async () => (await lab.logOf(id)).filter((line) => line === 'renewed').length
     await eventually('it has got further tickets', async () => (await renewals()) >= 2)
     await realm.pause()
