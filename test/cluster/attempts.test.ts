@@ -52,6 +52,18 @@ describe('a task that fails', () => {
     for (const attempt of [1, 2, 3]) expect(await here.logOf(id, { attempt })).toEqual([`attempt ${attempt}`])
   })
 
+  it('fails its pipeline at the first line of its command, so that no model is registered', async () => {
+    const here = await cluster()
+    const steps = [
+      { name: 'check', command: 'sh -c "exit 1"\necho weights > model.pt' },
+      { name: 'register', type: 'register', model: 'champion', from: 'check' },
+    ]
+    const body = { name: 'gate', resources: 'cpu=0.5, memory=64Mi', steps }
+    const { id } = await here.client().call('experiments.create', { body })
+    expect((await here.ended(id)).state).toBe('Failed')
+    expect((await here.client().call('models.list', {})).items).toEqual([])
+  })
+
   it('takes its gang along: all start again together', async () => {
     const here = await cluster()
     const script = '[ $SUBMARINE_ATTEMPT = 2 ] && exit 0; [ $SUBMARINE_INDEX = 1 ] && exit 9; exec sleep 600'
