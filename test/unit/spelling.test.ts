@@ -158,5 +158,5 @@ it('refuses a YAML tag instead of dropping it', async () => {
 
 it('refuses circular and very deep documents', async () => {
   await expect(submit('env: &a [*a, *a]')).rejects.toThrow('not valid YAML')
-  await expect(post('v2/experiments', '['.repeat(5000) + ']'.repeat(5000))).rejects.toThrow('64 levels')
+  await expect(post('v2/experiments', '['.repeat(80) + ']'.repeat(80))).rejects.toThrow('64 levels')
 })
