@@ -49,7 +49,7 @@ export async function openHost(
   { folder, options, log, started, address, host: brought, versions }: AgentContext,
   { space, nodes }: Stores,
   { peers, addresses, self, gate }: Wire,
-  { cluster, sealer, submitters }: Core,
+  { cluster, sealer, submitters, tracking }: Core,
   { blobs, incoming }: BlobStores,
 ) {
   const { docker, dockerSocket, processRuntime, defaultImage = null, share } = options
@@ -88,6 +88,7 @@ export async function openHost(
   const usage = new UsageReader({
     gpus,
     space,
+    warnings: () => tracking.warnings(),
     pulls: () => images?.pulls.list() ?? [],
     tasks: () => {
       let left = mostResultBytes / Math.max(cluster.state().nodes.size, 64)

@@ -1,15 +1,19 @@
 import { randomUUID } from 'node:crypto'
-import { createWriteStream } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { createWriteStream, existsSync } from 'node:fs'
+import { link, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { Worker } from 'node:worker_threads'
 import pLimit from 'p-limit'
 import { type ProblemBody, ProblemError } from '../../contract/api/problem.ts'
+import type { Message } from '../../contract/messages/catalog.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import { shippedFiles } from '../shipped-files.ts'
-import { syncFolder } from '../store/disk.ts'
+import type { TrackingBatchRow } from '../state/rows/tracking.ts'
+import { syncFolder, whenAbsent, writeWhole } from '../store/disk.ts'
 import type { Space } from '../store/store.ts'
+import { DatabaseDamaged } from './sqlite/checksums.ts'
 import type { ArgsOf, failureOf, Operation, ResultOf } from './sqlite/operations.ts'
 
 export const errorOf = ({ code, detail, hint }: ProblemBody) => new ProblemError(code, detail, { hint })
@@ -35,17 +39,26 @@ const mostReaders = 16
 
 /** One agent's copy of all runs. */
 export interface RunDatabase {
-  /** Whether SQLite has found damage since the last `replace`. */
+  /** Whether damage was found since the last `replace` or `salvage`. Calls that meet it throw DatabaseDamaged. */
   readonly isCorrupt: boolean
   call<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>>
-  /** Returns a consistent copy as an SQLite file. */
+  /** Returns a consistent and verified copy as an SQLite file. */
   export(): Promise<Readable>
   replace(content: AsyncIterable<Uint8Array>): Promise<void>
+  /** Reads the whole database on a thread of its own. */
+  verify(): Promise<void>
+  /** Continues with the intact rows. `batches` are those that the state has retained, after the index `trimmed`. */
+  salvage(trimmed: number, batches: readonly TrackingBatchRow[]): Promise<void>
+  /** Describes current damage and the last salvage, for the cluster's status. */
+  warnings(): Message[]
 }
 
 /** Stores runs in `tracking/runs.db` of a data directory. Threads start on first use. */
 export class DiskDatabase implements RunDatabase {
-  isCorrupt = false
+  /** The first sign of damage. */
+  #damage: string | undefined
+  /** The number of runs that lost data in the last salvage. */
+  #incomplete = 0
   readonly #directory: string
   readonly #file: string
   readonly #space: Space | undefined
@@ -53,6 +66,7 @@ export class DiskDatabase implements RunDatabase {
   #readers: Thread[] = []
   readonly #reading = pLimit(mostReaders)
   #isOpen = true
+  readonly #scans = new Set<Promise<unknown>>()
 
   private constructor(directory: string, space: Space | undefined) {
     this.#directory = directory
@@ -64,7 +78,43 @@ export class DiskDatabase implements RunDatabase {
     const directory = join(data, 'tracking')
     await mkdir(directory, { recursive: true, mode: 0o700 })
     for (const name of await readdir(directory)) if (name.includes('.tmp')) await rm(join(directory, name))
-    return new DiskDatabase(directory, space)
+    const db = new DiskDatabase(directory, space)
+    const ids = await readFile(join(db.#aside, 'runs.txt'), 'utf8').catch(whenAbsent)
+    db.#incomplete = ids?.match(/\n/g)?.length ?? 0
+    return db
+  }
+
+  get isCorrupt(): boolean {
+    return this.#damage !== undefined
+  }
+
+  warnings(): Message[] {
+    if (this.#damage) return [message('warning.runs_damaged', { path: this.#file, cause: this.#damage })]
+    return existsSync(this.#aside)
+      ? [message('warning.runs_salvaged', { path: this.#aside, count: this.#incomplete })]
+      : []
+  }
+
+  async verify(): Promise<void> {
+    await this.call('applied')
+    await this.#callOnce(this.#file, 'verify')
+  }
+
+  async salvage(trimmed: number, batches: readonly TrackingBatchRow[]): Promise<void> {
+    const copy = this.#temporary()
+    this.#space?.check(0.5, 2 * (await stat(this.#file)).size)
+    try {
+      await this.#closeAll()
+      const ids = await this.#callOnce(copy, 'salvage', this.#file, trimmed, batches)
+      await mkdir(this.#aside, { recursive: true, mode: 0o700 })
+      await link(this.#file, join(this.#aside, `runs-${Date.now()}.db`))
+      await writeWhole(join(this.#aside, 'runs.txt'), ids.map((id) => `${id}\n`).join(''))
+      this.#incomplete = ids.length
+      await this.#install(copy)
+    } finally {
+      this.#isOpen = true
+      await rm(copy, { force: true })
+    }
   }
 
   async call<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>> {
@@ -77,12 +127,11 @@ export class DiskDatabase implements RunDatabase {
   async export(): Promise<Readable> {
     await this.call('applied')
     this.#space?.check(0.5, (await stat(this.#file)).size)
-    const [copy, thread] = [this.#temporary(), new Thread(this.#file, true)]
+    const copy = this.#temporary()
     try {
-      this.#resultOf(await thread.call('exportTo', [copy]))
+      await this.#callOnce(this.#file, 'exportTo', copy)
       return (await open(copy)).createReadStream()
     } finally {
-      await thread.close()
       await rm(copy, { force: true })
     }
   }
@@ -97,13 +146,8 @@ export class DiskDatabase implements RunDatabase {
     }
     try {
       await pipeline(checked, createWriteStream(copy, { mode: 0o600, flush: true }))
-      await this.close()
-      // The old write-ahead log must never meet the new file, not even after a power failure.
-      for (const suffix of ['', '-wal', '-shm']) await rm(this.#file + suffix, { force: true })
-      await syncFolder(this.#directory)
-      await rename(copy, this.#file)
-      await syncFolder(this.#directory)
-      this.isCorrupt = false
+      await this.#closeAll()
+      await this.#install(copy)
     } finally {
       this.#isOpen = true
       await rm(copy, { force: true })
@@ -132,6 +176,34 @@ export class DiskDatabase implements RunDatabase {
     return reader
   }
 
+  /** The directory for damaged files. */
+  get #aside(): string {
+    return join(this.#directory, 'damaged')
+  }
+
+  /** The writer closes last, which moves the write-ahead log into the file. */
+  async #closeAll(): Promise<void> {
+    this.#isOpen = false
+    while (this.#scans.size) await Promise.allSettled(this.#scans)
+    await this.close()
+  }
+
+  async #install(copy: string): Promise<void> {
+    // The old write-ahead log must never meet the new file, not even after a power failure.
+    for (const suffix of ['-wal', '-shm']) await rm(this.#file + suffix, { force: true })
+    await syncFolder(this.#directory)
+    await rename(copy, this.#file)
+    await syncFolder(this.#directory)
+    this.#damage = undefined
+  }
+
+  async #callOnce<K extends Operation>(file: string, name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>> {
+    const thread = new Thread(file, file === this.#file)
+    const scan = thread.call(name, args).finally(() => thread.close())
+    this.#scans.add(scan)
+    return this.#resultOf(await scan.finally(() => this.#scans.delete(scan))) as ResultOf<K>
+  }
+
   #temporary(): string {
     return join(this.#directory, `${randomUUID()}.tmp`)
   }
@@ -139,8 +211,9 @@ export class DiskDatabase implements RunDatabase {
   #resultOf(reply: Reply): unknown {
     if ('result' in reply) return reply.result
     if (reply.problem) throw errorOf(reply.problem)
-    this.isCorrupt ||= reply.isCorrupt
-    throw new Error(`the run database failed: ${reply.error}`)
+    if (!reply.isCorrupt) throw new Error(`the run database failed: ${reply.error}`)
+    this.#damage ??= reply.error
+    throw new DatabaseDamaged(`the run database is damaged: ${reply.error}`)
   }
 }
 

@@ -6,6 +6,7 @@ import { trackingOf } from '../state/rules/tracking.ts'
 import type { TaskRow, TrackingWrite } from '../state/state.ts'
 import { errorOf, type RunDatabase } from './database.ts'
 import { Replica } from './replica.ts'
+import { DatabaseDamaged } from './sqlite/checksums.ts'
 import type { RunBlob } from './sqlite/files.ts'
 import type { ArgsOf, Operation, ResultOf } from './sqlite/operations.ts'
 
@@ -35,10 +36,9 @@ export class TrackingStore {
     return trackingOf(this.#cluster.state()).last > 0
   }
 
-  /** Reads data that is at least as new as this agent's state. Throws ProblemError `busy`. */
+  /** Reads data that is at least as new as this agent's state. Throws ProblemError `busy` or `data_damaged`. */
   async read<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>> {
-    await this.replica.caughtUp()
-    return this.#db.call(name, ...args)
+    return this.#intact(() => this.#db.call(name, ...args))
   }
 
   /**
@@ -83,8 +83,33 @@ export class TrackingStore {
   /** Returns the database as a file, for a backup. */
   async export(): Promise<Readable | undefined> {
     if (!this.isUsed) return undefined
-    await this.replica.caughtUp()
-    return this.#db.export()
+    return this.#intact(() => this.#db.export(), 10 * 60_000)
+  }
+
+  /** Describes damage to this agent's database. */
+  warnings() {
+    return this.#db.warnings()
+  }
+
+  /** Repeats a read that has met damage, after waiting up to `repairMs` for the repair. */
+  async #intact<T>(read: () => Promise<T>, repairMs?: number): Promise<T> {
+    for (let isRepeat = false; ; isRepeat = true) {
+      await this.replica.caughtUp(isRepeat ? repairMs : undefined)
+      try {
+        return await read()
+      } catch (cause) {
+        if (!(cause instanceof DatabaseDamaged)) throw cause
+        if (isRepeat)
+          throw new ProblemError(
+            'data_damaged',
+            "This agent's run database is damaged, and is not repaired yet.",
+            {
+              hint: 'Start any stopped nodes, and try again. See /docs/admin/recovery in the console.',
+              cause,
+            },
+          )
+      }
+    }
   }
 
   async #proposeAll(): Promise<void> {

@@ -90,6 +90,11 @@ export const problems = {
   ],
   source_failed: [424, 'Could not read the code or data', 'Check the URL and your credentials.'],
   internal: [500, 'Internal error', 'Search the agent log for the request ID.'],
+  data_damaged: [
+    500,
+    'Stored data is damaged',
+    'Ask an admin to check the disks, and to restore the data from a backup.',
+  ],
   busy: [503, 'Cluster is busy', 'Try again in a moment.'],
   no_leader: [
     503,

@@ -48,6 +48,18 @@ export const warnings = templates({
     ({ name, cause }: Args<'name' | 'cause'>) => `The state on ${name} cannot be trusted. ${cause}.`,
     ({ name, cause }) => `${name} 上的状态不可信。${cause}。`,
   ],
+  'warning.runs_damaged': [
+    ({ path, cause }: Args<'path' | 'cause'>) =>
+      `The run database ${path} is damaged (${cause}), and is not repaired yet. See /docs/admin/recovery in the console.`,
+    ({ path, cause }) =>
+      `运行数据库 ${path} 已损坏（${cause}），尚未修复。请参阅控制台中的 /docs/admin/recovery。`,
+  ],
+  'warning.runs_salvaged': [
+    ({ path, count }: Args<'path', 'count'>) =>
+      `The run database was damaged, and no node had an intact copy. Its readable data was recovered. Runs known to have lost data: ${count}, listed in ${path}/runs.txt. Check the disk, then delete ${path} to clear this warning.`,
+    ({ path, count }) =>
+      `运行数据库曾损坏，且没有节点存有完好的副本。可读的数据已恢复。已知丢失数据的运行：${count} 个，见 ${path}/runs.txt。请检查磁盘，然后删除 ${path} 以清除此警告。`,
+  ],
   'warning.disk_low': [
     ({ nodes }: Nodes) => `${verb(nodes, 'is', 'are')} low on disk space. No new tasks are placed there.`,
     ({ nodes }) => `${nodes.join('、')} 磁盘空间不足，不会再向其调度新任务。`,

@@ -180,3 +180,5 @@ export type RunFile = z.output<typeof RunFile>
 export const pinnedTag = 'submarine.pinned'
 /** The day on which a retention rule deleted the metric history of a run. */
 export const expiredTag = 'submarine.metric_history_expired'
+/** Lists the parts of a run that were lost to disk damage. Reading those parts fails until the tag is deleted. */
+export const damagedTag = 'submarine.damaged'

@@ -2,9 +2,12 @@ import { readFileSync } from 'node:fs'
 import os from 'node:os'
 import type { Usage } from '../../../contract/index.ts'
 import { reasonView, render } from '../../../contract/messages/cluster.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import type { GpuWatch } from './gpu-watch.ts'
 
 export interface UsageOptions {
+  /** Returns the node's problems besides those of its GPUs. */
+  readonly warnings?: () => readonly Message[]
   readonly gpus: Pick<GpuWatch, 'state' | 'read'>
   /** The space on the data directory's disk, in bytes. */
   readonly space: { free(): number; total(): number; low(): boolean }
@@ -26,7 +29,8 @@ export class UsageReader {
   }
 
   read(): Usage {
-    const { gpus, usage, warnings } = this.#options.gpus.state
+    const { gpus, usage } = this.#options.gpus.state
+    const warnings = [...this.#options.gpus.state.warnings, ...(this.#options.warnings?.() ?? [])]
     // If no GPUs are known, they are not queried until the next inventory detection.
     if (gpus.length) this.#refreshGpus()
     const { space } = this.#options

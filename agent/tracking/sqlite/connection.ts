@@ -1,7 +1,8 @@
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite'
 import { ProblemError } from '../../../contract/api/problem.ts'
+import { checksum, DatabaseDamaged, maintainChecksums } from './checksums.ts'
 
-/** SQLite stores NaN as NULL. Times are milliseconds since 1970. */
+/** SQLite stores NaN as NULL. Times are milliseconds since 1970. checksums.ts and salvage.ts depend on the columns. */
 const schema = `
   PRAGMA auto_vacuum = FULL;
   PRAGMA journal_mode = WAL;
@@ -52,8 +53,19 @@ export class Connection {
 
   constructor(file: string, readOnly = false) {
     this.#db = new DatabaseSync(file, { readOnly, timeout: 5000 })
-    if (!readOnly) this.#db.exec(schema)
     this.#db.function('check_time', () => this.checkTime())
+    this.#db.function('checksum', { varargs: true, useBigIntArguments: true }, checksum)
+    this.#db.function('damaged', (part) => {
+      throw new DatabaseDamaged(`checksum mismatch in the ${String(part)}`)
+    })
+    if (readOnly) return
+    try {
+      this.#db.exec(schema)
+      this.transaction(() => maintainChecksums(this))
+    } catch (error) {
+      this.#db.close()
+      throw error
+    }
   }
 
   get<Row>(sql: string, ...values: SQLInputValue[]): Row | undefined {

@@ -1,5 +1,6 @@
 import type { RunFile } from '../../../contract/tracking/run.ts'
 import type { StoredFile } from '../../state/rows/tracking.ts'
+import { intact } from './checksums.ts'
 import type { Connection } from './connection.ts'
 
 /** The bounds of the paths in a directory. "0" is the character after "/", and a blob sorts after every text. */
@@ -9,7 +10,7 @@ const inside = (path: string) =>
 function selectFiles(db: Connection, where: string, ...values: (string | number | Buffer)[]) {
   return db
     .all<StoredFile & { holders: string }>(
-      `SELECT path, sha256, bytes, holders FROM files WHERE ${where}`,
+      `SELECT path, sha256, bytes, holders FROM files WHERE ${intact.files} AND ${where}`,
       ...values,
     )
     .map((row): StoredFile => ({ ...row, holders: row.holders.split(',').filter(Boolean) }))
@@ -56,7 +57,7 @@ export const blobsAfter = (db: Connection, after: string): RunBlob[] =>
     .all<RunBlob & { holders: string }>(
       `SELECT path, sha256, bytes, group_concat(DISTINCT holders) AS holders, id, owner, project
        FROM files CROSS JOIN runs ON n = run
-       WHERE sha256 > ? GROUP BY sha256 ORDER BY sha256 LIMIT 2000`,
+       WHERE sha256 > ? AND ${intact.files} GROUP BY sha256 ORDER BY sha256 LIMIT 2000`,
       after,
     )
     .map((row) => ({ ...row, holders: [...new Set(row.holders.split(','))].filter(Boolean) }))

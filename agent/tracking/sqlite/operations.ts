@@ -1,28 +1,41 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
 import type { Point } from '../points.ts'
+import { intact, verifiedRows, verifyAll } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
 import { nestedRuns, objective, results, workloadSeries } from './results.ts'
 import { expirableHistories, sizesByProject } from './retention.ts'
-import { headerOf, runOf } from './runs.ts'
+import { headerOf, type LostPart, requireComplete, runOf } from './runs.ts'
+import { salvage } from './salvage.ts'
 import { search } from './search.ts'
 import { pageOfPoints, sample, seriesOf, type Window } from './series.ts'
 import { applyBatches } from './writes.ts'
 
-/** Lets an operation take a run's ID instead of its row number. */
+/** Lets an operation take a run's ID instead of its row number. It fails if the run has lost what it `needs`. */
 const byId =
-  <Args extends unknown[], Result>(operation: (db: Connection, run: number, ...args: Args) => Result) =>
-  (db: Connection, id: string, ...args: Args): Result =>
-    operation(db, headerOf(db, id)?.n ?? 0, ...args)
+  <Args extends unknown[], Result>(
+    operation: (db: Connection, run: number, ...args: Args) => Result,
+    needs?: LostPart,
+  ) =>
+  (db: Connection, id: string, ...args: Args): Result => {
+    const run = headerOf(db, id)?.n ?? 0
+    if (needs) requireComplete(db, run, needs)
+    return operation(db, run, ...args)
+  }
 
-const applied = (db: Connection) => db.column<number>('SELECT applied FROM progress')[0] ?? 0
+const applied = (db: Connection) => verifiedRows<{ applied: number }>(db, 'progress', 0)[0]?.applied ?? 0
 
 /** Everything that can be done with a run database. Arguments and results are copied between threads. */
 const operations = {
   apply: applyBatches,
   applied,
   skipTo: (db: Connection, index: number) => void db.run('UPDATE progress SET applied = ?', index),
-  exportTo: (db: Connection, file: string) => void db.run('VACUUM INTO ?', file),
+  verify: verifyAll,
+  salvage,
+  exportTo(db: Connection, file: string) {
+    verifyAll(db)
+    db.run('VACUUM INTO ?', file)
+  },
   /** After a restore, records that one node has the files with these digests. Returns the number of other files. */
   resetHolders(db: Connection, node: string, digests: ReadonlySet<string>) {
     db.run("UPDATE files SET holders = ''")
@@ -42,17 +55,17 @@ const operations = {
   largeRun: runOf,
   search,
   file: byId(fileOf),
-  files: byId(filesIn),
-  children: byId(childrenOf),
+  files: byId(filesIn, 'files'),
+  children: byId(childrenOf, 'files'),
 
   history: byId((db, run, key: string, limit: number, after?: Point) => {
     const series = seriesOf(db, run, key)
     return series ? pageOfPoints(db, series, limit, after) : []
-  }),
+  }, 'metrics'),
 
   series: (db: Connection, runs: readonly string[], key: string, window: Window) =>
     runs.flatMap((run) => {
-      const row = byId(seriesOf)(db, run, key)
+      const row = byId(seriesOf, 'metrics')(db, run, key)
       return row
         ? [{ run, key, count: row.count, start_time: row.min_time, points: sample(db, row, window) }]
         : []
@@ -89,7 +102,7 @@ const operations = {
   usage: (db: Connection) =>
     db
       .all<{ owner: string; total: number }>(
-        'SELECT owner, bytes + file_bytes AS total FROM usage WHERE total ORDER BY owner',
+        `SELECT owner, bytes + file_bytes AS total FROM usage WHERE total AND ${intact.usage} ORDER BY owner`,
       )
       .map(({ owner, total }) => [owner, total] as const),
 
@@ -97,13 +110,14 @@ const operations = {
   expirableHistories,
   hasRuns: (db: Connection, workload: string, task: string) =>
     !!db.get('SELECT 1 FROM runs WHERE workload = ? AND task = ? LIMIT 1', workload, task),
-  awaitedTasks: (db: Connection) => db.column<string>('SELECT DISTINCT task FROM runs WHERE awaits_task'),
+  awaitedTasks: (db: Connection) =>
+    db.column<string>(`SELECT DISTINCT task FROM runs WHERE awaits_task AND ${intact.runs}`),
   projects: (db: Connection) => db.column<number>('SELECT DISTINCT project FROM runs'),
   /** Returns some of the runs that were deleted before a time, or whose project is one of these. */
   expired: (db: Connection, time: number, projects: readonly number[]) =>
     db.column<string>(
-      `SELECT id FROM runs WHERE deleted_at < ? UNION ALL
-       SELECT id FROM runs WHERE project IN (SELECT value FROM json_each(?)) LIMIT 100`,
+      `SELECT id FROM runs WHERE deleted_at < ? AND ${intact.runs} UNION ALL
+       SELECT id FROM runs WHERE project IN (SELECT value FROM json_each(?)) AND ${intact.runs} LIMIT 100`,
       ...[time, JSON.stringify(projects)],
     ),
   blobs: blobsAfter,
@@ -116,14 +130,18 @@ export type ResultOf<K extends Operation> = ReturnType<(typeof operations)[K]>
 
 export function perform(db: Connection, name: Operation, args: unknown[]): unknown {
   const work = () => (operations[name] as (db: Connection, ...args: unknown[]) => unknown)(db, ...args)
-  return name === 'sync' || name === 'exportTo' ? work() : db.transaction(work)
+  return ['sync', 'exportTo', 'salvage'].includes(name) ? work() : db.transaction(work)
 }
 
 /** Returns an error in a form that survives being copied between threads. */
 export const failureOf = (error: unknown) =>
   error instanceof ProblemError
     ? { problem: error.toProblem() }
-    : {
-        error: String(error),
-        isCorrupt: [11, 26].includes(((error as { errcode?: number }).errcode ?? 0) & 0xff),
-      }
+    : { error: error instanceof Error ? error.message : String(error), isCorrupt: isDamage(error) }
+
+/** Recognizes a malformed file, an unreadable sector and a changed schema. See https://sqlite.org/rescode.html. */
+function isDamage(error: unknown): boolean {
+  const { errcode = 0, message = '' } = error as { errcode?: number; message?: string }
+  if (errcode === 1) return /^(no such (column|table|index)|unsupported file format)/.test(message)
+  return [11, 26].includes(errcode & 0xff) || [266, 8458].includes(errcode)
+}

@@ -1,5 +1,6 @@
 import { pinnedTag } from '../../../contract/tracking/run.ts'
 import { pointBytes } from '../points.ts'
+import { intact } from './checksums.ts'
 import type { Connection } from './connection.ts'
 
 export interface RunHistory {
@@ -20,6 +21,7 @@ export const expirableHistories = (db: Connection, after: number, until = Infini
        sum(count - 1) * ${pointBytes} AS bytes
      FROM runs CROSS JOIN series ON run = runs.n
      WHERE runs.n > ? AND runs.n <= ? AND kind = 'run' AND status NOT IN ('RUNNING', 'SCHEDULED') AND count > 1
+       AND ${intact.runs}
        AND NOT EXISTS (SELECT 1 FROM fields WHERE run = runs.n AND kind = 'tag' AND key = ?)
      GROUP BY runs.n ORDER BY runs.n LIMIT 500`,
     ...[after, until, pinnedTag],

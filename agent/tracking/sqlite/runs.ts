@@ -1,7 +1,9 @@
 import type { StoredReason } from '../../../contract/api/reason.ts'
-import type { MetricSummary } from '../../../contract/tracking/run.ts'
+import { ProblemError } from '../../../contract/api/problem.ts'
+import { damagedTag, type MetricSummary } from '../../../contract/tracking/run.ts'
 import type { Field, NewRun } from '../../state/rows/tracking.ts'
 import { jsonValue } from '../points.ts'
+import { intact, verifyRows } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import type { SeriesRow } from './series.ts'
 
@@ -25,9 +27,30 @@ export interface StoredRun extends RunHeader {
 }
 
 export function headerOf(db: Connection, id: string): RunHeader | undefined {
-  const row = db.get<{ job: string; reason: string }>('SELECT * FROM runs WHERE id = ?', id)
+  const row = db.get<{ job: string; reason: string }>(
+    `SELECT * FROM runs WHERE id = ? AND ${intact.runs}`,
+    id,
+  )
   const parse = (json: string) => JSON.parse(json) as unknown
   return row && ({ ...row, job: parse(row.job), reason: parse(row.reason) } as RunHeader)
+}
+
+export type LostPart = 'status' | 'parameters or tags' | 'metrics' | 'files'
+
+/** Throws ProblemError `data_damaged` if the run with this row number has lost some of its metrics or files. */
+export function requireComplete(db: Connection, run: number, part: LostPart): void {
+  const [id] = db.column<string>(
+    "SELECT id FROM fields JOIN runs ON n = run WHERE run = ? AND fields.kind = 'tag' AND key = ? AND instr(value, ?)",
+    ...[run, damagedTag, part],
+  )
+  if (id)
+    throw new ProblemError(
+      'data_damaged',
+      `Run ${id} has lost some of its ${part}, because the run database was damaged.`,
+      {
+        hint: `Ask an admin to restore a backup, or delete the run's tag ${damagedTag} to read the rest.`,
+      },
+    )
 }
 
 /** Returns a run with all of its parameters, tags and metrics, or only those that have one of `keys`. */
@@ -36,14 +59,18 @@ export function runOf(db: Connection, id: string, keys?: readonly string[]): Sto
   if (!header) return undefined
   const where = `run = ? ${keys ? 'AND key IN (SELECT value FROM json_each(?))' : ''}`
   const values = keys ? [header.n, JSON.stringify(keys)] : [header.n]
+  if (!keys) for (const part of ['fields', 'series'] as const) verifyRows(db, part, header.n)
   const series = db.all<SeriesRow>(
-    `SELECT key, last, step, time, min, max, count FROM series WHERE ${where}`,
+    `SELECT key, last, step, time, min, max, count FROM series WHERE ${where} AND ${keys ? intact.series : 1}`,
     ...values,
   )
   const value = (stored: number | null) => jsonValue(stored ?? NaN)
   return {
     ...header,
-    fields: db.all(`SELECT kind, key, value FROM fields WHERE ${where}`, ...values),
+    fields: db.all(
+      `SELECT kind, key, value FROM fields WHERE ${where} AND ${keys ? intact.fields : 1}`,
+      ...values,
+    ),
     metrics: series.map(({ key, last, step, time, min, max, count }) => [
       key,
       { last: value(last), step, time, min: value(min), max: value(max), count },
@@ -51,7 +78,7 @@ export function runOf(db: Connection, id: string, keys?: readonly string[]): Sto
     models: db
       .all<{ id: string; name: string }>(
         `SELECT id, name FROM runs INDEXED BY runs_by_source
-         WHERE source_run = ? AND project = ? AND deleted_at ISNULL ORDER BY n DESC LIMIT 100`,
+         WHERE source_run = ? AND project = ? AND deleted_at ISNULL AND ${intact.runs} ORDER BY n DESC LIMIT 100`,
         ...[id, header.project],
       )
       .reverse(),

@@ -1,9 +1,11 @@
 // The points of a series are stored in chunks. Each chunk has its ranges and extremes, so most reads can skip its points.
 import { byStep, byTime, Extremes, packPoints, type Point, pointBytes, unpackPoints } from '../points.ts'
+import { intact, verifyRows } from './checksums.ts'
 import type { Connection } from './connection.ts'
 
 export interface SeriesRow {
   readonly n: number
+  readonly run: number
   readonly key: string
   readonly count: number
   /** The last point, in the order of `byStep`. */
@@ -23,10 +25,15 @@ const chunkPoints = 160
 const comparedChunks = 32
 
 export const seriesOf = (db: Connection, run: number, key: string) =>
-  db.get<SeriesRow>('SELECT * FROM series WHERE run = ? AND key = ?', run, key)
+  db.get<SeriesRow>(`SELECT * FROM series WHERE run = ? AND key = ? AND ${intact.series}`, run, key)
 
 const pointsIn = (db: Connection, chunk: number): Point[] =>
-  unpackPoints(db.column<Uint8Array>('SELECT points FROM chunks WHERE n = ?', chunk)[0] as Uint8Array)
+  unpackPoints(
+    db.column<Uint8Array>(
+      `SELECT points FROM chunks WHERE n = ? AND ${intact.points}`,
+      chunk,
+    )[0] as Uint8Array,
+  )
 
 function boundsOf(points: readonly Point[]) {
   let [minStep, maxStep, minTime, maxTime, min, max] = [Infinity, -Infinity, Infinity, -Infinity, NaN, NaN]
@@ -192,6 +199,7 @@ function addChunk(db: Connection, series: number, added: Point[]): void {
 
 /** Returns up to `limit` points that follow `after`, in the order of `byTime`. */
 export function pageOfPoints(db: Connection, series: SeriesRow, limit: number, after?: Point): Point[] {
+  verifyRows(db, 'chunks', series.n)
   const chunks = db.all<{ n: number; min_time: number; min_step: number }>(
     `SELECT n, min_time, min_step FROM chunks WHERE series = ? AND (max_time, max_step) >= (?, ?)
      ORDER BY min_time, min_step`,
@@ -218,6 +226,7 @@ export interface Window {
 
 /** Returns the points in a range. If there are too many, it returns both ends and the `Extremes` of equal intervals. */
 export function sample(db: Connection, series: SeriesRow, window: Window): Point[] {
+  verifyRows(db, 'chunks', series.n)
   const { x, max_points } = window
   const [name, axis, order] = x === 'step' ? (['step', 0, byStep] as const) : (['time', 2, byTime] as const)
   const origin = x === 'elapsed' ? series.min_time : 0

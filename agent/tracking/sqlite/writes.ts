@@ -18,7 +18,7 @@ type Sizes = Partial<Pick<RunHeader, 'field_bytes' | 'data_bytes' | 'file_bytes'
 /** MLflow keeps this tag equal to the run's name. */
 const nameTag = 'mlflow.runName'
 /** The approximate size in bytes of a row and its index entries, without its texts. */
-const rowBytes = 200
+export const rowBytes = 200
 const sizeOf = (text: string) => rowBytes + Buffer.byteLength(text)
 const rememberedWrites = 500_000
 

@@ -12,7 +12,7 @@ export function trackingInMemory(cluster: Cluster): TrackingStore {
     structuredClone(perform((db ??= new Connection(':memory:')), name, args))
   return new TrackingStore(
     cluster,
-    { isCorrupt: false, call } as unknown as RunDatabase,
+    { isCorrupt: false, call, verify: () => call('applied') } as unknown as RunDatabase,
     pino({ level: 'warn' }),
   )
 }

@@ -1,0 +1,108 @@
+// SQLite does not notice a changed value, so each row has a checksum. See docs/decisions/0039-damaged-data.md.
+import type { SQLInputValue, SQLOutputValue } from 'node:sqlite'
+import { crc32 } from 'node:zlib'
+import type { Connection } from './connection.ts'
+
+/** The run database is damaged. `errcode` is SQLITE_CORRUPT. */
+export class DatabaseDamaged extends Error {
+  readonly errcode = 11
+}
+
+/** `parent` and `item` are SQL that identifies a row, for which "@" stands. This table is part of the file format. */
+// prettier-ignore
+export const parts = {
+  progress: { id: 1, table: 'progress', parent: '0', item: '0', columns: 'applied' },
+  usage: { id: 2, table: 'usage', parent: '0', item: '@.owner', columns: 'owner bytes file_bytes' },
+  runs: { id: 3, table: 'runs', parent: '@.n', item: '0', columns: 'n id kind project owner name status start_time end_time deleted_at source_run workload task awaits_task field_bytes data_bytes file_bytes files reason job' },
+  fields: { id: 4, table: 'fields', parent: '@.run', item: '@.kind || @.key', columns: 'run kind key number value' },
+  files: { id: 5, table: 'files', parent: '@.run', item: '@.path', columns: 'run path sha256 bytes holders' },
+  series: { id: 6, table: 'series', parent: '@.run', item: '@.n', columns: 'n run key count last step time min max min_step min_time max_time' },
+  chunks: { id: 7, table: 'chunks', parent: '@.series', item: '@.n', columns: 'n series min_step max_step min_time max_time extremes' },
+  points: { id: 8, table: 'chunks', parent: '@.series', item: '@.n', columns: 'points' },
+}
+type Part = keyof typeof parts
+export const partNames = Object.keys(parts) as Part[]
+
+const number = new DataView(new ArrayBuffer(8))
+
+/** Returns a 32-bit checksum of a row's values: FNV-1a over 32-bit words, with the CRC-32 of each text and blob. */
+export function checksum(...values: SQLOutputValue[]): number {
+  let sum = 0x811c9dc5
+  const add = (word: number) => (sum = Math.imul(sum ^ (sum >>> 15) ^ word, 0x01000193))
+  for (const value of values)
+    if (value === null) add(1)
+    else if (typeof value === 'string') add(crc32(value))
+    else if (typeof value === 'object') add(~crc32(value))
+    else {
+      // SQLite stores -0 as 0.
+      number.setFloat64(0, Number(value) || 0)
+      add(number.getInt32(0))
+      add(number.getInt32(4))
+    }
+  return sum
+}
+
+/** Returns SQL for the key of a row in the table `checksums`, and for the checksum of its current values. */
+export function sqlOf(part: Part, row = parts[part].table): { key: string; sum: string } {
+  const { id, parent, item, columns } = parts[part]
+  return {
+    // "+" removes a column's affinity, which would keep SQLite from using the whole primary key.
+    key: `${id}, ${parent}, +${item}`.replaceAll('@', row),
+    sum: `checksum(${columns.replaceAll(/\w+/g, `${row}.$&`).replaceAll(' ', ',')})`,
+  }
+}
+
+const byPart = (sql: (part: Part) => string) =>
+  Object.fromEntries(partNames.map((part) => [part, sql(part)])) as Record<Part, string>
+
+/** SQL conditions that are true for an intact row, and make the query throw DatabaseDamaged for another. */
+export const intact = byPart((part) => {
+  const { key, sum } = sqlOf(part)
+  return `iif(${sum} = coalesce((SELECT sum FROM checksums WHERE (part, parent, item) = (${key})), 0), 1, damaged('${part}'))`
+})
+
+const totalsMatch = (part: Part, rows = 'true', sums = 'true') =>
+  `SELECT iif((SELECT coalesce(sum(${sqlOf(part).sum}), 0) FROM ${parts[part].table} WHERE ${rows}) =
+     (SELECT coalesce(sum(sum), 0) FROM checksums WHERE part = ${parts[part].id} AND ${sums}), 1, damaged('${part}'))`
+const childrenMatch = byPart((part) =>
+  totalsMatch(part, `${parts[part].parent.replace('@.', '')} = ?1`, 'parent = ?1'),
+)
+
+/** Throws DatabaseDamaged if a row of a run, or a chunk of a series, is changed or missing. */
+export function verifyRows(db: Connection, part: Part, parent: SQLInputValue): void {
+  db.column(childrenMatch[part], parent)
+}
+
+/** Reads the whole database, with its indexes. Throws DatabaseDamaged. */
+export function verifyAll(db: Connection): void {
+  const [finding] = db.column<string>('PRAGMA integrity_check(1)')
+  if (finding !== 'ok') throw new DatabaseDamaged(finding?.split('\n').at(-1))
+  for (const part of partNames) db.column(totalsMatch(part, intact[part]))
+}
+
+/** Computes the checksums if version 0.2 has written to the database, and updates them with each later write. */
+export function maintainChecksums(db: Connection): void {
+  // Part 0 counts the batches that were applied without the temporary triggers.
+  const count = (change: string) =>
+    `AFTER UPDATE ON progress BEGIN UPDATE checksums SET sum = sum ${change} WHERE part = 0; END`
+  db.exec(`
+    PRAGMA recursive_triggers = ON;
+    CREATE TABLE IF NOT EXISTS checksums (part INT, parent INT, item, sum INT, PRIMARY KEY (part, parent, item)) WITHOUT ROWID;
+    CREATE TRIGGER IF NOT EXISTS any_batch ${count('+ 1')};
+    CREATE TEMP TRIGGER checked_batch ${count('- 1')}`)
+  const isStale = !db.get('SELECT 1 FROM checksums WHERE part = 0 AND sum = 0')
+  if (isStale) db.exec('DELETE FROM checksums; INSERT INTO checksums VALUES (0, 0, 0, 0)')
+  for (const part of partNames) {
+    const { table } = parts[part]
+    const [all, before, after] = [sqlOf(part), sqlOf(part, 'OLD'), sqlOf(part, 'NEW')]
+    // A write adds the difference. A damaged row therefore stays detectable after an update, and even after its deletion.
+    const merge = 'ON CONFLICT DO UPDATE SET sum = sum + excluded.sum;'
+    const add = `INSERT INTO checksums VALUES (${after.key}, ${after.sum}) ${merge}`
+    const subtract = `INSERT INTO checksums VALUES (${before.key}, -${before.sum}) ${merge}
+      DELETE FROM checksums WHERE (part, parent, item) = (${before.key}) AND sum = 0;`
+    if (isStale)
+      db.exec(`INSERT INTO checksums SELECT ${all.key}, ${all.sum} FROM ${table} WHERE true ${merge}`)
+    for (const [event, body] of Object.entries({ INSERT: add, UPDATE: add + subtract, DELETE: subtract }))
+      db.exec(`CREATE TEMP TRIGGER ${part}_${event} AFTER ${event} ON ${table} BEGIN ${body} END`)
+  }
+}
