@@ -1,5 +1,5 @@
 // SQLite does not notice a changed value, so each row has a checksum. See docs/decisions/0039-damaged-data.md.
-import type { SQLInputValue, SQLOutputValue } from 'node:sqlite'
+import type { SQLOutputValue } from 'node:sqlite'
 import { crc32 } from 'node:zlib'
 import type { Connection } from './connection.ts'
 
@@ -24,21 +24,23 @@ type Part = keyof typeof parts
 export const partNames = Object.keys(parts) as Part[]
 
 const number = new DataView(new ArrayBuffer(8))
+const mix = (sum: number, word: number) => Math.imul(sum ^ (sum >>> 15) ^ word, 0x01000193)
 
-/** Returns a 32-bit checksum of a row's values: FNV-1a over 32-bit words, with the CRC-32 of each text and blob. */
+/** Returns a 32-bit checksum of a row's values: FNV-1a over 32-bit words with an added shift, and the CRC-32 of blobs. */
 export function checksum(...values: SQLOutputValue[]): number {
-  let sum = 0x811c9dc5
-  const add = (word: number) => (sum = Math.imul(sum ^ (sum >>> 15) ^ word, 0x01000193))
-  for (const value of values)
-    if (value === null) add(1)
-    else if (typeof value === 'string') add(crc32(value))
-    else if (typeof value === 'object') add(~crc32(value))
+  let sum = 0x811c9dc5 | 0
+  for (const value of values) {
+    // A text ends at its first NUL, because some versions of node:sqlite pass no more than that.
+    if (typeof value === 'string')
+      for (let at = 0; at < value.length && value.charCodeAt(at); at++) sum = mix(sum, value.charCodeAt(at))
+    else if (typeof value === 'object') sum = mix(sum, value ? crc32(value) : -2)
     else {
       // SQLite stores -0 as 0.
       number.setFloat64(0, Number(value) || 0)
-      add(number.getInt32(0))
-      add(number.getInt32(4))
+      sum = mix(mix(sum, number.getInt32(0)), number.getInt32(4))
     }
+    sum = mix(sum, -1)
+  }
   return sum
 }
 
@@ -61,23 +63,30 @@ export const intact = byPart((part) => {
   return `iif(${sum} = coalesce((SELECT sum FROM checksums WHERE (part, parent, item) = (${key})), 0), 1, damaged('${part}'))`
 })
 
-const totalsMatch = (part: Part, rows = 'true', sums = 'true') =>
-  `SELECT iif((SELECT coalesce(sum(${sqlOf(part).sum}), 0) FROM ${parts[part].table} WHERE ${rows}) =
-     (SELECT coalesce(sum(sum), 0) FROM checksums WHERE part = ${parts[part].id} AND ${sums}), 1, damaged('${part}'))`
-const childrenMatch = byPart((part) =>
-  totalsMatch(part, `${parts[part].parent.replace('@.', '')} = ?1`, 'parent = ?1'),
-)
+const children = byPart((part) => {
+  const { columns, table, parent } = parts[part]
+  return `SELECT ${columns.replaceAll(' ', ',')} FROM ${table} WHERE ${parent.replace('@.', '')} = ?`
+})
 
-/** Throws DatabaseDamaged if a row of a run, or a chunk of a series, is changed or missing. */
-export function verifyRows(db: Connection, part: Part, parent: SQLInputValue): void {
-  db.column(childrenMatch[part], parent)
+/** Returns the rows of a run, or the chunks of a series. Throws DatabaseDamaged if one is changed or missing. */
+export function verifiedRows<Row>(db: Connection, part: Part, parent: number): Row[] {
+  const rows = db.all<Record<string, SQLOutputValue>>(children[part], parent)
+  const [stored] = db.column(
+    'SELECT total(sum) FROM checksums WHERE part = ? AND parent = ?',
+    parts[part].id,
+    parent,
+  )
+  if (rows.reduce((sum, row) => sum + checksum(...Object.values(row)), 0) === stored) return rows as Row[]
+  throw new DatabaseDamaged(`checksum mismatch in the ${part}`)
 }
 
 /** Reads the whole database, with its indexes. Throws DatabaseDamaged. */
 export function verifyAll(db: Connection): void {
   const [finding] = db.column<string>('PRAGMA integrity_check(1)')
   if (finding !== 'ok') throw new DatabaseDamaged(finding?.split('\n').at(-1))
-  for (const part of partNames) db.column(totalsMatch(part, intact[part]))
+  for (const part of partNames)
+    db.column(`SELECT damaged('${part}') WHERE (SELECT count(*) FROM ${parts[part].table} WHERE ${intact[part]}) <
+      (SELECT count(*) FROM checksums WHERE part = ${parts[part].id})`)
 }
 
 /** Computes the checksums if version 0.2 has written to the database, and updates them with each later write. */

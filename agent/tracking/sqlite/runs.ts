@@ -3,7 +3,7 @@ import { ProblemError } from '../../../contract/api/problem.ts'
 import { damagedTag, type MetricSummary } from '../../../contract/tracking/run.ts'
 import type { Field, NewRun } from '../../state/rows/tracking.ts'
 import { jsonValue } from '../points.ts'
-import { intact, verifyRows } from './checksums.ts'
+import { intact, verifiedRows } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import type { SeriesRow } from './series.ts'
 
@@ -26,11 +26,10 @@ export interface StoredRun extends RunHeader {
   readonly models: readonly { readonly id: string; readonly name: string }[]
 }
 
+const selectHeader = `SELECT * FROM runs WHERE id = ? AND ${intact.runs}`
+
 export function headerOf(db: Connection, id: string): RunHeader | undefined {
-  const row = db.get<{ job: string; reason: string }>(
-    `SELECT * FROM runs WHERE id = ? AND ${intact.runs}`,
-    id,
-  )
+  const row = db.get<{ job: string; reason: string }>(selectHeader, id)
   const parse = (json: string) => JSON.parse(json) as unknown
   return row && ({ ...row, job: parse(row.job), reason: parse(row.reason) } as RunHeader)
 }
@@ -57,21 +56,19 @@ export function requireComplete(db: Connection, run: number, part: LostPart): vo
 export function runOf(db: Connection, id: string, keys?: readonly string[]): StoredRun | undefined {
   const header = headerOf(db, id)
   if (!header) return undefined
-  const where = `run = ? ${keys ? 'AND key IN (SELECT value FROM json_each(?))' : ''}`
-  const values = keys ? [header.n, JSON.stringify(keys)] : [header.n]
-  if (!keys) for (const part of ['fields', 'series'] as const) verifyRows(db, part, header.n)
-  const series = db.all<SeriesRow>(
-    `SELECT key, last, step, time, min, max, count FROM series WHERE ${where} AND ${keys ? intact.series : 1}`,
-    ...values,
-  )
+  const rows = <Row>(table: 'fields' | 'series') =>
+    keys
+      ? db.all<Row>(
+          `SELECT * FROM ${table} WHERE run = ? AND key IN (SELECT value FROM json_each(?)) AND ${intact[table]}`,
+          header.n,
+          JSON.stringify(keys),
+        )
+      : verifiedRows<Row>(db, table, header.n)
   const value = (stored: number | null) => jsonValue(stored ?? NaN)
   return {
     ...header,
-    fields: db.all(
-      `SELECT kind, key, value FROM fields WHERE ${where} AND ${keys ? intact.fields : 1}`,
-      ...values,
-    ),
-    metrics: series.map(({ key, last, step, time, min, max, count }) => [
+    fields: rows<StoredRun['fields'][number]>('fields').map(({ kind, key, value }) => ({ kind, key, value })),
+    metrics: rows<SeriesRow>('series').map(({ key, last, step, time, min, max, count }) => [
       key,
       { last: value(last), step, time, min: value(min), max: value(max), count },
     ]),

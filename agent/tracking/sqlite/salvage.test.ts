@@ -158,6 +158,7 @@ it('keeps the checksums right through updates and deletions', () => {
   ]
   for (const write of changes) {
     expect(apply(db, [write])).toEqual([[null]])
+    contentOf(db, id)
     verifyAll(db)
   }
   expect(db.column('SELECT part FROM checksums')).toEqual([0, parts.progress.id, parts.usage.id])

@@ -1,6 +1,6 @@
 // The points of a series are stored in chunks. Each chunk has its ranges and extremes, so most reads can skip its points.
 import { byStep, byTime, Extremes, packPoints, type Point, pointBytes, unpackPoints } from '../points.ts'
-import { intact, verifyRows } from './checksums.ts'
+import { intact, verifiedRows } from './checksums.ts'
 import type { Connection } from './connection.ts'
 
 export interface SeriesRow {
@@ -18,6 +18,8 @@ export interface SeriesRow {
   readonly min_time: number
   readonly max_time: number
 }
+
+type Chunk = Record<'n' | `${'min' | 'max'}_${'step' | 'time'}`, number> & { extremes: Uint8Array }
 
 /** Points that arrive one by one fill a chunk up to about one database page. */
 const chunkPoints = 160
@@ -199,12 +201,9 @@ function addChunk(db: Connection, series: number, added: Point[]): void {
 
 /** Returns up to `limit` points that follow `after`, in the order of `byTime`. */
 export function pageOfPoints(db: Connection, series: SeriesRow, limit: number, after?: Point): Point[] {
-  verifyRows(db, 'chunks', series.n)
-  const chunks = db.all<{ n: number; min_time: number; min_step: number }>(
-    `SELECT n, min_time, min_step FROM chunks WHERE series = ? AND (max_time, max_step) >= (?, ?)
-     ORDER BY min_time, min_step`,
-    ...[series.n, after?.[2] ?? -Infinity, after?.[0] ?? 0],
-  )
+  const chunks = verifiedRows<Chunk>(db, 'chunks', series.n)
+    .filter(({ max_time, max_step }) => !after || (max_time - after[2] || max_step - after[0]) >= 0)
+    .sort((a, b) => a.min_time - b.min_time || a.min_step - b.min_step)
   let points: Point[] = []
   for (const { n, min_time, min_step } of chunks) {
     db.checkTime()
@@ -226,7 +225,6 @@ export interface Window {
 
 /** Returns the points in a range. If there are too many, it returns both ends and the `Extremes` of equal intervals. */
 export function sample(db: Connection, series: SeriesRow, window: Window): Point[] {
-  verifyRows(db, 'chunks', series.n)
   const { x, max_points } = window
   const [name, axis, order] = x === 'step' ? (['step', 0, byStep] as const) : (['time', 2, byTime] as const)
   const origin = x === 'elapsed' ? series.min_time : 0
@@ -234,15 +232,12 @@ export function sample(db: Connection, series: SeriesRow, window: Window): Point
   const to = Math.min(origin + (window.to ?? Infinity), x === 'step' ? series.step : series.max_time)
   const buckets = Array.from({ length: Math.min((max_points - 2) / 3, series.count) }, () => new Extremes())
   const bucketAt = (at: number) => buckets[Math.floor(((at - from) / (to - from + 1)) * buckets.length)]
-  const chunks = db.all<{ n: number; low: number; high: number; extremes: Uint8Array }>(
-    `SELECT n, min_${name} AS low, max_${name} AS high, extremes FROM chunks
-     WHERE series = ? AND high >= ? AND low <= ?`,
-    ...[series.n, from, to],
-  )
+  const [min, max] = [`min_${name}`, `max_${name}`] as const
   const all: Point[] = []
   let first: Point | undefined
   let last: Point | undefined
-  for (const { n, low, high, extremes } of chunks) {
+  for (const { n, [min]: low, [max]: high, extremes } of verifiedRows<Chunk>(db, 'chunks', series.n)) {
+    if (high < from || low > to) continue
     db.checkTime()
     const isInside = all.length > max_points && low > from && high < to && bucketAt(low) === bucketAt(high)
     for (const point of isInside ? unpackPoints(extremes) : pointsIn(db, n)) {
