@@ -20,7 +20,7 @@ export async function openBlobStores(
   const group = { peers, self: cluster.self.node, nodes: () => [...nodes().keys()] }
   const local = await LocalBlobs.open(folder.path, space)
   const outputStorage = new OutputStorage(cluster, sealer.open.bind(sealer))
-  const blobs = new ReplicatedBlobs({ ...group, local, outputStorage })
+  const blobs = new ReplicatedBlobs({ ...group, local, outputStorage, log })
   started.add(blobs, (it) => it.close())
   const streams = new ReplicatedStreams({
     ...group,
@@ -29,7 +29,7 @@ export async function openBlobStores(
     outputStorage,
   })
   started.add(streams, (it) => it.close())
-  const incoming = await Incoming.open({ ...group, local, data: folder.path, space })
+  const incoming = await Incoming.open({ ...group, local, blobs, data: folder.path, space })
   started.add(incoming, (it) => it.close())
   return { blobs, streams, incoming, outputStorage, replication: new ReplicationStatus(cluster, tracking) }
 }

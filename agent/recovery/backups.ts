@@ -90,8 +90,9 @@ export class Backups {
     const { cluster, blobs, streams } = this.#options
     if (!stream) return (await blobs.open(sha256, holders)).body
     const local = await streams.local.find(stream)
-    if (local?.sealed?.sha256 === sha256) return Readable.from(local.bytes(0, local.size))
-    const request = { method: 'GET', path: `/streams/${streamName(stream)}?from=0` } as const
+    // A backup tries a failed file again, and then gets another replica or the repaired one.
+    if (local?.sealed?.sha256 === sha256 && !local.isDamaged) return Readable.from(local.bytes(0, local.size))
+    const request = { method: 'GET', path: `/streams/${streamName(stream)}?from=0&whole=1` } as const
     for (const node of living(
       cluster,
       holders.filter((one) => one !== cluster.self.node),

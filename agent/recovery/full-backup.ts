@@ -140,7 +140,7 @@ export const describeItems = (items: readonly BackupItem[]): string =>
 const incomplete = (name: string, missing: readonly BackupItem[]) =>
   new ProblemError(
     'source_failed',
-    `Backup ${name} was saved without ${describeItems(missing)} that no node could provide.`,
+    `Backup ${name} was saved without ${describeItems(missing)} that no node could provide intact.`,
     {
       hint: 'Start the unreachable nodes, or remove those that are lost. Then back up again.',
     },

@@ -3,6 +3,10 @@ import { pipeline } from 'node:stream/promises'
 import { ProblemError } from '../../contract/index.ts'
 import type { PeerHandler } from '../cluster/cluster.ts'
 import type { LocalBlobs } from './blobs.ts'
+import { unlessAborted } from './peer-io.ts'
+
+/** Computing the block sums of a large file takes longer than a peer waits. The peer asks again. */
+const answerMs = 3000
 
 /** Serves `/blobs/<sha256>` to other agents. `x-size` is always the size of the whole file. */
 export function blobHandler(local: LocalBlobs): PeerHandler {
@@ -40,13 +44,16 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const size = held(local, sha256)
+  held(local, sha256)
   const asked = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? 'bytes=0-')
   if (!asked) throw new ProblemError('invalid_request', 'Invalid range: expected a range such as bytes=0-99.')
-  const start = Math.min(Number(asked[1]), size)
-  const end = Math.min(asked[2] ? Number(asked[2]) : Infinity, size - 1)
+  const [start, last] = [Number(asked[1]), asked[2] ? Number(asked[2]) : Infinity]
+  const opening = local.open(sha256, { start, end: last, unverified: 'x-unverified' in request.headers })
+  const opened = await unlessAborted(opening, AbortSignal.timeout(answerMs))
+  if (!opened) throw new ProblemError('busy', `File ${sha256} is being verified.`)
+  const [size, end] = [opened.bytes, Math.min(last, opened.bytes - 1)]
   const headers = { 'x-size': size, 'content-length': Math.max(0, end - start + 1) }
   if (request.headers.range === undefined || end < start) response.writeHead(200, headers)
   else response.writeHead(206, { ...headers, 'content-range': `bytes ${start}-${end}/${size}` })
-  await pipeline(local.read(sha256, { start, end }), response).catch(() => response.destroy())
+  await pipeline(opened.chunks, response).catch(() => response.destroy())
 }

@@ -1,10 +1,11 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { existsSync, renameSync, statSync, unlinkSync, utimesSync } from 'node:fs'
-import { mkdir, open, readdir, rm, stat } from 'node:fs/promises'
+import { existsSync, renameSync, rmSync, statSync, unlinkSync, utimesSync } from 'node:fs'
+import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
 import { ProblemError } from '../../contract/index.ts'
-import { diskProblem, hasCode, readBlocks, SparseWriter, syncFolder, whenAbsent } from './disk.ts'
+import { BlockSums, Damaged, Digester, fileReader } from './block-sums.ts'
+import { diskProblem, hasCode, SparseWriter, syncFolder, whenAbsent } from './disk.ts'
 import { streamOf } from './peer-io.ts'
 import type { Space, Stored } from './store.ts'
 
@@ -15,6 +16,8 @@ export interface Range {
   readonly start: number
   /** The last byte, inclusive, as in HTTP. */
   readonly end: number
+  /** Also returns damaged bytes. The caller must verify them with a digest of its own. */
+  readonly unverified?: boolean
 }
 
 export interface HeldBlob {
@@ -24,17 +27,11 @@ export interface HeldBlob {
   readonly touched: number
 }
 
-export class Damaged extends ProblemError {}
-
 /**
  * Yields a file's chunks and withholds the last one until the digest is verified, so that a corrupt file never looks
  * complete.
  */
-export async function* proven(
-  sha256: string,
-  chunks: AsyncIterable<Buffer>,
-  onDamaged: () => void = () => undefined,
-): AsyncGenerator<Buffer> {
+export async function* proven(sha256: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const hash = createHash('sha256')
   let held: Buffer | undefined
   for await (const chunk of chunks) {
@@ -42,12 +39,7 @@ export async function* proven(
     if (held) yield held
     held = chunk
   }
-  if (hash.digest('hex') !== sha256) {
-    onDamaged()
-    throw new Damaged('internal', `A replica of file ${sha256} is corrupt.`, {
-      hint: 'Try again. The replica is repaired from another node, if one has the file.',
-    })
-  }
+  if (hash.digest('hex') !== sha256) throw new Damaged(`File ${sha256}`)
   if (held) yield held
 }
 
@@ -58,6 +50,7 @@ export class LocalBlobs {
   readonly #space: Space
   readonly #puts = new Set<Promise<unknown>>()
   readonly #shards = new Map<string, Promise<void>>()
+  readonly #loading = new Map<string, Promise<BlockSums>>()
   #device: number | undefined
   /** Called when a stored file is found to be corrupt. */
   onDamaged: (sha256: string) => void = () => undefined
@@ -73,6 +66,7 @@ export class LocalBlobs {
     const blobs = new LocalBlobs(data, space)
     await rm(blobs.#tmp, { recursive: true, force: true })
     await mkdir(blobs.#tmp, { recursive: true, mode: 0o700 })
+    await mkdir(path.join(blobs.#folder, 'sums'), { recursive: true, mode: 0o700 })
     await syncFolder(data)
     return blobs
   }
@@ -98,7 +92,8 @@ export class LocalBlobs {
           'invalid_request',
           `Checksum mismatch: the content has SHA-256 ${written.sha256}, expected ${promised}.`,
         )
-      return { ...written, ...(await this.#publish(tmp, written.sha256)) }
+      const { sha256, bytes } = await written.save(this.#sumsPath(written.sha256))
+      return { sha256, bytes, ...(await this.#publish(tmp, sha256)) }
     } catch (error) {
       await rm(tmp, { force: true })
       throw diskProblem(error)
@@ -106,16 +101,14 @@ export class LocalBlobs {
   }
 
   async #write(source: Readable, tmp: string) {
-    const hash = createHash('sha256')
-    let bytes = 0
+    const digester = new Digester()
     let unsynced = 0
     await using handle = await open(tmp, 'wx', 0o600)
     const writer = new SparseWriter(handle)
     for await (const chunk of source.iterator({ destroyOnReturn: false })) {
       const data = typeof chunk === 'string' ? Buffer.from(chunk) : (chunk as Buffer)
-      hash.update(data)
+      digester.update(data)
       await writer.write(data)
-      bytes += data.length
       unsynced += data.length
       if (unsynced < syncEvery) continue
       unsynced = 0
@@ -124,7 +117,7 @@ export class LocalBlobs {
     }
     await writer.end()
     await handle.sync()
-    return { sha256: hash.digest('hex'), bytes }
+    return digester.finish()
   }
 
   /** The file system of the store. */
@@ -132,9 +125,10 @@ export class LocalBlobs {
     return (this.#device ??= statSync(this.#folder).dev)
   }
 
-  /** Moves a complete, synced and verified file from the same disk into the store. */
+  /** Moves a complete, synced and verified file from the same disk into the store, with its `FILE.sums` if any. */
   async adopt(file: string, sha256: string): Promise<void> {
     utimesSync(file, new Date(), new Date())
+    await rename(`${file}.sums`, this.#sumsPath(sha256)).catch(whenAbsent)
     await this.#publish(file, sha256)
   }
 
@@ -184,13 +178,68 @@ export class LocalBlobs {
     return streamOf(() => this.chunks(sha256, range))
   }
 
-  /** Yields a file or a range of it. For a whole file, the last chunk is withheld until the digest is verified. */
+  /** Yields a file or a range of it. Throws Damaged instead of yielding a wrong byte. */
   async *chunks(sha256: string, range: Range = { start: 0, end: Infinity }): AsyncGenerator<Buffer> {
-    await using handle = await open(this.#path(sha256), 'r').catch(whenAbsent)
-    if (!handle) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
-    const blocks = readBlocks(handle, range.start, range.end + 1)
-    const isWhole = range.start === 0 && range.end >= (await handle.stat()).size - 1
-    yield* isWhole ? proven(sha256, blocks, () => this.onDamaged(sha256)) : blocks
+    yield* (await this.open(sha256, range)).chunks
+  }
+
+  /**
+   * Returns the true size of a file, and a range whose first block is intact. A file without block sums is read in full
+   * first. Throws Damaged, or ProblemError `not_found`.
+   */
+  async open(
+    sha256: string,
+    { start, end, unverified }: Range,
+  ): Promise<{ bytes: number; chunks: AsyncIterable<Buffer> }> {
+    const read = this.#reader(sha256)
+    const size = unverified ? await this.size(sha256) : undefined
+    if (size !== undefined) return { bytes: size, chunks: read(start, end + 1) }
+    const report = (error: unknown) => this.#report(sha256, error)
+    const loading =
+      this.#loading.get(sha256) ??
+      BlockSums.load(sha256, this.#sumsPath(sha256), read).finally(() => this.#loading.delete(sha256))
+    this.#loading.set(sha256, loading)
+    const sums = await loading.catch(report)
+    const blocks = sums.verified(read, start, end + 1)
+    // The file stays closed until the caller reads on.
+    const first = await blocks
+      .next()
+      .catch(report)
+      .finally(() => blocks.return(undefined))
+    async function* chunks() {
+      if (first.done) return
+      yield first.value
+      try {
+        yield* sums.verified(read, start + first.value.length, end + 1)
+      } catch (error) {
+        report(error)
+      }
+    }
+    return { bytes: sums.bytes, chunks: chunks() }
+  }
+
+  /** Yields a whole file at once, and throws Damaged at the end if its digest is wrong. Renews its block sums. */
+  async *scan(sha256: string): AsyncGenerator<Buffer> {
+    const digester = new Digester()
+    try {
+      yield* digester.passing(this.#reader(sha256)(0, Infinity))
+      await digester.finish(sha256).save(this.#sumsPath(sha256))
+    } catch (error) {
+      this.#report(sha256, error)
+    }
+  }
+
+  #report(sha256: string, error: unknown): never {
+    if (error instanceof Damaged) this.onDamaged(sha256)
+    throw error
+  }
+
+  #reader(sha256: string) {
+    return fileReader(this.#path(sha256), `File ${sha256}`)
+  }
+
+  #sumsPath(sha256: string): string {
+    return path.join(this.#folder, 'sums', `${sha256}.sums`)
   }
 
   /**
@@ -201,6 +250,7 @@ export class LocalBlobs {
     const file = this.#path(sha256)
     const found = statSync(file, { throwIfNoEntry: false })
     if (!found || found.mtimeMs > untouchedSince) return false
+    rmSync(this.#sumsPath(sha256), { force: true })
     unlinkSync(file)
     return true
   }

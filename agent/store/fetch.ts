@@ -1,8 +1,8 @@
-import { createHash, type Hash } from 'node:crypto'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { ProblemError } from '../../contract/index.ts'
 import type { Range } from './blobs.ts'
+import { Digester } from './block-sums.ts'
 import { diskProblem, readBlocks, writeAll } from './disk.ts'
 import { chunksOf, pause } from './peer-io.ts'
 import type { Space } from './store.ts'
@@ -45,7 +45,7 @@ export class Fetch {
   /** The callbacks that wait for more bytes or the end of the download. */
   #waiting = new Set<() => void>()
   #handle: FileHandle | undefined
-  #hash: Hash = createHash('sha256')
+  readonly #digester = new Digester()
   #size = 0
   #done = false
   #problem: Error | undefined
@@ -140,15 +140,16 @@ export class Fetch {
       this.#options.space.check()
       await this.#resume()
       await this.#fill()
-      const digest = this.#hash.digest('hex')
-      if (digest !== sha256) {
+      const sums = this.#digester.finish()
+      if (sums.sha256 !== sha256) {
         await rm(file, { force: true })
         throw new ProblemError(
           'internal',
-          `Checksum mismatch: file ${sha256} was received with digest ${digest}.`,
+          `Checksum mismatch: file ${sha256} was received with digest ${sums.sha256}.`,
         )
       }
       await this.#handle?.sync()
+      await sums.save(`${file}.sums`)
       await publish(file)
       this.#done = true
     } catch (error) {
@@ -165,7 +166,7 @@ export class Fetch {
     this.#handle = await open(file, 'a+', 0o600)
     if ((await this.#handle.stat()).size > bytes) await this.#handle.truncate(0)
     for await (const block of readBlocks(this.#handle, 0, bytes)) {
-      this.#hash.update(block)
+      this.#digester.update(block)
       this.#size += block.length
     }
     this.#wake()
@@ -214,7 +215,7 @@ export class Fetch {
   async #append(chunk: Buffer): Promise<void> {
     if (!this.#handle) throw new Error('the file is closed')
     await writeAll(this.#handle, chunk, null)
-    this.#hash.update(chunk)
+    this.#digester.update(chunk)
     const before = this.#size
     this.#size += chunk.length
     this.#wake()

@@ -25,7 +25,7 @@ describe('a file that several nodes need', () => {
   async function open(node: string): Promise<void> {
     const { peers, blobs, space, data } = rig.agent(node)
     const group = { peers, self: node, nodes: rig.network.nodes }
-    incoming.set(node, await Incoming.open({ ...group, local: blobs.local, data, space, ...timing }))
+    incoming.set(node, await Incoming.open({ ...group, local: blobs.local, blobs, data, space, ...timing }))
   }
 
   const content = randomBytes(6 * MiB + 17)

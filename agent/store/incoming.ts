@@ -8,10 +8,12 @@ import { ProblemError } from '../../contract/index.ts'
 import type { LocalBlobs, Range } from './blobs.ts'
 import { Fetch } from './fetch.ts'
 import { discard, type Group, living, othersOf, ranked, streamOf } from './peer-io.ts'
-import type { Space } from './store.ts'
+import type { Blobs, Space } from './store.ts'
 
 export interface IncomingOptions extends Group {
   readonly local: LocalBlobs
+  /** Reads a stored file, from another node where the local one is damaged. */
+  readonly blobs: Pick<Blobs, 'open'>
   /** The agent's data directory. */
   readonly data: string
   readonly space: Space
@@ -83,8 +85,8 @@ export class Incoming {
     range: Range = { start: 0, end: Infinity },
     origin?: Origin,
   ): Promise<{ bytes: number; body: Readable }> {
-    const { local } = this.#options
-    if (local.touch(sha256) !== undefined) return { bytes, body: local.read(sha256, range) }
+    const { local, blobs } = this.#options
+    if (local.touch(sha256) !== undefined) return blobs.open(sha256, holders, range)
     const fetch = this.#fetches.get(sha256) ?? this.#begin(sha256, bytes, holders, origin)
     const end = Math.min(range.end, bytes - 1)
     return { bytes, body: streamOf((signal) => fetch.read({ start: range.start, end }, signal)) }
@@ -252,8 +254,9 @@ export class Incoming {
 
   /** Streams a file from `at`. Throws if no data arrives in time, so that two nodes cannot wait for each other forever. */
   async #rest(sha256: string, at: number, withinMs: number): Promise<Readable> {
-    const { local } = this.#options
-    if (local.touch(sha256) !== undefined) return local.read(sha256, { start: at, end: Infinity })
+    const { local, blobs } = this.#options
+    if (local.touch(sha256) !== undefined)
+      return (await blobs.open(sha256, [], { start: at, end: Infinity })).body
     const fetch = this.#fetches.get(sha256)
     if (!fetch || !(await fetch.growsBeyond(at, withinMs))) throw new ProblemError('not_found')
     return streamOf((signal) => fetch.read({ start: at, end: fetch.bytes - 1 }, signal))

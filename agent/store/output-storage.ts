@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
-import { ProblemError } from '../../contract/index.ts'
+import { buffer } from 'node:stream/consumers'
+import { failedWith, ProblemError } from '../../contract/index.ts'
 import { StorageCredentials } from '../../contract/kinds/storage.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { targetsOf } from '../state/output-storage.ts'
@@ -8,7 +9,8 @@ import type { OutputTarget } from '../state/state.ts'
 import { credentialsFor } from '../state/storages.ts'
 import { openRemote } from '../storages/open.ts'
 import type { Remote } from '../storages/remote.ts'
-import { proven, type Range } from './blobs.ts'
+import type { Range } from './blobs.ts'
+import { BlockSums, Digester, type RawReader } from './block-sums.ts'
 import { streamOf } from './peer-io.ts'
 
 type Target = Omit<OutputTarget, 'state'>
@@ -25,6 +27,8 @@ export class OutputStorage {
   readonly #unseal: Unseal
   /** A client keeps its connections open, so it is reused until its settings or credentials change. */
   readonly #clients = new Map<string, { readonly version: string; readonly remote: Remote }>()
+  /** The block sums that are not saved yet, by key. */
+  readonly #sums = new Map<string, Promise<BlockSums>>()
 
   constructor(cluster: Pick<Cluster, 'state'>, unseal: Unseal) {
     this.#cluster = cluster
@@ -48,17 +52,46 @@ export class OutputStorage {
   /** `holder` comes from `storageHolder`. `range` is inclusive, and `bytes` is the size of the whole file. */
   async open(holder: string, sha256: string, range: Range = { start: 0, end: Infinity }) {
     const { remote, key } = await this.#locate(holder, sha256)
-    const part = { start: range.start, end: Math.min(range.end, 2 ** 50) }
-    const isAll = range.start === 0 && range.end === Infinity
-    const file = await remote.read(key, isAll ? undefined : part).catch(unavailable)
-    if (range.start > 0 || range.end < file.bytes - 1) return file
-    const body = streamOf(() => proven(sha256, file.body))
-    return { bytes: file.bytes, body: body.once('close', () => file.body.destroy()) }
+    if (range.unverified) return remote.read(key, range).catch(unavailable)
+    const read: RawReader = async function* (start, end) {
+      yield* (await remote.read(key, end < Infinity ? { start, end: end - 1 } : undefined).catch(unavailable))
+        .body
+    }
+    const saved = await remote.read(`${key}.sums`).then(
+      ({ body }) => buffer(body),
+      (error: Error) => (failedWith(error, 'not_found') ? undefined : unavailable(error)),
+    )
+    const sums = BlockSums.decode(sha256, saved) ?? (await this.#compute(remote, key, sha256, read))
+    return { bytes: sums.bytes, body: streamOf(() => sums.verified(read, range.start, range.end + 1)) }
+  }
+
+  /** Small files, and those of version 0.2, have no block sums. */
+  #compute(remote: Remote, key: string, sha256: string, read: RawReader): Promise<BlockSums> {
+    const compute = async () => {
+      const sums = await BlockSums.compute(sha256, read(0, Infinity))
+      // A read-only storage must stay readable, so its sums are retained in memory.
+      await saveSums(remote, key, sums).then(
+        () => this.#sums.delete(key),
+        () => undefined,
+      )
+      return sums
+    }
+    const computing = this.#sums.get(key) ?? compute()
+    this.#sums.set(key, computing)
+    computing.catch(() => this.#sums.delete(key))
+    return computing
   }
 
   async put(holder: string, sha256: string, body: Readable): Promise<void> {
     const { remote, key } = await this.#locate(holder, sha256)
-    await remote.write(key, body)
+    const digester = new Digester()
+    // An error before the reading begins is reported by it.
+    body.on('error', () => undefined)
+    await remote.write(
+      key,
+      streamOf(() => digester.passing(body)),
+    )
+    await saveSums(remote, key, digester.finish(sha256))
   }
 
   async #locate(holder: string, sha256: string) {
@@ -81,6 +114,10 @@ export class OutputStorage {
     this.#clients.set(name, { version, remote })
     return remote
   }
+}
+
+async function saveSums(remote: Remote, key: string, sums: BlockSums): Promise<void> {
+  if (sums.isWorthSaving) await remote.write(`${key}.sums`, Readable.from([sums.encoded]))
 }
 
 /** The error of JSON.parse would quote the secret. */

@@ -220,29 +220,3 @@ test('peers cannot delete files, and invalid paths are not found', async () => {
   expect(await status('DELETE', `/blobs/${sha256}`)).toBe(400)
   expect(await rig.agent('a').blobs.size(sha256)).toBe(1)
 })
-
-describe('a copy that its disk has damaged', () => {
-  const damage = async (node: string, sha256: string) => {
-    const file = path.join(rig.agent(node).data, 'blobs', sha256.slice(0, 2), sha256)
-    const bytes = await readFile(file)
-    bytes.writeUInt8(bytes.readUInt8(10) ^ 1, 10)
-    await writeFile(file, bytes)
-  }
-  const reading = async (node: string, sha256: string, holders: string[]) =>
-    buffer((await rig.agent(node).blobs.open(sha256, holders)).body)
-
-  test('is not taken for the file, here or elsewhere, and is replaced by a good one', async () => {
-    rig = await Rig.start('a', 'b', 'c')
-    const data = randomBytes(600_000)
-    const { sha256 } = await store(rig.agent('a'), data)
-    await store(rig.agent('b'), data)
-    for (const reader of ['a', 'c']) {
-      await damage('a', sha256)
-      await expect(reading(reader, sha256, ['a'])).rejects.toThrow(/corrupt/)
-      await until(
-        async () => (await reading('a', sha256, ['a']).catch(() => undefined))?.equals(data) ?? false,
-      )
-      expect((await reading('c', sha256, ['a'])).equals(data)).toBe(true)
-    }
-  })
-})

@@ -1,8 +1,11 @@
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import pLimit from 'p-limit'
+import type { Logger } from 'pino'
 import { failedWith, ProblemError } from '../../contract/index.ts'
 import { blobHandler } from './blob-handler.ts'
-import { Damaged, type LocalBlobs, proven, type Range } from './blobs.ts'
+import { Damaged } from './block-sums.ts'
+import { Repairs } from './repairs.ts'
+import { type LocalBlobs, proven, type Range } from './blobs.ts'
 import { missingData } from '../../contract/cluster/backup.ts'
 import type { Blobs } from './store.ts'
 import {
@@ -21,6 +24,7 @@ import type { OutputStorage } from './output-storage.ts'
 
 export interface ReplicatedBlobsOptions extends Group {
   readonly local: LocalBlobs
+  readonly log?: Logger
   readonly outputStorage?: Pick<OutputStorage, 'open'>
   /** How long a transfer may be idle before it is cancelled, in ms. */
   readonly idleMs?: number
@@ -48,7 +52,7 @@ export class ReplicatedBlobs implements Blobs {
   readonly #retryMs: number
   readonly #patienceMs: number
   readonly #closed = new AbortController()
-  readonly #replacing = new Map<string, Promise<void>>()
+  readonly #repairs: Repairs
   /** Limits concurrency, so that small files reuse connections. Connecting takes longer than sending one. */
   readonly #inTurn = pLimit(8)
 
@@ -59,18 +63,17 @@ export class ReplicatedBlobs implements Blobs {
     this.#retryMs = options.retryMs ?? 250
     this.#patienceMs = options.patienceMs ?? 30_000
     options.peers.serve('/blobs/', blobHandler(options.local))
-    options.local.onDamaged = (sha256) => void this.replace(sha256, []).catch(() => undefined)
+    this.#repairs = new Repairs(options.log)
+    options.local.onDamaged = (sha256) => this.#repairs.request(sha256, () => this.replace(sha256, []))
   }
 
-  /** Stores another node's copy of a file. On failure, a corrupt local file stays: part of it may be useful. */
+  /** Stores a file again, from the intact blocks of all replicas. On failure, a corrupt local file stays: part of it may be useful. */
   replace(sha256: string, holders: readonly string[]): Promise<void> {
-    const download = async () => {
-      const { body } = await this.#openElsewhere(sha256, holders, { start: 0, end: Infinity })
+    return this.#repairs.run(sha256, async () => {
+      const sources = () => [...this.#sources(holders), this.#group.self]
+      const { body } = await this.#openOn(sha256, sources, { start: 0, end: Infinity })
       await this.local.put(body, { sha256 }).finally(() => body.destroy())
-    }
-    const running = this.#replacing.get(sha256) ?? download().finally(() => this.#replacing.delete(sha256))
-    this.#replacing.set(sha256, running)
-    return running
+    })
   }
 
   put(source: Readable, promised?: { readonly sha256?: string }) {
@@ -142,7 +145,7 @@ export class ReplicatedBlobs implements Blobs {
       if (head) discard(head)
       if (Number(head?.headers['x-size']) === bytes) return true
       discard(
-        await send(this.#group, node, path, chunks(this.local.chunks(sha256)), {
+        await send(this.#group, node, path, chunks(this.local.scan(sha256)), {
           idleMs: this.#idleMs,
           signal,
         }),
@@ -161,11 +164,11 @@ export class ReplicatedBlobs implements Blobs {
     holders: readonly string[],
     range: Range = { start: 0, end: Infinity },
   ): Promise<{ bytes: number; body: Readable }> {
-    const here = await this.local.size(sha256)
-    if (here !== undefined) return { bytes: here, body: this.local.read(sha256, range) }
+    const here = (await this.local.size(sha256)) === undefined ? [] : [this.#group.self]
     const [{ outputStorage }, holder] = [this.#group, holders.find(isStorageHolder)]
-    if (holder && outputStorage) return outputStorage.open(holder, sha256, range)
-    return this.#openElsewhere(sha256, holders, range).catch((error: unknown) => {
+    if (holder && outputStorage && !here.length) return outputStorage.open(holder, sha256, range)
+    const sources = () => [...here, ...(holder ? [holder] : []), ...this.#sources(holders)]
+    return this.#openOn(sha256, sources, range).catch((error: unknown) => {
       if (!isAbsent(error) || this.#group.nodes().some((node) => holders.includes(node))) throw error
       throw missingData(
         `File ${sha256.slice(0, 12)}`,
@@ -175,18 +178,18 @@ export class ReplicatedBlobs implements Blobs {
     })
   }
 
-  async #openElsewhere(
+  async #openOn(
     sha256: string,
-    holders: readonly string[],
+    sources: () => string[],
     range: Range,
   ): Promise<{ bytes: number; body: Readable }> {
     const gone = new AbortController()
     const until = this.#until(gone.signal)
-    const first = await this.#find(sha256, this.#sources(holders), range, until)
+    const first = await this.#find(sha256, sources(), range, until)
     const end = Math.min(range.end, first.size - 1)
-    const relay = () => this.#relay(sha256, holders, first, { start: range.start, end }, until)
+    const relay = () => this.#relay(sha256, sources, first, { ...range, end }, until)
     // Verify the digest here too, because after a failover the file consists of parts from several replicas.
-    const isWhole = range.start === 0 && end === first.size - 1
+    const isWhole = range.start === 0 && end === first.size - 1 && !range.unverified
     const body = streamOf(() => (isWhole ? proven(sha256, relay()) : relay()))
     // Release the connection even if the body is never read.
     body.once('close', () => {
@@ -208,27 +211,48 @@ export class ReplicatedBlobs implements Blobs {
 
   /** The first of the nodes that answers with the file. */
   async #find(sha256: string, nodes: readonly string[], range: Range, signal: AbortSignal): Promise<Source> {
-    const headers = { range: `bytes=${range.start}-${Number.isFinite(range.end) ? range.end : ''}` }
-    let unreachable = 0
-    for (const node of nodes) {
+    let [unreachable, isDamaged] = [0, false]
+    const todo = [...nodes]
+    for (const node of todo) {
       try {
-        const request = { method: 'GET', path: `/blobs/${sha256}`, headers, signal } as const
-        const { headers: answered, body } = await this.#group.peers.request(node, request)
-        body.on('error', () => undefined)
-        return { node, size: Number(answered['x-size']), body }
+        const { bytes, body } = await this.#ask(node, sha256, range, signal)
+        return { node, size: bytes, body: body.on('error', () => undefined) }
       } catch (error) {
         signal.throwIfAborted()
-        if (!isAbsent(error)) unreachable += 1
+        if (failedWith(error, 'busy') && (await pause(this.#retryMs, signal))) todo.push(node)
+        else if (failedWith(error, 'data_damaged')) isDamaged = true
+        else if (!isAbsent(error)) unreachable += 1
       }
     }
+    if (isDamaged && !unreachable) throw new Damaged(`File ${sha256}`)
+    if (isDamaged)
+      throw new ProblemError(
+        'node_unreachable',
+        `File ${sha256} is corrupt, and no reachable agent has an intact replica.`,
+      )
     if (unreachable === 0) throw new ProblemError('not_found', `File ${sha256} not found on any agent.`)
     throw new ProblemError('node_unreachable', `No reachable agent has file ${sha256}.`)
+  }
+
+  async #ask(node: string, sha256: string, range: Range, signal: AbortSignal) {
+    const { self, peers, outputStorage } = this.#group
+    if (outputStorage && isStorageHolder(node)) return outputStorage.open(node, sha256, range)
+    if (node === self) {
+      const { bytes, chunks } = await this.local.open(sha256, range)
+      return { bytes, body: Readable.from(chunks, { objectMode: false }) }
+    }
+    const headers = {
+      range: `bytes=${range.start}-${Number.isFinite(range.end) ? range.end : ''}`,
+      ...(range.unverified && { 'x-unverified': '1' }),
+    }
+    const response = await peers.request(node, { method: 'GET', path: `/blobs/${sha256}`, headers, signal })
+    return { bytes: Number(response.headers['x-size']), body: response.body }
   }
 
   /** Yields a range of a file. If a replica fails, the next one continues at the same offset. */
   async *#relay(
     sha256: string,
-    holders: readonly string[],
+    sources: () => string[],
     first: Source,
     range: Range,
     signal: AbortSignal,
@@ -244,8 +268,8 @@ export class ReplicatedBlobs implements Blobs {
         `The transfer of file ${sha256} was interrupted.`,
       )
       try {
-        const nodes = this.#sources(holders).filter((node) => !failed.includes(node))
-        source ??= await this.#find(sha256, [...nodes, ...failed], { start: at, end: range.end }, signal)
+        const nodes = sources().filter((node) => !failed.includes(node))
+        source ??= await this.#find(sha256, [...nodes, ...failed], { ...range, start: at }, signal)
         for await (const chunk of chunksOf(source.body, this.#idleMs, signal)) {
           at += chunk.length
           yield chunk
@@ -254,6 +278,7 @@ export class ReplicatedBlobs implements Blobs {
         signal.throwIfAborted()
         problem = error
       }
+      if (!source && problem instanceof Damaged) throw problem
       failed = source ? [source.node] : failed
       source = undefined
       if (at > before) progress = performance.now()

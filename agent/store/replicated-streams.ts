@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import type { Group } from './peer-io.ts'
+import { Repairs } from './repairs.ts'
 import { fetchStream, type Wanted } from './stream-fetch.ts'
 import { streamHandler } from './stream-handler.ts'
 import { StreamReader } from './stream-reader.ts'
@@ -23,6 +24,7 @@ export class ReplicatedStreams implements Streams {
   readonly local: LocalStreams
   readonly #group: ReplicatedStreamsOptions
   readonly #downloads = new Map<string, Promise<void>>()
+  readonly #repairs: Repairs
   readonly #log: Logger
   readonly #timing: StreamTiming
   readonly #writers = new Map<string, Promise<StreamWriter>>()
@@ -33,6 +35,11 @@ export class ReplicatedStreams implements Streams {
     this.#group = options
     this.#log = options.log
     this.#timing = { ...usualTiming, ...options.timing }
+    this.#repairs = new Repairs(options.log)
+    options.local.onDamaged = (key, sha256) =>
+      this.#repairs.request(streamName(key), () =>
+        this.replace(key, { sha256, holders: [] }, this.#closed.signal),
+      )
     options.peers.serve('/streams/', streamHandler(options.local, this.#timing.beatMs))
   }
 
@@ -70,7 +77,8 @@ export class ReplicatedStreams implements Streams {
   ) {
     const name = streamName(key)
     const download = async () => {
-      if ((await this.local.find(key))?.sealed) return
+      const here = await this.local.find(key)
+      if (here?.sealed && !here.isDamaged) return
       const file = await this.#group.outputStorage?.open(holder, sha256)
       if (file) await this.local.receive(key, file.body, sha256).finally(() => file.body.destroy())
     }
@@ -100,7 +108,9 @@ export class ReplicatedStreams implements Streams {
   /** Like `fetch`, but overwrites the local copy. */
   replace(key: StreamKey, wanted: Wanted, signal: AbortSignal): Promise<void> {
     const until = AbortSignal.any([signal, this.#closed.signal])
-    return fetchStream(this.local, this.#group, key, wanted, { signal: until, idleMs: this.#timing.idleMs })
+    return this.#repairs.run(streamName(key), () =>
+      fetchStream(this.local, this.#group, key, wanted, { signal: until, idleMs: this.#timing.idleMs }),
+    )
   }
 
   /** Delete this agent's copy of one stream. */

@@ -140,7 +140,7 @@ export class Scrubber {
     const repairBlob = (sha256: string) => {
       // Garbage collection must spare a new replica until it is recorded.
       if (!isHolder) blobs.local.touch(sha256)
-      return repair(sha256, blobs.local.chunks(sha256), () => blobs.replace(sha256, item.holders))
+      return repair(sha256, blobs.local.scan(sha256), () => blobs.replace(sha256, item.holders))
     }
     try {
       if (item.form === 'stream') {

@@ -32,12 +32,12 @@ export interface Blobs {
   copyTo?(sha256: string, nodes: readonly string[]): Promise<void>
   /**
    * Reads a file locally or from a replica, with failover. `range` is inclusive, and `bytes` is the size of the whole
-   * file. Throws ProblemError `node_unreachable` or `not_found`.
+   * file. Throws ProblemError `node_unreachable`, `not_found` or `data_damaged`.
    */
   open(
     sha256: string,
     holders: readonly string[],
-    range?: { readonly start: number; readonly end: number },
+    range?: { readonly start: number; readonly end: number; readonly unverified?: boolean },
   ): Promise<{ bytes: number; body: Readable }>
 }
 

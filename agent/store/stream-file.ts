@@ -1,14 +1,14 @@
-import { createHash } from 'node:crypto'
 import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open, readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { ProblemError } from '../../contract/index.ts'
+import { parseJson } from '../../contract/grammar/json.ts'
+import { BlockSums, Damaged, Digester, fileReader } from './block-sums.ts'
 import {
   diskProblem,
   Lane,
   newline,
   newlineBefore,
-  readBlocks,
   syncFolder,
   whenAbsent,
   writeAll,
@@ -40,8 +40,13 @@ export interface Placed {
  * Changes run one at a time, and readers are notified without polling.
  */
 export class StreamFile {
+  /** Whether a read has met damage. */
+  isDamaged = false
   readonly #path: string
   readonly #marker: string
+  readonly #sumsPath: string
+  readonly #onDamaged: (sha256: string) => void
+  #sums: Promise<BlockSums> | undefined
   readonly #lane = new Lane()
   readonly #watchers = new Set<() => void>()
   #loaded: Promise<void> | undefined
@@ -54,7 +59,9 @@ export class StreamFile {
   #live = noLiveRows
 
   /** `base` is the path without `.jsonl`. */
-  constructor(base: string) {
+  constructor(base: string, onDamaged: (sha256: string) => void = () => undefined) {
+    this.#sumsPath = `${base}.sums`
+    this.#onDamaged = onDamaged
     this.#path = `${base}.jsonl`
     this.#marker = `${base}.sealed`
   }
@@ -95,9 +102,11 @@ export class StreamFile {
     if (!found) return
     this.#exists = true
     this.#size = found.size
-    const sealed = marker === undefined ? undefined : (JSON.parse(marker) as Sealed)
-    if (sealed?.bytes === found.size) this.#sealed = sealed
-    else await this.#cutTornTail()
+    if (marker === undefined) return this.#cutTornTail()
+    // A truncated file or a damaged marker fails when it is read, and must not pass for a shorter stream.
+    const { sha256 = '', bytes = 0 } = (parseJson(marker) ?? {}) as Partial<Sealed>
+    this.#size = Math.max(bytes, found.size)
+    this.#sealed = { sha256, bytes: this.#size }
   }
 
   async #cutTornTail(): Promise<void> {
@@ -219,8 +228,10 @@ export class StreamFile {
       if (!this.#sealed) {
         await this.#sync()
         if (expected && expected.bytes !== this.#size) return undefined
-        const sealed = { sha256: await this.#digest(0, this.#size), bytes: this.#size }
+        const sums = await this.#digest(0, this.#size)
+        const sealed = { sha256: sums.sha256, bytes: this.#size }
         if (expected && expected.sha256 !== sealed.sha256) return undefined
+        await sums.save(this.#sumsPath)
         await writeWhole(this.#marker, JSON.stringify(sealed))
         this.#sealed = sealed
         this.#changedNow()
@@ -229,28 +240,41 @@ export class StreamFile {
     })
   }
 
-  async #digest(start: number, end: number): Promise<string> {
-    const hash = createHash('sha256')
-    for await (const block of this.bytes(start, end)) hash.update(block)
-    return hash.digest('hex')
+  async #digest(start: number, end: number): Promise<BlockSums> {
+    const digester = new Digester()
+    for await (const block of this.bytes(start, end)) digester.update(block)
+    return digester.finish()
   }
 
   /**
    * Returns the digest of the bytes just before `end`. Two replicas that match there also match everywhere before it.
    */
-  tailDigest(end: number): Promise<string> {
-    return this.#digest(Math.max(0, end - tailBytes), end)
+  async tailDigest(end: number): Promise<string> {
+    return (await this.#digest(Math.max(0, end - tailBytes), end)).sha256
   }
 
-  /** Yields the bytes from `start` up to but excluding `end`, limited to the current size. */
+  /** Yields the bytes from `start` up to but excluding `end`, limited to the current size. A sealed stream throws Damaged. */
   async *bytes(start: number, end: number): AsyncGenerator<Buffer> {
     if (!this.#exists || start >= Math.min(end, this.#size)) return
-    await using handle = await open(this.#path, 'r')
-    yield* readBlocks(handle, start, Math.min(end, this.#size))
+    const [read, sealed] = [fileReader(this.#path, 'The stream'), this.#sealed]
+    if (!sealed) return yield* read(start, Math.min(end, this.#size))
+    try {
+      const sums = await (this.#sums ??= BlockSums.load(sealed.sha256, this.#sumsPath, read))
+      if (sums.bytes !== sealed.bytes) throw new Damaged('The stream')
+      yield* sums.verified(read, start, end)
+    } catch (error) {
+      this.#sums = undefined
+      if (!(error instanceof Damaged)) throw error
+      this.isDamaged = true
+      this.#onDamaged(sealed.sha256)
+      throw error
+    }
   }
 
-  /** Throws if the offset is known not to be the start of a record. */
+  /** Throws if the offset is known not to be the start of a record, or if a sealed stream is damaged there. */
   async checkStart(offset: number): Promise<void> {
+    // A peer can be told about damage only before the response begins. Two blocks cover a record.
+    if (this.#sealed) await Array.fromAsync(this.bytes(offset, offset + 256 * 1024))
     if (offset === 0 || offset > this.#size) return
     for await (const block of this.bytes(offset - 1, offset)) if (block[0] === newline) return
     throw new ProblemError('invalid_request', `Offset ${offset} is not at the start of a record.`)

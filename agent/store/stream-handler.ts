@@ -25,6 +25,7 @@ export function streamHandler(local: LocalStreams, beatMs: number): PeerHandler 
       return
     }
     if (request.method !== 'GET') throw new ProblemError('unsupported')
+    if (file.isDamaged && url.searchParams.has('whole')) throw new ProblemError('data_damaged')
     await get(file, url.searchParams, response, beatMs)
   }
 }

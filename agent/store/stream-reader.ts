@@ -1,5 +1,6 @@
 import { parseJson } from '../../contract/grammar/json.ts'
 import { failedWith, ProblemError } from '../../contract/index.ts'
+import { Damaged } from './block-sums.ts'
 import { newline } from './disk.ts'
 import { chunksOf, type Group, living, pause } from './peer-io.ts'
 import type { StreamFile } from './stream-file.ts'
@@ -96,8 +97,8 @@ export class StreamReader {
         if (this.#signal.aborted) return
       }
     } catch (error) {
-      // If the replica became unreachable, fail over to the next. Other problems go to the caller.
-      if (error instanceof ProblemError && error.code !== 'node_unreachable') throw error
+      // If the replica became unreachable or is damaged, fail over to the next. Other problems go to the caller.
+      if (error instanceof ProblemError && !failedWith(error, 'node_unreachable', 'data_damaged')) throw error
     }
   }
 
@@ -106,7 +107,14 @@ export class StreamReader {
     const { nodes, follow } = this.#options
     const { self } = this.#group
     const here = await this.#local.find(this.#key)
-    if (here && (here.sealed || nodes[0] === self || nodes.length === 0)) return this.#here(here, follow)
+    let isDamaged = false
+    if (here && (here.sealed || nodes[0] === self || nodes.length === 0))
+      try {
+        return await this.#here(here, follow)
+      } catch (error) {
+        if (!(error instanceof Damaged)) throw error
+        isDamaged = true
+      }
     const others = nodes.filter((node) => node !== self)
     let unreachable = 0
     for (const node of living(this.#group, others)) {
@@ -117,9 +125,11 @@ export class StreamReader {
       } catch (error) {
         if (this.#signal.aborted) return undefined
         if (failedWith(error, 'invalid_request')) throw error
-        if (!failedWith(error, 'not_found')) unreachable += 1
+        if (failedWith(error, 'data_damaged')) isDamaged = true
+        else if (!failedWith(error, 'not_found')) unreachable += 1
       }
     }
+    if (isDamaged) throw new Damaged(`Stream ${streamName(this.#key)}`)
     if (here && (here.size > this.#at || this.#tail !== undefined)) return this.#here(here, false)
     const nothingRead = this.#at === this.#options.from && goal === 0
     if (unreachable > 0 && !here && !follow && nothingRead)

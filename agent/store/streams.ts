@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto'
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { ProblemError } from '../../contract/index.ts'
+import { type BlockSums, Digester } from './block-sums.ts'
 import { diskProblem, syncFolder, whenAbsent, writeAll, writeWhole } from './disk.ts'
-import { type Sealed, StreamFile } from './stream-file.ts'
+import { StreamFile } from './stream-file.ts'
 import type { Space, StreamKey } from './store.ts'
 
 /** Running work may use up to this much of the free-space floor; the rest belongs to the cluster's own log. */
@@ -47,6 +47,8 @@ export class LocalStreams {
   readonly #space: Space
   readonly #files = new Map<string, StreamFile>()
   #closed = false
+  /** Called when a sealed stream is found to be corrupt. */
+  onDamaged: (key: StreamKey, sha256: string) => void = () => undefined
 
   private constructor(data: string, space: Space) {
     this.#folder = path.join(data, 'streams')
@@ -68,7 +70,7 @@ export class LocalStreams {
     let file = this.#files.get(name)
     if (!file) {
       this.#trim()
-      file = new StreamFile(path.join(this.#folder, name))
+      file = new StreamFile(path.join(this.#folder, name), (sha256) => this.onDamaged(key, sha256))
       this.#files.set(name, file)
     }
     return file.load()
@@ -97,13 +99,16 @@ export class LocalStreams {
     this.checkSpace('copies')
     await mkdir(path.dirname(base), { recursive: true, mode: 0o700 })
     try {
-      const sealed = await written(part, body)
-      if (sealed.sha256 !== sha256)
+      const sums = await written(part, body)
+      if (sums.sha256 !== sha256)
         throw new ProblemError('internal', `Stream ${name} was corrupted in transit.`)
-      await this.#files.get(name)?.forget()
+      await sums.save(`${base}.sums`)
+      const before = this.#files.get(name)
+      // The readers of a repaired stream go on.
+      if (before?.sealed?.sha256 !== sha256) await before?.forget()
       await rename(part, `${base}.jsonl`)
       await syncFolder(path.dirname(base))
-      await writeWhole(`${base}.sealed`, JSON.stringify(sealed))
+      await writeWhole(`${base}.sealed`, JSON.stringify({ sha256, bytes: sums.bytes }))
       this.#files.delete(name)
     } finally {
       await rm(part, { force: true })
@@ -123,8 +128,7 @@ export class LocalStreams {
     await this.#files.get(name)?.forget()
     this.#files.delete(name)
     const base = path.join(this.#folder, name)
-    await rm(`${base}.sealed`, { force: true })
-    await rm(`${base}.jsonl`, { force: true })
+    for (const suffix of ['sealed', 'sums', 'jsonl']) await rm(`${base}.${suffix}`, { force: true })
     // This succeeds only if it was the task's last stream.
     await rmdir(path.dirname(base)).catch(() => undefined)
   }
@@ -153,18 +157,18 @@ export class LocalStreams {
   }
 }
 
-async function written(file: string, body: AsyncIterable<Buffer>): Promise<Sealed> {
-  const hash = createHash('sha256')
+async function written(file: string, body: AsyncIterable<Buffer>): Promise<BlockSums> {
+  const digester = new Digester()
   await using handle = await open(file, 'w', 0o600)
   try {
     let bytes = 0
     for await (const block of body) {
-      hash.update(block)
+      digester.update(block)
       await writeAll(handle, block, bytes)
       bytes += block.length
     }
     await handle.sync()
-    return { sha256: hash.digest('hex'), bytes }
+    return digester.finish()
   } catch (error) {
     throw diskProblem(error)
   }

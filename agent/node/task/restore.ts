@@ -55,8 +55,9 @@ export async function fetchTree(
   }
 }
 
-/** Whether waiting cannot help: the disk is full, or every node has answered that it lacks a blob. */
-export const isHopeless = (error: unknown): boolean => failedWith(error, 'disk_low', 'not_found')
+/** Whether waiting cannot help: the disk is full, or every node has answered that it lacks an intact blob. */
+export const isHopeless = (error: unknown): boolean =>
+  failedWith(error, 'disk_low', 'not_found', 'data_damaged')
 
 export const isDiskLow = (error: unknown): error is ProblemError => failedWith(error, 'disk_low')
 

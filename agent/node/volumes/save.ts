@@ -70,7 +70,7 @@ export async function saveVolume(
   return { tree: { ...saved.tree, holders }, warning }
 }
 
-const isUnavailable = (error: unknown) => failedWith(error, 'not_found', 'node_unreachable')
+const isUnavailable = (error: unknown) => failedWith(error, 'not_found', 'node_unreachable', 'data_damaged')
 
 /** Returns whether two trees are known to have the same names, modes and content. null is an empty tree. */
 export async function haveSameFiles(blobs: Blobs, a: StoredTree, b: StoredTree | null): Promise<boolean> {

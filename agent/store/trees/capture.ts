@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto'
 import { type BigIntStats, constants } from 'node:fs'
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { failedWith } from '../../../contract/index.ts'
 import { largestPackedFile } from '../../../contract/trees/entry.ts'
+import { Digester } from '../block-sums.ts'
 import { hasCode, readBlocks } from '../disk.ts'
 import type { Blobs, Space } from '../store.ts'
 import type { Found } from './walk.ts'
@@ -89,15 +89,17 @@ async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options:
   // A second name could be used to change the blob later.
   if (linkInto === undefined || !isOurs || stats.nlink !== 1n || Number(stats.dev) !== blobs.device)
     return undefined
-  const hash = createHash('sha256')
+  const digester = new Digester()
   for await (const block of readBlocks(file, 0, entry.bytes)) {
     signal.throwIfAborted()
-    hash.update(block)
+    digester.update(block)
   }
   await file.sync()
   await checkUnchanged(file, stats)
-  const sha256 = hash.digest('hex')
+  const sums = digester.finish()
+  const { sha256 } = sums
   const staged = path.join(linkInto, sha256)
+  await sums.save(`${staged}.sums`)
   try {
     await link(at, staged)
   } catch (error) {

@@ -1,13 +1,16 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
-import { finished } from 'node:stream/promises'
+import { failedWith } from '../../../contract/index.ts'
 import { largestPackedFile, type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
-import { Damaged, type Range } from '../blobs.ts'
+import { proven, type Range } from '../blobs.ts'
+import { Damaged } from '../block-sums.ts'
 import type { Blobs } from '../store.ts'
 
 /** Neighbouring files are neighbours in a pack, so one read serves many of them. */
 const readAhead = 2 * 1024 ** 2
 const mostWindows = 4
+/** Uploads pack files of up to this many bytes. */
+const largestShared = 8 * 1024 ** 2
 
 interface Window {
   readonly blob: string
@@ -27,22 +30,22 @@ export class TreeContent {
     this.#holders = holders
   }
 
-  /** Yields a file, or an inclusive range of it. A whole file is verified before its last chunk; throws Damaged. */
+  /** Yields a file, or an inclusive range of it. Throws Damaged if no replica has it intact. */
   async *read(entry: TreeEntry, range?: Range): AsyncGenerator<Buffer> {
     const { start, end } = range ?? { start: 0, end: entry.bytes - 1 }
     const chunks = this.#chunks(partsOf(entry), start, end + 1)
-    // The blob store verifies a file that is a whole blob.
-    const isUnverified = entry.parts !== undefined && start === 0 && end >= entry.bytes - 1
-    if (!isUnverified) return yield* chunks
-    const hash = createHash('sha256')
-    let held: Buffer | undefined
-    for await (const chunk of chunks) {
-      hash.update(chunk)
-      if (held) yield held
-      held = chunk
+    // The blob store verifies each part. The file's own digest also shows that they are the right parts.
+    const digest = entry.parts && start === 0 && end >= entry.bytes - 1 && entry.sha256
+    let at = start
+    try {
+      for await (const chunk of digest ? proven(digest, chunks) : chunks) {
+        at += chunk.length
+        yield chunk
+      }
+    } catch (error) {
+      if (!failedWith(error, 'data_damaged')) throw error
+      yield (await this.#fromDamagedPack(entry)).subarray(at, end + 1)
     }
-    if (hash.digest('hex') !== entry.sha256) throw await this.#damaged(entry)
-    if (held) yield held
   }
 
   async *#chunks(parts: readonly Part[], from: number, to: number): AsyncGenerator<Buffer, void> {
@@ -71,15 +74,18 @@ export class TreeContent {
     return { blob, start, end, data }
   }
 
-  /** Reading a whole blob makes the node that has the corrupt replica repair it. */
-  async #damaged(entry: TreeEntry): Promise<Damaged> {
-    for (const blob of new Set(partsOf(entry).map(([blob]) => blob)))
-      await this.#blobs
-        .open(blob, this.#holders)
-        .then(({ body }) => finished(body.resume()))
-        .catch(() => undefined)
-    return new Damaged('internal', `The stored content of ${entry.path} does not match its checksum.`, {
-      hint: 'Try again. A corrupt replica is repaired from another node.',
-    })
+  /** The damage may have hit only another file in the same pack. */
+  async #fromDamagedPack({ path, bytes, sha256, parts = [] }: TreeEntry): Promise<Buffer> {
+    if (parts[0] && parts.length === 1 && bytes <= largestShared) {
+      const [blob, start] = parts[0]
+      const { body } = await this.#blobs.open(blob, this.#holders, {
+        start,
+        end: start + bytes - 1,
+        unverified: true,
+      })
+      const content = await buffer(body)
+      if (hash('sha256', content) === sha256) return content
+    }
+    throw new Damaged(`The stored content of ${path}`)
   }
 }

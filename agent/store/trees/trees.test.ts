@@ -320,24 +320,15 @@ test('a restore replaces symlinks instead of following them', async () => {
   expect([sh(outside, 'cat f'), sh(to, 'cat f d/f')]).toEqual(['safe\n', 'new\nnew\n'])
 })
 
-test('a corrupt pack fails the read and is repaired from the other replica', async () => {
+test('an archive gets the files of a corrupt pack from the other replica', async () => {
   const { tree } = await save(directory(`echo ${randomBytes(8).toString('hex')} > a; echo b > b`))
   const { blobs, data } = rig.agent('a')
   await replicateTree(tree, { blobs, key: 'k', patienceMs: 5000, signal })
   const [[pack] = ['']] = await gather(blobsOfTree(blobs, tree))
-  sh(data, `printf X | dd conv=notrunc status=none of=blobs/${pack.slice(0, 2)}/${pack}`)
   const read = async () => buffer(tarOf(await TreeView.open(blobs, tree), ''))
-  await expect(read()).rejects.toThrow(/corrupt|does not match its checksum/)
-  await expect
-    .poll(
-      () =>
-        read().then(
-          () => true,
-          () => false,
-        ),
-      { timeout: 20_000 },
-    )
-    .toBe(true)
+  const intact = await read()
+  sh(data, `printf X | dd conv=notrunc status=none of=blobs/${pack.slice(0, 2)}/${pack}`)
+  expect(intact.equals(await read())).toBe(true)
 })
 
 test('GNU tar unpacks an archive to the same directory, and ranges of it add up', async () => {
