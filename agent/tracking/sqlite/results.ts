@@ -1,6 +1,8 @@
 // An experiment can have many runs with the same metric. These queries choose the one that stands for the experiment.
 import { parentTag } from '../../../contract/tracking/run.ts'
+import { intact } from './checksums.ts'
 import type { Connection } from './connection.ts'
+import { requireComplete } from './runs.ts'
 import { sample, type SeriesRow } from './series.ts'
 
 /** A parent outside the workload, such as one run for a whole sweep, does not count. */
@@ -19,7 +21,7 @@ const workloadRuns = `(
 const preference = 'depth, length(task), task, min_time DESC, n DESC'
 const preferredSeries = (runs: string, condition: string) =>
   `(SELECT *, row_number() OVER (PARTITION BY task, key ORDER BY ${preference}) AS place
-    FROM ${runs} CROSS JOIN series USING (run) WHERE ${condition}) WHERE place = 1`
+    FROM ${runs} CROSS JOIN series USING (run) WHERE ${condition} AND ${intact.series}) WHERE place = 1`
 
 /** Returns the IDs of the runs that are nested in another run of the workload. */
 export const nestedRuns = (db: Connection, workload: string) =>
@@ -38,6 +40,7 @@ export function workloadSeries(
      ORDER BY depth, length(task), task, n LIMIT 1000`,
     ...[workload, key],
   )
+  for (const { run } of rows) requireComplete(db, run, 'metrics')
   const window = { x: 'step', max_points: Math.min(each, Math.floor(total / rows.length)) } as const
   return rows.map((row) => ({ task: row.task, key: row.key, points: sample(db, row, window) }))
 }
@@ -60,7 +63,8 @@ export function results(db: Connection, workload: string, task: string): Record<
  */
 export function objective(db: Connection, workload: string, key: string, steps: readonly number[]) {
   const [row, next] = db.all<SeriesRow & { id: string; name: string; parent: number | null }>(
-    `SELECT * FROM ${workloadRuns} CROSS JOIN series USING (run) WHERE key = ? ORDER BY ${preference} LIMIT 2`,
+    `SELECT * FROM ${workloadRuns} CROSS JOIN series USING (run) WHERE key = ? AND ${intact.series}
+     ORDER BY ${preference} LIMIT 2`,
     ...[workload, key],
   )
   if (!row || (row.parent && row.parent === next?.parent)) return undefined
