@@ -125,7 +125,7 @@ export async function start(
     log,
   })
   host.late.reconciler = reconciler
-  started.add(reconciler, (it) => it.stop())
+  started.add(reconciler, (it) => it.flush().then(() => it.stop()))
   started.add(leases, (it) => it.stop()).start()
   await reconciler.start()
   const { replaced } = await openUpgrade(context, core, kept)

@@ -468,23 +468,26 @@ test('how a task ended while no agent was there is asked of its runtime', async 
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: failure, exit_code: 0 })
 })
 
-test('what a task had written when its host was restarted is kept', async () => {
-  const first = await agent()
-  await isRunning()
-  await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'checkpoint'), '7')
-  await kill(first)
-  const note = path.join(
-    dataDir,
-    'node',
-    `${(await readdir(path.join(dataDir, 'node'))).find((name) => name.endsWith('.json'))}`,
-  )
-  await writeFile(note, JSON.stringify({ ...JSON.parse(await readFile(note, 'utf8')), bootId: 'earlier' }))
-  runtime.get().end({ exitCode: 137 })
-  await agent()
-  await isOver()
-  expect(cluster.task()).toMatchObject({ reason: { code: 'host_restarted' }, artifacts: { files: 1 } })
-  await isTidy()
-})
+test.each([137, 0])(
+  'sets unsynced outputs aside and fails the task if its host crashed, with exit code %d',
+  async (exitCode) => {
+    const first = await agent()
+    await isRunning()
+    await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'checkpoint'), '7')
+    await kill(first)
+    const note = path.join(
+      dataDir,
+      'node',
+      `${(await readdir(path.join(dataDir, 'node'))).find((name) => name.endsWith('.json'))}`,
+    )
+    await writeFile(note, JSON.stringify({ ...JSON.parse(await readFile(note, 'utf8')), bootId: 'earlier' }))
+    runtime.get().end({ exitCode })
+    await agent()
+    await isOver()
+    expect(cluster.task()).toMatchObject({ reason: { code: 'host_restarted' }, artifacts: { files: 2 } })
+    await isTidy()
+  },
+)
 
 test.each(['Starting', 'Running'] as const)(
   'of a task that was %s when its host was restarted an end is told without notes, and without its engine',

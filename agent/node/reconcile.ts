@@ -20,6 +20,8 @@ import { unpin } from './mounts/pins.ts'
 import { PathReporter } from './mounts/reporter.ts'
 import { PathResolver } from './mounts/resolver.ts'
 import { isOccupied, maybeOccupied } from './occupied.ts'
+import { allVolumes, isDirty } from '../state/volumes.ts'
+import { Flushes } from './flushes.ts'
 import { bootId } from './process/proc.ts'
 import type { Found, Observed, Runtime } from './runtime.ts'
 import { Sweeper } from './sweep.ts'
@@ -158,6 +160,18 @@ export class NodeReconciler {
     await this.#volumes.stop()
     await this.#sweeper.settled()
     await this.#freeing
+  }
+
+  /** Is called before the agent stops, so that a reboot is not taken for a crash. Never rejects. */
+  async flush(): Promise<void> {
+    const { cluster, nodeId, log } = this.#options
+    const isUnsynced = allVolumes(cluster.state()).some(
+      ({ status }) => status.node === nodeId && isDirty(status),
+    )
+    if (this.#mine.size || isUnsynced)
+      await new Flushes(this.#folders.root)
+        .record()
+        .catch((err: unknown) => log.warn({ err }, 'failed to write the files of tasks to disk'))
   }
 
   /** Stops an attempt whose lease has expired, because the cluster may start it elsewhere. */

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { AttemptPorts } from './ports/task-ports.ts'
+import { bootId } from './process/proc.ts'
 import { type Found, StartFailure } from './runtime.ts'
 import { Attempt, notRun, type Taken } from './task/attempt.ts'
 import type { RunnerContext } from './task/context.ts'
@@ -173,6 +174,8 @@ export class TaskRunner {
   async #collect(signal: AbortSignal): Promise<void> {
     const attempt = this.#attempt
     this.#exited.resolve()
+    // After a reboot, this agent's state can lack the last sync of the outputs.
+    if (attempt.record.bootId !== bootId()) await this.#context.cluster.barrier()
     const early = attempt.earlyReport()
     if (early) this.#context.reports.send(early, signal).catch(() => undefined)
     if (attempt.found) await (this.#following ??= this.#followLog(attempt.found, signal))

@@ -32,6 +32,7 @@ export interface Finished {
 
 /** A larger difference means that the wall clock was changed. */
 const clockDriftMs = 60_000
+const hostRestarted = { code: 'host_restarted', text: message('lost.host_restarted', {}) }
 
 /** One attempt on this node: its desired state, its state in the runtime, and the agent's record of it. */
 export class Attempt {
@@ -91,6 +92,12 @@ export class Attempt {
     await this.save({ phase: 'ended', exit: this.#explained(exit), startedAt: this.#startedByNow() })
   }
 
+  /** A command that succeeded must run again if a crash of the host may have damaged its results. */
+  async revokeSuccess(): Promise<void> {
+    const { exit } = this.#record
+    if (exit?.exitCode === 0 && !exit.failure) await this.save({ exit: { ...exit, failure: hostRestarted } })
+  }
+
   /** Returns the start time, corrected for changes of the wall clock so that the duration stays right. */
   #startedByNow(): string | null {
     const { startedAt, beganAt, bootId: boot } = this.#record
@@ -107,10 +114,7 @@ export class Attempt {
     const before = Date.parse(exit.finishedAt) < Date.now() - os.uptime() * 1000
     const byItself = exit.failure ? exit.failure.code !== 'engine_stopped' : exit.exitCode === 0 || before
     if (byItself) return exit
-    return {
-      ...exit,
-      failure: { code: 'host_restarted', text: message('lost.host_restarted', {}) },
-    }
+    return { ...exit, failure: hostRestarted }
   }
 
   report(state: TaskReport['state'], startedAt: string | null = null): TaskReport {

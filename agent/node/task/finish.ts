@@ -48,7 +48,8 @@ async function saveOutputs(
   if (attempt.record.startedAt === null || !attempt.savesOutputs) return nothing
   for (const began = Date.now(); ; await delay(timing.retry, undefined, { signal }))
     try {
-      const { tree, notes } = await collectOutputs(attempt, context, signal)
+      const { tree, notes, isRolledBack } = await collectOutputs(attempt, context, signal)
+      if (isRolledBack) await attempt.revokeSuccess()
       await appendNotes(context, id, number, notes)
       return attempt.workload.build && notes.length ? nothing : { artifacts: tree, rescued: null }
     } catch (error) {

@@ -58,9 +58,12 @@ export async function launched(
   if (found && (found.startedAt !== null || found.exit)) return found
   if (record.phase === 'running' || task.state === 'Running') throw nothingLeft(record.bootId)
   const either = AbortSignal.any([signal, stop])
-  // An existing container has been prepared already. Otherwise the preparation starts over.
-  if (!found) await prepare(attempt, context, either)
-  else if (record.bootId !== bootId()) await attempt.save({ bootId: bootId() })
+  // An existing container has been prepared already, but its files may not have survived a reboot.
+  if (found && record.bootId !== bootId()) {
+    await context.runtime.remove(found)
+    attempt.found = undefined
+  }
+  if (!attempt.found) await prepare(attempt, context, either)
   return start(attempt, context, signal, either)
 }
 

@@ -6,6 +6,9 @@ import type { Found } from '../../store/trees/walk.ts'
 /** A task's tree starts at the attempt's directory, so its paths are those that the task sees, without the first "/". */
 const [code, output] = ['code', 'output']
 
+/** With an attempt's number, this is the directory for the files that it had not synced when its host crashed. */
+export const unsyncedPrefix = `${output}/.unsynced-attempt-`
+
 /** A directory with one of these names in it is a virtual environment or a cache (https://bford.info/cachedir/). */
 const markers = ['pyvenv.cfg', 'conda-meta', 'CACHEDIR.TAG']
 const uploadRules = new UploadRules('', '')

@@ -8,17 +8,22 @@ import type { StoredTree } from '../../state/state.ts'
 import { unlessAborted } from '../../store/peer-io.ts'
 import { Provisional } from '../../store/provisional.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
+import { rollBack } from '../../store/trees/roll-back.ts'
 import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.ts'
 import { walk } from '../../store/trees/walk.ts'
 import { absent, readJson, removeTree, writeJson } from '../files.ts'
+import { Flushes } from '../flushes.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { readBaseline } from './baseline.ts'
-import { OutputRules } from './output-rules.ts'
+import { OutputRules, unsyncedPrefix } from './output-rules.ts'
+import { bootOf } from './records.ts'
 
 export interface SavedOutputs extends Pick<Saved, 'tree' | 'changing' | 'unstable'> {
   /** Sentences for the task's log about files that were not saved. */
   readonly notes: readonly string[]
+  /** Whether the host crashed, and newer files than those of the last sync were set aside. */
+  readonly isRolledBack?: boolean
 }
 
 /** A task that already runs may save this many times its owner's storage quota, so that its results are not lost. */
@@ -106,12 +111,34 @@ async function stage(
   attempt: Attempt,
   context: RunnerContext,
   options: { linkInto: string; mayBeOpen: boolean; signal: AbortSignal },
-) {
+): Promise<SavedOutputs> {
+  const { task, record, workload } = attempt
+  const [{ folders }, { skip }] = [context, new OutputRules(workload.spec)]
+  const { root } = folders.of(task.id, task.attempt)
+  const isTorn = await new Flushes(folders.root).mayBeTorn(root, bootOf(task, record), {
+    skip,
+    signal: options.signal,
+  })
   await removeTree(options.linkInto)
   await mkdir(options.linkInto, { mode: 0o700 })
   // The disk guard may have deleted files that were synced earlier.
   const retainMs = attempt.record.violation?.code === 'disk_exceeded' ? Infinity : 0
-  return save(attempt, context, { ...options, stableMs: 0, retainMs })
+  const saved = await save(attempt, context, { ...options, stableMs: 0, retainMs })
+  if (!isTorn) return saved
+  const aside = unsyncedPrefix + task.attempt
+  const readme = `The host crashed, so the outputs were reset to their last sync. Newer files may be incomplete, and are in /${aside}/files.`
+  const tree = await rollBack(saved.tree, lastSync(attempt, context), { ...context, aside, readme })
+  return tree ? { ...saved, tree, notes: [...saved.notes, readme], isRolledBack: true } : saved
+}
+
+const preparedAt = ({ record }: Attempt) => record.preparedAt ?? record.startedAt ?? new Date(0).toISOString()
+
+/** Before its first sync, an attempt has the outputs that it started with. */
+function lastSync(attempt: Attempt, { cluster }: Pick<RunnerContext, 'cluster'>): StoredTree | undefined {
+  const [{ task, record }, as_of] = [attempt, preparedAt(attempt)]
+  const row = cluster.state().tasks.get(task.id)
+  const synced = row?.attempt === task.attempt ? row.artifacts : undefined
+  return synced ? { as_of, stored: 0, ...synced } : record.restored && { ...record.restored, as_of }
 }
 
 async function save(
@@ -119,12 +146,9 @@ async function save(
   { blobs, cluster, folders, space, scratch }: RunnerContext,
   options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'>,
 ): Promise<SavedOutputs> {
-  const { task, workload, record } = attempt
+  const { task, workload } = attempt
   const folder = folders.of(task.id, task.attempt)
-  const as_of = record.preparedAt ?? record.startedAt ?? new Date(0).toISOString()
   const row = cluster.state().tasks.get(task.id)
-  const synced = row?.attempt === task.attempt ? row.artifacts : undefined
-  const previous = synced ? { as_of, stored: 0, ...synced } : record.restored && { ...record.restored, as_of }
   const { used, limit } = storageOf(cluster.state(), workload.owner)
   const rules = new OutputRules(workload.spec)
   const added = new Provisional(blobs)
@@ -134,8 +158,8 @@ async function save(
       blobs: added,
       space,
       scratch,
-      previous,
-      baseline: { entries: () => readBaseline(folder), as_of },
+      previous: lastSync(attempt, { cluster }),
+      baseline: { entries: () => readBaseline(folder), as_of: preparedAt(attempt) },
       budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),
       skip: rules.skip,
       skipContent: rules.skipContent,

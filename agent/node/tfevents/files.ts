@@ -5,7 +5,7 @@ import { comparePaths, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import { Directory } from '../../store/trees/directory.ts'
 import { listTree } from '../../store/trees/walk.ts'
 import type { AttemptFolder } from '../task/folders.ts'
-import { OutputRules } from '../task/output-rules.ts'
+import { OutputRules, unsyncedPrefix } from '../task/output-rules.ts'
 import { readBaseline } from '../task/baseline.ts'
 
 export const eventFilesPerTask = 1000
@@ -37,7 +37,7 @@ export class EventFiles {
       skip: new OutputRules(this.#spec).skip,
       signal,
     })) {
-      if (!isEventFile(entry) || this.sizes.has(entry.path)) continue
+      if (!isEventFile(entry) || this.sizes.has(entry.path) || entry.path.startsWith(unsyncedPrefix)) continue
       this.#uploaded ??= await this.#listUploaded()
       if (!this.#uploaded.has(entry.path) && found.push(entry) > free) break
     }

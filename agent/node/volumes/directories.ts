@@ -12,9 +12,12 @@ import {
 } from 'node:fs/promises'
 import path from 'node:path'
 import { volumeKey, type VolumeRow } from '../../state/volumes.ts'
+import { Lane } from '../../store/disk.ts'
 import { ask } from '../detect/tool.ts'
 import { giveTo } from '../docker/workspace.ts'
-import { absent } from '../files.ts'
+import { absent, readJson, removeFile, writeJson } from '../files.ts'
+import { flush, Flushes } from '../flushes.ts'
+import { bootId } from '../process/proc.ts'
 
 const hourMs = 3_600_000
 
@@ -30,6 +33,7 @@ export async function removeVolumeDirectory(directory: string): Promise<void> {
 /** The copies of volumes on this node: `tasks/.volumes/KEY@GENERATION/data`. They are on the disk that the guard watches. */
 export class VolumeDirectories {
   readonly #root: string
+  readonly #marking = new Lane()
 
   constructor(tasks: string) {
     this.#root = path.join(tasks, '.volumes')
@@ -80,8 +84,45 @@ export class VolumeDirectories {
     await rm(this.#ownerFile(copy), { force: true })
   }
 
+  /** Records durably that tasks may write to a copy during this boot of the host. */
+  async beginWriting(copy: string): Promise<void> {
+    const file = this.#bootFile(copy)
+    await this.#marking.run(async () => (await readJson(file)) === bootId() || writeJson(file, bootId()))
+  }
+
+  /** Writes a copy to disk after its last writer, so that a later crash does not affect it. */
+  async endWriting(copy: string, signal: AbortSignal): Promise<void> {
+    await flush(this.data(copy), signal)
+    await removeFile(this.#bootFile(copy))
+  }
+
+  /** Returns the ID of the boot at whose end the copy may have lost writes, if any. */
+  async crashedBoot(copy: string, signal: AbortSignal): Promise<string | undefined> {
+    const boot = (await readJson(this.#bootFile(copy))) as string | undefined
+    if (!boot || !(await this.exists(copy))) return undefined
+    if (await new Flushes(path.dirname(this.#root)).mayBeTorn(this.data(copy), boot, { signal })) return boot
+    await this.beginWriting(copy)
+    return undefined
+  }
+
+  /** Returns a place for files that could not be saved. Only an admin deletes them. */
+  rescuePath(name: string): string {
+    return path.join(this.#root, '..', '.rescued', name)
+  }
+
+  /** Removes a copy atomically. Its files move to `rescued`, if that is given. */
+  async discard(copy: string, rescued: string | null): Promise<void> {
+    if (rescued) await mkdir(path.dirname(rescued), { recursive: true, mode: 0o700 })
+    await rename(this.data(copy), rescued ?? path.join(this.#root, copy, 'discarded'))
+    await this.remove(copy)
+  }
+
   async remove(copy: string): Promise<void> {
     await removeVolumeDirectory(path.join(this.#root, copy))
+  }
+
+  #bootFile(copy: string): string {
+    return path.join(this.#root, copy, 'boot')
   }
 
   #ownerFile(copy: string): string {

@@ -9,6 +9,7 @@ import { theCluster, type VolumeConflict } from '../../state/state.ts'
 import { allVolumes, isDirty, volumeKey, type VolumeRow } from '../../state/volumes.ts'
 import { du } from '../disk/usage.ts'
 import type { AttemptRecords } from '../task/records.ts'
+import { recoverVolume } from './crash-recovery.ts'
 import { copyName, isSafeRoot, removeVolumeDirectory, type VolumeDirectories } from './directories.ts'
 import { allowedBytes, haveSameFiles, type SaveContext, saveVolume } from './save.ts'
 
@@ -53,6 +54,7 @@ export class VolumeSync {
   readonly #syncedAt = new Map<string, number>()
   /** When a job may run again. A change of `cause` ends the wait. */
   readonly #resting = new Map<string, { until: number; cause: string }>()
+  readonly #recoveries = new Map<string, Promise<boolean>>()
   #timer: NodeJS.Timeout | undefined
   #isStopped = false
 
@@ -73,6 +75,16 @@ export class VolumeSync {
     if (!job?.isExclusive) return
     job.stop.abort()
     await job.done
+  }
+
+  /** Must precede every use of a copy. Calls take turns. Returns whether a crash of the host has changed the volume's tree. */
+  recover(row: VolumeRow, signal: AbortSignal): Promise<boolean> {
+    const copy = copyName(row)
+    const turn = Promise.allSettled([this.#recoveries.get(copy)]).then(() =>
+      recoverVolume(this.#context, row, signal),
+    )
+    this.#recoveries.set(copy, turn)
+    return turn.finally(() => this.#recoveries.get(copy) === turn && this.#recoveries.delete(copy))
   }
 
   /** Starts the work that is due. Never throws. */
@@ -152,12 +164,16 @@ export class VolumeSync {
     const { generation, syncs, writers, tree: previous } = row.status
     const directory = directories.data(copyName(row))
     if (!stableMs && (await isMounted(records, directory, true))) return shortestRetryMs
+    if (await this.recover(row, signal)) return 0
     const report = { id: row.id, key: volumeKey(row), generation, syncs, writers: stableMs ? null : writers }
     if (!(await directories.exists(copyName(row)))) {
       if (!stableMs)
         await this.#propose({ type: 'volume.sync', ...report, tree: null, bytes: 0, warning: null })
       return shortestRetryMs
     }
+    if (!stableMs) await directories.endWriting(copyName(row), signal)
+    // A writer that version 0.2 has started has left no record.
+    else if (await isMounted(records, directory, true)) await directories.beginWriting(copyName(row))
     // A volume that is somewhat over its size is still protected.
     const budget = 2 * allowedBytes(cluster.state(), row)
     const saved = await saveVolume(this.#context, {

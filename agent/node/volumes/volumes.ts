@@ -15,6 +15,7 @@ import type { AttemptVolumes, RunnerTiming, VolumeAttempt } from '../task/contex
 import { appendNotes } from '../task/notes.ts'
 import type { MountedVolume } from '../task/records.ts'
 import { fetchTree } from '../task/restore.ts'
+import { crashNotes } from './crash-recovery.ts'
 import { copyName, openShared, VolumeDirectories } from './directories.ts'
 import { measureVolume, type SizeContext, SizeWatch, type VolumeTask } from './size-watch.ts'
 import { isMounted, type SyncContext, VolumeSync } from './sync.ts'
@@ -113,7 +114,10 @@ export class Volumes implements AttemptVolumes {
     const isOnTaskDisk = (await stat(source)).dev === (await stat(tasks)).dev
     const baseline = use.read_only ? {} : { baseline: await this.#baselineOf(source, signal) }
     const { name, target, read_only: readOnly } = use
-    await appendNotes(this.#options, attempt.task.id, attempt.task.attempt, conflictNotes(row, name))
+    await appendNotes(this.#options, attempt.task.id, attempt.task.attempt, [
+      ...conflictNotes(row, name),
+      ...(shared ? [] : await crashNotes(source, name)),
+    ])
     const others = attempt.record.volumes?.filter((one) => one.id !== id) ?? []
     await attempt.save({
       volumes: [...others, { id, name, source, target, readOnly, isOnTaskDisk, ...baseline }],
@@ -139,14 +143,16 @@ export class Volumes implements AttemptVolumes {
     // The attempt was given up, and its runner is about to notice.
     if (row.status.node !== this.#options.node) throw new Error(`The volume ${row.id} is on another node.`)
     const directory = directories.data(copy)
+    await this.#sync.recover(row, opening.signal)
     const needsOwner = uid !== null && !(await directories.isOwnedBy(copy, uid))
     if (!use.read_only || needsOwner) await this.#sync.interrupt(copy)
     const isNew = !(await directories.exists(copy))
-    if (isNew) await this.#restore(row, opening)
+    if (isNew) await this.#restore(volumeOf(this.#options.cluster.state(), row.id) ?? row, opening)
     if (uid === null && isNew) await openUp(directory, 'a+rwX')
     if (uid !== null && (isNew || (needsOwner && !(await isMounted(this.#options.records, directory, true)))))
       await directories.giveTo(copy, uid)
     if (attempt.workload.spec.user === 'root' && !use.read_only) await directories.forgetOwner(copy)
+    if (!use.read_only) await directories.beginWriting(copy)
     return directory
   }
 

@@ -109,7 +109,7 @@ class Pass {
       const known = previous ? Date.parse(previous.as_of) : 0
       const as_of = Math.max(Math.min(known, this.#began), this.#began - Math.max(stableMs, tickMs))
       const tree = { sha256, files, bytes, as_of: new Date(as_of).toISOString(), holders: [] }
-      return { ...this.#result, tree: { ...tree, stored: await this.#storedBytes(tree) } }
+      return { ...this.#result, tree: { ...tree, stored: await storedBytes(blobs, tree) } }
     } finally {
       await Promise.all([this.#writer.close(), this.#previous.close(), this.#baseline.close()])
     }
@@ -295,13 +295,14 @@ class Pass {
       else if (step) await this.#writer.add(step.entry, step.content)
     this.#steps = []
   }
+}
 
-  /** A pack counts in full, also if the tree uses only a part of it. */
-  async #storedBytes(tree: Pick<StoredTree, 'sha256' | 'holders'>): Promise<number> {
-    const { blobs } = this.#options
-    let stored = (await blobs.size(tree.sha256)) ?? 0
-    for await (const [blob, , length] of blobsOfTree(blobs, tree))
-      stored += (await blobs.size(blob)) ?? length
-    return stored
-  }
+/** Returns the bytes of a tree's blobs. A pack counts in full, also if the tree uses only a part of it. */
+export async function storedBytes(
+  blobs: SaveOptions['blobs'],
+  tree: Pick<StoredTree, 'sha256' | 'holders'>,
+): Promise<number> {
+  let stored = (await blobs.size(tree.sha256)) ?? 0
+  for await (const [blob, , length] of blobsOfTree(blobs, tree)) stored += (await blobs.size(blob)) ?? length
+  return stored
 }

@@ -1,0 +1,86 @@
+import { readdir } from 'node:fs/promises'
+import { failedWith, ProblemError } from '../../../contract/index.ts'
+import { render } from '../../../contract/messages/cluster.ts'
+import { usersOf } from '../../state/rules/volume-use.ts'
+import { volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
+import { replicateTree } from '../../store/trees/replicate.ts'
+import { rollBack } from '../../store/trees/roll-back.ts'
+import { copyName } from './directories.ts'
+import { saveVolume } from './save.ts'
+import type { SyncContext } from './sync.ts'
+
+const explanation =
+  'The host crashed, so the volume was reset to its last sync. Newer files may be incomplete, and are in'
+
+/** Returns lines for a task's log, until the user has deleted the files that were set aside. */
+export async function crashNotes(directory: string, volume: string): Promise<string[]> {
+  const names = (await readdir(directory)).filter((name) => /^unsynced-\w{8}$/.test(name))
+  return names
+    .slice(0, 5)
+    .map(
+      (name) => `Volume ${volume}: ${explanation} ${name}. Delete that directory when you no longer need it.`,
+    )
+}
+
+/**
+ * If the host crashed while a volume was writable, publishes its last sync with the newer files beside it, and removes the
+ * directory. The next task restores it. Returns whether it did so. It can be repeated after an interruption.
+ */
+export async function recoverVolume(
+  context: SyncContext,
+  known: VolumeRow,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { cluster, directories, node, blobs, scratch, timing } = context
+  const [copy, key] = [copyName(known), volumeKey(known)]
+  const boot = await directories.crashedBoot(copy, signal)
+  if (!boot) return false
+  await cluster.barrier()
+  const row = volumeOf(cluster.state(), known.id)
+  if (!row || copyName(row) !== copy)
+    throw new ProblemError('stale_attempt', `The volume ${known.id} has moved.`)
+  const { generation, syncs, writers, tree: previous } = row.status
+  const found = await saveVolume(context, {
+    row,
+    directory: directories.data(copy),
+    previous,
+    stableMs: 0,
+    budget: 2 * row.spec.size,
+    signal,
+  })
+  const aside = `unsynced-${boot.slice(0, 8)}`
+  const rescued = found.warning && directories.rescuePath(`${copy}-${aside}`)
+  const more = found.warning
+    ? `\n${render(found.warning)}\nAn admin can find all files in ${rescued} on ${node}.`
+    : ''
+  const options = {
+    blobs,
+    scratch,
+    aside,
+    readme: `${explanation} the directory "files".${more}`,
+    isIncomplete: !!rescued,
+  }
+  const merged = await rollBack(found.tree, previous ?? undefined, options).catch((error: unknown) => {
+    if (!failedWith(error, 'not_found', 'data_damaged')) throw error
+    // The last sync is lost too, so these files are all that is left.
+    return rollBack(found.tree, undefined, options)
+  })
+  const tree = merged
+    ? {
+        ...merged,
+        holders: await replicateTree(merged, { blobs, key, patienceMs: timing.copyPatience, signal }),
+      }
+    : found.tree
+  // An attempt that was announced before the crash can still start, and is not counted as a writer again.
+  const mayWrite = usersOf(cluster.state(), row).some(
+    ({ task }) => task.state === 'Starting' && task.token_sha256,
+  )
+  const report = { id: row.id, key, generation, syncs, writers: mayWrite ? null : writers }
+  await cluster.propose(
+    { type: 'volume.sync', ...report, tree, bytes: tree.bytes, warning: null },
+    { kind: 'node', node },
+  )
+  // Even a file with the size and time of its synced version can lack its content.
+  await directories.discard(copy, rescued)
+  return true
+}
