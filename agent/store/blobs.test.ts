@@ -65,13 +65,15 @@ test('the same content from many at once is one file', async () => {
   const content = bytes(5_000)
   await Promise.all(Array.from({ length: 20 }, () => blobs.put(pieces(content))))
   const digest = sha256(content)
-  expect(await everything()).toEqual([digest.slice(0, 2), `${digest.slice(0, 2)}/${digest}`, 'tmp'].sort())
+  expect(await everything()).toEqual(
+    [digest.slice(0, 2), `${digest.slice(0, 2)}/${digest}`, 'sums', 'tmp'].sort(),
+  )
 })
 
 test('another digest than promised is refused and leaves nothing', async () => {
   const wrong = blobs.put(pieces(bytes(10)), { sha256: sha256('other') })
   await expect(wrong).rejects.toMatchObject({ code: 'invalid_request' })
-  expect(await everything()).toEqual(['tmp'])
+  expect(await everything()).toEqual(['sums', 'tmp'])
 })
 
 test.each(['', 'ABC', '../../../etc/passwd', 'g'.repeat(64), `${'a'.repeat(64)}/..`])(
@@ -90,7 +92,7 @@ test('a sender that breaks off leaves nothing', async () => {
   const storing = blobs.put(source)
   source.write(bytes(1_000), () => source.destroy(new Error('gone')))
   await expect(storing).rejects.toThrow('gone')
-  expect(await everything()).toEqual(['tmp'])
+  expect(await everything()).toEqual(['sums', 'tmp'])
 })
 
 test('a missing file says so when read', async () => {
@@ -114,7 +116,7 @@ describe('below the floor', () => {
     const source = pieces(bytes(10))
     await expect(full.put(source)).rejects.toThrow('no space')
     expect(source.destroyed).toBe(false)
-    expect(await everything()).toEqual(['tmp'])
+    expect(await everything()).toEqual(['sums', 'tmp'])
   })
 })
 

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
@@ -113,7 +113,7 @@ describe('replicate', () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), Buffer.from('right'))
     await writeFile(path.join(rig.agent('a').data, 'blobs', sha256.slice(0, 2), sha256), 'wrong')
-    await expect(rig.agent('a').blobs.replicate(sha256)).rejects.toMatchObject({ code: 'internal' })
+    await expect(rig.agent('a').blobs.replicate(sha256)).rejects.toMatchObject({ code: 'data_damaged' })
     expect(await rig.agent('b').blobs.size(sha256)).toBeUndefined()
   })
 

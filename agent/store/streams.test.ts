@@ -73,12 +73,12 @@ describe('after a crash', () => {
     expect(await readFile(pathOf('.jsonl'), 'utf8')).toBe(after + '{"a":9}\n')
   })
 
-  test('what was sealed stays sealed; a marker that does not fit its stream does not count', async () => {
+  test('a sealed stream stays sealed, even if its file was truncated', async () => {
     await streams.append(key, lines(1, 2), false)
     const sealed = await (await streams.file(key)).seal()
     expect((await (await reopened()).file(key)).sealed).toEqual(sealed)
     await lay(lines(1))
-    expect((await (await reopened()).file(key)).sealed).toBeUndefined()
+    expect((await (await reopened()).file(key)).sealed).toEqual(sealed)
   })
 })
 

@@ -44,6 +44,7 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   hub_failed: ['模型仓库出错', '请重试，或自行下载模型后注册其目录。'],
   source_failed: ['无法读取代码或数据', '请检查 URL 和您的凭据。'],
   internal: ['内部错误', '请在 Agent 日志中搜索请求 ID。'],
+  data_damaged: ['存储的数据已损坏', '请联系管理员检查磁盘，并从备份恢复数据。'],
   busy: ['集群繁忙', '请稍后重试。'],
   no_leader: [t.unavailable, t.unavailableHint],
   outcome_unknown: ['修改结果未知', '请刷新页面查看结果，再决定是否重试。'],

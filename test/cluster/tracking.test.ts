@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process'
-import { readdir, rm, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { packPoints } from '../../agent/tracking/points.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
 
@@ -101,4 +102,26 @@ it('restores runs from a backup, and gives them to a node that joins', async () 
   await logBatches(1)
   await lab.join(second)
   for (const agent of [first, second]) await expectAllPoints(agent)
+})
+
+it('loses only the damaged run if no node has an intact database, and still backs up', async () => {
+  const agents = lab.agents.slice(0, 2)
+  const damaged = params
+  params = { run: (await lab.client().call('runs.create', { body: { project: 'vision', name: 'next' } })).id }
+  for (const agent of agents) {
+    await agent.kill('SIGTERM')
+    const file = join(agent.data, 'tracking/runs.db')
+    const content = await readFile(file)
+    const page = content.indexOf(packPoints([[30_500, 30_501, 30_501]])) & ~4095
+    await writeFile(file, content.fill(0, page, page + 4096))
+  }
+  await Promise.all(agents.map((agent) => agent.start()))
+  await eventually('the status names the cause', async () =>
+    /was damaged.*lost data: 1/s.test((await lab.client().call('cluster.get', {})).warnings.join()),
+  )
+  await expect(cli('runs', 'export', damaged.run)).rejects.toThrow('has lost some of its metrics')
+  steps = 0
+  await logBatches(1)
+  for (const agent of agents) await expectAllPoints(agent)
+  await cli('cluster', 'backup', 'second.backup', '--passphrase-file', 'passphrase')
 })

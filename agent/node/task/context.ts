@@ -73,7 +73,7 @@ export interface NodeServices {
 
 /** The dependencies of a task runner. */
 export interface RunnerContext extends NodeServices {
-  readonly cluster: Pick<Cluster, 'state' | 'propose'> & Partial<Pick<Cluster, 'archive'>>
+  readonly cluster: Pick<Cluster, 'state' | 'propose' | 'barrier'> & Partial<Pick<Cluster, 'archive'>>
   readonly diskGuard: DiskGuard
   readonly caches: Caches
   readonly paths: Pick<PathResolver, 'resolve'>
