@@ -1,13 +1,19 @@
 import { readdir } from 'node:fs/promises'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
 import { usersOf } from '../../state/rules/volume-use.ts'
 import { volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
 import { replicateTree } from '../../store/trees/replicate.ts'
 import { rollBack } from '../../store/trees/roll-back.ts'
-import { copyName } from './directories.ts'
-import { saveVolume } from './save.ts'
-import type { SyncContext } from './sync.ts'
+import { copyName, type VolumeDirectories } from './directories.ts'
+import { type SaveContext, saveVolume } from './save.ts'
+
+export interface RecoveryContext extends SaveContext {
+  readonly cluster: Pick<Cluster, 'state' | 'propose' | 'barrier'>
+  readonly directories: VolumeDirectories
+  readonly node: string
+}
 
 const explanation =
   'The host crashed, so the volume was reset to its last sync. Newer files may be incomplete, and are in'
@@ -27,7 +33,7 @@ export async function crashNotes(directory: string, volume: string): Promise<str
  * directory. The next task restores it. Returns whether it did so. It can be repeated after an interruption.
  */
 export async function recoverVolume(
-  context: SyncContext,
+  context: RecoveryContext,
   known: VolumeRow,
   signal: AbortSignal,
 ): Promise<boolean> {

@@ -2,22 +2,18 @@ import path from 'node:path'
 import type { Logger } from 'pino'
 import { message } from '../../../contract/messages/cluster.ts'
 import { defaultSyncSeconds } from '../../../contract/workload/inputs.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
 import type { VolumeCommand } from '../../state/commands/volumes.ts'
 import { usersOf } from '../../state/rules/volume-use.ts'
 import { theCluster, type VolumeConflict } from '../../state/state.ts'
 import { allVolumes, isDirty, volumeKey, type VolumeRow } from '../../state/volumes.ts'
 import { du } from '../disk/usage.ts'
 import type { AttemptRecords } from '../task/records.ts'
-import { recoverVolume } from './crash-recovery.ts'
-import { copyName, isSafeRoot, removeVolumeDirectory, type VolumeDirectories } from './directories.ts'
-import { allowedBytes, haveSameFiles, type SaveContext, saveVolume } from './save.ts'
+import { recoverVolume, type RecoveryContext } from './crash-recovery.ts'
+import { copyName, isSafeRoot, removeVolumeDirectory } from './directories.ts'
+import { allowedBytes, haveSameFiles, saveVolume } from './save.ts'
 
-export interface SyncContext extends SaveContext {
-  readonly cluster: Pick<Cluster, 'state' | 'propose' | 'barrier'>
-  readonly directories: VolumeDirectories
+export interface SyncContext extends RecoveryContext {
   readonly records: Pick<AttemptRecords, 'all'>
-  readonly node: string
   readonly log: Pick<Logger, 'warn'>
 }
 

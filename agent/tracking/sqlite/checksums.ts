@@ -1,7 +1,14 @@
 // SQLite does not notice a changed value, so each row has a checksum. See docs/decisions/0039-damaged-data.md.
-import type { SQLOutputValue } from 'node:sqlite'
+import type { SQLInputValue, SQLOutputValue } from 'node:sqlite'
 import { crc32 } from 'node:zlib'
-import type { Connection } from './connection.ts'
+import { Extremes, pointBytes, unpackPoints } from '../points.ts'
+
+/** The methods of a connection that are used here. */
+interface Connection {
+  all<Row>(sql: string, ...values: SQLInputValue[]): Row[]
+  column<Value>(sql: string, ...values: SQLInputValue[]): Value[]
+  exec(sql: string): void
+}
 
 /** The run database is damaged. `errcode` is SQLITE_CORRUPT. */
 export class DatabaseDamaged extends Error {
@@ -9,15 +16,39 @@ export class DatabaseDamaged extends Error {
 }
 
 /** `parent` and `item` are SQL that identifies a row, for which "@" stands. This table is part of the file format. */
-// prettier-ignore
 export const parts = {
   progress: { id: 1, table: 'progress', parent: '0', item: '0', columns: 'applied' },
   usage: { id: 2, table: 'usage', parent: '0', item: '@.owner', columns: 'owner bytes file_bytes' },
-  runs: { id: 3, table: 'runs', parent: '@.n', item: '0', columns: 'n id kind project owner name status start_time end_time deleted_at source_run workload task awaits_task field_bytes data_bytes file_bytes files reason job' },
-  fields: { id: 4, table: 'fields', parent: '@.run', item: '@.kind || @.key', columns: 'run kind key number value' },
+  runs: {
+    id: 3,
+    table: 'runs',
+    parent: '@.n',
+    item: '0',
+    columns:
+      'n id kind project owner name status start_time end_time deleted_at source_run workload task awaits_task field_bytes data_bytes file_bytes files reason job',
+  },
+  fields: {
+    id: 4,
+    table: 'fields',
+    parent: '@.run',
+    item: '@.kind || @.key',
+    columns: 'run kind key number value',
+  },
   files: { id: 5, table: 'files', parent: '@.run', item: '@.path', columns: 'run path sha256 bytes holders' },
-  series: { id: 6, table: 'series', parent: '@.run', item: '@.n', columns: 'n run key count last step time min max min_step min_time max_time' },
-  chunks: { id: 7, table: 'chunks', parent: '@.series', item: '@.n', columns: 'n series min_step max_step min_time max_time extremes' },
+  series: {
+    id: 6,
+    table: 'series',
+    parent: '@.run',
+    item: '@.n',
+    columns: 'n run key count last step time min max min_step min_time max_time',
+  },
+  chunks: {
+    id: 7,
+    table: 'chunks',
+    parent: '@.series',
+    item: '@.n',
+    columns: 'n series min_step max_step min_time max_time extremes',
+  },
   points: { id: 8, table: 'chunks', parent: '@.series', item: '@.n', columns: 'points' },
 }
 type Part = keyof typeof parts
@@ -99,7 +130,7 @@ export function maintainChecksums(db: Connection): void {
     CREATE TABLE IF NOT EXISTS checksums (part INT, parent INT, item, sum INT, PRIMARY KEY (part, parent, item)) WITHOUT ROWID;
     CREATE TRIGGER IF NOT EXISTS any_batch ${count('+ 1')};
     CREATE TEMP TRIGGER checked_batch ${count('- 1')}`)
-  const isStale = !db.get('SELECT 1 FROM checksums WHERE part = 0 AND sum = 0')
+  const isStale = !db.column('SELECT 1 FROM checksums WHERE part = 0 AND sum = 0').length
   if (isStale) db.exec('DELETE FROM checksums; INSERT INTO checksums VALUES (0, 0, 0, 0)')
   for (const part of partNames) {
     const { table } = parts[part]
@@ -114,4 +145,31 @@ export function maintainChecksums(db: Connection): void {
     for (const [event, body] of Object.entries({ INSERT: add, UPDATE: add + subtract, DELETE: subtract }))
       db.exec(`CREATE TEMP TRIGGER ${part}_${event} AFTER ${event} ON ${table} BEGIN ${body} END`)
   }
+  if (isStale) distrustContradictions(db)
+}
+
+/** Earlier damage must not get a valid checksum. Much of it shows, because metrics are stored with their ranges. */
+function distrustContradictions(db: Connection): void {
+  const distrust = (part: Part, where: string) =>
+    db.exec(
+      `UPDATE checksums SET sum = sum + 1 WHERE (part, parent, item) IN (SELECT ${sqlOf(part).key} FROM ${parts[part].table} WHERE ${where})`,
+    )
+  // After a rollback, the range can lack an infinite value.
+  distrust('series', 'abs(last) < 9e999 AND last NOT BETWEEN min AND max')
+  for (const n of db.column<number>('SELECT n FROM chunks'))
+    if (!db.all<StoredChunk>('SELECT * FROM chunks WHERE n = ?', n).every(isConsistent))
+      distrust('points', `n = ${n}`)
+}
+
+type StoredChunk = Record<'min_time' | 'max_time', number> & Record<'points' | 'extremes', Uint8Array>
+
+function isConsistent({ min_time, max_time, points, extremes }: StoredChunk): boolean {
+  if (![points, extremes].every((blob) => blob instanceof Uint8Array && blob.length % pointBytes === 0))
+    return false
+  const all = unpackPoints(points)
+  const found = all.reduce((some, point) => some.add(point), new Extremes()).points()
+  return (
+    String(found) === String(unpackPoints(extremes)) &&
+    !all.some(([, , time]) => time < min_time || time > max_time)
+  )
 }

@@ -137,6 +137,15 @@ it.each([
   expect(withFile((db) => contentOf(db, runId(0)))).toBe(expected[0])
 })
 
+it.each([
+  ['UPDATE series SET last = -last WHERE n = 1', 0],
+  ['UPDATE chunks SET points = zeroblob(length(points)) WHERE n = 1', 1],
+])('finds damage from before the upgrade: %s', (sql, lost) => {
+  changeDirectly(`DROP TRIGGER any_batch; DROP TABLE checksums; ${sql}`)
+  expect(() => withFile(verifyAll)).toThrow('checksum mismatch')
+  expect(salvaged()).toEqual(ids.slice(0, lost))
+})
+
 it('keeps the checksums right through updates and deletions', () => {
   const [db, id] = [new Connection(':memory:'), runId(0)]
   const changes: TrackingWrite[] = [
