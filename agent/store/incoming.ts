@@ -254,9 +254,8 @@ export class Incoming {
 
   /** Streams a file from `at`. Throws if no data arrives in time, so that two nodes cannot wait for each other forever. */
   async #rest(sha256: string, at: number, withinMs: number): Promise<Readable> {
-    const { local, blobs } = this.#options
-    if (local.touch(sha256) !== undefined)
-      return (await blobs.open(sha256, [], { start: at, end: Infinity })).body
+    const { local } = this.#options
+    if (local.touch(sha256) !== undefined) return local.read(sha256, { start: at, end: Infinity })
     const fetch = this.#fetches.get(sha256)
     if (!fetch || !(await fetch.growsBeyond(at, withinMs))) throw new ProblemError('not_found')
     return streamOf((signal) => fetch.read({ start: at, end: fetch.bytes - 1 }, signal))

@@ -99,14 +99,14 @@ async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options:
   const sums = digester.finish()
   const { sha256 } = sums
   const staged = path.join(linkInto, sha256)
-  await sums.save(`${staged}.sums`)
   try {
     await link(at, staged)
   } catch (error) {
     return hasCode(error, 'EEXIST') ? sha256 : undefined
   }
   // The link is made by name, and the name may be a symlink to a host file by now.
-  if ((await lstat(staged, { bigint: true })).ino === stats.ino) return sha256
+  if ((await lstat(staged, { bigint: true })).ino === stats.ino)
+    return (await sums.save(`${staged}.sums`)).sha256
   await unlink(staged)
   throw new Changed()
 }

@@ -214,7 +214,7 @@ test('a file that another process may have open is copied, unless the copy does 
   rig.agent('b').space.full = true
   const { tree } = await save(from, { space, linkInto, mayBeOpen: true })
   rig.agent('b').space.full = false
-  expect([tree.files, fs.readdirSync(linkInto).length]).toEqual([1, 1])
+  expect([tree.files, fs.readdirSync(linkInto).map((name) => name.slice(64))]).toEqual([1, ['', '.sums']])
 })
 
 test('a name that has become a symlink is not linked into the store', async () => {
