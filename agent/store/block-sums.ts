@@ -18,7 +18,7 @@ export class Damaged extends ProblemError {
 }
 
 /** Yields the stored bytes from `start` up to but excluding `end`, unverified. */
-export type RawReader = (start: number, end: number) => AsyncIterable<Buffer>
+export type RawReader = (start: number, end: number) => AsyncIterable<Buffer, void>
 
 /** The size of a file, and the CRC-32 of each 256 KiB of it. */
 export class BlockSums {

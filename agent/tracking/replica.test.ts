@@ -87,7 +87,7 @@ it('answers a quick search while a slow one is still running', async () => {
   // Starts the threads.
   await Promise.all([search(''), search('')])
   const slow = search(
-    Array(32)
+    Array(8)
       .fill(`tags.note LIKE '%${'a'.repeat(490)}b'`)
       .join(' AND '),
   )

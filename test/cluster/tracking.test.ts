@@ -100,6 +100,7 @@ it('restores runs from a backup, and gives them to a node that joins', async () 
   await promisify(execFile)(process.execPath, ['cli/index.ts', 'cluster', 'restore', ...files, ...node])
   await first.start()
   await logBatches(1)
+  first.node = (await lab.client().call('nodes.get', { params: { node: first.name } })).id
   await lab.join(second)
   for (const agent of [first, second]) await expectAllPoints(agent)
 })

@@ -30,7 +30,7 @@ const operations = {
   apply: applyBatches,
   applied,
   skipTo: (db: Connection, index: number) => void db.run('UPDATE progress SET applied = ?', index),
-  verify: verifyAll,
+  verify: (db: Connection) => verifyAll(db),
   salvage,
   exportTo(db: Connection, file: string) {
     verifyAll(db)
