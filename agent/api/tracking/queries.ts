@@ -109,6 +109,8 @@ export class RunQueries {
   async csv(actor: Actor, ref: string, only?: string): Promise<AsyncIterable<string>> {
     const caller = await this.#runs.reader(actor)
     const { id, metrics } = await this.#runs.load(caller, ref)
+    // Once the response has begun, it cannot say that the run has lost metrics.
+    await this.history(caller, id, '', 1)
     return this.#csvLines(caller, id, only === undefined ? metrics.map(([key]) => key) : [only])
   }
 
