@@ -1,10 +1,11 @@
 // Connections to servers whose address a user chose.
-import { lookup } from 'node:dns'
+import { lookup, promises as dns } from 'node:dns'
 import http from 'node:http'
 import https from 'node:https'
 import { isIP, type LookupFunction, Socket } from 'node:net'
 import { getCACertificates } from 'node:tls'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { isOfHost } from '../../contract/cluster/hosts.ts'
 import { isLocalHost } from '../../contract/data/url.ts'
 
 const connectMs = 10_000
@@ -22,6 +23,30 @@ const lookupRemote: LookupFunction = (host, options, done) => {
     else if (options.all) done(null, allowed)
     else done(null, first.address, first.family)
   })
+}
+
+/**
+ * Throws ProblemError `source_failed` if HOST or HOST:PORT resolves to a link-local address. Use it before a program
+ * that opens its own connections, such as git or Docker.
+ */
+export async function refuseLinkLocal(host: string | undefined): Promise<void> {
+  const name = host && URL.parse(`http://${host}`)?.hostname.replace(/^\[|\]$/g, '')
+  if (!name) return
+  // The program reports an unknown name itself, or resolves it through its proxy.
+  const found = await dns.lookup(name, { all: true }).catch(() => [])
+  // Multicast DNS adds a fe80:: address to the usual ones of every server.
+  const routable = found.filter(({ address }) => !address.startsWith('fe80:'))
+  const bad = (routable.length ? routable : found).find(({ address, family }) =>
+    isOfHost(family === 6 ? `[${address}]` : address),
+  )
+  if (bad)
+    throw new ProblemError(
+      'source_failed',
+      `Cannot connect to ${name}: it leads to the link-local address ${bad.address}.`,
+      {
+        hint: "Use the server's address in the network.",
+      },
+    )
 }
 
 /**

@@ -1,5 +1,17 @@
+/** The metadata services outside the link-local ranges: AWS, Google Cloud, Alibaba Cloud and Azure's WireServer. */
+const metadataAddresses = ['fd00:ec2::254', 'fd20:ce::254', '100.100.100.200', '168.63.129.16']
+
+/** The ranges whose services trust a request because it comes from the host. */
+export const hostOnlyRanges = ['169.254.0.0/16', 'fe80::/10', ...metadataAddresses]
+
 /** Hosts of cloud metadata services, besides the link-local addresses. */
-const metadata = new Set(['metadata.google.internal', 'metadata.goog', '[fd00:ec2::254]'])
+const metadata = new Set([
+  'metadata.google.internal',
+  'metadata.goog',
+  ...metadataAddresses.flatMap((one) =>
+    one.includes(':') ? `[${one}]` : [one, new URL(`http://[::ffff:${one}]`).hostname],
+  ),
+])
 
 /**
  * Whether HOST or HOST:PORT is link-local, where cloud metadata services expose credentials. Private networks are

@@ -5,6 +5,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { archOf, bytesOf, idsOf, imageToRun } from '../../state/images.ts'
 import type { ImageRow, State } from '../../state/state.ts'
+import { refuseLinkLocal } from '../../storages/network.ts'
 import type { PulledImages } from '../images/pulled.ts'
 import type { Pulls } from '../images/pulls.ts'
 import type { LoopbackRegistry } from '../images/registry.ts'
@@ -212,7 +213,10 @@ export class EngineImages {
       return { source: { kind: 'cluster', reference, credentials, total: bytesOf(row) }, row }
     }
     const at = parsed && cluster.upstream.path(parsed)
-    if (!parsed || !at) return { source: { kind: 'registry', reference: name } }
+    if (!parsed || !at) {
+      await refuseLinkLocal(parsed?.registry)
+      return { source: { kind: 'registry', reference: name } }
+    }
     const digest = parsed.digest ?? (await cluster.upstream.digestOf(parsed, signal))
     return { source: { kind: 'registry', reference: `${host}/${at}@${digest}`, credentials } }
   }

@@ -27,6 +27,6 @@ it('of a registry that does not answer is waited for once, for a moment', async 
   const tell = digestNow(told(() => new Promise(() => asked++)))
   for (const name of ['python', 'python:3.12', 'ana/tool']) expect(await tell(name)).toBeUndefined()
   expect(asked).toBe(1)
-  expect(await tell('registry.lab/tool')).toBeUndefined()
+  expect(await tell('10.0.0.5/tool')).toBeUndefined()
   expect(asked).toBe(2)
 })

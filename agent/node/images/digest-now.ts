@@ -1,4 +1,5 @@
 import { parseImage } from '../../../contract/index.ts'
+import { refuseLinkLocal } from '../../storages/network.ts'
 import { within } from '../deadline.ts'
 import type { DockerEngine } from '../docker/engine.ts'
 import type { Upstream } from './upstream.ts'
@@ -25,6 +26,7 @@ export function digestNow({ engine, upstream, patienceMs = 3000, restMs = 300_00
     if (!parsed || parsed.digest !== undefined || (silent.get(parsed.registry) ?? 0) > began) return undefined
     const ask = async () => {
       if (upstream.path(parsed)) return upstream.digestOf(parsed, AbortSignal.timeout(patienceMs))
+      await refuseLinkLocal(parsed.registry)
       const docker = await engine.client()
       return (await docker.getImage(name).distribution()).Descriptor.digest
     }

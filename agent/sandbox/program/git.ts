@@ -6,6 +6,7 @@ import { limits } from '../../../contract/api/limits.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { serverUrl } from '../../../contract/data/url.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
+import { refuseLinkLocal } from '../../storages/network.ts'
 import { contentName, type InputOf, type OutputOf, workPath } from '../protocol.ts'
 
 type Request = InputOf<'git'>
@@ -16,6 +17,8 @@ const exec = promisify(execFile)
 /** Checks out one revision with its submodules, and removes git's own files. Throws ProblemError. */
 export async function checkOut(request: Request, onBytes: (total: number) => void): Promise<OutputOf<'git'>> {
   const { url, ref = 'HEAD' } = request
+  // The node's firewall covers redirects, submodules and names that change their address.
+  await refuseLinkLocal(serverUrl(url)?.host)
   const name =
     serverUrl(url)
       ?.pathname.replace(/(\/?\.git)?\/?$/, '')

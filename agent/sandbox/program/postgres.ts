@@ -1,11 +1,13 @@
 import pg from 'pg'
 import Cursor from 'pg-cursor'
 import { ProblemError } from '../../../contract/api/problem.ts'
+import { refuseLinkLocal } from '../../storages/network.ts'
 import type { Connection } from '../../storages/remote.ts'
 
 /** With a CA, TLS is required and verified. Without one, it is used if the server offers it, as in libpq. */
 export async function connect({ id, url, ca, credentials }: Omit<Connection, 'type'>): Promise<pg.Client> {
   const { hostname, port, pathname } = new URL(url)
+  await refuseLinkLocal(hostname)
   const open = async (ssl: pg.ClientConfig['ssl']) => {
     const client = new pg.Client({
       ...{ host: hostname.replace(/[[\]]/g, ''), port: Number(port || 5432), ssl },
