@@ -23,6 +23,7 @@ import type { EventRow, NodeRow, State, StoredOutput, TaskRow, WorkloadRow } fro
 import { sharingOf } from '../state/visibility.ts'
 import { limitOf } from '../state/workloads.ts'
 import { tasksOf } from './access/authorize.ts'
+import { networkGaps } from './cluster/network-gaps.ts'
 import { isOnStorage } from '../state/output-storage.ts'
 import { replicaCount } from '../state/replication.ts'
 
@@ -119,6 +120,7 @@ const silent: NodeLiveness = { liveness: 'unknown', silent_ms: null, usage: null
 export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
   const holders = occupantsOf(state, row.id)
   const live = livenessOf(cluster, row.id, state)
+  const gaps = networkGaps(state, row, live.usage)
   const faults = [...deviceFaults(state, row), ...(live.usage?.warning_texts ?? [])]
   return {
     id: row.id,
@@ -136,6 +138,8 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     allocated: allocatedBy(holders),
     faults: faults.map((text) => render(text)),
     fault_texts: faults,
+    network_gaps: gaps.map((text) => render(text)),
+    network_gap_texts: gaps,
     gpus_pooled: [...row.gpus],
     gpus_held: holders.flatMap((task) => task.gpus.map((uuid) => ({ uuid, task: task.id }))),
     tasks: holders.length,

@@ -11,6 +11,7 @@ import { runIn } from '../node/run-in.ts'
 import { openBaseImage } from '../api/images/base-image.ts'
 import { createServices } from '../api/index.ts'
 import { shippedFiles } from '../shipped-files.ts'
+import { occupantsOf } from '../state/rules/allocations.ts'
 import { Backups } from '../recovery/backups.ts'
 import { agentVersion } from '../version.ts'
 import type { AgentContext } from './context.ts'
@@ -53,7 +54,7 @@ export async function openApi(
   wire: Wire,
   { cluster, admission, clusterKey, sealer, rotation, authority, demand, tracking, submitters }: Core,
   kept: BlobStores,
-  { runtimes, load, images, sandbox, syncNow, liveEventFiles, connect, remote }: Host,
+  { runtimes, load, images, sandbox, syncNow, liveEventFiles, connect, remote, agentPorts }: Host,
   monitor: Monitor,
   meter: UsageMeter,
 ) {
@@ -137,11 +138,28 @@ export async function openApi(
     else upgrade(request, socket, head)
   })
   started.add(listener, (it) => it.close())
-  await listener.listen(address.host, address.port)
-  const loopback =
-    httpLoopback === undefined ? undefined : await listenLoopback(httpLoopback, api.handler, upgrade)
-  started.add(loopback, (it) => it?.close())
-  // This comes last, so that a gateway on port 0 cannot take one of the other ports.
-  await gateway.listen()
-  return { services, loopback: loopback && `http://localhost:${loopback.port}` }
+  // Without tasks, the port's holder is probably another agent. Exiting then shows the mistake at once.
+  const hasTasks = occupantsOf(cluster.state(), cluster.self.node).length > 0
+  const open = (port: number, listen: () => Promise<unknown>) =>
+    hasTasks ? agentPorts.open(port, listen) : listen()
+  let loopback: Awaited<ReturnType<typeof listenLoopback>> | undefined
+  started.add(
+    () => loopback?.close(),
+    (close) => close(),
+  )
+  try {
+    await open(address.port, () => listener.listen(address.host, address.port))
+    if (httpLoopback !== undefined)
+      await open(
+        httpLoopback,
+        async () => (loopback = await listenLoopback(httpLoopback, api.handler, upgrade)),
+      )
+    // This comes last, so that a gateway on port 0 cannot take one of the other ports.
+    await gateway.listen(agentPorts)
+  } finally {
+    // The retries must stop before the listeners close.
+    started.add(agentPorts, (it) => it.stop())
+  }
+  const plainPort = loopback?.port ?? httpLoopback
+  return { services, loopback: plainPort ? `http://localhost:${plainPort}` : undefined }
 }

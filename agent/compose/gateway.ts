@@ -3,6 +3,7 @@ import { Gateway, type GatewayDeps } from '../gateway/gateway.ts'
 import { GatewayListener } from '../gateway/listener.ts'
 import { type PortForwardDeps, PortForwards } from '../gateway/port-forward.ts'
 import { SessionGateway, type SessionGatewayDeps } from '../gateway/sessions/gateway.ts'
+import type { AgentPorts } from '../node/ports/agent-ports.ts'
 import { secureContext } from '../peers/listener.ts'
 import { siteCertificate } from '../pki/site-certificate.ts'
 import { portTaken } from '../port.ts'
@@ -30,16 +31,21 @@ export function openGateway(
   const tls = () => ({ ...secureContext(held.credentials), SNICallback: site.select })
   gate.selectCertificate = site.select
   gate.renewed = () => listener.reload(tls())
-  const listen = async () => {
+  const listen = async (ports: AgentPorts) => {
     // Requests in flight may finish before the API's port closes.
     started.add(listener, (it) => it.close())
     const failed = (option: string) => (error: unknown) => {
       throw portTaken(error, option)
     }
-    await listener.listen(address.host, address.gatewayPort, tls()).catch(failed('--gateway-port'))
-    address.gatewayPort = listener.ports.tls
+    await ports
+      .open(address.gatewayPort, () => listener.listen(address.host, address.gatewayPort, tls()))
+      .catch(failed('--gateway-port'))
+    address.gatewayPort ||= listener.ports.tls
     const forSessions = () =>
-      listener.listenForSessions((port, err) => log.warn({ err, port }, 'cannot open the port of a session'))
+      listener.listenForSessions((port, err) => {
+        log.warn({ err, port }, 'cannot open the port of a session')
+        void ports.reclaim(port)
+      })
     started.add(every(5000, forSessions), (stop) => stop())
     started.add(
       deps.cluster.onApplied(({ changed }) => changed.has('workloads') && forSessions()),
@@ -47,7 +53,7 @@ export function openGateway(
     )
     if (options.httpLoopback === undefined) return
     const plain = options.httpLoopback && options.gatewayPort !== 0 ? options.httpLoopback + 1 : 0
-    await listener.listenLoopback(plain).catch(failed('--http-loopback'))
+    await ports.open(plain, () => listener.listenLoopback(plain)).catch(failed('--http-loopback'))
   }
   return { listener, listen }
 }

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import type { Usage } from '../../contract/index.ts'
 import { isLoopback } from '../address.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
+import { policyOf } from '../state/rules/policy.ts'
 import { Connector } from '../gateway/connect.ts'
 import { Heartbeat } from '../peers/heartbeat.ts'
 import { Renewals } from '../peers/renewals.ts'
@@ -21,6 +22,7 @@ import { openImages } from '../node/images/open.ts'
 import { sinceBoot } from '../node/lease/deadlines.ts'
 import { LeaseGuard } from '../node/lease/guard.ts'
 import { oursOn } from '../node/ours.ts'
+import { AgentPorts } from '../node/ports/agent-ports.ts'
 import { TaskPorts } from '../node/ports/task-ports.ts'
 import { ProcessRuntime } from '../node/process/runtime.ts'
 import type { NodeReconciler } from '../node/reconcile.ts'
@@ -34,6 +36,7 @@ import type { AgentOptions } from '../options.ts'
 import { agentVersion, stateLevel } from '../version.ts'
 import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
+import { watchFirewall } from './firewall.ts'
 import type { BlobStores } from './blob-stores.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
@@ -85,10 +88,13 @@ export async function openHost(
     log,
     ...(share ? { share } : {}),
   })
+  const ports = new TaskPorts()
+  const agentPorts = new AgentPorts(ports, log)
+  let firewallFault: ReturnType<typeof watchFirewall> | undefined
   const usage = new UsageReader({
     gpus,
     space,
-    warnings: () => tracking.warnings(),
+    warnings: () => [...tracking.warnings(), ...agentPorts.warnings()],
     pulls: () => images?.pulls.list() ?? [],
     tasks: () => {
       let left = mostResultBytes / Math.max(cluster.state().nodes.size, 64)
@@ -101,7 +107,7 @@ export async function openHost(
   let measured: Usage | null = null
   const load = new LoadHistory()
   const measure = () => {
-    measured = usage.read()
+    measured = { ...usage.read(), ...(firewallFault && { firewall_fault: firewallFault() }) }
     load.note(measured)
     return measured
   }
@@ -168,10 +174,15 @@ export async function openHost(
       network,
       images: images.engine,
       devices,
+      firewall: () => ({
+        network: policyOf(cluster.state()).network,
+        agentPorts: [address.port, address.gatewayPort],
+      }),
     } as const
     const docker = new DockerRuntime(options)
     runtimes.push(started.add(docker, (it) => it.close()))
     void docker.prepare()
+    firewallFault = watchFirewall({ started, log }, cluster, docker)
     sandbox = new DockerSandbox({
       engine,
       network: () => docker.isolatedNetwork(),
@@ -185,11 +196,11 @@ export async function openHost(
   const folders = new AttemptFolders(dataDir)
   const remote = new RemoteRuntime({ cluster, submitters, folders, space, log })
   runtimes.push(started.add(remote, (it) => it.close()))
-  const ports = new TaskPorts()
   const connector = started.add(new Connector({ cluster, self, addresses, ports }), (it) => it.close())
   gate.tunnel = (socket, member) => void connector.accept(socket, member)
   return {
     ports,
+    agentPorts,
     remote,
     connect: connector.connect,
     reporter,

@@ -16,7 +16,8 @@ export function gatewayHandlers(
       // Any other name could be a tunnel or proxy that leads only to this port.
       const isDirect = encrypted ? services.cluster.addresses().includes(new URL(origin).host) : !isForwarded
       return {
-        url: isDirect ? origin.replace(/\d{1,5}$/, String(port)) : new URL(gatewayPath, origin).href,
+        // The port is 0 while another process holds it.
+        url: isDirect && port ? origin.replace(/\d{1,5}$/, String(port)) : new URL(gatewayPath, origin).href,
         needs_ca: needsCa,
         urls: services.gateways.urls(actor),
       }

@@ -146,6 +146,8 @@ export interface Launch {
   readonly resources: Resources
   readonly gpus: readonly string[]
   readonly person: Person
+  /** The port that the task's server listens on, if it has one. */
+  readonly serverPort?: number
   /** Whether the task is one of several that may connect to each other. */
   readonly gang?: boolean
   /** The names and addresses that the task must reach without a proxy. */

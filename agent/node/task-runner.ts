@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
+import { message } from '../../contract/messages/cluster.ts'
 import { AttemptPorts } from './ports/task-ports.ts'
 import { bootId } from './process/proc.ts'
 import { type Found, StartFailure } from './runtime.ts'
@@ -162,6 +163,12 @@ export class TaskRunner {
     const ports = new AttemptPorts(
       async () => context.runtime.network?.(found) ?? Promise.reject(new Error('the task has no network')),
     )
+    ports.evict = async (port) => {
+      await attempt.remember({
+        violation: { code: 'agent_port', text: message('network.took_agent_port', { port }) },
+      })
+      await context.runtime.stop(found, 0)
+    }
     context.ports?.add(found.task, found.attempt, ports, signal)
     const drainMs = (attempt.server?.drain_seconds ?? 0) * 1000
     const drain = () => ports.drain(drainMs, AbortSignal.any([signal, this.#skipDrain.signal]))

@@ -310,7 +310,8 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
     ['allocatable', n.allocatable ? resourcesText(n.allocatable) : '-'],
     ['allocated', `${resourcesText(n.allocated)} by ${counted(n.tasks, 'task')}`],
   ])
-  return head + nodeGpus(terminal, n)
+  const gaps = (n.network_gaps ?? []).map((gap) => `${terminal.paint('yellow', 'warning:')} ${plain(gap)}\n`)
+  return head + nodeGpus(terminal, n) + gaps.join('')
 }
 
 export function clusterDetails(terminal: Terminal, c: Cluster, replication: Replication | null): string {

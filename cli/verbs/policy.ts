@@ -10,7 +10,7 @@ export function policyVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
   const policy = program
     .command('policy')
-    .description('Manage container access to host paths, devices and privileges')
+    .description('Manage container access to host paths, devices, privileges and the network')
   readVerb(
     policy,
     'get',
@@ -54,7 +54,7 @@ function allowing(policy: ContainerPolicy, access: string, subject: string): Con
   return { ...policy, devices: [...policy.devices.filter((one) => !rules.includes(one)), rule] }
 }
 
-function policyText({ mounts, devices, capabilities, host_network, root }: ContainerPolicy): string {
+function policyText({ mounts, devices, capabilities, host_network, root, network }: ContainerPolicy): string {
   const whose = (subjects: readonly string[]) => subjects.map(plain).join(', ') || 'no users'
   const lines = (rules: readonly { readonly what: string; readonly for: readonly string[] }[]) =>
     rules.map((rule) => `${plain(rule.what)} for ${whose(rule.for)}`).join('; ') || 'none'
@@ -67,5 +67,10 @@ function policyText({ mounts, devices, capabilities, host_network, root }: Conta
     ['capabilities', lines(capabilities.map((rule) => ({ ...rule, what: rule.name })))],
     ['host network', whose(host_network)],
     ['run as root', whose(root)],
+    [
+      'denied destinations',
+      ['NFS ports', 'link-local addresses', ...(network?.deny ?? [])].map(plain).join(', '),
+    ],
+    ['allowed destinations', [...(network?.allow ?? []), 'all that are not denied'].map(plain).join(', ')],
   ])
 }

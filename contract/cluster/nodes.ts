@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { StoredReason, Texts } from '../api/reason.ts'
+import { MessageSchema, StoredReason, Texts } from '../api/reason.ts'
 import { Resources } from '../grammar/resources.ts'
 import { Name, ResourceVersion, Time } from '../grammar/text.ts'
 
@@ -160,6 +160,9 @@ export const Usage = z
       .optional()
       .describe('Measurement problems, such as a driver that is not responding.'),
     warning_texts: Texts,
+    firewall_fault: MessageSchema.nullable()
+      .optional()
+      .describe('Reason why the network rules are not enforced, or null if they are.'),
     disk_low: z.boolean(),
     pulls: z
       .array(z.object({ image: z.string(), bytes: z.int(), total: z.int().nullable() }))
@@ -229,6 +232,11 @@ export const Node = z
     allocated: Allocated,
     faults: z.array(z.string()).optional().describe('Problems with the node or its devices.'),
     fault_texts: Texts,
+    network_gaps: z
+      .array(z.string())
+      .optional()
+      .describe('Cases in which the node does not enforce the network rules.'),
+    network_gap_texts: Texts,
     gpus_pooled: z.array(z.string()).optional().describe('UUIDs of the GPUs that can be allocated to tasks.'),
     gpus_held: z.array(z.object({ uuid: z.string(), task: z.string() })),
     tasks: z.int().describe('Number of tasks that hold resources on the node.'),

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { parsedBy } from '../workload/scheduling-input.ts'
 import type { FieldError } from '../api/problem-schema.ts'
+import { parseDestination } from '../grammar/destination.ts'
 import { line } from '../grammar/text.ts'
 import type { Invalid } from '../messages/validation.ts'
 
@@ -21,6 +22,18 @@ const Subject = z
   .string({ error: 'expected *, user:NAME or team:NAME' })
   .regex(/^(\*|(user|team):[A-Za-z0-9][A-Za-z0-9._-]{0,62})$/, 'expected *, user:NAME or team:NAME')
 const Subjects = z.array(Subject).max(200).describe('Each entry is *, user:NAME or team:NAME.')
+
+const Destinations = z
+  .array(
+    z
+      .string()
+      .refine(
+        (text) => !!parseDestination(text),
+        'expected an IP address or range with an optional port, such as 10.0.0.0/8, 10.0.0.5:2049 or [fd00::/8]:443',
+      ),
+  )
+  .max(100)
+  .default([])
 
 /** Directories that give control of the host. No policy can allow them. */
 export const systemDirectories = [
@@ -112,6 +125,12 @@ export const ContainerPolicy = z
       .default([]),
     host_network: Subjects.default([]).describe('Users and teams that can use the host network.'),
     root: Subjects.default([]).describe('Users and teams whose containers can run as root.'),
+    network: z
+      .strictObject({ allow: Destinations, deny: Destinations })
+      .optional()
+      .describe(
+        'Destinations to `allow` or `deny` for all tasks, as ADDRESS[/PREFIX][:PORT]. The most specific entry applies. By default, only NFS ports and link-local addresses are denied.',
+      ),
   })
   .superRefine(({ mounts }, ctx) => {
     // Reject nested paths: a task could use the outer mount to replace the inner path with a symlink.

@@ -9,6 +9,7 @@ import { gangs } from './gangs.ts'
 import { kernels } from './kernels.ts'
 import { models } from './models.ts'
 import { mounts } from './mounts.ts'
+import { network } from './network.ts'
 import { reasons } from './reasons.ts'
 import { remote } from './remote.ts'
 import { servers } from './servers.ts'
@@ -29,6 +30,7 @@ export const { message, render } = catalog({
   ...models,
   ...data,
   ...mounts,
+  ...network,
   ...gangs,
   ...flows,
   ...remote,

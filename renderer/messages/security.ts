@@ -25,8 +25,8 @@ export const policy = texts({
   allowed: [(what: string) => `Rule saved: ${what}`, (what) => `已保存规则：${what}`],
   editOne: [(what: string) => `Edit ${what}`, (what) => `编辑 ${what}`],
   revokeEffect: [
-    'Running tasks keep this permission until they end. New tasks that request it are rejected.',
-    '正在运行的任务会保留该权限直到结束；之后再申请的任务会被拒绝。',
+    'Running tasks keep host access until they end, and new tasks that request it are rejected. Changes to destinations apply at once.',
+    '正在运行的任务会保留宿主机访问权限直到结束；之后再申请的任务会被拒绝。目标地址的更改立即生效。',
   ],
   kind: ['Type', '类型'],
   readOnly: ['Read-only', '只读'],
@@ -42,8 +42,18 @@ export const policyKinds = texts({
   capability: ['Linux capability', 'Linux 能力（capability）'],
   host_network: ['Host network', '宿主机网络'],
   root: ['Run as root', '以 root 运行'],
+  allow: ['Allowed destination', '允许的目标地址'],
+  deny: ['Denied destination', '禁止的目标地址'],
 })
 export const policyHints = texts({
+  allow: [
+    'For example 169.254.169.254 or 10.0.0.5:2049. NFS stays denied unless you name its port.',
+    '例如 169.254.169.254 或 10.0.0.5:2049。除非指定端口，否则 NFS 仍被禁止。',
+  ],
+  deny: [
+    'For example 10.9.0.0/16 or 10.0.0.7:623. The most specific rule applies.',
+    '例如 10.9.0.0/16 或 10.0.0.7:623。以最具体的规则为准。',
+  ],
   mount: [
     'For example /data. Users can also mount the directories and files below it.',
     '例如 /data。用户也可以挂载其下的目录和文件。',

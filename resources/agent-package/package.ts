@@ -250,7 +250,7 @@ Architecture: ${debian}
 Maintainer: submarine-docker-cluster <root@localhost>
 Installed-Size: ${kib}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1
-Recommends: git, openssh-client, bzip2, xz-utils, zstd, rsync, openssh-sftp-server
+Recommends: git, iptables, openssh-client, bzip2, xz-utils, zstd, rsync, openssh-sftp-server
 Suggests: docker.io | docker-ce
 Section: science
 Priority: optional

@@ -12,8 +12,12 @@ import { stageAgent } from '../agent-package/package.ts'
 
 const home = '/opt/mini-submarine'
 const required = 'bash chown flock ldd mount nsenter umount'.split(' ')
-const engine = 'dockerd containerd containerd-shim-runc-v2 runc docker-init docker-proxy iptables'.split(' ')
-const optional = 'micromamba git ssh rsync sftp-server curl gzip bzip2 xz zstd ip ip6tables'.split(' ')
+const engine =
+  'dockerd containerd containerd-shim-runc-v2 runc docker-init docker-proxy iptables iptables-restore'.split(
+    ' ',
+  )
+const optional =
+  'micromamba git ssh rsync sftp-server curl gzip bzip2 xz zstd ip ip6tables ip6tables-restore'.split(' ')
 /** The files that these programs load, in the places of the common distributions. */
 const supportFiles = [
   '/usr/{lib,lib64,lib/*-linux-gnu}/xtables/*.so',

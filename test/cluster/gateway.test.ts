@@ -65,16 +65,16 @@ test('when the node of a replica freezes, its stream fails and new requests go t
   }
 })
 
-test('an agent whose gateway port is taken says so', async () => {
+test('an agent whose gateway port is taken stays up, says so, and opens the port once it is free', async () => {
   const agent = lab.agents[2] as Agent
   const [port = 0] = await freePorts(1)
   const other = createServer().listen(port, '127.0.0.1')
   await agent.kill('SIGTERM')
-  await once(agent.spawn(['--gateway-port', String(port)]), 'close')
-  other.close()
-  await expect
-    .poll(() => agent.log())
-    .toMatch(
-      new RegExp(`gateway's address 127.0.0.1:${port} is already in use.\nhint: .* with --gateway-port`),
-    )
+  agent.spawn(['--gateway-port', String(port)])
+  await eventually('the node has a warning', async () => {
+    const { faults } = await lab.client().call('nodes.get', { params: { node: agent.name } })
+    return faults?.join().includes(`Port ${port} of the agent is in use`)
+  })
+  await once(other.close(), 'close')
+  await expect.poll(async () => (await call(`https://127.0.0.1:${port}`)).body.text()).toBe('admin')
 })

@@ -142,6 +142,8 @@ function dockerConfig(options: {
       ip6tables: false,
       'ip-forward': false,
       'ip-masq': false,
+      // The agents of this engine must leave the machine's firewall alone too.
+      labels: ['submarine.firewall=off'],
     }),
   }
 }

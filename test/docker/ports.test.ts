@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { baseImageTag } from '../../agent/api/images/base-image.ts'
+import { dialTcp } from '../../agent/node/ports/sockets.ts'
 import { runCli, startCli } from '../../cli/testing/run-cli.ts'
 import type { Experiment } from '../../contract/index.ts'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
@@ -22,6 +23,22 @@ def serve(server):
 for address in [("0.0.0.0", 6001), ("127.0.0.1", 6002)]:
     threading.Thread(target=serve, args=[socket.create_server(address)]).start()
 print("listening")`
+
+/** Takes a port as soon as it is free. A socket that is only bound appears in none of the kernel's tables. */
+const squatter = `
+import socket, sys, time
+print("listening")
+server = socket.socket()
+server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, sys.argv[2] == "listen")
+while True:
+    try:
+        server.bind(("", int(sys.argv[1])))
+        break
+    except OSError:
+        time.sleep(0.01)
+if sys.argv[2] == "listen":
+    server.listen()
+time.sleep(600)`
 
 describe('ports of containers', needs.engine, () => {
   let hosts: Hosts
@@ -105,6 +122,29 @@ describe('ports of containers', needs.engine, () => {
       { state: 'ready' },
     ])
     expect((await serve('bad', '127.0.0.1', 2)).stderr).toContain('0.0.0.0 rather than 127.0.0.1')
+    await hosts.cli(['endpoint', 'delete', 'good', 'bad', '-y'])
+  })
+
+  test('an agent gets its ports back from tasks that took them while it restarted', async () => {
+    const takes = (...args: string[]) => ({ network: 'host', command: ['python3', '-c', squatter, ...args] })
+    const get = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
+    await run('takes-7460', 'gpu-2', takes('7460', 'listen'))
+    await run('takes-7461', 'gpu-2', takes('7461', 'bind'))
+    await run('bystander', 'gpu-2', { network: 'host' })
+    await hosts.killAgent('gpu-2')
+    hosts.restartAgent('gpu-2')
+    const { agent, host } = hosts.machine('gpu-2')
+    for (const port of [7460, 7461]) {
+      await eventually('the task has failed', async () => {
+        expect(agent?.exitCode).toBeNull()
+        return (await get(`takes-${port}`)).state === 'Failed'
+      })
+      expect((await get(`takes-${port}`)).reason?.message).toContain(
+        `port ${port}, which belongs to the node's agent`,
+      )
+      await expect.poll(async () => (await dialTcp(host.address, port)).destroy()).toBeDefined()
+    }
+    expect((await get('bystander')).state).toBe('Running')
   })
 
   test('a connection ends when the host of its task is lost', async () => {

@@ -152,8 +152,8 @@ describe('containers of several people', needs.engine, () => {
     const script =
       'id -u; echo x > /etc/owned && echo written; grep CapBnd /proc/self/status | cut -f 2; mount -t tmpfs x /mnt 2>/dev/null || mknod /tmp/sda b 8 0 2>/dev/null || echo no way; echo r > /output/file'
     const lines = await told(script, { asks: { user: 'root' } })
-    // CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID, NET_BIND_SERVICE.
-    expect(lines).toEqual(['0', 'written', '00000000000004fb', 'no way'])
+    // CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID. NET_BIND_SERVICE needs a firewall, and this engine has none.
+    expect(lines).toEqual(['0', 'written', '00000000000000fb', 'no way'])
   })
 
   test('cannot start more processes than the limit', async () => {

@@ -62,6 +62,8 @@ export const needs = {
   etcd: allOf(namespaces, commands('etcd', 'etcdctl')),
   /** Prometheus and its rule checker. */
   prometheus: commands('prometheus', 'promtool'),
+  /** An NFS server in user space (test/interop/nfs). */
+  ganesha: commands('ganesha.nfsd'),
   /** OpenLDAP, which the test starts itself (test/interop/ldap/slapd.ts). */
   slapd: commands('slapd', 'slapadd'),
   /** MIT Kerberos, which the test starts itself (test/setup/realm.ts). */

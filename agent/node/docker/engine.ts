@@ -18,6 +18,7 @@ export interface EngineFacts {
   readonly CpuCfsQuota: boolean
   readonly Runtimes?: Record<string, unknown>
   readonly CDISpecDirs?: string[] | null
+  readonly Labels?: readonly string[] | null
   readonly SecurityOptions?: readonly string[]
   /** The directory of the engine's images and writable layers. */
   readonly DockerRootDir?: string

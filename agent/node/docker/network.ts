@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import type Docker from 'dockerode'
-import { gone, messageOf, statusOf } from './engine.ts'
-import { labels } from './spec.ts'
+import { within } from '../deadline.ts'
+import { type DockerEngine, gone, messageOf, statusOf } from './engine.ts'
+import { labelFilter, labels } from './spec.ts'
 import type { Owner } from './owner.ts'
 
 /**
@@ -20,8 +21,11 @@ export function networkName({ cluster, node }: Owner, person: string | undefined
 export class Networks {
   readonly #owner: Owner
   readonly #known = new Map<string, Promise<string>>()
+  readonly #formerly: readonly Owner[]
+  #bridges: Promise<string[]> | undefined
 
-  constructor(owner: Owner) {
+  constructor(owner: Owner, formerly: readonly Owner[] = []) {
+    this.#formerly = formerly
     this.#owner = owner
   }
 
@@ -30,16 +34,35 @@ export class Networks {
     const name = networkName(this.#owner, person)
     const known = this.#known.get(name)
     if (known) return known
-    const found = findOrMake(docker, name, this.#owner, person)
+    const found = findOrMake(docker, name, this.#owner, person).finally(() => (this.#bridges = undefined))
     this.#known.set(name, found)
     // The next start tries again.
     found.catch(() => this.#known.delete(name))
     return found
   }
 
+  /** Returns the host's interfaces of all networks, including those that earlier runs of the agent created. */
+  bridges(engine: Pick<DockerEngine, 'client'>): Promise<string[]> {
+    const list = async (owner: Owner) =>
+      (await engine.client()).listNetworks({ filters: { label: labelFilter(owner) } })
+    this.#bridges ??= within(
+      60_000,
+      Promise.all([this.#owner, ...this.#formerly].map(list)),
+      'the Docker Engine',
+    ).then(
+      (all) => all.flat().map(({ Id }) => `br-${Id.slice(0, 12)}`),
+      (error: unknown) => {
+        this.#bridges = undefined
+        throw error
+      },
+    )
+    return this.#bridges
+  }
+
   /** Clears the cache, because the networks may have been removed externally. */
   forget(): void {
     this.#known.clear()
+    this.#bridges = undefined
   }
 }
 

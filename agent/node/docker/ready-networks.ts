@@ -5,11 +5,14 @@ import { absent } from '../files.ts'
 import { gone, messageOf, statusOf } from './engine.ts'
 import { helperLimits } from './helper-limits.ts'
 import { idleProgram, loadIdleImage } from './idle-image.ts'
+import { lowPortsClosed } from './low-ports.ts'
 import { hostNames, labelFilter, labels } from './spec.ts'
 import type { Owner } from './owner.ts'
 
 /** Marks the containers that do nothing but hold a network. */
 const holderLabel = 'submarine.holds-network'
+/** The label's value. The holders of version 0.2 have none, and let tasks bind ports below 1024. */
+const holderVersion = '2'
 
 /** The engine copies the DNS configuration from these files when it creates a holder, so a change makes holders stale. */
 const resolvers = ['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf']
@@ -85,10 +88,13 @@ export class ReadyNetworks {
   async see(docker: Docker, all: readonly Listed[]): Promise<void> {
     if (this.#making) return
     const modes = new Set(all.map(({ HostConfig }) => HostConfig.NetworkMode))
-    for (const { Id: id, ImageID, Created, State } of all.filter(isHolder)) {
+    for (const { Id: id, ImageID, Created, State, Labels } of all.filter(isHolder)) {
       if (this.#known.has(id) || modes.has(joining(id))) continue
       this.#known.add(id)
-      const isUsable = State === 'running' && ImageID === (await loadIdleImage(docker))
+      const isUsable =
+        State === 'running' &&
+        Labels[holderLabel] === holderVersion &&
+        ImageID === (await loadIdleImage(docker))
       if (isUsable) this.#giveBack({ id, madeAt: Created * 1000, freeSince: Date.now() })
       else await remove(docker, id)
     }
@@ -158,9 +164,10 @@ const holderSpec = (owner: Owner, network: string, image: string): Docker.Contai
   User: '65534:65534',
   // The idle program is PID 1, so it ignores other signals.
   StopSignal: 'SIGKILL',
-  Labels: { [labels.cluster]: owner.cluster, [labels.node]: owner.node, [holderLabel]: '' },
+  Labels: { [labels.cluster]: owner.cluster, [labels.node]: owner.node, [holderLabel]: holderVersion },
   HostConfig: {
     NetworkMode: network,
+    Sysctls: lowPortsClosed,
     ExtraHosts: hostNames('bridge'),
     ...helperLimits,
   },

@@ -3,10 +3,13 @@ import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type Docker from 'dockerode'
 import { ProblemError, ticketFiles } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { within } from '../deadline.ts'
 import { canRaiseLimits } from '../gang/rdma.ts'
 import { absent } from '../files.ts'
+import { TaskFirewall } from '../firewall/firewall.ts'
+import type { FirewallSettings } from '../firewall/rules.ts'
 import type { LogBatch } from '../log/spool.ts'
 import {
   type DeviceCheck,
@@ -37,6 +40,7 @@ import { ContainerLogs } from './log.ts'
 import { ImageReaders } from './image-files.ts'
 import { giveDirectories, type ImageSetup, imageSetup } from './image-setup.ts'
 import { layerOf, openRoot } from './layer.ts'
+import { checkUnfilteredPort, servesLowPort } from './low-ports.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { untilOom } from './oom.ts'
 import { networkOf } from './task-network.ts'
@@ -62,6 +66,8 @@ export interface DockerOptions {
   readonly devices?: () => HostDevices
   /** Mounted in every container. */
   readonly binds?: readonly Bind[]
+  /** Returns the current settings. Without it, the default rules apply. */
+  readonly firewall?: () => FirewallSettings
 }
 
 /** Runs attempts as Docker containers. All its state is in the engine, where it is found by labels. */
@@ -71,6 +77,7 @@ export class DockerRuntime implements Runtime {
   readonly #images: Pick<EngineImages, 'ensure'>
   readonly #imageFiles: ImageReaders
   readonly #networks: Networks
+  readonly #firewall: TaskFirewall
   readonly #logs: ContainerLogs
   /** Undefined unless `prepare` enables it. */
   #ready: ReadyNetworks | undefined
@@ -79,7 +86,8 @@ export class DockerRuntime implements Runtime {
     this.#options = options
     this.#images = options.images ?? new EngineImages({ engine: options.engine })
     this.#imageFiles = new ImageReaders(options.owner)
-    this.#networks = new Networks(options.owner)
+    this.#networks = new Networks(options.owner, options.formerly)
+    this.#firewall = new TaskFirewall(options.engine, this.#networks, options.firewall)
     this.#logs = new ContainerLogs(options.engine.socketPath)
   }
 
@@ -93,11 +101,18 @@ export class DockerRuntime implements Runtime {
         this.#ready ??= new ReadyNetworks(this.#options.owner)
         await this.#ready.see(docker, await this.#listed(docker, {}))
         await this.#ready.fill(docker, await this.#networks.of(docker, undefined))
+        await this.#firewall.enforce()
         return
       } catch {
         // The engine is not up yet, or has just been started.
         await delay(3000, undefined, { ref: false })
       }
+  }
+
+  /** Repairs the network rules. Returns why they are not enforced, or null if they are. Throws if Docker is down. */
+  async enforceFirewall(): Promise<Message | null> {
+    const fault = await this.#firewall.enforce()
+    return this.#bridges(await this.#options.engine.facts()) ? fault : message('network.no_bridge')
   }
 
   /** Removes the unused network holders. Running tasks are not affected. */
@@ -188,7 +203,11 @@ export class DockerRuntime implements Runtime {
   /** Returns the name of the network of tasks that run alone. Throws ProblemError `conflict` if there can be none. */
   async isolatedNetwork(): Promise<string> {
     const { engine } = this.#options
-    if ((await engine.facts()).bridged) return this.#networks.of(await engine.client(), undefined)
+    if ((await engine.facts()).bridged) {
+      const name = await this.#networks.of(await engine.client(), undefined)
+      await this.#firewall.enforce()
+      return name
+    }
     throw new ProblemError(
       'conflict',
       "This node's Docker Engine has no bridge network, so it cannot isolate a download.",
@@ -273,10 +292,12 @@ export class DockerRuntime implements Runtime {
     signal?.throwIfAborted()
     await checkGrants(launch.asks)
     const host = await this.#host(docker, launch)
+    if (!host.isFiltered) await checkUnfilteredPort(launch, !host.tenant)
     const setup = await this.#setUp(docker, launch, id)
     const cache = await this.#cache(launch, setup)
     await handOver(launch, host)
-    const holder = host.tenant && joinsOthers(launch) ? await this.#ready?.take() : undefined
+    const holder =
+      host.tenant && joinsOthers(launch) && !servesLowPort(launch) ? await this.#ready?.take() : undefined
     const joins = holder && { joins: holder.id }
     const binds = [
       ...(launch.binds ?? []),
@@ -364,7 +385,7 @@ export class DockerRuntime implements Runtime {
       cpus: info.NCPU,
       cpuQuota: info.CpuCfsQuota,
       network: bridged ? 'bridge' : 'host',
-      ...(tenant ? { tenant } : {}),
+      ...(tenant ? { tenant, isFiltered: (await this.#firewall.enforce()) === null } : {}),
       ownUsers: hasOwnUsers(info),
       unlimitedMemlock: !!launch.peers && !hasOwnUsers(info) && (await canRaiseLimits()),
       nvidia: cdi ? 'cdi' : 'runtime',

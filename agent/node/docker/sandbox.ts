@@ -17,6 +17,7 @@ import type { DockerEngine } from './engine.ts'
 import { FrameParser } from './frames.ts'
 import { helperLimits } from './helper-limits.ts'
 import { loadIdleImage } from './idle-image.ts'
+import { lowPortsClosed } from './low-ports.ts'
 import { withPerson } from './task-user.ts'
 
 const programRoot = '/opt/sandbox'
@@ -165,6 +166,7 @@ const containerSpec = (
     ...{ Memory: memory, MemorySwap: memory, CpuQuota: 200_000, PidsLimit: 256 },
     AutoRemove: true,
     NetworkMode: network,
+    Sysctls: lowPortsClosed,
     GroupAdd: groups.map(String),
     Tmpfs: { '/tmp': 'mode=1777' },
     Mounts: binds.map(({ source, target, readOnly }) => ({

@@ -12,6 +12,7 @@ import { withTracking } from '../task/tracking.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { enteredByUser } from './enter-workdir.ts'
 import type { ImageSetup } from './image-setup.ts'
+import { lowPortsClosed, lowPortsOpen, servesLowPort } from './low-ports.ts'
 import type { Owner } from './owner.ts'
 import { proxyVariables } from '../task/proxy.ts'
 
@@ -22,6 +23,8 @@ export interface Host {
   readonly network: 'bridge' | 'host'
   /** The bridge network that the container joins, if any. */
   readonly tenant?: string
+  /** Whether the firewall refuses the container's connections from ports below 1024. */
+  readonly isFiltered?: boolean
   /** The holder container whose network namespace it joins, if one is ready. */
   readonly joins?: string
   /** Whether container UIDs differ from the host's, as with user namespaces or a rootless engine. */
@@ -58,16 +61,7 @@ const leastCpu = 0.01
  * What root needs to install packages and to work on files of others, and nothing that reaches out of the container.
  * Other users have no capabilities at all: nothing in the container can give them any (no-new-privileges).
  */
-const rootCapabilities = [
-  'CHOWN',
-  'DAC_OVERRIDE',
-  'FOWNER',
-  'FSETID',
-  'KILL',
-  'NET_BIND_SERVICE',
-  'SETGID',
-  'SETUID',
-]
+const rootCapabilities = ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'KILL', 'SETGID', 'SETUID']
 
 /** High enough for data loaders and numeric libraries, which start hundreds of threads, but stops a fork bomb. */
 const pidsLimit = 16_384
@@ -151,6 +145,8 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
   const memory = Math.max(launch.resources.memory, leastMemory)
   const cpu = Math.min(Math.max(launch.resources.cpu, leastCpu), host.cpus)
   const groups = [...(launch.person.groups ?? []).map(String), ...(host.deviceGroups ?? [])]
+  const ofRoot = host.isFiltered ? [...rootCapabilities, 'NET_BIND_SERVICE'] : rootCapabilities
+  const network = launch.asks.network ?? host.tenant ?? host.network
   return {
     Init: true,
     Memory: memory,
@@ -164,7 +160,7 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
     SecurityOpt: ['no-new-privileges'],
     Privileged: false,
     CapDrop: ['ALL'],
-    CapAdd: launch.asks.user === 'root' ? [...rootCapabilities, ...(launch.asks.capabilities ?? [])] : [],
+    CapAdd: launch.asks.user === 'root' ? [...ofRoot, ...(launch.asks.capabilities ?? [])] : [],
     // Otherwise the engine would restart the container after a reboot, without the cluster knowing.
     RestartPolicy: { Name: 'no' },
     LogConfig: logConfig,
@@ -173,7 +169,10 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
     ...(host.joins
       ? { NetworkMode: `container:${host.joins}` }
       : {
-          NetworkMode: launch.asks.network ?? host.tenant ?? host.network,
+          NetworkMode: network,
+          ...(network !== 'host' && {
+            Sysctls: host.isFiltered && servesLowPort(launch) ? lowPortsOpen : lowPortsClosed,
+          }),
           ExtraHosts: [...hostNames(host.network), ...(launch.peers?.hosts ?? [])],
         }),
     ...withAsked(launch.gpus.length ? devices(launch.gpus, host) : {}, launch.asks.devices ?? []),

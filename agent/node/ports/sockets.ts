@@ -73,20 +73,50 @@ export function isFree(port: number, host = '127.0.0.1'): Promise<boolean> {
 
 /** Returns `task` only if every socket that listens on a port of this host belongs to one of `pids` (see proc(5)). */
 export async function listenerOf(port: number, pids: readonly number[]): Promise<'task' | 'other' | 'none'> {
-  const read = (name: string) => readFile(`/proc/net/${name}`, 'latin1').catch(() => '')
-  const [tables, held] = await Promise.all([
-    Promise.all(['tcp', 'tcp6'].map(read)),
-    Promise.all(pids.map(heldBy)),
-  ])
-  const listeners = tables
-    .flatMap((table) => table.split('\n'))
-    .map((line) => line.trim().split(/\s+/))
-    .filter(([, local = '', , state]) => state === '0A' && parseInt(local.slice(-4), 16) === port)
+  const [rows, held] = await Promise.all([socketRows('tcp', 'tcp6'), Promise.all(pids.map(heldBy))])
+  const listeners = rows.filter(
+    ([, local = '', , state]) => state === '0A' && parseInt(local.slice(-4), 16) === port,
+  )
   const own = new Set(held.flat())
   if (!listeners.length || !own.size) return 'none'
   return listeners.every((row) => own.has(`socket:[${row[9]}]`) || own.has(`uid:${row[7]}`))
     ? 'task'
     : 'other'
+}
+
+/**
+ * Returns the tasks whose sockets hold a TCP port of this host. Call it only after the port was found to be in use.
+ * `tasks` has the process IDs of each task. See proc_net(5) for the tables.
+ */
+export async function tasksOnPort<T>(port: number, tasks: ReadonlyMap<T, readonly number[]>): Promise<T[]> {
+  const socketsOf = async (task: T) =>
+    (await Promise.all((tasks.get(task) ?? []).map(heldBy)))
+      .flat()
+      .flatMap((file) => /^socket:\[(\d+)\]$/.exec(file)?.[1] ?? [])
+  const held = await Promise.all(
+    [...tasks.keys()].map(async (task) => ({ task, inodes: await socketsOf(task) })),
+  )
+  const tcp = await socketRows('tcp', 'tcp6')
+  const onPort = tcp.filter(([, local = '']) => parseInt(local.slice(-4), 16) === port)
+  const open = new Set(onPort.map((row) => row[9]))
+  if (onPort.length)
+    return held.filter(({ inodes }) => inodes.some((one) => open.has(one))).map(({ task }) => task)
+  // No table lists a socket that is only bound. If exactly one task has an unlisted socket, that is the holder.
+  const listed = new Set([...tcp, ...(await socketRows('udp', 'udp6', 'unix', 'netlink'))].flat())
+  const suspects: T[] = []
+  for (const { task, inodes } of held) {
+    const stillOpen = new Set(await socketsOf(task))
+    if (inodes.some((one) => !listed.has(one) && stillOpen.has(one))) suspects.push(task)
+  }
+  return suspects.length === 1 && !(await isFree(port, '0.0.0.0')) ? suspects : []
+}
+
+/** Returns the fields of each line of some socket tables. A kernel without IPv6 has no tables for it. */
+async function socketRows(...names: string[]): Promise<string[][]> {
+  const tables = await Promise.all(
+    names.map((name) => readFile(`/proc/net/${name}`, 'latin1').catch(() => '')),
+  )
+  return tables.flatMap((table) => table.split('\n')).map((line) => line.trim().split(/\s+/))
 }
 
 /** Returns the open files of a process. An agent that is not root sees only the UID of another user's process. */

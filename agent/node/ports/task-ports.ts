@@ -1,7 +1,7 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { attemptKey } from '../key.ts'
 import type { TaskNetwork, TaskSocket } from '../runtime.ts'
-import { dialInside, dialTcp, listenerOf } from './sockets.ts'
+import { dialInside, dialTcp, listenerOf, tasksOnPort } from './sockets.ts'
 
 export const notRunning = (task: string) =>
   new ProblemError('conflict', `Task ${task} is not running, or is being stopped.`)
@@ -18,6 +18,16 @@ export class TaskPorts {
       this.#attempts.delete(key)
       ports.close()
     })
+  }
+
+  /** Ends the attempts that hold a TCP port of the host, because the agent needs it. */
+  async evictFrom(port: number): Promise<void> {
+    const found = await Promise.allSettled(
+      [...this.#attempts.values()].map(async (one) => [one, await one.hostPids()] as const),
+    )
+    // An attempt that cannot be located has just ended.
+    const pids = new Map(found.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])))
+    for (const attempt of await tasksOnPort(port, pids)) await attempt.evict?.(port)
   }
 
   /** Connects to a port of an attempt. Throws ProblemError `conflict`, or the signal's abort reason. */
@@ -40,6 +50,8 @@ export class TaskPorts {
 export class AttemptPorts {
   /** The port of the attempt's server, once it has been ready. */
   serverPort: number | undefined
+  /** Ends the attempt because it holds a port of the agent. */
+  evict: ((port: number) => Promise<void>) | undefined
   readonly #locate: () => Promise<TaskNetwork>
   readonly #sockets = new Set<TaskSocket>()
   readonly #refusing = new AbortController()
@@ -87,6 +99,12 @@ export class AttemptPorts {
   async listenerOf(port: number): Promise<'task' | 'other' | 'none'> {
     const network = await this.#located()
     return network.address || network.dial ? 'task' : listenerOf(port, await network.pids())
+  }
+
+  /** Returns the attempt's processes if they are on the host's network. */
+  async hostPids(): Promise<readonly number[]> {
+    const network = await this.#located()
+    return network.address ? [] : network.pids()
   }
 
   /** Refuses new connections. Resolves when the open ones have closed, after `ms`, or when `signal` aborts. */

@@ -41,7 +41,14 @@ export function outcomeOf(
 /** Returns the failure of a server that ended before it was ready, even with code 0. */
 export function withLogLine({ reason }: Outcome, line: string): Outcome {
   const cause = reason?.text ?? message('endpoint.exited')
-  return failed(reason?.code ?? 'exit_code', message('server.last_line', { cause, line }))
+  const text = message('server.last_line', { cause, line })
+  // Python names the file in other permission errors, but does not name a failed bind.
+  const isBindDenied =
+    /permission denied/i.test(line) && /\b(bind|listen)\b|\[Errno 13\] Permission denied$/i.test(line)
+  return failed(
+    reason?.code ?? 'exit_code',
+    isBindDenied ? message('network.undeclared_port', { cause: text }) : text,
+  )
 }
 
 function failed(code: string, text: Message): Outcome {

@@ -26,6 +26,7 @@ export async function withServer(launch: Launch, attempt: Attempt, context: Runn
   const env = Object.entries(launch.env).map(([name, value]) => [name, fill(value)] as const)
   return {
     ...launch,
+    serverPort: port,
     command: launch.command.map(fill),
     entrypoint: launch.entrypoint?.map(fill),
     env: { ...Object.fromEntries(env), PORT: String(port) },
@@ -41,8 +42,8 @@ async function choosePort({ records }: RunnerContext): Promise<number> {
   }
 }
 
-/** Lines that name a cause, best first: a Python or Java exception, any error, any text. */
-const causes = [/^[\w.]*(Error|Exception): /, /\b(error|fatal|panic)\b/i, /\p{L}/u]
+/** Lines that name a cause, best first: a Python or Java exception, any error, a denied operation, any text. */
+const causes = [/^[\w.]*(Error|Exception): /, /\b(error|fatal|panic)\b/i, /permission denied/i, /\p{L}/u]
 /** Passwords in URLs, and words that are long enough to be tokens. */
 const credentials = /(?<=:\/\/)[^\s/@]+(?=@)|(?<![\w-])(?=[\w-]*\d)[\w-]{32,}/g
 

@@ -159,7 +159,11 @@ export function nodeNotices(node: Node, at: (time: string) => string): NodeNotic
   const faults = new Set(
     [...paired(found, fault_texts), ...paired(usage?.warnings, usage?.warning_texts)].map(localized),
   )
-  return [...cordonNotice(node, at), ...Array.from(faults, (text) => ({ text, bad: true }))]
+  const gaps = paired(node.network_gaps, node.network_gap_texts).map((gap) => ({
+    text: localized(gap),
+    bad: false,
+  }))
+  return [...cordonNotice(node, at), ...Array.from(faults, (text) => ({ text, bad: true })), ...gaps]
 }
 
 /**

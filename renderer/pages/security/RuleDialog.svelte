@@ -8,6 +8,7 @@
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextField from '../../ui/TextField.svelte'
   import {
+    isDestination,
     isNamed,
     listFrom,
     policyOf,
@@ -30,7 +31,7 @@
     kind,
     what: isNamed(kind) ? what.trim() : '',
     readOnly,
-    for: listFrom(subjects),
+    for: isDestination(kind) ? ['*'] : listFrom(subjects),
   })
   const lacking = $derived(made.for.length === 0 || (isNamed(kind) && !made.what))
 
@@ -60,7 +61,9 @@
   {#if kind === 'mount'}
     <label><input type="checkbox" bind:checked={readOnly} />{p.readOnly}</label>
   {/if}
-  <TextField label={t.appliesTo} hint={t.appliesToHint} bind:value={subjects} />
+  {#if !isDestination(kind)}
+    <TextField label={t.appliesTo} hint={t.appliesToHint} bind:value={subjects} />
+  {/if}
   {#if kind === 'root'}<p>{p.rootWarning}</p>{/if}
 </FormDialog>
 

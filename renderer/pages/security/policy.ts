@@ -2,24 +2,34 @@ import type { ContainerPolicy } from '../../../contract/cluster/policy.ts'
 import { policyKinds, t } from '../../messages/security.ts'
 import { named } from '../sharing/sharing.ts'
 
-export type RuleKind = 'mount' | 'device' | 'capability' | 'host_network' | 'root'
+export type RuleKind = 'mount' | 'device' | 'capability' | 'host_network' | 'root' | 'allow' | 'deny'
 
 /** One permission in the container policy. */
 export interface Rule {
   readonly kind: RuleKind
-  /** The path or capability name. Empty for `host_network` and `root`. */
+  /** The path, capability name or destination. Empty for `host_network` and `root`. */
   readonly what: string
   readonly readOnly: boolean
   readonly for: readonly string[]
 }
 
 export const ruleKinds = Object.keys(policyKinds) as RuleKind[]
-export const isNamed = (kind: RuleKind): kind is 'mount' | 'device' | 'capability' =>
+export const isNamed = (kind: RuleKind): kind is Exclude<RuleKind, 'host_network' | 'root'> =>
   kind !== 'host_network' && kind !== 'root'
+
+/** Whether the rule is about a network destination. Such rules apply to all users. */
+export const isDestination = (kind: RuleKind): boolean => kind === 'allow' || kind === 'deny'
 
 export const ruleTitle = ({ kind, what }: Pick<Rule, 'kind' | 'what'>): string => what || policyKinds[kind]
 
-export function rulesOf({ mounts, devices, capabilities, host_network, root }: ContainerPolicy): Rule[] {
+export function rulesOf({
+  mounts,
+  devices,
+  capabilities,
+  host_network,
+  root,
+  network,
+}: ContainerPolicy): Rule[] {
   const whole = (kind: RuleKind, subjects: readonly string[]): Rule[] =>
     subjects.length ? [{ kind, what: '', readOnly: false, for: subjects }] : []
   return [
@@ -33,6 +43,9 @@ export function rulesOf({ mounts, devices, capabilities, host_network, root }: C
     })),
     ...whole('host_network', host_network),
     ...whole('root', root),
+    ...(['allow', 'deny'] as const).flatMap((kind) =>
+      [...new Set(network?.[kind])].map((what) => ({ kind, what, readOnly: false, for: ['*'] })),
+    ),
   ]
 }
 
@@ -50,6 +63,9 @@ export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Ru
     capabilities: of('capability').map((one) => ({ name: one.what, for: one.for })),
     host_network: of('host_network').flatMap((one) => one.for),
     root: of('root').flatMap((one) => one.for),
+    ...(all.some(({ kind }) => isDestination(kind)) && {
+      network: { allow: of('allow').map((one) => one.what), deny: of('deny').map((one) => one.what) },
+    }),
   }
 }
 
