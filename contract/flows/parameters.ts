@@ -34,21 +34,30 @@ const nouns = {
 }
 
 /** Converts a value to a parameter's type. Every type can be given as text, as on a command line. */
-export function readValue(
-  parameter: TemplateParameter,
-  given: unknown,
-): { value: Value } | { error: string } {
+export const readValue = (parameter: TemplateParameter, given: unknown) => readerOf(parameter)(given)
+
+function readerOf(parameter: TemplateParameter): (given: unknown) => { value: Value } | { error: string } {
   const type = typeOf(parameter)
-  const value = convert(type, given)
   const { choices } = parameter
-  const got = formatJsonValues(given).slice(0, 60)
-  if (value === undefined) return { error: `expected ${nouns[type ?? 'any']}, not ${got}` }
   const isText = type !== 'number' && type !== 'integer' && type !== 'boolean'
   const keyOf = (one: Written | null) => (isText ? spellingOf(one) : readLiteral(spellingOf(one)))
   const allowed = new Set(choices?.map(keyOf))
-  if (choices && ![value].flat().every((one) => allowed.has(keyOf(one))))
-    return { error: `expected one of ${wordsOf(choices).join(', ').slice(0, 200)}, not ${got}` }
-  return { value }
+  return (given) => {
+    const value = convert(type, given)
+    const refuse = (expected: string) => ({
+      error: `expected ${expected}, not ${formatJsonValues(given).slice(0, 60)}`,
+    })
+    if (value === undefined) return refuse(nouns[type ?? 'any'])
+    if (choices && ![value].flat().every((one) => allowed.has(keyOf(one))))
+      return refuse(`one of ${wordsOf(choices).join(', ').slice(0, 200)}`)
+    return { value }
+  }
+}
+
+/** Returns an upper bound for the items of a value. A list can be given as text, which hides it from the request's limit. */
+function itemsIn(value: unknown): number {
+  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + itemsIn(item), 0)
+  return typeof value === 'string' && value.startsWith('[') ? value.split(/[,[{]/).length : 1
 }
 
 function convert(type: TemplateParameter['type'], given: unknown): Value | undefined {
@@ -87,11 +96,9 @@ function readSwept(parameter: TemplateParameter, one: WrittenDistribution, place
   if (parameter.type === 'integer' && one.type.endsWith('uniform'))
     return { error: 'expected whole numbers; use int, logint or choice' }
   const samples = one.type === 'choice' ? one.values : [one.low, one.high]
-  return (
-    samples.map((sample) => readValue(parameter, sample)).find((read) => 'error' in read) ?? {
-      value: placeholder,
-    }
-  )
+  const read = readerOf(parameter)
+  const wrong = samples.find((sample) => 'error' in read(sample))
+  return wrong === undefined ? { value: placeholder } : read(wrong)
 }
 
 /**
@@ -118,9 +125,15 @@ export function readValues(
     const known = [...declared.keys()].join(', ').slice(0, 300) || 'none'
     refuse(name, `unknown parameter; ${meant ? `did you mean ${meant}?` : `the template has: ${known}`}`)
   }
+  let items = 0
   for (const [name, parameter] of declared) {
     const value = leaves.get(name)?.value ?? (Object.hasOwn(space, name) ? `{{${name}}}` : parameter.default)
     const distribution = swept.get(value)
+    items += itemsIn(distribution?.type === 'choice' ? distribution.values : value)
+    if (items > limits.bodyValues) {
+      refuse(name, `the parameters can have at most ${limits.bodyValues} values in total`)
+      break
+    }
     const read = distribution
       ? readSwept(parameter, distribution, value as string)
       : value === undefined

@@ -183,6 +183,23 @@ it('keeps its leader while it reads manifests with hundreds of thousands of valu
     )
 })
 
+it('keeps its leader while it expands templates with many choices or long lists', async () => {
+  const upTo = (length: number) => Array.from({ length }, (_, at) => at)
+  const lists = upTo(20).map((at) => ({ name: `p${at}`, type: 'list' }))
+  const listText = JSON.stringify(Array(4000).fill({}))
+  for (const [parameters, call, status] of [
+    [[{ name: 'p', type: 'number', choices: upTo(6000) }], { sweep: { parameters: { p: upTo(950) } } }, 200],
+    [lists, { parameters: Object.fromEntries(lists.map(({ name }) => [name, listText])) }, 400],
+  ] as const) {
+    const path = '/api/v2/templates/large'
+    const experiment = { command: parameters.map(({ name }) => `{{${name}}}`) }
+    expect(await send({ ...submit, method: 'PUT', path, body: { parameters, experiment } })).toBeLessThan(300)
+    await withoutStall(path, async () =>
+      expect(await burst({ ...submit, path: `${path}/expand`, body: call }, 16)).toContain(status),
+    )
+  }
+})
+
 it('keeps its leader under hostile values in the MLflow API', { timeout: rounds * 120_000 }, async () => {
   await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
 })

@@ -1,8 +1,8 @@
 // Expands the templates of a document, checks every experiment that it will submit, and fetches its code once.
 import { randomInt } from 'node:crypto'
-import { setImmediate as othersFirst } from 'node:timers/promises'
 import {
   type Actor,
+  actorName,
   fieldErrors,
   formatBytes,
   jsonBytes,
@@ -21,6 +21,7 @@ import {
 import { actionSteps, isAction, parseSteps, type Step } from '../../../contract/flows/pipeline.ts'
 import { usesOptuna } from '../../../contract/flows/sweep.ts'
 import { formatDatasetMount } from '../../../contract/kinds/dataset.ts'
+import { awaitTurn } from '../../event-loop.ts'
 import { findTemplate, type FoundTemplate } from '../../kinds/template/api.ts'
 import { expand, invalidSpec } from '../../kinds/template/expand.ts'
 import { resourceOf } from '../../state/references.ts'
@@ -93,7 +94,7 @@ export class Preparation {
     if ((this.#bytes += jsonBytes(expanded)) > 2 * limits.specBytes)
       throw refuse('the templates produce too large a document')
     if (template.directory) expanded.code ??= { upload: await this.#upload(template.directory) }
-    await othersFirst()
+    await awaitTurn(actorName(this.#actor))
     const result = await this.expand(expanded, [...trail, name], template)
     if (this.#trusts(caller?.editor) && !this.#trusts(template.editor))
       checkConsent(template, document, result)
@@ -119,7 +120,7 @@ export class Preparation {
 
   /** Checks an expanded document, without changing anything. It will be submitted `times` times. */
   async check(document: Document, times = 1): Promise<void> {
-    await othersFirst()
+    await awaitTurn(actorName(this.#actor))
     if (formOf(document) === 'sweep') return this.#checkSweep(document)
     if (formOf(document) === 'pipeline') return this.#checkPipeline(document)
     const [{ cluster }, owner] = [this.#deps, userOf(this.#actor)]

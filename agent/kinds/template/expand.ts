@@ -24,10 +24,10 @@ export function expand(template: FoundTemplate, call: Document, exists: Exists):
   const space = isDocument(call.sweep)
     ? SweepFields.shape.parameters.safeParse(call.sweep.parameters).data
     : undefined
-  const { values, errors } = readValues(template.parameters, given, space)
-  if (errors.length) throw invalidSpec(errors)
   if (jsonBytes(given) > limits.specBytes)
     throw invalidSpec([{ pointer: '/parameters', message: 'the values are too large for a spec' }])
+  const { values, errors } = readValues(template.parameters, given, space)
+  if (errors.length) throw invalidSpec(errors)
   const sources = new Map<string, Document>()
   const mount = (location: Written) => {
     const { path, fields } = mountOf(spellingOf(location), exists)
