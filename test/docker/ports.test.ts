@@ -29,15 +29,14 @@ const squatter = `
 import socket, sys, time
 print("listening")
 server = socket.socket()
-server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, sys.argv[2] == "listen")
+server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
 while True:
     try:
         server.bind(("", int(sys.argv[1])))
         break
     except OSError:
         time.sleep(0.01)
-if sys.argv[2] == "listen":
-    server.listen()
+server.listen()
 time.sleep(600)`
 
 describe('ports of containers', needs.engine, () => {
@@ -128,8 +127,8 @@ describe('ports of containers', needs.engine, () => {
   test('an agent gets its ports back from tasks that took them while it restarted', async () => {
     const takes = (...args: string[]) => ({ network: 'host', command: ['python3', '-c', squatter, ...args] })
     const get = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
-    await run('takes-7460', 'gpu-2', takes('7460', 'listen'))
-    await run('takes-7461', 'gpu-2', takes('7461', 'bind'))
+    await run('takes-7460', 'gpu-2', takes('7460'))
+    await run('takes-7461', 'gpu-2', takes('7461'))
     await run('bystander', 'gpu-2', { network: 'host' })
     await hosts.killAgent('gpu-2')
     hosts.restartAgent('gpu-2')

@@ -86,29 +86,18 @@ export async function listenerOf(port: number, pids: readonly number[]): Promise
 
 /**
  * Returns the tasks whose sockets hold a TCP port of this host. Call it only after the port was found to be in use.
- * `tasks` has the process IDs of each task. See proc_net(5) for the tables.
+ * `tasks` has the process IDs of each task. The tables of proc_net(5) omit a socket that is only bound. Its task is not
+ * returned, because a guess could stop another user's task.
  */
 export async function tasksOnPort<T>(port: number, tasks: ReadonlyMap<T, readonly number[]>): Promise<T[]> {
-  const socketsOf = async (task: T) =>
-    (await Promise.all((tasks.get(task) ?? []).map(heldBy)))
-      .flat()
-      .flatMap((file) => /^socket:\[(\d+)\]$/.exec(file)?.[1] ?? [])
-  const held = await Promise.all(
-    [...tasks.keys()].map(async (task) => ({ task, inodes: await socketsOf(task) })),
+  const onPort = (await socketRows('tcp', 'tcp6')).filter(
+    ([, local = '']) => parseInt(local.slice(-4), 16) === port,
   )
-  const tcp = await socketRows('tcp', 'tcp6')
-  const onPort = tcp.filter(([, local = '']) => parseInt(local.slice(-4), 16) === port)
-  const open = new Set(onPort.map((row) => row[9]))
-  if (onPort.length)
-    return held.filter(({ inodes }) => inodes.some((one) => open.has(one))).map(({ task }) => task)
-  // No table lists a socket that is only bound. If exactly one task has an unlisted socket, that is the holder.
-  const listed = new Set([...tcp, ...(await socketRows('udp', 'udp6', 'unix', 'netlink'))].flat())
-  const suspects: T[] = []
-  for (const { task, inodes } of held) {
-    const stillOpen = new Set(await socketsOf(task))
-    if (inodes.some((one) => !listed.has(one) && stillOpen.has(one))) suspects.push(task)
-  }
-  return suspects.length === 1 && !(await isFree(port, '0.0.0.0')) ? suspects : []
+  const sockets = new Set(onPort.map((row) => `socket:[${row[9]}]`))
+  const holders: T[] = []
+  for (const [task, pids] of tasks)
+    if ((await Promise.all(pids.map(heldBy))).flat().some((file) => sockets.has(file))) holders.push(task)
+  return holders
 }
 
 /** Returns the fields of each line of some socket tables. A kernel without IPv6 has no tables for it. */
