@@ -24,7 +24,12 @@ export interface GitState {
 /** Returns the output as bytes, or undefined if git fails or is not installed. */
 async function git(cwd: string, ...args: string[]): Promise<Buffer<ArrayBuffer> | undefined> {
   const options = { cwd, timeout: 10_000, maxBuffer: 64 * 1024 ** 2, encoding: 'buffer' } as const
-  return (await exec('git', ['--literal-pathspecs', ...args], options).catch(() => undefined))?.stdout
+  // A downloaded repository's configuration can name any program as its file system monitor.
+  return (
+    await exec('git', ['-c', 'core.fsmonitor=', '--literal-pathspecs', ...args], options).catch(
+      () => undefined,
+    )
+  )?.stdout
 }
 
 const fieldsOf = (output: Buffer | undefined) => output?.toString().split('\0').filter(Boolean) ?? []
