@@ -29,6 +29,8 @@ export class ScalarCollector {
   readonly #tags = new Map<string, Set<string>>()
   readonly #restarts = new Map<string, number>()
   #tagCount = 0
+  /** How many more series may be rolled back. Rollbacks use no quota, so each stored point pays for one. */
+  #rewindsLeft = 10 * mostTags
   readonly #noted = new Set<string>()
 
   constructor(attempt: Attempt, context: Context, tracking: TaskTracking) {
@@ -140,9 +142,12 @@ export class ScalarCollector {
   async #rewind(directory: string, restart: Moment, signal: AbortSignal): Promise<void> {
     // Every rank announces the same restart. A late one must not delete what the others have logged since.
     if (this.#restarts.get(directory) === restart.step) return
-    const placed = Array.from(this.#tags.get(directory) ?? [], (tag) =>
-      seriesOf(directory, tag, this.#files.directories),
-    )
+    const tags = this.#tags.get(directory) ?? new Set<string>()
+    if (tags.size > this.#rewindsLeft)
+      return this.#note(
+        'The event files have too many restarts. Some values that they replace are still shown.',
+      )
+    const placed = Array.from(tags, (tag) => seriesOf(directory, tag, this.#files.directories))
     for (const [run, all] of Map.groupBy(placed, (one) => one.run))
       for (let at = 0; at < all.length; at += pointsPerWrite) {
         const keys = all.slice(at, at + pointsPerWrite).map(({ key }) => printable(key))
@@ -154,6 +159,7 @@ export class ScalarCollector {
         await unlessAborted(written, signal).catch((error: unknown) => this.#noteRefusal(error))
         signal.throwIfAborted()
       }
+    this.#rewindsLeft -= tags.size
     this.#restarts.set(directory, restart.step)
   }
 
@@ -161,6 +167,7 @@ export class ScalarCollector {
     const attempt = this.#attempt
     const tags = this.#tags.get(directory) ?? new Set()
     this.#tags.set(directory, tags)
+    this.#rewindsLeft += scalars.length
     for (const { key } of scalars) if (!tags.has(key) && this.#tagCount++ < mostTags) tags.add(key)
     const placed = scalars.map((one) => ({
       ...one,

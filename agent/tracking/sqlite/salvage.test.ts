@@ -84,6 +84,13 @@ it('names every run that loses data with any one page', () => {
   expect(counts.filter((count) => count > 2).length).toBeLessThan(8)
 })
 
+it('reports runs that are lost together with their indexes', () => {
+  writeFileSync(file, Buffer.from(original).fill(0, 4 * 4096, 9 * 4096))
+  const db = new Connection(':memory:')
+  expect(salvage(db, file, 9, [])).toHaveLength(ids.length)
+  expect(db.column('SELECT id FROM runs')).toEqual([])
+})
+
 it('loses nothing while the state still has every batch', () => {
   writeFileSync(file, Buffer.alloc(original.length))
   const db = new Connection(':memory:')

@@ -36,10 +36,11 @@ export function salvage(
   }
   if (!db.get('SELECT 1 FROM expected WHERE part = 0 AND sum')) deleteChangedRows(db)
   restoreFromIndexes(db)
+  const missing = deleteOrphans(db)
   tagIncompleteRuns(db)
   if (!db.get('SELECT 1 FROM progress')) db.run('INSERT INTO progress VALUES (?)', trimmed)
   db.exec('DROP TABLE expected; COMMIT')
-  return db.column('SELECT id FROM runs WHERE n IN (SELECT run FROM lost)')
+  return [...db.column<string>('SELECT id FROM runs WHERE n IN (SELECT run FROM lost)'), ...missing]
 }
 
 function replay(db: Connection, file: string, batches: readonly TrackingBatchRow[]): [] {
@@ -107,9 +108,19 @@ function restoreFromIndexes(db: Connection): void {
     )
     if (chunk) appendPoints(db, chunk.run, chunk.key, unpackPoints(chunk.points))
   }
+}
+
+/** Deletes the rows of runs that could not be restored. Returns the ID of each such run, or else its name or number. */
+function deleteOrphans(db: Connection): string[] {
+  const missing = db.column<string>(`
+    SELECT coalesce(min(id), (SELECT value FROM fields WHERE run = n AND key = 'mlflow.runName'), 'run number ' || n)
+    FROM (SELECT run AS n FROM fields UNION SELECT run FROM files UNION SELECT run FROM series UNION SELECT run FROM lost)
+      LEFT JOIN run_ids USING (n)
+    WHERE n NOT IN (SELECT n FROM runs) GROUP BY n`)
   for (const table of ['fields', 'files', 'series'])
     db.exec(`DELETE FROM ${table} WHERE run NOT IN (SELECT n FROM runs)`)
   db.exec('DELETE FROM chunks WHERE series NOT IN (SELECT n FROM series)')
+  return missing
 }
 
 /** Compares each run's rows with the sizes that it was charged for. That also works if the checksums are lost. */
