@@ -156,7 +156,10 @@ async function drained({ raw }: FastifyRequest): Promise<void> {
 /** Accepts only JSON bodies, including merge patches. Upload routes are mounted separately. */
 function readBodies(app: FastifyInstance, services: Services): void {
   app.removeAllContentTypeParsers()
-  const parse = promisify<FastifyRequest, string, unknown>(app.getDefaultJsonParser('error', 'error'))
+  const parser = app.getDefaultJsonParser('error', 'error')
+  const parse = promisify<FastifyRequest, string, unknown>(
+    (request, json, done) => void parser(request, json, done),
+  )
   app.addContentTypeParser(
     ['application/json', 'application/merge-patch+json'],
     { parseAs: 'string' },
