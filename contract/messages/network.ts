@@ -9,7 +9,7 @@ export const network = templates({
     ({ cause }) =>
       `网络规则未生效，任务可以访问 NFS 服务器、链路本地地址和被禁止的网段。${ended(cause, '。')}`,
   ],
-  'network.old_agent': ['The agent is too old. Upgrade it.', '代理版本过旧，请升级。'],
+  'network.old_agent': ['The agent is too old. Upgrade it.', 'Agent 版本过旧，请升级。'],
   'network.no_engine': ['Docker has not responded yet.', 'Docker 尚未响应。'],
   'network.turned_off': [
     'The Docker Engine has the label submarine.firewall=off.',
@@ -17,15 +17,15 @@ export const network = templates({
   ],
   'network.no_bridge': [
     'All tasks use the host network, because the agent listens only on loopback or Docker has no bridge.',
-    '代理仅监听回环地址或 Docker 没有网桥，因此所有任务都使用宿主机网络。',
+    'Agent 仅监听回环地址或 Docker 没有网桥，因此所有任务都使用宿主机网络。',
   ],
   'network.other_namespace': [
     'Docker is rootless, or runs in another network namespace than the agent.',
-    'Docker 以 rootless 模式运行，或与代理不在同一网络命名空间。',
+    'Docker 以 rootless 模式运行，或与 Agent 不在同一网络命名空间。',
   ],
   'network.iptables_failed': [
     ({ cause }: Args<'cause'>) => `The agent needs root and iptables to set them: ${cause}`,
-    ({ cause }) => `代理需要 root 权限和 iptables 才能设置规则：${cause}`,
+    ({ cause }) => `Agent 需要 root 权限和 iptables 才能设置规则：${cause}`,
   ],
   'network.process_runtime': [
     'Network rules do not apply to tasks of the process runtime.',
@@ -55,11 +55,11 @@ export const network = templates({
   'network.took_agent_port': [
     ({ port }: Args<never, 'port'>) =>
       `The task was stopped because it used port ${port}, which belongs to the node's agent. Use another port.`,
-    ({ port }) => `任务占用了属于节点代理的端口 ${port}，已被停止。请改用其他端口。`,
+    ({ port }) => `任务占用了属于节点 Agent 的端口 ${port}，已被停止。请改用其他端口。`,
   ],
   'network.agent_port_taken': [
     ({ port }: Args<never, 'port'>) =>
       `Port ${port} of the agent is in use by another process. Stop that process; the agent then opens the port.`,
-    ({ port }) => `代理的端口 ${port} 被其他进程占用。请停止该进程，之后代理会自动打开该端口。`,
+    ({ port }) => `Agent 的端口 ${port} 被其他进程占用。请停止该进程，之后 Agent 会自动打开该端口。`,
   ],
 })

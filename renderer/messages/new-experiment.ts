@@ -39,8 +39,8 @@ export const t = texts({
   ],
   command: ['Command', '命令'],
   commandHint: [
-    'Runs with sh in /code. Files written to /code or /output are saved as artifacts.',
-    '由 sh 在 /code 中运行。写入 /code 或 /output 的文件会保存为产物。',
+    'Runs with bash (or sh) in /code, and stops at the first failing line. Files written to /code or /output are saved as artifacts.',
+    '由 bash（或 sh）在 /code 中运行，遇到第一个失败的行即停止。写入 /code 或 /output 的文件会保存为产物。',
   ],
 
   mounts: ['Host paths', '宿主机路径'],

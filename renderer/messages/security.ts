@@ -17,8 +17,8 @@ export const t = texts({
 export const policy = texts({
   none: ['No rules', '没有规则'],
   hint: [
-    'By default, containers run with the UID of the user who submitted them, with no access to host paths, devices or the host network. Admins can add rules to allow more.',
-    '默认情况下，容器以其所有者身份运行，无法访问宿主机路径、设备或网络。管理员可以添加规则放宽限制。',
+    "By default, containers run with the UID of the user who submitted them, with no access to host paths, devices or the host network. NFS ports and link-local addresses are blocked, unless a node's page warns otherwise. Admins can add rules.",
+    '默认情况下，容器以其所有者身份运行，无法访问宿主机路径、设备或网络。NFS 端口和链路本地地址会被拦截，除非节点页面另有警告。管理员可以添加规则。',
   ],
   permission: ['Permission', '权限'],
   addRule: ['New rule', '新建规则'],
