@@ -104,7 +104,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
   })
 
   it('report the OOM kill of a child process while the task runs, and after it has succeeded', async () => {
-    const eat = 'python3 -c "x=bytearray(600*2**20)" 2>&1 | tee log'
+    const eat = 'python3 -c "x=bytearray(600*2**20)" 2>&1 || true'
     const resources = 'cpu=0.5, memory=128Mi'
     const done = await lab.submit({ name: 'done', command: eat, resources })
     const running = await lab.submit({
