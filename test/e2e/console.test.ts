@@ -222,8 +222,8 @@ describe('the console', needs.chromium, () => {
     expect(await form.field('CPU').inputValue()).toBe('0.5')
     await form.submit()
     const experiment = new ExperimentPage(page)
+    await experiment.toasts.getByText('Submitted penguins').waitFor()
     await experiment.settled('penguins')
-    expect(await experiment.toasts.innerText()).toContain('Submitted penguins')
 
     await experiment.tab('Log')
     await expect.poll(() => experiment.lines(), soon).toBeGreaterThan(2)
