@@ -117,7 +117,7 @@ test('only the members of a workspace inherit its sources', async () => {
 })
 
 test('a local package in a requirements file is not replaced with the public one', async () => {
-  await expect(kernelOf({ 'requirements.txt': 'six @ file:///home/ana/work/six' })).rejects.toThrow(
+  await expect(kernelOf({ 'requirements.txt': 'six @ file:///home/ana/code/six' })).rejects.toThrow(
     'Cannot install',
   )
 })

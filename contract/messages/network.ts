@@ -1,7 +1,7 @@
 import { templates } from './catalog.ts'
 import { type Args, ended } from './format.ts'
 
-/** What a node says about the network rules of its tasks, and about its own ports. */
+/** Messages about the network rules of tasks, and about the ports of the agent. */
 export const network = templates({
   'network.no_firewall': [
     ({ cause }: Args<'cause'>) =>

@@ -2,7 +2,7 @@ import ignore from 'ignore'
 import { z } from 'zod'
 import { type Exclusion, UploadRules } from './upload-rules.ts'
 
-/** What git applies to a directory besides the `.gitignore` files in and below it. See gitignore(5). */
+/** The rules that git applies to a directory besides the `.gitignore` files in and below it. See gitignore(5). */
 export const GitRules = z.strictObject({
   /** The directory's path in its repository: "" or ending in "/". */
   base: z.string(),
@@ -16,7 +16,7 @@ export type GitRules = z.output<typeof GitRules>
 
 /** A directory with one of these is a virtual environment (PEP 405) or a conda environment. */
 const environmentMarkers = ['pyvenv.cfg', 'conda-meta']
-/** What `python -m venv .` and pip add to a project's own directory. */
+/** The entries that `python -m venv .` and pip add to a project's own directory. */
 const environmentParts = [
   ...environmentMarkers,
   ...'bin Scripts lib Lib lib64 include Include share'.split(' '),

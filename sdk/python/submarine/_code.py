@@ -23,7 +23,7 @@ _KEY = re.compile(
     re.MULTILINE,
 )
 _ENVIRONMENT_MARKERS = ["pyvenv.cfg", "conda-meta"]
-#: What `python -m venv .` and pip add to a project's own directory.
+#: The entries that `python -m venv .` and pip add to a project's own directory.
 _ENVIRONMENT_PARTS = _ENVIRONMENT_MARKERS + "bin Scripts lib Lib lib64 include Include share".split()
 
 
