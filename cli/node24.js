@@ -16,7 +16,7 @@ const platformPackages = {
 }
 
 /** Tools whose command is named differently from their package. */
-const packageOf = { tsc: 'typescript' }
+const packageOf = { tsc: '@typescript/native' }
 
 /** Whether a version such as "24.21.0" is one the TypeScript here runs on. */
 export function isNewEnough(version) {
