@@ -14,7 +14,7 @@ const extended = [
   'test/packaging/upgrade.test.ts',
 ]
 
-/** Agents run their background checks four times as often (agent/time-scale.ts). */
+/** Agents run their background checks four times as often (agent/time/time-scale.ts). */
 const env = { SUBMARINE_TEST_TIME_SCALE: '0.25' }
 
 /** Tests with real processes run one file at a time, because they are sensitive to load. */

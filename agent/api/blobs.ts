@@ -9,7 +9,7 @@ import {
   type Tree,
 } from '../../contract/index.ts'
 import { checkStorage } from '../state/rules/storage.ts'
-import { Provisional } from '../store/provisional.ts'
+import { Provisional } from '../store/blobs/provisional.ts'
 import { waitForSpace } from '../store/space.ts'
 import { validateManifest } from '../store/trees/validate.ts'
 import { authorize, hasUploaded } from './access/authorize.ts'

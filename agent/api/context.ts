@@ -22,7 +22,7 @@ import type { Submitters } from '../submitters/processes.ts'
 import type { LiveEventFiles } from '../node/tfevents/live.ts'
 import type { Sandboxes } from './data/sandboxes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
-import type { ReplicationStatus } from '../store/replication-status.ts'
+import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
 
 /** The dependencies of the services. Tests pass doubles. */
 export interface ServiceDeps {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { Actor, Event } from '../../contract/index.ts'
 import { eventSearch } from '../../contract/grammar/word-search.ts'
-import { ownersOf } from '../store/archive.ts'
+import { ownersOf } from '../store/metadata/archive.ts'
 import type { EventQuery } from '../cluster/cluster.ts'
 import type { Archived, State } from '../state/state.ts'
 import { authorizeOwn, experimentFor } from './access/authorize.ts'

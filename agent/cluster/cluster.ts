@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { Actor, StoredAuditRecord, Liveness, Usage } from '../../contract/index.ts'
-import type { Archive } from '../store/archive.ts'
-import type { AuditPage, AuditRead } from '../store/audit-read.ts'
+import type { Archive } from '../store/metadata/archive.ts'
+import type { AuditPage, AuditRead } from '../store/metadata/audit-read.ts'
 import type { Applied, Command, ResultOf } from '../state/commands.ts'
 import type { EventRow, State } from '../state/state.ts'
 

@@ -1,4 +1,4 @@
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 
 /**
  * Tracks how stale this agent's state may be, as the time since the last read that a leader confirmed. The state

@@ -1,5 +1,5 @@
 import { ProblemError } from '../../contract/index.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../daemon/log.ts'
 import type { Cluster } from './cluster.ts'
 import { type CommandOf, system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'

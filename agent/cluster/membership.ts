@@ -1,11 +1,11 @@
 import type { RaftDriver } from '../../raft/index.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../daemon/log.ts'
 import type { Cluster } from './cluster.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { LastContact } from './last-contact.ts'
 import { theCluster } from '../state/state.ts'
 import { type Candidate, nextStep, type Step } from './voters.ts'
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 
 /** The maximum number of entries by which a learner may lag and still be promoted. */
 const nearlyAll = 100

@@ -5,10 +5,10 @@ import { z } from 'zod'
 import { ProblemError } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../daemon/log.ts'
 import { system } from '../state/commands.ts'
 import type { Cluster } from './cluster.ts'
-import { period } from '../time-scale.ts'
+import { period } from '../time/time-scale.ts'
 
 const Asked = z.object({ index: z.int().min(0) })
 const Answer = z.object({ digest: z.number().nullable() })

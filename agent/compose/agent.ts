@@ -1,6 +1,6 @@
-import { addressesOf } from '../address.ts'
+import { addressesOf } from '../net/listen-address.ts'
 import type { DataFolder } from '../store/data-directory/data-folder.ts'
-import type { AgentOptions } from '../options.ts'
+import type { AgentOptions } from '../daemon/options.ts'
 import { type AgentContext, type HostParts, Started } from './context.ts'
 import { start } from './start.ts'
 import { openCluster } from './cluster.ts'

@@ -1,14 +1,14 @@
-import { LocalBlobs } from '../store/blobs.ts'
-import { Incoming } from '../store/incoming.ts'
-import { ReplicatedBlobs } from '../store/replicated-blobs.ts'
-import { ReplicatedStreams } from '../store/replicated-streams.ts'
-import { LocalStreams } from '../store/streams.ts'
+import { LocalBlobs } from '../store/blobs/local-blobs.ts'
+import { Incoming } from '../store/blobs/incoming-blobs.ts'
+import { ReplicatedBlobs } from '../store/blobs/replicated-blobs.ts'
+import { ReplicatedStreams } from '../store/streams/replicated-streams.ts'
+import { LocalStreams } from '../store/streams/local-streams.ts'
 import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
 import { OutputStorage } from '../store/output-storage.ts'
 import type { Core } from './cluster.ts'
-import { ReplicationStatus } from '../store/replication-status.ts'
+import { ReplicationStatus } from '../store/upkeep/replication-status.ts'
 
 /** Opens the replicated stores for blobs and streams. */
 export async function openBlobStores(

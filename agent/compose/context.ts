@@ -1,9 +1,9 @@
 import type { Logger } from 'pino'
-import type { addressesOf } from '../address.ts'
+import type { addressesOf } from '../net/listen-address.ts'
 import type { DataFolder } from '../store/data-directory/data-folder.ts'
 import type { RecentLog } from '../http/recent-log.ts'
 import type { Runtime } from '../node/runtime.ts'
-import type { AgentOptions } from '../options.ts'
+import type { AgentOptions } from '../daemon/options.ts'
 import type { Versions } from '../upgrade/versions.ts'
 
 /** Tracks started parts and stops them in reverse order, even if a later part fails to start. */

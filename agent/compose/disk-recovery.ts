@@ -5,7 +5,7 @@ import { recoverDisk } from '../node/disk/recovery.ts'
 import { DockerEngine } from '../node/docker/engine.ts'
 import { DockerRuntime } from '../node/docker/runtime.ts'
 import { ProcessRuntime } from '../node/process/runtime.ts'
-import type { AgentOptions } from '../options.ts'
+import type { AgentOptions } from '../daemon/options.ts'
 
 /** Resolves when the agent can write to its data directory. Runs before any other part, because they all write. */
 export function awaitWritableDisk(options: AgentOptions, log: Logger, signal: AbortSignal): Promise<void> {

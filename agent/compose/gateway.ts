@@ -1,4 +1,4 @@
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 import { Gateway, type GatewayDeps } from '../gateway/gateway.ts'
 import { GatewayListener } from '../gateway/listener.ts'
 import { type PortForwardDeps, PortForwards } from '../gateway/port-forward.ts'
@@ -6,7 +6,7 @@ import { SessionGateway, type SessionGatewayDeps } from '../gateway/sessions/gat
 import type { AgentPorts } from '../node/ports/agent-ports.ts'
 import { secureContext } from '../peers/listener.ts'
 import { siteCertificate } from '../pki/site-certificate.ts'
-import { portTaken } from '../port.ts'
+import { portTaken } from '../net/port-check.ts'
 import type { AgentContext } from './context.ts'
 import type { Wire } from './peers.ts'
 

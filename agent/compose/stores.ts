@@ -4,7 +4,7 @@ import { DiskStore, levelDisk } from '../../raft/index.ts'
 import { useImage } from '../cluster/rebuild.ts'
 import { ClusterStateMachine } from '../cluster/state-machine.ts'
 import { DiskSpace, isDiskFull } from '../store/space.ts'
-import { StateDamaged, StateDb } from '../store/state-db.ts'
+import { StateDamaged, StateDb } from '../store/metadata/state-db.ts'
 import type { AgentContext } from './context.ts'
 
 /** Opens the Raft log and the state database. */

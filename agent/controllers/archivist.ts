@@ -1,6 +1,6 @@
 import { isFinal, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../daemon/log.ts'
 import { system } from '../state/commands.ts'
 import { holdersIn } from '../state/rules/archive.ts'
 import { unusedUploads } from '../state/rules/blobs.ts'

@@ -1,6 +1,6 @@
 import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../daemon/log.ts'
 import type { Command } from '../state/commands.ts'
 import type { Controller } from './controller.ts'
 

@@ -1,5 +1,5 @@
 import { scriptOf } from '../../contract/workload/command-text.ts'
-import { formatAddress } from '../host-port.ts'
+import { formatAddress } from '../net/host-port.ts'
 import type { Framework, Member } from './framework.ts'
 
 const coresOf = ({ cpu }: Member) => Math.max(1, Math.floor(cpu))

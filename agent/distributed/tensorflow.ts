@@ -1,4 +1,4 @@
-import { formatAddress } from '../host-port.ts'
+import { formatAddress } from '../net/host-port.ts'
 import type { Framework } from './framework.ts'
 
 /** Sets TF_CONFIG (https://www.tensorflow.org/guide/distributed_training#TF_CONFIG). */

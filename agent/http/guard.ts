@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 import type { Services } from '../api/index.ts'
-import { formatAddress } from '../host-port.ts'
+import { formatAddress } from '../net/host-port.ts'
 
 /** Matches the console's pages, which any site may link to, but not the API or the metrics. */
 const isPage = /^\/(?!(?:mlflow\/)?api(?:[/?]|$)|metrics(?:[/?]|$))/

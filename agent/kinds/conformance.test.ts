@@ -18,7 +18,7 @@ import { passphraseKey } from '../recovery/passphrase.ts'
 import { unusedUploads } from '../state/rules/blobs.ts'
 import { resourceContext, sealedDigest, sealedIn } from '../state/sealed.ts'
 import type { Ref } from '../state/state.ts'
-import { imageLines, isHistory, readImage, Tables } from '../store/snapshot.ts'
+import { imageLines, isHistory, readImage, Tables } from '../store/metadata/snapshot.ts'
 import { tableOf } from './index.ts'
 
 type User = 'ana' | 'ben'

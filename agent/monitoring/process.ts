@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import { type Family, family, gauge, histogram, type Histogram } from './family.ts'
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 
 const lagBounds = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
 /** This matches the interval of other jobs, so that it adds no wake-ups to an idle agent. */

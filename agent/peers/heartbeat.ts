@@ -7,7 +7,7 @@ import { CallAround } from './call-around.ts'
 import { readWhole } from './exchange.ts'
 import { judgement, Ledger } from './liveness.ts'
 import type { Log } from './tls.ts'
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 
 export interface HeartbeatOptions {
   readonly peers: Pick<Peers, 'request' | 'serve'> & {

@@ -1,6 +1,6 @@
 import type { TLSSocket } from 'node:tls'
 import { type Message, PeerStream } from '../../raft/index.ts'
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 
 export interface LinkOptions {
   /** Connects to the member and completes the hello exchange. */

@@ -12,7 +12,7 @@ import type { AddressBook } from './address-book.ts'
 import { answerHello, greet, type Hello, protocols } from './hello.ts'
 import { Link, type LinkLimits } from './link.ts'
 import { alpn, dial, type Log, type Self, type WireProtocol } from './tls.ts'
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 
 export interface RaftTransportOptions {
   readonly self: Self

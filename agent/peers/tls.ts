@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { connect, createSecureContext, type TLSSocket } from 'node:tls'
 import type { Logger } from 'pino'
-import { tlsEndpoint } from '../host-port.ts'
+import { tlsEndpoint } from '../net/host-port.ts'
 import { certificatesIn, type Credentials, issuerOf, memberOf } from '../pki/crypto/ca.ts'
 import { memoize } from '../state/memoize.ts'
 

@@ -11,14 +11,14 @@ import {
   issuerOf,
   keyFingerprint,
 } from './crypto/ca.ts'
-import { timeLimited } from '../time-limit.ts'
+import { timeLimited } from '../time/time-limit.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { placeOf, trustedBy } from './renewal-gate.ts'
 import type { ClusterSigner } from './signer.ts'
 import { type State, theCluster } from '../state/state.ts'
 import type { AddressBook } from '../peers/address-book.ts'
 import { alpn, dial, type Log, type Self } from '../peers/tls.ts'
-import { period } from '../time-scale.ts'
+import { period } from '../time/time-scale.ts'
 
 interface Options {
   readonly credentials: Credentials

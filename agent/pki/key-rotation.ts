@@ -1,6 +1,6 @@
 import { text as textOf } from 'node:stream/consumers'
 import { type Actor, failedWith, ProblemError } from '../../contract/index.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../daemon/log.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AuthorityCommand } from '../state/commands/ca.ts'
 import { keyId, rewrap } from './crypto/envelope.ts'

@@ -1,4 +1,4 @@
-import { parseAddress } from '../host-port.ts'
+import { parseAddress } from '../net/host-port.ts'
 import { bundle, checkRequest, type Pair, renewNode, signNode } from './crypto/ca.ts'
 import { openEnvelope } from './crypto/envelope.ts'
 import { sha256Of } from './crypto/seal.ts'

@@ -1,6 +1,6 @@
 import { ProblemError } from '../../contract/index.ts'
 import { openEnvelope } from '../pki/crypto/envelope.ts'
-import { type History, type ImageLine, isHistory, readImage, Tables } from '../store/snapshot.ts'
+import { type History, type ImageLine, isHistory, readImage, Tables } from '../store/metadata/snapshot.ts'
 import { type State, theCluster } from '../state/state.ts'
 import { caKeyContext } from '../pki/signer.ts'
 import { type BackupInput, type CheckedBackup, checkBackup, readBackup } from './backup-file.ts'

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { beginWith, DiskStore, EMPTY_CONF, levelDisk } from '../../raft/index.ts'
 import { createCa, createKeyAndRequest, type Credentials, type Pair, signNode } from '../pki/crypto/ca.ts'
 import { keyId, sealEnvelope } from '../pki/crypto/envelope.ts'
-import { type History, imageLines } from '../store/snapshot.ts'
+import { type History, imageLines } from '../store/metadata/snapshot.ts'
 import { caKeyContext, hostsOf } from '../pki/signer.ts'
 import { archiveOf } from '../state/rules/archive.ts'
 import type { State } from '../state/state.ts'
-import type { StoredEvent } from '../store/state-db.ts'
+import type { StoredEvent } from '../store/metadata/state-db.ts'
 import type { Regrouped } from './regroup.ts'
 
 /**

@@ -19,14 +19,14 @@ import {
   writeIdentity,
 } from '../store/data-directory/data-folder.ts'
 import { keyId, openEnvelope } from '../pki/crypto/envelope.ts'
-import { type History, isHistory, readImage } from '../store/snapshot.ts'
+import { type History, isHistory, readImage } from '../store/metadata/snapshot.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { sealedIn } from '../state/sealed.ts'
 import type { SealedPlace } from '../state/rows/security.ts'
 import { caKeyContext } from '../pki/signer.ts'
 import { ClusterStateMachine } from '../cluster/state-machine.ts'
 import { type ClusterRow, type State, theCluster } from '../state/state.ts'
-import { StateDamaged, StateDb } from '../store/state-db.ts'
+import { StateDamaged, StateDb } from '../store/metadata/state-db.ts'
 import {
   type Authority,
   credentialsOf,

@@ -6,7 +6,7 @@ import { retentionOf } from '../state/rules/retention.ts'
 import type { Archived, StoredOutput } from '../state/state.ts'
 import { type Replica, cluster, hour } from '../cluster/testing/replica.ts'
 import { Transaction } from '../state/transaction.ts'
-import { imageBlobs } from '../store/repair-plan.ts'
+import { imageBlobs } from '../store/upkeep/repair-plan.ts'
 import { type NewGroup, regroup } from './regroup.ts'
 
 const at = '2026-03-11T00:00:00.000Z'

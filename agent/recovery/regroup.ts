@@ -18,7 +18,7 @@ import {
   theCluster,
 } from '../state/state.ts'
 import { Transaction } from '../state/transaction.ts'
-import type { StoredEvent } from '../store/state-db.ts'
+import type { StoredEvent } from '../store/metadata/state-db.ts'
 import { isOnStorage, isStorageHolder } from '../state/output-storage.ts'
 import { isSupervised } from '../state/rules/remote.ts'
 

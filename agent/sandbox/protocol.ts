@@ -2,7 +2,7 @@
 // program answers with lines of JSON.
 import type { ProblemCode } from '../../contract/api/problem.ts'
 import type { DatasetFiles, TablePreview } from '../../contract/kinds/dataset.ts'
-import type { Connection } from '../storages/remote.ts'
+import type { Connection } from '../external-storage/remote.ts'
 
 /** A token or an SSH private key. */
 export interface Login {

@@ -11,7 +11,7 @@ import {
   type SecretRow,
   type StorageRow,
 } from '../state/storages.ts'
-import type { Connection } from '../storages/remote.ts'
+import type { Connection } from '../external-storage/remote.ts'
 import type { Login, Source } from './protocol.ts'
 
 /** A user, and a way to decrypt their secrets. */

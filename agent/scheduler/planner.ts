@@ -1,6 +1,6 @@
 import { ProblemError, type StoredReason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Log } from '../log.ts'
+import type { Log } from '../daemon/log.ts'
 import { type Applied, type Command, system } from '../state/commands.ts'
 import type { State } from '../state/state.ts'
 import type { PlannerMeter } from '../monitoring/monitor.ts'

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { World } from '../api/testing/world.ts'
-import type { Remote } from '../storages/remote.ts'
+import type { Remote } from '../external-storage/remote.ts'
 
 let world: World
 let share: string

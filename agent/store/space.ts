@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { ProblemError } from '../../contract/index.ts'
 import { writeAll } from './disk.ts'
 import type { Space } from './store.ts'
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 
 const mebi = 1024 ** 2
 const gibi = 1024 ** 3

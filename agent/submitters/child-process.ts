@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { z } from 'zod'
-import { shippedFiles } from '../shipped-files.ts'
+import { shippedFiles } from '../daemon/shipped-files.ts'
 import type { Submitter } from './interface.ts'
 
 export const submitterLimits = {

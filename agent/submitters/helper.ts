@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { shippedFiles } from '../shipped-files.ts'
+import { shippedFiles } from '../daemon/shipped-files.ts'
 import type { ComputeRow } from '../state/computes.ts'
 import { type State, theCluster } from '../state/state.ts'
 import type { Helper } from './interface.ts'

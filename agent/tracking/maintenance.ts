@@ -1,12 +1,12 @@
 import type { Logger } from 'pino'
 import { isFinal } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { every } from '../every.ts'
+import { every } from '../time/every.ts'
 import { system } from '../state/commands.ts'
 import { projectByNumber } from '../state/projects.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
-import { archivedTask } from '../store/archive.ts'
+import { archivedTask } from '../store/metadata/archive.ts'
 import type { TrackingStore } from './store.ts'
 
 const retainedMs = 30 * 24 * 3600_000

@@ -8,7 +8,7 @@ const modules = path.join(root, 'node_modules')
 
 /** Modules that locate files relative to their source path, and their replacements in the bundle. */
 const replaced: Readonly<Record<string, string>> = {
-  'agent/shipped-files.ts': 'shipped-files.ts',
+  'agent/daemon/shipped-files.ts': 'shipped-files.ts',
   'cli/load-agent.ts': 'load-agent.ts',
 }
 

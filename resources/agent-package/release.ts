@@ -5,7 +5,7 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { create } from 'tar'
 import manifest from '../../package.json' with { type: 'json' }
-import { stateLevel } from '../../agent/version.ts'
+import { stateLevel } from '../../agent/daemon/version.ts'
 import { ReleaseManifest } from '../../contract/cluster/upgrade.ts'
 import { root } from './code.ts'
 import { packageAgent } from './package.ts'

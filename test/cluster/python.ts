@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, onTestFinished } from 'vitest'
-import { shippedFiles } from '../../agent/shipped-files.ts'
+import { shippedFiles } from '../../agent/daemon/shipped-files.ts'
 import { eventually } from './lab.ts'
 
 export interface PythonOptions {

@@ -30,9 +30,9 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
   ],
   'agent/': [
     ['main',        'main.ts',                'base crypto state interface store peers pki cluster node recovery http compose'],
-    ['base',        '*.ts',                   ''],
+    ['base',        'daemon/ net/ time/',     ''],
     ['crypto',      'pki/crypto/',            ''],
-    ['storages',    'storages/',              ''],
+    ['storages',    'external-storage/',      ''],
     ['distributed', 'distributed/',           'base'],
     ['state',       'state/ kinds/index.ts kinds/table.ts kinds/*/state.ts', 'crypto distributed'],
     ['interface',   'cluster/cluster.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts submitters/interface.ts', 'base state store'],

@@ -4,7 +4,7 @@ import { type Finding, lineAt, type Sources } from './sources.ts'
 /** Files with tables of data, which are easier to read with one row per line. */
 const tables = [
   'agent/sandbox/program/git.ts',
-  'agent/storages/network.ts',
+  'agent/external-storage/network.ts',
   'cli/serving/settings.ts',
   'contract/api/{events,routes,routes/*}.ts',
   'contract/messages/format.ts',

@@ -3,8 +3,8 @@ import { hash } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { shippedFiles } from '../../shipped-files.ts'
-import { agentVersion } from '../../version.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
+import { agentVersion } from '../../daemon/version.ts'
 
 /** PEP 440 allows free text only after a plus sign, so 1.0.0-dev-2 becomes 1.0.0+dev.2. */
 const version = agentVersion.replace(/[-+](.*)/, (_, rest: string) => `+${rest.replaceAll(/\W+/g, '.')}`)

@@ -14,7 +14,7 @@ import {
 import { Kernel, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
 import { floatText, spelled } from '../../../contract/grammar/spelling.ts'
 import { invalidSpec } from '../../kinds/template/expand.ts'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { memoize } from '../../state/memoize.ts'
 import type { State } from '../../state/state.ts'
 import { extremesOf } from './search.ts'

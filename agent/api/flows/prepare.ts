@@ -21,7 +21,7 @@ import {
 import { actionSteps, isAction, parseSteps, type Step } from '../../../contract/flows/pipeline.ts'
 import { usesOptuna } from '../../../contract/flows/sweep.ts'
 import { formatDatasetMount } from '../../../contract/kinds/dataset.ts'
-import { awaitTurn } from '../../event-loop.ts'
+import { awaitTurn } from '../../daemon/event-loop.ts'
 import { findTemplate, type FoundTemplate } from '../../kinds/template/api.ts'
 import { expand, invalidSpec } from '../../kinds/template/expand.ts'
 import { resourceOf } from '../../state/references.ts'

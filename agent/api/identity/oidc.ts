@@ -1,7 +1,7 @@
 import * as client from 'openid-client'
 import { Agent, fetch as undiciFetch } from 'undici'
 import { type OidcSettings, ProblemError } from '../../../contract/index.ts'
-import { guarded } from '../../outgoing.ts'
+import { guarded } from '../../net/link-local-guard.ts'
 import { userFromTokens } from './claims.ts'
 import { KeyUnknown, translated } from './oidc-errors.ts'
 import type { ExternalUser } from './external-user.ts'

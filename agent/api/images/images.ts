@@ -11,7 +11,7 @@ import {
 } from '../../../contract/index.ts'
 import { blobsOf, bytesOf, garbage, hexOf, imageFor, policyOf } from '../../state/images.ts'
 import type { NodeRow, State } from '../../state/state.ts'
-import { Provisional } from '../../store/provisional.ts'
+import { Provisional } from '../../store/blobs/provisional.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
 import { type Actor, type StoredAuditRecord, Problem, ProblemError } from '../../../contract/index.ts'
 import { apply } from '../../state/apply.ts'
 import { actorInLog, originOf } from '../../cluster/audit/origin.ts'
-import { type AuditPage, type AuditRead, pageFrom } from '../../store/audit-read.ts'
+import { type AuditPage, type AuditRead, pageFrom } from '../../store/metadata/audit-read.ts'
 import type {
   Cluster,
   ClusterStatus,
@@ -16,10 +16,10 @@ import type {
   Peers,
 } from '../../cluster/cluster.ts'
 import type { Applied, Command, ResultOf } from '../../state/commands.ts'
-import type { Archive } from '../../store/archive.ts'
+import type { Archive } from '../../store/metadata/archive.ts'
 import type { Archived, EventRow, State } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
-import { archiveOrder } from '../../store/archive-table.ts'
+import { archiveOrder } from '../../store/metadata/archive-table.ts'
 import { datasetsOf } from '../../state/datasets.ts'
 
 /**

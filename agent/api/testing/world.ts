@@ -28,7 +28,7 @@ import { layerOf, savedArchive } from './image-archives.ts'
 import { releaseKey } from './releases.ts'
 import { BlobsDouble, SpaceDouble, StreamsDouble } from './store-double.ts'
 import { Sandboxes } from '../data/sandboxes.ts'
-import { ReplicationStatus } from '../../store/replication-status.ts'
+import { ReplicationStatus } from '../../store/upkeep/replication-status.ts'
 import { OutputStorage } from '../../store/output-storage.ts'
 
 export const GiB = 1024 ** 3

@@ -7,7 +7,7 @@ import type { Actor } from '../../../contract/index.ts'
 import { createServices } from '../index.ts'
 import { layerOf, savedArchive } from '../testing/image-archives.ts'
 import { admin, World } from '../testing/world.ts'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 
 let world: World
 let made: number

@@ -3,7 +3,7 @@ import { type ExperimentSummary, jsonBytes, limits, summaryOf } from '../../../c
 import type { Cluster } from '../../cluster/cluster.ts'
 import { memoize } from '../../state/memoize.ts'
 import type { WorkloadRow, State } from '../../state/state.ts'
-import { archiveOrder } from '../../store/archive-table.ts'
+import { archiveOrder } from '../../store/metadata/archive-table.ts'
 import { withArchived } from './archive.ts'
 import { type Page, type PageQuery, Position, readToken, writeToken } from '../paging.ts'
 import { experimentView } from '../views.ts'

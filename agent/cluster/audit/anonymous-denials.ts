@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { appendFile, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { message, render } from '../../../contract/messages/cluster.ts'
-import type { Log } from '../../log.ts'
+import type { Log } from '../../daemon/log.ts'
 import type { AuditNote } from '../../state/commands/audit.ts'
 import { whenAbsent } from '../../store/disk.ts'
 

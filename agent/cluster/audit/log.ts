@@ -1,6 +1,6 @@
 import type { StoredAuditRecord } from '../../../contract/index.ts'
-import type { StateDb } from '../../store/state-db.ts'
-import type { AuditRead } from '../../store/audit-read.ts'
+import type { StateDb } from '../../store/metadata/state-db.ts'
+import type { AuditRead } from '../../store/metadata/audit-read.ts'
 
 type Db = Pick<StateDb, 'auditBefore' | 'auditAfter'>
 

@@ -12,7 +12,7 @@ import {
   type ProblemCode,
   ProblemError,
 } from '../../../contract/index.ts'
-import { tlsEndpoint } from '../../host-port.ts'
+import { tlsEndpoint } from '../../net/host-port.ts'
 import { fingerprint, memberOf } from '../../pki/crypto/ca.ts'
 import { type JoinTicket, parseJoinToken } from './token.ts'
 

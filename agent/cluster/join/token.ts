@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { parseJson } from '../../../contract/grammar/json.ts'
 import { ProblemError, Sha256 } from '../../../contract/index.ts'
-import { parseAddress } from '../../host-port.ts'
+import { parseAddress } from '../../net/host-port.ts'
 
 /** The contents of a join token: the cluster's addresses, its CA fingerprint and a single-use secret. */
 export interface JoinTicket {

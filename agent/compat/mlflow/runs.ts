@@ -7,7 +7,7 @@ import { readToken, writeToken } from '../../api/paging.ts'
 import type { Field } from '../../state/state.ts'
 import { parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue } from '../../tracking/points.ts'
-import { checkJsonSize } from '../../untrusted-json.ts'
+import { checkJsonSize } from '../../net/untrusted-json.ts'
 import { invalid, notFound } from './errors.ts'
 import { findProject, visibleProject } from './experiments.ts'
 import {

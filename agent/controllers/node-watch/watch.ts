@@ -1,6 +1,6 @@
 import { failedWith, ProblemError } from '../../../contract/index.ts'
 import type { Cluster, NodeLiveness } from '../../cluster/cluster.ts'
-import type { Log } from '../../log.ts'
+import type { Log } from '../../daemon/log.ts'
 import { type Command, system } from '../../state/commands.ts'
 import type { State } from '../../state/state.ts'
 import { IdleWatch } from './idle.ts'

@@ -3,7 +3,7 @@ import { Agent, request } from 'undici'
 import { ProblemError } from '../../../contract/index.ts'
 import { notificationLimits, type NotificationSettings } from '../../../contract/kinds/notification.ts'
 import { render } from '../../../contract/messages/cluster.ts'
-import { guarded } from '../../outgoing.ts'
+import { guarded } from '../../net/link-local-guard.ts'
 import type { Notice } from '../../state/rows/notifications.ts'
 
 const { timeoutMs } = notificationLimits

@@ -11,7 +11,7 @@ import { authorizeOwn, mayKnowResource } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { userOf } from '../../api/data/sandboxes.ts'
 import { findVersion, type PutRequest, ResourceService } from '../../api/resources.ts'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { resourceOf } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { bootId, isAlive, type ProcessId } from '../process/proc.ts'
 
 /** A container whose output is to be copied to a spool. */

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import type Docker from 'dockerode'
 import { toolsPath } from '../../../contract/kernels/kernel.ts'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 import type { Bind } from '../runtime.ts'
 
 const run = promisify(execFile)

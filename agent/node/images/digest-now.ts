@@ -1,5 +1,5 @@
 import { parseImage } from '../../../contract/index.ts'
-import { refuseLinkLocal } from '../../storages/network.ts'
+import { refuseLinkLocal } from '../../external-storage/network.ts'
 import { within } from '../deadline.ts'
 import type { DockerEngine } from '../docker/engine.ts'
 import type { Upstream } from './upstream.ts'

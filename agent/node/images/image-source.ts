@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import { ProblemError } from '../../../contract/index.ts'
 import { blobsOf, hexOf, imageFor } from '../../state/images.ts'
 import type { ImageRow, State } from '../../state/state.ts'
-import type { Incoming } from '../../store/incoming.ts'
+import type { Incoming } from '../../store/blobs/incoming-blobs.ts'
 import type { Blobs } from '../../store/store.ts'
 import type { ImageSource } from './registry.ts'
 

@@ -7,7 +7,7 @@ import type { EngineImage } from '../../state/state.ts'
 import { type DockerEngine, gone } from '../docker/engine.ts'
 import { idleImage } from '../docker/idle-image.ts'
 import type { PulledImages } from './pulled.ts'
-import { period } from '../../time-scale.ts'
+import { period } from '../../time/time-scale.ts'
 
 export interface ImageReporterOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'propose'>

@@ -1,5 +1,5 @@
 import { hexOf } from '../../state/images.ts'
-import type { Incoming } from '../../store/incoming.ts'
+import type { Incoming } from '../../store/blobs/incoming-blobs.ts'
 import type { ImageSource } from './registry.ts'
 
 /** Smaller layers are faster to download directly than to find on other nodes. */

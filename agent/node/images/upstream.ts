@@ -4,7 +4,7 @@ import { Agent, fetch, type Response } from 'undici'
 import { z } from 'zod'
 import { type ImageReference, ProblemError } from '../../../contract/index.ts'
 import type { RegistryRow, State } from '../../state/state.ts'
-import { guarded } from '../../outgoing.ts'
+import { guarded } from '../../net/link-local-guard.ts'
 import type { Manifest, Range, ImageSource } from './registry.ts'
 
 export interface UpstreamOptions {

@@ -8,7 +8,7 @@ import { isOver, type Lease, readDeadlines, sinceBoot, writeDeadlines } from './
 import type { Leases } from '../task/context.ts'
 import { forgetStopped, wasStopped } from './stopped.ts'
 import { ensureWatchdog } from './watchdog-process.ts'
-import { every } from '../../every.ts'
+import { every } from '../../time/every.ts'
 
 export interface LeaseGuardOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state'>

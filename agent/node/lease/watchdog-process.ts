@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 import { isAlive, type ProcessId } from '../process/proc.ts'
 import { leaseFolder } from './deadlines.ts'
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { realpath } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { isWithin, systemDirectories } from '../../../contract/index.ts'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 import type { PathRequest, PathResult, WalkerInput, WalkerLine } from './walker.ts'
 
 /** How long a path that did not respond is not tried again, in multiples of the timeout. */

@@ -1,4 +1,4 @@
-import { timeLimited } from '../../time-limit.ts'
+import { timeLimited } from '../../time/time-limit.ts'
 import { bootId } from '../process/proc.ts'
 import type { Found } from '../runtime.ts'
 import type { Attempt } from '../task/attempt.ts'

@@ -18,7 +18,7 @@ import { mount, mountCached, patiently } from './inputs.ts'
 import { secretReader } from './opened.ts'
 import type { TreeSource } from './restore.ts'
 import { localizedName } from '../../sandbox/protocol.ts'
-import { timeLimited } from '../../time-limit.ts'
+import { timeLimited } from '../../time/time-limit.ts'
 
 interface Step {
   readonly attempt: Attempt

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { StoredOutput } from '../../state/state.ts'
 import type { StreamKey } from '../../store/store.ts'
-import { timeLimited } from '../../time-limit.ts'
+import { timeLimited } from '../../time/time-limit.ts'
 import type { Attempt, Finished } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { appendNotes } from './notes.ts'

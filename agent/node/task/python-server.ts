@@ -1,6 +1,6 @@
 import { chmod, copyFile } from 'node:fs/promises'
 import path from 'node:path'
-import { shippedFiles } from '../../shipped-files.ts'
+import { shippedFiles } from '../../daemon/shipped-files.ts'
 import type { Launch } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 

@@ -1,7 +1,7 @@
 // Gives the clients in a task the addresses of its storages and its owner's credentials.
 import { azureAccount, credentialsFor, readableStorage } from '../../state/storages.ts'
 import { connectionOf, type SecretReader } from '../../sandbox/sources.ts'
-import type { Connection } from '../../storages/remote.ts'
+import type { Connection } from '../../external-storage/remote.ts'
 import type { WorkloadRow } from '../../state/state.ts'
 
 type Values = Record<string, string | undefined>

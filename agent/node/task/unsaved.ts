@@ -1,7 +1,7 @@
 import { formatBytes } from '../../../contract/index.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
 import { type Found as Walked, listTree } from '../../store/trees/walk.ts'
-import { timeLimited } from '../../time-limit.ts'
+import { timeLimited } from '../../time/time-limit.ts'
 import { personFiles } from '../docker/task-user.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'

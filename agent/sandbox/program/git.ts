@@ -6,7 +6,7 @@ import { limits } from '../../../contract/api/limits.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { serverUrl } from '../../../contract/data/url.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
-import { refuseLinkLocal } from '../../storages/network.ts'
+import { refuseLinkLocal } from '../../external-storage/network.ts'
 import { contentName, type InputOf, type OutputOf, workPath } from '../protocol.ts'
 
 type Request = InputOf<'git'>

@@ -2,8 +2,8 @@ import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { Readable } from 'node:stream'
 import { ProblemError } from '../../../contract/api/problem.ts'
-import { guardedAgent, networkProblem } from '../../storages/network.ts'
-import type { Remote } from '../../storages/remote.ts'
+import { guardedAgent, networkProblem } from '../../external-storage/network.ts'
+import type { Remote } from '../../external-storage/remote.ts'
 import type { Login } from '../protocol.ts'
 
 export type Reader = Pick<Remote, 'list' | 'children' | 'read'>

@@ -1,8 +1,8 @@
 import pg from 'pg'
 import Cursor from 'pg-cursor'
 import { ProblemError } from '../../../contract/api/problem.ts'
-import { refuseLinkLocal } from '../../storages/network.ts'
-import type { Connection } from '../../storages/remote.ts'
+import { refuseLinkLocal } from '../../external-storage/network.ts'
+import type { Connection } from '../../external-storage/remote.ts'
 
 /** With a CA, TLS is required and verified. Without one, it is used if the server offers it, as in libpq. */
 export async function connect({ id, url, ca, credentials }: Omit<Connection, 'type'>): Promise<pg.Client> {

@@ -1,7 +1,7 @@
 import { Header, type HeaderData } from 'tar'
 import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { decodeName, parentOf } from '../../../contract/trees/path.ts'
-import type { Range } from '../blobs.ts'
+import type { Range } from '../blobs/local-blobs.ts'
 import type { TreeView } from './view.ts'
 
 const blockBytes = 512

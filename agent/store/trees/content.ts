@@ -2,8 +2,8 @@ import { hash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { failedWith } from '../../../contract/index.ts'
 import { largestPackedFile, type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
-import { proven, type Range } from '../blobs.ts'
-import { Damaged } from '../block-sums.ts'
+import { proven, type Range } from '../blobs/local-blobs.ts'
+import { Damaged } from '../blobs/block-sums.ts'
 import type { Blobs } from '../store.ts'
 
 /** Neighbouring files are neighbours in a pack, so one read serves many of them. */

@@ -1,5 +1,5 @@
 import { pMapIterable } from 'p-map'
-import { timeLimited } from '../../time-limit.ts'
+import { timeLimited } from '../../time/time-limit.ts'
 import type { Blobs } from '../store.ts'
 import { blobsOfTree } from './manifest.ts'
 

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'
 import { text } from 'node:stream/consumers'
-import { guardedLookup } from '../../outgoing.ts'
+import { guardedLookup } from '../../net/link-local-guard.ts'
 import type { Access } from './kubeconfig.ts'
 
 export interface Stored {

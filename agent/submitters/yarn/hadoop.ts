@@ -1,8 +1,8 @@
 // Authenticated requests to the ResourceManager, the NodeManagers and WebHDFS.
 import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
-import { networkProblem } from '../../storages/network.ts'
-import { readJson, send, WebHdfs } from '../../storages/webhdfs.ts'
+import { networkProblem } from '../../external-storage/network.ts'
+import { readJson, send, WebHdfs } from '../../external-storage/webhdfs.ts'
 import type { Connection } from '../interface.ts'
 import type { Settings } from './settings.ts'
 import { negotiate } from './spnego.ts'

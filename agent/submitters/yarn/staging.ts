@@ -6,7 +6,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { Header } from 'tar'
-import { entriesOf, readJson, type WebHdfs } from '../../storages/webhdfs.ts'
+import { entriesOf, readJson, type WebHdfs } from '../../external-storage/webhdfs.ts'
 import { ignoreMissing } from './hadoop.ts'
 
 export class Staging {

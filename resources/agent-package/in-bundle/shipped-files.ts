@@ -2,7 +2,7 @@ import path from 'node:path'
 
 const lib = import.meta.dirname
 
-/** Replaces agent/shipped-files.ts in the bundle, where all code is in one directory. */
+/** Replaces agent/daemon/shipped-files.ts in the bundle, where all code is in one directory. */
 export const shippedFiles = {
   console: path.join(path.dirname(lib), 'console'),
   watchdog: path.join(lib, 'watchdog.js'),

@@ -7,7 +7,7 @@ import { admin, GiB, World } from '../../../agent/api/testing/world.ts'
 import { createImages } from '../../../agent/api/images/images.ts'
 import { createNodes } from '../../../agent/api/cluster/nodes.ts'
 import { createLogs } from '../../../agent/api/workloads/logs.ts'
-import { guarded, guardedLookup } from '../../../agent/outgoing.ts'
+import { guarded, guardedLookup } from '../../../agent/net/link-local-guard.ts'
 import {
   type Actor,
   ImageJob,

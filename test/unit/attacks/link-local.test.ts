@@ -4,7 +4,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { EngineImages, type ImagesOptions } from '../../../agent/node/docker/image.ts'
 import { checkOut } from '../../../agent/sandbox/program/git.ts'
 import { connect } from '../../../agent/sandbox/program/postgres.ts'
-import { refuseLinkLocal } from '../../../agent/storages/network.ts'
+import { refuseLinkLocal } from '../../../agent/external-storage/network.ts'
 
 const resolveTo = (...all: string[]) =>
   vi

@@ -5,7 +5,7 @@ import { type Dispatcher, fetch, type Response } from 'undici'
 import { z } from 'zod'
 import { ProblemError } from '../../../../contract/index.ts'
 import { line, Sha256 } from '../../../../contract/grammar/text.ts'
-import { parseUntrustedJson } from '../../../untrusted-json.ts'
+import { parseUntrustedJson } from '../../../net/untrusted-json.ts'
 
 const GitId = z.string().regex(/^[0-9a-f]{40}$/)
 const Entry = z.object({

@@ -1,0 +1,41 @@
+import { fileURLToPath } from 'node:url'
+
+const here = (file: string): string => fileURLToPath(new URL(file, import.meta.url))
+
+/** Paths of the files that ship with the agent. Packaging replaces this module. */
+export const shippedFiles = {
+  console: here('../../renderer/dist'),
+  watchdog: here('../node/lease/watchdog.ts'),
+  copier: here('../node/docker/copier.ts'),
+  shim: here('../node/process/shim.ts'),
+  pathWalker: here('../node/mounts/walker.ts'),
+  trackingWorker: here('../tracking/sqlite/worker.ts'),
+  yamlWorker: here('../http/yaml-worker.ts'),
+  submitterHost: here('../submitters/child.ts'),
+  /** One directory for each built-in submitter. */
+  submitters: here('../submitters'),
+  /** The program that runs beside each task on a compute cluster. */
+  remoteHelper: here('../../resources/remote'),
+  /** The program for untrusted data: the parts of `root` that its container mounts, and its entry point in them. */
+  sandbox: {
+    root: here('../..'),
+    parts: ['agent', 'contract', 'node_modules', 'package.json'],
+    entry: 'agent/sandbox/program/main.ts',
+  },
+  pythonServer: here('../../resources/serving/model_server.py'),
+  /** The scripts that every container gets. */
+  tools: here('../../resources/tools'),
+  /** The directory that contains the Python package `submarine`. */
+  pythonSdk: here('../../sdk/python'),
+  /** Only a packaged agent has it. Otherwise builds use the micromamba on the host's PATH. */
+  micromamba: here('../../dist/micromamba'),
+  /** One directory for each built-in template. */
+  templates: here('../../resources/templates'),
+  /** The demo experiment and its data. */
+  demo: here('../../resources/demo'),
+  /** The CLI that users install from the cluster, and the directory of its installers. */
+  cli: here('../../dist/cli/submarine.mjs'),
+  cliInstallers: here('../../resources/cli-installer'),
+  /** The publisher's public key. Releases signed with another key are rejected. */
+  releaseKey: here('../../dist/submarine-release.pub'),
+}

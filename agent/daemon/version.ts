@@ -1,0 +1,10 @@
+import manifest from '../../package.json' with { type: 'json' }
+
+/** Version of this agent, as in package.json. */
+export const agentVersion: string = manifest.version
+
+/**
+ * The latest state format that this version supports. Raise it when adding commands that the previous version does not
+ * know.
+ */
+export const stateLevel: number = 2

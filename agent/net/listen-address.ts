@@ -1,0 +1,40 @@
+import { hostname, networkInterfaces } from 'node:os'
+import { formatAddress, parseAddress } from './host-port.ts'
+import type { AgentOptions } from '../daemon/options.ts'
+import { ProblemError } from '../../contract/index.ts'
+
+/** Returns the address to listen on and the address to advertise. Throws ProblemError `invalid_request`. */
+export function addressesOf(options: Pick<AgentOptions, 'bind' | 'advertise' | 'gatewayPort'>): {
+  host: string
+  port: number
+  advertise: string
+  /** If it is 0, the gateway sets it once it listens. */
+  gatewayPort: number
+} {
+  const bind = parseAddress(options.bind ?? `0.0.0.0:${parseAddress(options.advertise ?? '')?.port ?? 7460}`)
+  if (!bind)
+    throw new ProblemError('invalid_request', `Invalid --bind address ${options.bind}: expected HOST:PORT.`)
+  const advertise = options.advertise ?? formatAddress(isAny(bind.host) ? ownAddress() : bind.host, bind.port)
+  if (!parseAddress(advertise))
+    throw new ProblemError('invalid_request', `Invalid --advertise address ${advertise}: expected HOST:PORT.`)
+  return { ...bind, advertise, gatewayPort: options.gatewayPort ?? (bind.port + 1) % 65_536 }
+}
+
+const isAny = (host: string) => host === '0.0.0.0' || host === '::'
+
+/** Returns the first non-loopback address, or the loopback address if there is none. */
+function ownAddress(): string {
+  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
+  return all.find(({ family, internal }) => family === 'IPv4' && !internal)?.address ?? '127.0.0.1'
+}
+
+/** Returns the default node name: the host name with invalid characters replaced. */
+export function defaultName(): string {
+  const name = hostname()
+    .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
+    .replaceAll(/^[^A-Za-z0-9]+|(?<=[A-Za-z0-9])[^A-Za-z0-9]+$/g, '')
+  return name.slice(0, 63) || 'node'
+}
+
+export const isLoopback = (host: string): boolean =>
+  host === 'localhost' || host === '::1' || host.startsWith('127.')

@@ -1,0 +1,42 @@
+import { limits } from '../../contract/api/limits.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
+import type { Access } from '../../contract/api/route.ts'
+
+const takesBatches = new Set<Access>([
+  'project:log',
+  'project:read',
+  'metric:write',
+  'blob:create',
+  'artifact:read',
+  'endpoint:call',
+])
+
+/** Returns how many values the body of a route with this access can have. */
+export const mostValuesFor = (access: Access = 'public'): number =>
+  takesBatches.has(access) ? limits.batchValues : limits.bodyValues
+
+/**
+ * Throws ProblemError `too_large` if JSON text has too many values or levels. These, and not its size, decide how long
+ * parsing and validation block the main thread: a megabyte of wrong list items takes seconds.
+ */
+export function checkJsonSize(json: string, mostValues: number = limits.batchValues): void {
+  let [values, depth, inString] = [0, 0, false]
+  for (let at = 0; at < json.length; at++) {
+    const char = json[at]
+    if (char === '"') inString = !inString
+    else if (inString) at += char === '\\' ? 1 : 0
+    else if (char === ']' || char === '}') depth--
+    else if (char === ',' || char === '[' || char === '{') {
+      if (++values > mostValues) throw tooLarge(`${mostValues} values`)
+      if (char !== ',' && ++depth > limits.bodyDepth) throw tooLarge(`${limits.bodyDepth} levels of nesting`)
+    }
+  }
+}
+
+/** Parses JSON from a user, a task or a server that they chose. Throws SyntaxError, or ProblemError `too_large`. */
+export function parseUntrustedJson(json: string, mostValues?: number): unknown {
+  checkJsonSize(json, mostValues)
+  return JSON.parse(json)
+}
+
+const tooLarge = (limit: string) => new ProblemError('too_large', `A document can have at most ${limit}.`)

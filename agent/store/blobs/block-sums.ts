@@ -1,0 +1,141 @@
+// A digest proves only a whole file. A checksum per block lets a reader verify any range. See docs/decisions/0039-damaged-data.md.
+import { createHash } from 'node:crypto'
+import { open, readFile, writeFile } from 'node:fs/promises'
+import { crc32 } from 'node:zlib'
+import { ProblemError } from '../../../contract/index.ts'
+import { hasCode, readBlocks } from '../disk.ts'
+
+const blockBytes = 256 * 1024
+const headerBytes = 10
+
+/** Stored content does not match its digest. */
+export class Damaged extends ProblemError {
+  constructor(what: string) {
+    super('data_damaged', `${what} is corrupt, and no intact replica was found.`, {
+      hint: 'Start any stopped nodes, and try again. Otherwise restore the data from a backup, or create it again.',
+    })
+  }
+}
+
+/** Yields the stored bytes from `start` up to but excluding `end`, unverified. */
+export type RawReader = (start: number, end: number) => AsyncIterable<Buffer, void>
+
+/** The size of a file, and the CRC-32 of each 256 KiB of it. */
+export class BlockSums {
+  readonly sha256: string
+  readonly bytes: number
+  /** A CRC-32 of the digest and the rest (4 bytes), the size (6 bytes), and 4 bytes per block, all big-endian. */
+  readonly encoded: Buffer
+
+  constructor(sha256: string, encoded: Buffer) {
+    this.sha256 = sha256
+    this.bytes = encoded.readUIntBE(4, 6)
+    this.encoded = encoded
+  }
+
+  /** Returns undefined if the sums are missing, damaged or those of another file. */
+  static decode(sha256: string, encoded: Buffer | undefined): BlockSums | undefined {
+    const isValid =
+      encoded && encoded.length >= headerBytes && encoded.readUInt32BE() === sealOf(sha256, encoded)
+    return isValid ? new BlockSums(sha256, encoded) : undefined
+  }
+
+  /** Reads a whole file. Throws Damaged if it does not have this digest. */
+  static async compute(sha256: string, chunks: AsyncIterable<Buffer>): Promise<BlockSums> {
+    const digester = new Digester()
+    for await (const chunk of chunks) digester.update(chunk)
+    return digester.finish(sha256)
+  }
+
+  /** Reads the sums from `file`. If that fails, it computes and saves them. Throws Damaged. */
+  static async load(sha256: string, file: string, read: RawReader): Promise<BlockSums> {
+    const saved = BlockSums.decode(sha256, await readFile(file).catch(() => undefined))
+    return saved ?? (await BlockSums.compute(sha256, read(0, Infinity))).save(file)
+  }
+
+  /** A file of one block is verified by its digest just as quickly. */
+  get isWorthSaving(): boolean {
+    return this.bytes > blockBytes
+  }
+
+  /** Sums can be computed again, so they need no fsync, and a full disk must not fail a read. */
+  async save(file: string): Promise<this> {
+    if (this.isWorthSaving) await writeFile(file, this.encoded, { mode: 0o600 }).catch(() => undefined)
+    return this
+  }
+
+  /** Yields the bytes from `start` up to but excluding `end`. Throws Damaged before any byte of a damaged block. */
+  async *verified(read: RawReader, start: number, end: number): AsyncGenerator<Buffer> {
+    if (start >= Math.min(end, this.bytes)) return
+    const until = Math.min(this.bytes, Math.ceil(end / blockBytes) * blockBytes)
+    let at = start - (start % blockBytes)
+    for await (const block of inBlocks(read(at, until))) {
+      if (crc32(block) !== this.encoded.readUInt32BE(headerBytes + (4 * at) / blockBytes)) break
+      yield block.subarray(Math.max(0, start - at), end - at)
+      if ((at += block.length) === until) return
+    }
+    throw new Damaged(`File ${this.sha256}`)
+  }
+}
+
+const sealOf = (sha256: string, encoded: Buffer) => crc32(encoded.subarray(4), crc32(sha256))
+
+async function* inBlocks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let rest: Buffer = Buffer.alloc(0)
+  for await (const chunk of chunks)
+    for (
+      rest = rest.length ? Buffer.concat([rest, chunk]) : chunk;
+      rest.length >= blockBytes;
+      rest = rest.subarray(blockBytes)
+    )
+      yield rest.subarray(0, blockBytes)
+  if (rest.length) yield rest
+}
+
+/** Computes the digest and the block sums of a file in one pass. */
+export class Digester {
+  readonly #hash = createHash('sha256')
+  readonly #sums: number[] = []
+  #bytes = 0
+
+  update(chunk: Buffer): void {
+    this.#hash.update(chunk)
+    for (let at = 0; at < chunk.length;) {
+      const block = Math.floor(this.#bytes / blockBytes)
+      const piece = chunk.subarray(at, (at += blockBytes - (this.#bytes % blockBytes)))
+      this.#sums[block] = crc32(piece, this.#sums[block])
+      this.#bytes += piece.length
+    }
+  }
+
+  /** Yields the chunks unchanged, and includes them in the result. */
+  async *passing(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      this.update(chunk)
+      yield chunk
+    }
+  }
+
+  /** Throws Damaged if the digest is not the `expected` one. */
+  finish(expected?: string): BlockSums {
+    const sha256 = this.#hash.digest('hex')
+    if (expected !== undefined && sha256 !== expected) throw new Damaged(`File ${expected}`)
+    const encoded = Buffer.alloc(headerBytes + 4 * this.#sums.length)
+    encoded.writeUIntBE(this.#bytes, 4, 6)
+    for (const [block, sum] of this.#sums.entries()) encoded.writeUInt32BE(sum, headerBytes + 4 * block)
+    encoded.writeUInt32BE(sealOf(sha256, encoded))
+    return new BlockSums(sha256, encoded)
+  }
+}
+
+/** Reads a local file. An unreadable sector throws Damaged, and a missing file ProblemError `not_found`. */
+export const fileReader = (file: string, what: string): RawReader =>
+  async function* (start, end) {
+    try {
+      await using handle = await open(file, 'r')
+      yield* readBlocks(handle, start, Math.min(end, (await handle.stat()).size))
+    } catch (error) {
+      if (hasCode(error, 'ENOENT')) throw new ProblemError('not_found', `${what} not found on this agent.`)
+      throw hasCode(error, 'EIO') ? new Damaged(what) : error
+    }
+  }

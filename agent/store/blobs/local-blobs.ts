@@ -1,0 +1,278 @@
+import { createHash, randomUUID } from 'node:crypto'
+import { existsSync, renameSync, rmSync, statSync, unlinkSync, utimesSync } from 'node:fs'
+import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import path from 'node:path'
+import type { Readable } from 'node:stream'
+import { ProblemError } from '../../../contract/index.ts'
+import { BlockSums, Damaged, Digester, fileReader } from './block-sums.ts'
+import { diskProblem, hasCode, SparseWriter, syncFolder, whenAbsent } from '../disk.ts'
+import { streamOf } from '../peer-io.ts'
+import type { Space, Stored } from '../store.ts'
+
+/** How much is written before it is forced to disk: bounds dirty memory, and how long the last fsync takes. */
+const syncEvery = 64 * 1024 ** 2
+
+export interface Range {
+  readonly start: number
+  /** The last byte, inclusive, as in HTTP. */
+  readonly end: number
+  /** Also returns damaged bytes. The caller must verify them with a digest of its own. */
+  readonly unverified?: boolean
+}
+
+export interface HeldBlob {
+  readonly sha256: string
+  readonly bytes: number
+  /** The wall-clock time of the last write or use, in ms. */
+  readonly touched: number
+}
+
+/**
+ * Yields a file's chunks and withholds the last one until the digest is verified, so that a corrupt file never looks
+ * complete.
+ */
+export async function* proven(sha256: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const hash = createHash('sha256')
+  let held: Buffer | undefined
+  for await (const chunk of chunks) {
+    hash.update(chunk)
+    if (held) yield held
+    held = chunk
+  }
+  if (hash.digest('hex') !== sha256) throw new Damaged(`File ${sha256}`)
+  if (held) yield held
+}
+
+/** Stores files by digest in `<data>/blobs/ab/<sha256>`. A file appears only when its whole content is on disk. */
+export class LocalBlobs {
+  readonly #folder: string
+  readonly #tmp: string
+  readonly #space: Space
+  readonly #puts = new Set<Promise<unknown>>()
+  readonly #shards = new Map<string, Promise<void>>()
+  readonly #loading = new Map<string, Promise<BlockSums>>()
+  #device: number | undefined
+  /** Called when a stored file is found to be corrupt. */
+  onDamaged: (sha256: string) => void = () => undefined
+
+  private constructor(data: string, space: Space) {
+    this.#folder = path.join(data, 'blobs')
+    this.#tmp = path.join(this.#folder, 'tmp')
+    this.#space = space
+  }
+
+  /** Opens the store in the data directory, and deletes partial files left by a crash. */
+  static async open(data: string, space: Space): Promise<LocalBlobs> {
+    const blobs = new LocalBlobs(data, space)
+    await rm(blobs.#tmp, { recursive: true, force: true })
+    await mkdir(blobs.#tmp, { recursive: true, mode: 0o700 })
+    await mkdir(path.join(blobs.#folder, 'sums'), { recursive: true, mode: 0o700 })
+    await syncFolder(data)
+    return blobs
+  }
+
+  /** Stores a stream. On failure the source stays open, so that the caller can still send a response. */
+  put(source: Readable, promised: { readonly sha256?: string } = {}) {
+    // The reading below reports the error; one that comes before it has begun must not end the process.
+    source.on('error', () => undefined)
+    const work = this.#put(source, promised.sha256)
+    const done = work.catch(() => undefined).finally(() => this.#puts.delete(done))
+    this.#puts.add(done)
+    return work
+  }
+
+  async #put(source: Readable, promised: string | undefined): Promise<Stored> {
+    if (promised !== undefined) this.#path(promised)
+    this.#space.check()
+    const tmp = path.join(this.#tmp, randomUUID())
+    try {
+      const written = await this.#write(source, tmp)
+      if (promised !== undefined && promised !== written.sha256)
+        throw new ProblemError(
+          'invalid_request',
+          `Checksum mismatch: the content has SHA-256 ${written.sha256}, expected ${promised}.`,
+        )
+      const { sha256, bytes } = await written.save(this.#sumsPath(written.sha256))
+      return { sha256, bytes, ...(await this.#publish(tmp, sha256)) }
+    } catch (error) {
+      await rm(tmp, { force: true })
+      throw diskProblem(error)
+    }
+  }
+
+  async #write(source: Readable, tmp: string) {
+    const digester = new Digester()
+    let unsynced = 0
+    await using handle = await open(tmp, 'wx', 0o600)
+    const writer = new SparseWriter(handle)
+    for await (const chunk of source.iterator({ destroyOnReturn: false })) {
+      const data = typeof chunk === 'string' ? Buffer.from(chunk) : (chunk as Buffer)
+      digester.update(data)
+      await writer.write(data)
+      unsynced += data.length
+      if (unsynced < syncEvery) continue
+      unsynced = 0
+      await handle.datasync()
+      this.#space.check()
+    }
+    await writer.end()
+    await handle.sync()
+    return digester.finish()
+  }
+
+  /** The file system of the store. */
+  get device(): number {
+    return (this.#device ??= statSync(this.#folder).dev)
+  }
+
+  /** Moves a complete, synced and verified file from the same disk into the store, with its `FILE.sums` if any. */
+  async adopt(file: string, sha256: string): Promise<void> {
+    utimesSync(file, new Date(), new Date())
+    await rename(`${file}.sums`, this.#sumsPath(sha256)).catch(whenAbsent)
+    await this.#publish(file, sha256)
+  }
+
+  /** Replacing an identical file is safe, and updates its modification time (see `sweep`). */
+  async #publish(tmp: string, sha256: string): Promise<Pick<Stored, 'isNew' | 'touched'>> {
+    const file = this.#path(sha256)
+    await this.#shard(path.dirname(file))
+    const isNew = !existsSync(file)
+    renameSync(tmp, file)
+    const touched = statSync(file).mtimeMs
+    await syncFolder(path.dirname(file))
+    return { isNew, touched }
+  }
+
+  /** Creates a shard directory once. All callers wait until it is durable. */
+  #shard(folder: string): Promise<void> {
+    const known = this.#shards.get(folder)
+    if (known) return known
+    const made = mkdir(folder, { recursive: true, mode: 0o700 }).then(() => syncFolder(this.#folder))
+    this.#shards.set(folder, made)
+    made.catch(() => this.#shards.delete(folder))
+    return made
+  }
+
+  async size(sha256: string): Promise<number | undefined> {
+    return (await stat(this.#path(sha256)).catch(whenAbsent))?.size
+  }
+
+  /** Returns a file's size and marks it as recently used, which protects it from collection. */
+  touch(sha256: string): number | undefined {
+    const file = this.#path(sha256)
+    try {
+      utimesSync(file, new Date(), new Date())
+      return statSync(file).size
+    } catch (error) {
+      if (hasCode(error, 'ENOENT')) return undefined
+      throw error
+    }
+  }
+
+  /** Returns the time of a file's last write or use, in wall-clock ms, without changing it. */
+  touchedAt(sha256: string): number | undefined {
+    return statSync(this.#path(sha256), { throwIfNoEntry: false })?.mtimeMs
+  }
+
+  read(sha256: string, range?: Range): Readable {
+    return streamOf(() => this.chunks(sha256, range))
+  }
+
+  /** Yields a file or a range of it. Throws Damaged instead of yielding a wrong byte. */
+  async *chunks(sha256: string, range: Range = { start: 0, end: Infinity }): AsyncGenerator<Buffer> {
+    yield* (await this.open(sha256, range)).chunks
+  }
+
+  /**
+   * Returns the true size of a file, and a range whose first block is intact. A file without block sums is read in full
+   * first. Throws Damaged, or ProblemError `not_found`.
+   */
+  async open(
+    sha256: string,
+    { start, end, unverified }: Range,
+  ): Promise<{ bytes: number; chunks: AsyncIterable<Buffer> }> {
+    const read = this.#reader(sha256)
+    const size = unverified ? await this.size(sha256) : undefined
+    if (size !== undefined) return { bytes: size, chunks: read(start, end + 1) }
+    const report = (error: unknown) => this.#report(sha256, error)
+    const loading =
+      this.#loading.get(sha256) ??
+      BlockSums.load(sha256, this.#sumsPath(sha256), read).finally(() => this.#loading.delete(sha256))
+    this.#loading.set(sha256, loading)
+    const sums = await loading.catch(report)
+    const blocks = sums.verified(read, start, end + 1)
+    // The file stays closed until the caller reads on.
+    const first = await blocks
+      .next()
+      .catch(report)
+      .finally(() => blocks.return(undefined))
+    async function* chunks() {
+      if (first.done) return
+      yield first.value
+      try {
+        yield* sums.verified(read, start + first.value.length, end + 1)
+      } catch (error) {
+        report(error)
+      }
+    }
+    return { bytes: sums.bytes, chunks: chunks() }
+  }
+
+  /** Yields a whole file at once, and throws Damaged at the end if its digest is wrong. Renews its block sums. */
+  async *scan(sha256: string): AsyncGenerator<Buffer> {
+    const digester = new Digester()
+    try {
+      yield* digester.passing(this.#reader(sha256)(0, Infinity))
+      await digester.finish(sha256).save(this.#sumsPath(sha256))
+    } catch (error) {
+      this.#report(sha256, error)
+    }
+  }
+
+  #report(sha256: string, error: unknown): never {
+    if (error instanceof Damaged) this.onDamaged(sha256)
+    throw error
+  }
+
+  #reader(sha256: string) {
+    return fileReader(this.#path(sha256), `File ${sha256}`)
+  }
+
+  #sumsPath(sha256: string): string {
+    return path.join(this.#folder, 'sums', `${sha256}.sums`)
+  }
+
+  /**
+   * Deletes a file unless it was touched after the given time. It is synchronous, so it cannot race with `put` or
+   * `touch`.
+   */
+  sweep(sha256: string, untouchedSince: number): boolean {
+    const file = this.#path(sha256)
+    const found = statSync(file, { throwIfNoEntry: false })
+    if (!found || found.mtimeMs > untouchedSince) return false
+    rmSync(this.#sumsPath(sha256), { force: true })
+    unlinkSync(file)
+    return true
+  }
+
+  async *list(): AsyncGenerator<HeldBlob> {
+    for (const shard of await readdir(this.#folder)) {
+      if (!/^[0-9a-f]{2}$/.test(shard)) continue
+      for (const sha256 of await readdir(path.join(this.#folder, shard))) {
+        const found = statSync(path.join(this.#folder, shard, sha256), { throwIfNoEntry: false })
+        if (found?.isFile()) yield { sha256, bytes: found.size, touched: found.mtimeMs }
+      }
+    }
+  }
+
+  /** Resolves when all writes have finished. */
+  async close(): Promise<void> {
+    await Promise.all(this.#puts)
+  }
+
+  #path(sha256: string): string {
+    if (!/^[0-9a-f]{64}$/.test(sha256))
+      throw new ProblemError('invalid_request', 'Invalid digest: expected a SHA-256 in lower-case hex.')
+    return path.join(this.#folder, sha256.slice(0, 2), sha256)
+  }
+}

@@ -1,0 +1,66 @@
+import type { Level } from 'level'
+import type { Archived, WorkloadRow } from '../../state/state.ts'
+import type { ArchiveChange } from '../../state/transaction.ts'
+import { safe } from './audit-table.ts'
+import { decode, encode, keyOnly } from './record-checksum.ts'
+import { datasetsOf } from '../../state/datasets.ts'
+
+export type { ArchiveChange }
+
+const records = 'h!'
+
+/** Returns the sort key of an experiment: its creation time, then its ID. */
+export const archiveOrder = ({ created_at, id }: Pick<WorkloadRow, 'created_at' | 'id'>): string =>
+  `${created_at} ${id}`
+
+/** The indexes of archived experiments. */
+export type Finder = 'id' | 'name' | 'code' | 'dataset' | 'parent'
+const found = (by: Finder, value: string) => `i!${by}!${safe(value)}!`
+
+/** Stores archived experiments and their indexes in the state database. */
+export class ArchiveTable {
+  readonly #db: Level<string, Buffer>
+
+  constructor(db: Level<string, Buffer>) {
+    this.#db = db
+  }
+
+  /** Yields the database rows for a change. An undefined value deletes the row. */
+  *rowsOf({ record, kept }: ArchiveChange): Generator<[key: string, value: Buffer | undefined]> {
+    const { id, name, spec, parent, flow } = record.workload
+    const order = archiveOrder(record.workload)
+    yield [records + order, kept ? encode(record) : undefined]
+    const upload = spec.code?.upload
+    const finders = [found('id', id), found('name', name), ...(upload ? [found('code', upload)] : [])]
+    finders.push(...datasetsOf(spec).map((dataset) => found('dataset', dataset)))
+    finders.push(...(flow?.uploads ?? []).map((sha256) => found('code', sha256)))
+    if (parent) finders.push(found('parent', parent))
+    for (const finder of finders) yield [finder + order, kept ? keyOnly : undefined]
+  }
+
+  /** Returns up to `limit` matches, newest first. */
+  async find(by: Finder, value: string, limit: number): Promise<Archived[]> {
+    const prefix = found(by, value)
+    const keys = await this.#db.keys({ gt: prefix, lt: `${prefix}\uffff`, reverse: true, limit }).all()
+    const names = keys.map((key) => records + key.slice(prefix.length))
+    const values = await this.#db.getMany(names)
+    return values.flatMap((value, at) => (value ? [decode(names[at] ?? '', value) as Archived] : []))
+  }
+
+  /** Iterates over a snapshot taken at the call, newest first, starting before the given sort key. */
+  newestFirst(before?: string): Reading {
+    const lt = before === undefined ? `${records}\uffff` : records + before
+    const rows = this.#db.iterator({ gt: records, lt, reverse: true })
+    return {
+      async *[Symbol.asyncIterator]() {
+        for await (const [key, value] of rows) yield decode(key, value) as Archived
+      },
+      close: () => rows.close(),
+    }
+  }
+}
+
+/** An iterator that must be read to the end or closed. */
+export interface Reading extends AsyncIterable<Archived> {
+  close(): Promise<void>
+}

@@ -1,0 +1,84 @@
+import { Map as ImmutableMap } from 'immutable'
+import type { Archived, State, TableName } from '../../state/state.ts'
+import { emptyState, tableNames } from '../../state/transaction.ts'
+import type { StoredAuditRecord } from '../../../contract/index.ts'
+import type { StoredEvent } from './event-table.ts'
+
+export interface StoredAudit {
+  readonly audit: StoredAuditRecord
+}
+
+export interface StoredArchived {
+  readonly archived: Archived
+}
+
+/** The records stored besides the tables: events, the audit log and the archive. */
+export type History = StoredEvent | StoredAudit | StoredArchived
+
+/** One line of a state snapshot: a row or a history record. */
+export type ImageLine = { readonly table: string; readonly key: string; readonly row: object } | History
+
+export const isHistory = (line: object): line is History =>
+  'event' in line || 'audit' in line || 'archived' in line
+
+/** Large enough to make the per-chunk overhead negligible, and small enough for young-generation garbage collection. */
+const pieceLength = 16 << 10
+
+/** Yields the state as JSON lines, in chunks: all rows first, then the history, oldest first. */
+export async function* imageLines(
+  state: State,
+  history: AsyncIterable<History> | Iterable<History>,
+): AsyncGenerator<Uint8Array> {
+  let piece = ''
+  for await (const line of linesOf(state, history)) {
+    piece += JSON.stringify(line) + '\n'
+    if (piece.length < pieceLength) continue
+    yield Buffer.from(piece)
+    piece = ''
+  }
+  if (piece) yield Buffer.from(piece)
+}
+
+async function* linesOf(
+  state: State,
+  history: AsyncIterable<History> | Iterable<History>,
+): AsyncGenerator<ImageLine> {
+  for (const table of tableNames)
+    for (const [key, row] of state[table] as ImmutableMap<string, object>) yield { table, key, row }
+  yield* history
+}
+
+export async function* readImage(data: AsyncIterable<Uint8Array>): AsyncGenerator<ImageLine> {
+  let begun: Uint8Array[] = []
+  for await (const piece of data) {
+    let from = 0
+    for (let end = piece.indexOf(10); end >= 0; end = piece.indexOf(10, from)) {
+      yield parse([...begun, piece.subarray(from, end)])
+      begun = []
+      from = end + 1
+    }
+    if (from < piece.length) begun.push(piece.subarray(from))
+  }
+  if (begun.length) yield parse(begun)
+}
+
+const parse = (line: Uint8Array[]) => JSON.parse(Buffer.concat(line).toString()) as ImageLine
+
+/**
+ * Rebuilds the tables from snapshot rows, and skips unknown tables. Tables grow row by row, because building a large
+ * one at once would block the event loop.
+ */
+export class Tables {
+  readonly #tables = new Map(tableNames.map((name) => [name as string, emptyTable()]))
+
+  add(table: string, key: string, row: object): void {
+    this.#tables.get(table)?.set(key, row)
+  }
+
+  state(): State {
+    const tables = [...this.#tables].map(([name, rows]) => [name as TableName, rows.asImmutable()])
+    return { ...emptyState, ...(Object.fromEntries(tables) as Partial<State>) }
+  }
+}
+
+const emptyTable = () => ImmutableMap<string, object>().asMutable()

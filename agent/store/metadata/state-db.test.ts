@@ -1,0 +1,37 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { eventsFrom } from './event-table.ts'
+import { StateDb } from './state-db.ts'
+import type { EventRow } from '../../state/state.ts'
+
+/** MiB of this process's address space that are files of the folder. */
+async function mapped(dir: string): Promise<number> {
+  const lines = (await readFile('/proc/self/maps', 'utf8')).split('\n').filter((line) => line.includes(dir))
+  const ranges = lines.map((line) => line.split(/[- ]/, 2).map((address) => parseInt(address, 16)))
+  return ranges.reduce((sum, [from = 0, to = 0]) => sum + to - from, 0) / 1024 ** 2
+}
+
+test('a long history that was read whole does not stay in memory', { timeout: 120_000 }, async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'state-db-'))
+  const db = await StateDb.open(dir)
+  onTestFinished(() => db.close().then(() => rm(dir, { recursive: true })))
+  // 160 MiB that cannot be compressed.
+  const [count, key] = [2560, randomBytes(48 << 10).toString('base64')]
+  for (let applied = 1; applied <= count; applied++) {
+    const event = {
+      id: eventsFrom(applied),
+      subject: { kind: 'node', id: 'node-1' },
+      text: { key },
+    } as EventRow
+    await db.write({ applied, staged: db.takeStaged(), events: [{ event }], sessions: [], sync: false })
+  }
+  let read = 0
+  for await (const { event } of db.events.between('', eventsFrom(count + 1)))
+    if (event.text.key === key) read++
+  expect(read).toBe(count)
+  // Tables are larger until they are compacted.
+  await expect.poll(() => mapped(dir), { timeout: 30_000 }).toBeLessThan(100)
+})

@@ -1,0 +1,59 @@
+import type { DiskGroup, DiskShare, DiskUsage } from '../../../contract/cluster/storage.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { projectByNumber } from '../../state/projects.ts'
+import { teamStorageOf } from '../../state/rules/storage.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
+import { inventory, type StoredItem } from './inventory.ts'
+
+export interface DataSources {
+  readonly cluster: Cluster
+  readonly tracking: TrackingStore
+}
+
+type Item = Pick<StoredItem, 'owner' | 'team' | 'bytes' | 'holders'> & { readonly category: string }
+
+/** Adds up the stored data that `includes` accepts. Files that different trees share count for each tree. */
+export async function diskUsage(sources: DataSources, includes: (item: Item) => boolean): Promise<DiskUsage> {
+  const state = sources.cluster.state()
+  const shares = () => new Map<string | null, DiskShare>()
+  const groups = { team: shares(), user: shares(), category: shares(), node: shares() }
+  const add = (group: DiskGroup, name: string | null, bytes: number, replicas: number) => {
+    const share = groups[group].get(name) ?? { name, bytes: 0, disk_bytes: 0, limit: null }
+    share.bytes += bytes
+    share.disk_bytes += bytes * replicas
+    groups[group].set(name, share)
+  }
+  for await (const item of itemsOf(sources)) {
+    if (!item.bytes || !includes(item)) continue
+    const nodes = item.holders.flatMap((id) => state.nodes.get(id)?.name ?? [])
+    add('team', item.team, item.bytes, nodes.length)
+    add('user', item.owner, item.bytes, nodes.length)
+    add('category', item.category, item.bytes, nodes.length)
+    for (const node of nodes) add('node', node, item.bytes, 1)
+  }
+  for (const [team, share] of groups.team) if (team) share.limit = teamStorageOf(state, team).limit
+  const sorted = (group: DiskGroup) => [...groups[group].values()].sort((a, b) => b.bytes - a.bytes)
+  return { team: sorted('team'), user: sorted('user'), category: sorted('category'), node: sorted('node') }
+}
+
+async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item> {
+  for await (const item of inventory({ cluster, tracking })) if (!item.isFallback) yield item
+  const holders = [...cluster.state().nodes.keys()]
+  for (const { project, ...size } of tracking.isUsed ? await tracking.read('sizesByProject') : [])
+    yield {
+      category: 'runs',
+      team: projectByNumber(cluster.state(), project)?.team ?? null,
+      holders,
+      ...size,
+    }
+}
+
+/** Copies each team's usage to the state, where it counts against the team's storage quota. */
+export async function publishTeamUsage(sources: DataSources): Promise<void> {
+  const state = sources.cluster.state()
+  const isNeeded = state.teams.some(({ name }) => teamStorageOf(state, name).limit !== null)
+  const shares = isNeeded ? (await diskUsage(sources, ({ team }) => team !== null)).team : []
+  const usage = shares.map(({ name, bytes }) => [name ?? '', bytes] as const).sort()
+  if (String(usage) !== String(state.cluster.first()?.team_storage ?? []))
+    await sources.cluster.propose({ type: 'teams.storage', usage }, { kind: 'system' })
+}

@@ -1,0 +1,461 @@
+import { utimes } from 'node:fs/promises'
+import path from 'node:path'
+import { Readable } from 'node:stream'
+import { Map as ImmutableMap } from 'immutable'
+import { pino } from 'pino'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { Applied } from '../../state/commands.ts'
+import type {
+  Archived,
+  BlobRow,
+  WorkloadRow,
+  ImageRow,
+  StoredOutput,
+  StoredFile,
+  TrackingWrite,
+  NodeRow,
+  State,
+  TaskRow,
+} from '../../state/state.ts'
+import { emptyState } from '../../state/transaction.ts'
+import { archiveDouble } from '../../api/testing/cluster-double.ts'
+import { RepairAndGc } from './repair-and-gc.ts'
+import { grace } from './repair-plan.ts'
+import type { StreamKey } from '../store.ts'
+import { Rig, until } from '../testing/rig.ts'
+
+const log: StreamKey = { task: 't', attempt: 1, kind: 'log' }
+
+/** TEST DOUBLE of the replicated state: what the test lays into it. */
+class StateDouble {
+  state: State = emptyState
+  behind = false
+  afterRunFiles: (() => void) | undefined
+  readonly archived: Archived[] = []
+  readonly runFiles: StoredFile[] = []
+  readonly listeners: ((applied: Applied) => void)[] = []
+
+  nodes(...ids: string[]) {
+    this.state = { ...this.state, nodes: ImmutableMap(ids.map((id) => [id, {} as NodeRow])) }
+  }
+
+  task(row: Partial<TaskRow>) {
+    const whole = {
+      id: 't',
+      state: 'Succeeded',
+      attempt: 1,
+      log: null,
+      metrics: null,
+      artifacts: null,
+      ...row,
+    }
+    this.state = { ...this.state, tasks: this.state.tasks.set(whole.id, whole as TaskRow) }
+  }
+
+  drop(task: string) {
+    this.state = { ...this.state, tasks: this.state.tasks.delete(task) }
+  }
+
+  upload(sha256: string, ...holders: string[]) {
+    this.state = {
+      ...this.state,
+      blobs: this.state.blobs.set(sha256, { bytes: 1, holders } as unknown as BlobRow),
+    }
+  }
+
+  image([manifest = '', config = '', ...layers]: readonly string[], ...holders: string[]) {
+    const blob = (sha256: string) => ({ digest: `sha256:${sha256}`, media_type: '', bytes: 1 })
+    const about = { os: 'linux', architecture: 'amd64', config: blob(config), layers: layers.map(blob) }
+    const { digest } = blob(manifest)
+    const row = { digest, media_type: '', manifests: [{ ...blob(manifest), ...about }], names: [], holders }
+    this.state = { ...this.state, images: this.state.images.set(digest, row as unknown as ImageRow) }
+  }
+
+  /** Out of the live tables, into the archive. */
+  archive(task: string) {
+    const row = this.state.tasks.get(task)
+    const [id = ''] = task.split('-')
+    const workload = { id, name: id, created_at: '2026', spec: {} } as unknown as WorkloadRow
+    if (row) this.archived.push({ workload, tasks: [row] })
+    this.drop(task)
+  }
+
+  as(node: string): Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'> {
+    return {
+      onApplied: (listener) => {
+        this.listeners.push(listener)
+        return () => undefined
+      },
+      self: { node, member: 1 },
+      state: () => this.state,
+      archive: () => archiveDouble(this.archived),
+      barrier: async () => {
+        if (this.behind) throw new Error('no leader')
+      },
+    }
+  }
+}
+
+let rig: Rig
+let cluster: StateDouble
+let now: number
+beforeEach(() => {
+  cluster = new StateDouble()
+  now = Date.now()
+})
+afterEach(() => rig.stop())
+
+function repairAndGcOf(node: string, steady = () => now): RepairAndGc {
+  const { blobs, streams } = rig.agent(node)
+  const quiet = pino({ level: 'silent' })
+  return new RepairAndGc({
+    cluster: cluster.as(node),
+    blobs,
+    streams,
+    log: quiet,
+    tracking: {
+      async *blobs() {
+        yield* cluster.runFiles.map((file) => ({ ...file, id: 'r', owner: 'ana', project: 1 }))
+        cluster.afterRunFiles?.()
+      },
+    },
+    now: () => now,
+    steady,
+  })
+}
+
+const put = async (node: string, content: string) =>
+  (await rig.agent(node).blobs.put(Readable.from([content]))).sha256
+
+/** A stream that is on this node alone. */
+async function sealedOn(node: string, key: StreamKey): Promise<StoredOutput> {
+  const { local } = rig.agent(node).streams
+  await local.append(key, Buffer.from(`{"of":"${key.task}"}\n`), true)
+  const sealed = await (await local.file(key)).seal()
+  return { files: 1, bytes: 0, sha256: '', ...sealed, holders: [node] }
+}
+
+/** Files and their manifest on one node, as an attempt leaves them. */
+async function collected(
+  node: string,
+  ...contents: string[]
+): Promise<{ kept: StoredOutput; files: string[] }> {
+  const files = await Promise.all(contents.map((content) => put(node, content)))
+  const lines = files.map((sha256, n) => JSON.stringify({ path: `f${n}`, bytes: 1, sha256 }) + '\n')
+  const sha256 = await put(node, lines.join(''))
+  return { kept: { files: files.length, bytes: 1, sha256, holders: [node] }, files }
+}
+
+describe('images', () => {
+  const putAll = (node: string) => Promise.all(['m', 'c', 'l1', 'l2'].map((text) => put(node, text)))
+
+  test('its blobs stay where they are kept; what only passed through goes after an hour', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const blobs = await putAll('a')
+    await putAll('b')
+    cluster.image(blobs, 'a')
+    const there = async (node: string) => {
+      const sizes = await Promise.all(blobs.map((blob) => rig.agent(node).blobs.size(blob)))
+      return sizes.filter((size) => size !== undefined).length
+    }
+    const [repairAndGc, passer] = [repairAndGcOf('a'), repairAndGcOf('b')]
+    await passer.collect()
+    expect(await there('b')).toBe(4)
+    now += grace.released + 1000
+    await repairAndGc.collect()
+    await passer.collect()
+    expect([await there('a'), await there('b')]).toEqual([4, 0])
+  })
+})
+
+describe('collect', () => {
+  const kept = async (node: string, digests: string[]) => {
+    const sizes = await Promise.all(digests.map((digest) => rig.agent(node).blobs.size(digest)))
+    return sizes.map((size) => size !== undefined)
+  }
+
+  test('frees what no row refers to any more, after the grace', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a')
+    const { kept: artifacts, files } = await collected('a', 'x', 'y')
+    const upload = await put('a', 'u')
+    cluster.upload(upload, 'a')
+    cluster.task({ artifacts })
+    const repairAndGc = repairAndGcOf('a')
+    now += 2 * grace.unknown
+    await repairAndGc.collect()
+    expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([true, true, true, true])
+    cluster.drop('t')
+    await repairAndGc.collect()
+    expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([false, false, false, true])
+  })
+
+  test('gets back what this host is said to keep and its disk has lost', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    cluster.nodes('a', 'b', 'c')
+    const { kept: artifacts, files } = await collected('b', 'x', 'y')
+    const upload = await put('b', 'u')
+    const layers = await Promise.all(['m', 'c', 'l'].map((text) => put('b', text)))
+    cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
+    cluster.upload(upload, 'a', 'b')
+    cluster.image(layers, 'b', 'a')
+    const all = [artifacts.sha256, ...files, upload, ...layers]
+    for (const node of ['a', 'c']) await repairAndGcOf(node).collect()
+    expect(await kept('a', all)).toEqual(all.map(() => true))
+    expect(await kept('c', all)).toEqual(all.map(() => false))
+  })
+
+  test('gets back logs and metrics, too, of live and archived tasks, and does not wait for what nobody has', async () => {
+    rig = await Rig.start('a', 'b', 'c')
+    cluster.nodes('a', 'b', 'c')
+    const holders = ['a', 'b']
+    const metrics: StreamKey = { task: 'e-worker-0', attempt: 2, kind: 'metrics' }
+    const lost = { files: 1, bytes: 1, sha256: 'd', holders }
+    cluster.task({ id: 'lost', log: lost, metrics: lost })
+    cluster.task({ log: { ...(await sealedOn('b', log)), holders } })
+    cluster.task({ id: metrics.task, attempt: 2, metrics: { ...(await sealedOn('b', metrics)), holders } })
+    cluster.archive(metrics.task)
+    for (const node of ['a', 'c']) await repairAndGcOf(node).collect()
+    for (const key of [log, metrics]) {
+      const there = await rig.agent('b').streams.local.find(key)
+      expect((await rig.agent('a').streams.local.find(key))?.sealed).toEqual(there?.sealed)
+      expect(await rig.agent('c').streams.size(key)).toBeUndefined()
+    }
+    expect(await rig.agent('a').streams.size({ ...log, task: 'lost' })).toBeUndefined()
+  })
+
+  test("retains a model's versions, and frees a deleted one", async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const [old, current] = [await collected('a', 'x', 'shared'), await collected('a', 'y', 'shared')]
+    const setVersions = (...trees: StoredOutput[]) => {
+      const row = { kind: 'model', id: 'ana/m', status: { versions: trees.map((tree) => ({ tree })) } }
+      cluster.state = {
+        ...cluster.state,
+        resources: cluster.state.resources.set('model:ana/m', row as never),
+      }
+    }
+    setVersions(old.kept, current.kept)
+    const repairAndGc = repairAndGcOf('a')
+    now += 2 * grace.unknown
+    await repairAndGc.collect()
+    expect(await kept('a', old.files)).toEqual([true, true])
+    setVersions(current.kept)
+    await repairAndGc.collect()
+    expect([await kept('a', old.files), await kept('a', current.files)].flat()).toEqual([
+      false,
+      true,
+      true,
+      true,
+    ])
+  })
+
+  test("retains a volume's sync and conflict copy until the volume is deleted", async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const [sync, conflict] = [await collected('a', 'x'), await collected('a', 'y')]
+    const status = { tree: sync.kept, fallback: null, conflicts: [{ tree: conflict.kept }] }
+    const row = { kind: 'volume', id: 'ana/v', refs: [], past: [], status }
+    const before = cluster.state
+    cluster.state = { ...before, resources: before.resources.set('volume:ana/v', row as never) }
+    const repairAndGc = repairAndGcOf('a')
+    const files = [...sync.files, ...conflict.files]
+    now += 2 * grace.unknown
+    await repairAndGc.collect()
+    expect(await kept('a', files)).toEqual([true, true])
+    cluster.state = before
+    await repairAndGc.collect()
+    expect(await kept('a', files)).toEqual([false, false])
+  })
+
+  test('keeps what is on its way when the clock is set ahead, for as long as it might be', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a')
+    const upload = await put('a', 'u')
+    let steady = 0
+    const repairAndGc = repairAndGcOf('a', () => steady)
+    now += 5000 * grace.unknown
+    for (const [after, left] of [
+      [0, true],
+      [grace.released, true],
+      [grace.unknown, false],
+    ] as const) {
+      steady += after
+      now += after
+      await repairAndGc.collect()
+      expect(await kept('a', [upload])).toEqual([left])
+    }
+  })
+
+  test('frees nothing of what lies in the archive', async () => {
+    rig = await Rig.start('a')
+    cluster.nodes('a')
+    const { kept: artifacts, files } = await collected('a', 'x', 'y')
+    const key: StreamKey = { task: 'e-worker-0', attempt: 1, kind: 'log' }
+    await rig.agent('a').streams.append(key, [{ n: 1 }], 1)
+    const { sha256, bytes, holders } = await rig.agent('a').streams.seal(key)
+    cluster.task({ id: key.task, artifacts, log: { files: 1, bytes, sha256, holders } })
+    cluster.archive(key.task)
+    const repairAndGc = repairAndGcOf('a')
+    now += 2 * grace.unknown
+    await repairAndGc.collect()
+    expect(await kept('a', [artifacts.sha256, ...files])).toEqual([true, true, true])
+    expect(await rig.agent('a').streams.size(key)).toBeDefined()
+    cluster.archived.length = 0
+    await repairAndGc.collect()
+    expect(await kept('a', [artifacts.sha256, ...files])).toEqual([false, false, false])
+    expect(await rig.agent('a').streams.size(key)).toBeUndefined()
+  })
+
+  test('leaves alone what is young: its attempt may still be collecting', async () => {
+    rig = await Rig.start('a')
+    const sha256 = await put('a', 'x')
+    const repairAndGc = repairAndGcOf('a')
+    now += grace.released
+    await repairAndGc.collect()
+    expect(await kept('a', [sha256])).toEqual([true])
+    now += grace.unknown
+    await repairAndGc.collect()
+    expect(await kept('a', [sha256])).toEqual([false])
+  })
+
+  test('reads the manifests that other nodes hold, but does not wait for hosts that are off', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const { kept: artifacts, files } = await collected('b', 'x')
+    cluster.task({ artifacts })
+    await put('a', 'x')
+    now += 2 * grace.unknown
+    await repairAndGcOf('a').collect()
+    expect(await kept('a', files)).toEqual([true])
+    const unused = await put('a', 'nobody needs it')
+    await rig.agent('b').peers.kill()
+    now += 2 * grace.unknown
+    await repairAndGcOf('a').collect()
+    expect(await kept('a', [unused])).toEqual([false])
+  })
+
+  test('frees nothing while what this host keeps is not known', async () => {
+    rig = await Rig.start('a', 'b')
+    cluster.nodes('a', 'b')
+    const { kept: artifacts, files } = await collected('a', 'x')
+    cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
+    rig.agent('a').blobs.sweep(artifacts.sha256, Infinity)
+    await rig.agent('b').peers.kill()
+    now += 2 * grace.unknown
+    await expect(repairAndGcOf('a').collect()).rejects.toMatchObject({ code: 'node_unreachable' })
+    expect(await kept('a', files)).toEqual([true])
+  })
+
+  test('a replica that may lag behind judges nothing', async () => {
+    rig = await Rig.start('a')
+    const sha256 = await put('a', 'x')
+    now += 2 * grace.unknown
+    cluster.behind = true
+    await expect(repairAndGcOf('a').collect()).rejects.toThrow('no leader')
+    expect(await kept('a', [sha256])).toEqual([true])
+  })
+
+  test('streams of deleted tasks go, others stay', async () => {
+    rig = await Rig.start('a')
+    const { streams, data } = rig.agent('a')
+    cluster.task({ state: 'Running' })
+    const gone = { ...log, task: 'deleted' }
+    for (const key of [log, gone]) await streams.append(key, [{ n: 1 }], 1)
+    const old = new Date(now - grace.released)
+    for (const { task } of [log, gone])
+      await utimes(path.join(data, 'streams', task, '1.log.jsonl'), old, old)
+    await repairAndGcOf('a').collect()
+    expect(await streams.size(log)).toBeDefined()
+    expect(await streams.size(gone)).toBeUndefined()
+  })
+})
+
+test('frees what nobody needs although no other host takes the copies that are lacking', async () => {
+  rig = await Rig.start('a', 'b')
+  cluster.nodes('a', 'b')
+  cluster.upload(await put('a', 'u'), 'a')
+  const unused = await put('a', 'nobody needs it')
+  await rig.agent('b').peers.kill()
+  const { blobs, streams } = rig.agent('a')
+  const clock = () => now + 2 * grace.unknown
+  const repairAndGc = new RepairAndGc({
+    cluster: cluster.as('a'),
+    blobs,
+    streams,
+    log: pino({ level: 'silent' }),
+    now: clock,
+    steady: clock,
+    collectEveryMs: 1,
+  })
+  repairAndGc.start()
+  await until(async () => (await blobs.size(unused)) === undefined)
+  await repairAndGc.stop()
+})
+
+test('a checkpoint that newer syncs have replaced is freed within a minute, and the previous sync stays', async () => {
+  rig = await Rig.start('a')
+  const gc = repairAndGcOf('a')
+  const { blobs } = rig.agent('a')
+  const noted = vi.spyOn(blobs.local, 'touchedAt')
+  const checkpoints: string[] = []
+  let previous: StoredOutput | undefined
+  for (const content of ['one', 'two', 'three']) {
+    const { kept, files } = await collected('a', content)
+    const tree = { ...kept, stored: 100 }
+    cluster.task({ state: 'Running', artifacts: { ...tree, ...(previous && { previous }) } })
+    for (const listener of cluster.listeners)
+      listener({ index: 1, events: [], changed: new Map([['tasks', new Set(['t'])]]) })
+    await until(() => noted.mock.calls.some(([sha256]) => sha256 === files[0]))
+    // A sync that finds no changes touches the blobs and publishes nothing.
+    await new Promise((resolve) => setTimeout(resolve, 5))
+    blobs.local.touch(files[0] ?? '')
+    checkpoints.push(...files)
+    previous = tree
+  }
+  now = Date.now() + 60_000
+  await gc.collect()
+  expect(await Promise.all(checkpoints.map((sha256) => blobs.size(sha256)))).toEqual([undefined, 3, 5])
+})
+
+test('a run file is retained until its run is purged', async () => {
+  rig = await Rig.start('a', 'b')
+  cluster.nodes('a', 'b')
+  const sha256 = await put('a', 'plot')
+  cluster.runFiles.push({ path: 'plot.png', sha256, bytes: 4, holders: ['a', 'removed'] })
+  const loop = repairAndGcOf('a')
+  for (const size of [4, undefined]) {
+    now += 2 * grace.unknown
+    await loop.collect()
+    expect(await rig.agent('a').blobs.size(sha256)).toBe(size)
+    cluster.runFiles.pop()
+  }
+})
+
+test('a replaced or refused run file is freed within a minute, but not by a collection that began before its write', async () => {
+  rig = await Rig.start('a')
+  const gc = repairAndGcOf('a')
+  const [unused, used] = [await put('a', 'old'), await put('a', 'newer')]
+  const fileOf = (sha256: string) => ({ path: 'last.ckpt', sha256, bytes: 1, holders: ['a'] })
+  const writes = [unused, used].map((one): TrackingWrite => ({
+    type: 'put_file',
+    id: 'r',
+    file: fileOf(one),
+  }))
+  const batch = { previous: 0, time: 0, bytes: 0, resource_version: 1, writes }
+  cluster.state = { ...cluster.state, trackingBatches: ImmutableMap([['1', batch]]) }
+  cluster.afterRunFiles = () => {
+    cluster.runFiles.push(fileOf(used))
+    for (const listener of cluster.listeners)
+      listener({ index: 1, events: [], changed: new Map([['trackingBatches', new Set(['1'])]]) })
+  }
+  now = Date.now() + 60_000
+  await gc.collect()
+  await gc.collect()
+  expect(await Promise.all([unused, used].map((one) => rig.agent('a').blobs.size(one)))).toEqual([
+    undefined,
+    5,
+  ])
+})

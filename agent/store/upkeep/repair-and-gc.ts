@@ -1,0 +1,205 @@
+import type { Logger } from 'pino'
+import { failedWith } from '../../../contract/index.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
+import { archivedTask } from '../metadata/archive.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { isSurplusOn } from '../../state/replication.ts'
+import type { HeldBlob } from '../blobs/local-blobs.ts'
+import { ClockJumps } from './clock-jumps.ts'
+import type { Incoming } from '../blobs/incoming-blobs.ts'
+import {
+  grace,
+  heldBy,
+  imageBlobs,
+  isNamed,
+  isUselessStream,
+  manifestsOf,
+  mayBeSwept,
+} from './repair-plan.ts'
+import { getStreamsBack, Lacking } from './missing-replicas.ts'
+import { pause } from '../peer-io.ts'
+import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
+import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
+import { streamName } from '../streams/local-streams.ts'
+import { SupersededOutputs } from './superseded-outputs.ts'
+import { blobsOfTree } from '../trees/manifest.ts'
+
+export interface RepairAndGcOptions {
+  readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'>
+  readonly blobs: ReplicatedBlobs
+  readonly streams: ReplicatedStreams
+  readonly tracking?: Pick<TrackingStore, 'blobs'>
+  readonly log: Logger
+  /** Downloads in progress, some of which are only passed on to Docker. */
+  readonly incoming?: Pick<Incoming, 'passing' | 'sweep'>
+  /** Wall clock, compared with file times. */
+  readonly now?: () => number
+  /** Returns monotonic milliseconds. */
+  readonly steady?: () => number
+  readonly collectEveryMs?: number
+}
+
+/** Deletes unreferenced data and surplus replicas, and fetches files that this node has lost, in the background. */
+export class RepairAndGc {
+  readonly #options: RepairAndGcOptions
+  readonly #self: string
+  readonly #now: () => number
+  readonly #jumps: ClockJumps
+  readonly #stopped = new AbortController()
+  /** The touch time of each file when it was last seen referenced. */
+  #released = new Map<string, number>()
+  readonly #superseded: SupersededOutputs
+  #running: Promise<unknown> | undefined
+
+  constructor(options: RepairAndGcOptions) {
+    this.#options = options
+    this.#self = options.cluster.self.node
+    this.#now = options.now ?? Date.now
+    this.#superseded = new SupersededOutputs(options.cluster, options.blobs, this.#now)
+    const unsubscribe = options.cluster.onApplied((applied) => void this.#superseded.notice(applied))
+    this.#stopped.signal.addEventListener('abort', unsubscribe)
+    this.#jumps = new ClockJumps(this.#now, options.steady ?? (() => performance.now()))
+  }
+
+  start(): void {
+    this.#running ??= this.#collecting()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#running
+  }
+
+  async #collecting(): Promise<void> {
+    const { collectEveryMs = 15 * 60_000 } = this.#options
+    let [took, ended] = [0, performance.now()]
+    while (await pause(Math.min(collectEveryMs, 5000), this.#stopped.signal)) {
+      const began = performance.now()
+      // However much is stored, collections take a hundredth of the time, or a tenth while outputs are replaced.
+      const isDue = began - ended >= Math.max(collectEveryMs, 100 * took)
+      if (!isDue && (began - ended < 10 * took || !this.#superseded.takeDue())) continue
+      await this.#quietly('garbage collection failed', () => this.collect())
+      ended = performance.now()
+      took = ended - began
+    }
+  }
+
+  async #quietly(message: string, work: () => Promise<void>): Promise<void> {
+    await work().catch((err: unknown) => {
+      if (!this.#stopped.signal.aborted) this.#options.log.warn({ err }, message)
+    })
+  }
+
+  async *#filesIn(sha256: string, holders: readonly string[]): AsyncGenerator<string> {
+    for await (const [blob] of blobsOfTree(this.#options.blobs, { sha256, holders })) yield blob
+  }
+
+  /** Deletes unreferenced data, based on an up-to-date state. */
+  async collect(): Promise<void> {
+    const { cluster, streams, incoming } = this.#options
+    await incoming?.sweep()
+    // A replica that lags or is being rebuilt lacks rows, and would delete data that is in use.
+    await cluster.barrier()
+    const streamsHere = new Set<string>()
+    for await (const held of streams.local.list()) {
+      streamsHere.add(streamName(held))
+      const live = cluster.state().tasks.has(held.task)
+      const archived = live ? undefined : await archivedTask(cluster.archive(), held.task)
+      if (isUselessStream(cluster.state(), this.#self, held, this.#now(), archived))
+        await streams.remove(held)
+    }
+    const getBack = () => getStreamsBack(cluster, streams, streamsHere, this.#stopped.signal)
+    await this.#collectBlobs().finally(() => this.#quietly('logs or metrics were lost on this node', getBack))
+  }
+
+  async #collectBlobs(): Promise<void> {
+    const { cluster, blobs, log } = this.#options
+    const unnamed = new Map<string, HeldBlob>()
+    for await (const blob of blobs.local.list()) unnamed.set(blob.sha256, blob)
+    const lacking = new Lacking(unnamed.keys())
+    const released = new Map<string, number>()
+    this.#superseded.beginCollection()
+    const read = await this.#readManifests(unnamed, released, lacking)
+    for (const [sha256, touched] of this.#released) {
+      if (unnamed.has(sha256) && !released.has(sha256)) released.set(sha256, touched)
+    }
+    const { kept, passing } = imageBlobs(cluster.state(), this.#self)
+    for (const sha256 of kept) unnamed.delete(sha256)
+    // Layers that were only forwarded to the engine get the shorter grace period.
+    for (const [sha256, { touched }] of unnamed)
+      if (passing.has(sha256) || this.#options.incoming?.passing.has(sha256)) released.set(sha256, touched)
+    this.#released = released
+    const now = this.#now()
+    // After the clock jumps forward, files of uploads and attempts in progress would look abandoned.
+    const isTrue = this.#jumps.sinceLast() >= grace.unknown
+    for (const blob of unnamed.values()) {
+      if (isNamed(cluster.state(), this.#self, read, blob.sha256)) continue
+      const isExpired =
+        mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
+      if (!isExpired && !this.#superseded.maySweep(blob)) continue
+      this.#superseded.forget(blob.sha256)
+      if (blobs.local.sweep(blob.sha256, blob.touched))
+        log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
+    }
+    for (const [sha256, holders] of heldBy(cluster.state(), this.#self)) lacking.look(sha256, holders)
+    await lacking.getBack((...file) => blobs.fetch(...file), this.#stopped.signal)
+  }
+
+  /**
+   * Removes the blobs that manifests reference from `unnamed`. An unreadable manifest fails the round only if this agent
+   * is one of its replicas, because other nodes may be offline for months. Rows that are added meanwhile are read too,
+   * and after the last one nothing is awaited until the sweep is done. For archived experiments, only the manifests
+   * that this agent is a replica of are read.
+   */
+  async #readManifests(
+    unnamed: Map<string, HeldBlob>,
+    released: Map<string, number>,
+    lacking: Lacking,
+  ): Promise<Set<string>> {
+    const { cluster } = this.#options
+    const read = new Set<string>()
+    const name = (sha256: string) => {
+      const held = unnamed.get(sha256)
+      if (held) released.set(sha256, held.touched)
+      unnamed.delete(sha256)
+    }
+    const isNeeded = ([sha256, holders]: [string, readonly string[]]) =>
+      !isSurplusOn(cluster.state(), this.#self, { sha256, holders })
+    const readAll = async (manifests: Iterable<[string, readonly string[]]>) => {
+      for (const [manifest, holders] of manifests) {
+        if (read.has(manifest)) continue
+        this.#stopped.signal.throwIfAborted()
+        read.add(manifest)
+        name(manifest)
+        const isOurs = holders.includes(this.#self)
+        if (isOurs) lacking.look(manifest, holders)
+        try {
+          for await (const sha256 of this.#filesIn(manifest, holders)) {
+            name(sha256)
+            if (isOurs) lacking.look(sha256, holders)
+          }
+        } catch (error) {
+          this.#stopped.signal.throwIfAborted()
+          // A manifest that every node has lost no longer protects any blobs.
+          const isLost = failedWith(error, 'not_found')
+          if (isOurs && !isLost) throw error
+        }
+      }
+    }
+    for await (const { sha256, holders } of this.#options.tracking?.blobs() ?? []) {
+      if (isNeeded([sha256, holders])) name(sha256)
+      if (holders.includes(this.#self)) lacking.look(sha256, holders)
+    }
+    // List the live manifests first, so that none is missed if its task is archived meanwhile.
+    const before = manifestsOf(cluster.state().tasks.values())
+    for await (const { tasks } of cluster.archive().newestFirst())
+      await readAll([...manifestsOf(tasks)].filter(([, holders]) => holders.includes(this.#self)))
+    await readAll([...before].filter(isNeeded))
+    const next = () =>
+      [...manifestsOf(cluster.state().tasks.values(), cluster.state().resources.values())].filter(
+        (tree) => !read.has(tree[0]) && isNeeded(tree),
+      )
+    for (let todo = next(); todo.length > 0; todo = next()) await readAll(todo)
+    return read
+  }
+}

@@ -1,0 +1,211 @@
+import { readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { Readable } from 'node:stream'
+import { pino } from 'pino'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { checkDataSafety } from '../../../cli/output/replication.ts'
+import type { Client } from '../../../contract/index.ts'
+import { createNodes } from '../../api/cluster/nodes.ts'
+import { admin, World } from '../../api/testing/world.ts'
+import type { Command } from '../../state/commands.ts'
+import { replicaCount } from '../../state/replication.ts'
+import { inventory } from './inventory.ts'
+import { RepairAndGc } from './repair-and-gc.ts'
+import { grace } from './repair-plan.ts'
+import { ReplicationStatus } from './replication-status.ts'
+import { Replicator } from './replicator.ts'
+import { Scrubber } from './scrubber.ts'
+import { Rig } from '../testing/rig.ts'
+
+const [a, b, c] = ['node-1', 'node-2', 'node-3']
+const log = pino({ level: 'silent' })
+let world: World
+let rig: Rig
+let scrubber: Scrubber
+let replicator: Replicator
+let status: ReplicationStatus
+beforeEach(async () => {
+  ;[world, rig] = [await World.create(3), await Rig.start(a, b, c)]
+  scrubber = world.agents.map(
+    (cluster) => new Scrubber({ cluster, ...rig.agent(cluster.self.node), log }),
+  )[0]!
+  status = world.agents.map((cluster) => new ReplicationStatus(cluster, undefined))[0]!
+  replicator = new Replicator({ cluster: world.cluster, tracking: world.deps().tracking, scrubber, log })
+})
+afterEach(async () => {
+  vi.restoreAllMocks()
+  await world.close()
+  await rig.stop()
+})
+
+const propose = (command: Command) => world.log.propose(command, { kind: 'system' })
+const items = () => Array.fromAsync(inventory({ cluster: world.cluster }))
+const holders = async () => (await items()).map((item) => item.holders)
+const fileOf = (node: string, sha256: string) =>
+  path.join(rig.agent(node).data, 'blobs', sha256.slice(0, 2), sha256)
+const powerOff = (node: string) =>
+  propose({ type: 'node.drain', node, reason: '', deadline: '2030', grace_seconds: null, power_off: true })
+
+async function lose(node: string, forMs = 60_000) {
+  await rig.agent(node).peers.kill()
+  propose({ type: 'node.liveness', node, unreachable: true, silent_ms: 0 })
+  const since = Date.parse(world.log.state.nodes.get(node)?.unreachable_since ?? '')
+  vi.spyOn(Date, 'now').mockReturnValue(since + forMs)
+}
+
+async function restart(node: string) {
+  vi.restoreAllMocks()
+  await rig.agent(node).peers.start()
+  propose({ type: 'node.liveness', node, unreachable: false, silent_ms: 0 })
+}
+
+async function put(text: string, nodes: string[]) {
+  const [stored] = await Promise.all(nodes.map((node) => rig.agent(node).blobs.put(Readable.from([text]))))
+  return { sha256: stored!.sha256, bytes: text.length, holders: nodes }
+}
+
+async function upload(text: string, ...nodes: string[]) {
+  const blob = await put(text, nodes)
+  propose({ type: 'blob.create', ...blob })
+  return blob.sha256
+}
+
+async function tree(text: string, ...nodes: string[]) {
+  const { sha256, bytes } = await put(text, nodes)
+  return { files: 1, ...(await put(`${JSON.stringify({ path: 'f', bytes, sha256 })}\n`, nodes)) }
+}
+
+/** Ends an experiment with a log and outputs on these nodes. */
+async function finished(...nodes: string[]) {
+  const [task = ''] = world.submit('exp')
+  world.run('exp')
+  const key = { task, attempt: 1, kind: 'log' } as const
+  let sealed = { sha256: '', bytes: 0 }
+  for (const { streams } of nodes.map((node) => rig.agent(node))) {
+    await streams.local.append(key, Buffer.from('{"l":"a"}\n'), true)
+    sealed = (await (await streams.local.file(key)).seal()) ?? sealed
+  }
+  const artifacts = await tree('weights', ...nodes)
+  world.finish(task, { log: { files: 1, ...sealed, holders: nodes }, artifacts })
+  return { key, manifest: artifacts.sha256 }
+}
+
+test('replicates an archived workload in place, once its node has been unreachable for a minute', async () => {
+  const { key } = await finished(a, b)
+  propose({ type: 'workloads.archive', ids: ['exp'] })
+  await lose(b, 59_000)
+  await replicator.repair()
+  expect((await status.read()).under_replicated.items).toBe(2)
+  await lose(b)
+  await replicator.repair()
+  expect((await status.read()).state).toBe('replicated')
+  expect(world.log.state.archive.first()).toMatchObject({ workloads: 1, holders: { [`${a},${b},${c}`]: 2 } })
+  expect(await rig.agent(c).streams.size(key)).toBe(10)
+  expect(await Array.fromAsync(rig.agent(c).blobs.local.list())).toHaveLength(2)
+})
+
+test("replicates a volume's sync and conflict copy, and releases its fallback", async () => {
+  const trees = {
+    tree: await tree('x', a),
+    fallback: await tree('y', a, b),
+    conflicts: [{ tree: await tree('z', b) }],
+  }
+  const row = { kind: 'volume', id: 'ana/v', refs: [], past: [], status: trees } as never
+  world.log.state = { ...world.log.state, resources: world.log.state.resources.set('volume:ana/v', row) }
+  await replicator.repair()
+  expect((await holders()).map(({ length }) => length)).toEqual([2, 2])
+})
+
+test('frees the surplus replicas when a node returns, after verifying the others', async () => {
+  const sha256 = await upload('code', a, b)
+  await finished(a, b)
+  await lose(b)
+  await replicator.repair()
+  await writeFile(fileOf(b, sha256), 'coda')
+  await restart(b)
+  await replicator.repair()
+  expect(await holders()).toEqual(Array(3).fill([a, b]))
+  expect(await readFile(fileOf(b, sha256), 'utf8')).toBe('code')
+  const now = () => Date.now() + 2 * grace.unknown
+  for (const cluster of world.agents) {
+    const { node, blobs, streams } = rig.agent(cluster.self.node)
+    await new RepairAndGc({ cluster, blobs, streams, log, now }).collect()
+    const left = [
+      ...(await Array.fromAsync(blobs.local.list())),
+      ...(await Array.fromAsync(streams.local.list())),
+    ]
+    expect(left).toHaveLength(node === c ? 0 : 4)
+  }
+})
+
+test('copies data off a node before its power-off, the most endangered first', async () => {
+  const [two, one, leaving] = [await upload('x', a, b), await upload('yy', a), await upload('zzz', b)]
+  const client = { call: () => status.read() } as unknown as Client
+  powerOff(b)
+  const err = vi.fn<(text: string) => void>()
+  expect(await checkDataSafety({ err }, client, b, 'power off')).toBe(false)
+  expect(err.mock.lastCall?.[0]).toMatch(/Not safe to power off.* 1 item \(3 B\)/)
+  const asked = vi.spyOn(scrubber, 'ensureOn')
+  await replicator.repair()
+  expect(asked.mock.calls.slice(0, 3).map(([, item]) => item.sha256)).toEqual([leaving, one, two])
+  await lose(b)
+  expect((await status.read()).state).toBe('replicated')
+})
+
+test('records no replica that a node could not store, and tries the next node', async () => {
+  await upload('x', a)
+  rig.agent(b).space.full = rig.agent(c).space.full = true
+  await replicator.repair()
+  expect(await holders()).toEqual([[a]])
+  rig.agent(c).space.full = false
+  await replicator.repair()
+  expect(await holders()).toEqual([[a, c]])
+})
+
+test('finds files that are recorded under a former node ID', async () => {
+  propose({ type: 'blob.create', ...(await put('x', [a])), holders: ['former'] })
+  await replicator.repair()
+  expect((await status.read()).state).toBe('replicated')
+})
+
+test('ignores a change that is based on outdated holders', async () => {
+  const sha256 = await upload('x', a, b)
+  propose({ type: 'holders.update', changes: [{ source: 'upload', id: sha256, sha256, from: [a], to: [c] }] })
+  expect(await holders()).toEqual([[a, b]])
+})
+
+test('refuses to remove a node while the other holder does not respond', async () => {
+  await upload('x', b, c)
+  const ready = { liveness: 'ready', silent_ms: 0, usage: null } as const
+  vi.spyOn(world.cluster.peers, 'liveness').mockReturnValue(new Map([a, b, c].map((node) => [node, ready])))
+  world.agents[2]!.peers.unreachable = true
+  await expect(createNodes(world.deps()).remove(admin, b, { force: false })).rejects.toThrow(
+    'No other reachable node has 1 item (1 B) stored on host-2.',
+  )
+})
+
+test('does not count a corrupt log or manifest until the scrub has repaired it', async () => {
+  const { key, manifest } = await finished(a, b)
+  const logFile = path.join(rig.agent(a).data, 'streams', key.task, '1.log.jsonl')
+  for (const file of [logFile, fileOf(a, manifest)]) await writeFile(file, '{"l":"c"}\n')
+  await lose(b)
+  await scrubber.scrub()
+  expect(await status.read()).toMatchObject({
+    unavailable: { items: 2 },
+    unavailable_examples: [{ category: 'logs', id: key.task }, { category: 'outputs' }],
+  })
+  await restart(b)
+  expect((await items()).map((item) => replicaCount(world.log.state, item))).toEqual([1, 1])
+  await scrubber.retryDamaged()
+  expect((await status.read()).state).toBe('replicated')
+  expect(await readFile(logFile, 'utf8')).toBe('{"l":"a"}\n')
+})
+
+test('a failed copy for another item with the same content leaves the replica marked as damaged', async () => {
+  const sha256 = await upload('x', a)
+  await writeFile(fileOf(a, sha256), 'y')
+  await scrubber.scrub()
+  const other = { ...(await items())[0]!, holders: [b] }
+  await expect(scrubber.ensureOn(a, other, new AbortController().signal)).rejects.toThrow()
+  expect(world.log.state.nodes.get(a)?.damaged).toEqual([sha256])
+})

@@ -1,0 +1,199 @@
+import pLimit from 'p-limit'
+import pMap from 'p-map'
+import type { Logger } from 'pino'
+import { DataCategory } from '../../../contract/cluster/data.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { every } from '../../time/every.ts'
+import { system } from '../../state/commands.ts'
+import type { HolderChange } from '../../state/commands/holders.ts'
+import { intactHolders, targetReplicas } from '../../state/replication.ts'
+import type { Archived, NodeRow } from '../../state/state.ts'
+import { period } from '../../time/time-scale.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
+import { inventory, needsReplicas, type StoredItem } from './inventory.ts'
+import { pause, ranked } from '../peer-io.ts'
+import type { Scrubber } from './scrubber.ts'
+
+export interface ReplicatorOptions {
+  readonly cluster: Cluster
+  readonly tracking: Pick<TrackingStore, 'blobs' | 'write'>
+  readonly scrubber: Pick<Scrubber, 'ensureOn'>
+  readonly log: Logger
+}
+
+/**
+ * `full` takes no new replicas. `leaving` is about to be powered off. `away` does not respond, but may be back soon.
+ * The replicas of `leaving` and `lost` nodes are replaced.
+ */
+type Condition = 'ready' | 'full' | 'leaving' | 'away' | 'lost'
+type Conditions = ReadonlyMap<string, Condition>
+
+interface Repair {
+  readonly item: StoredItem
+  /** The nodes to ask for a verified replica, in order, until enough have one. */
+  readonly candidates: readonly string[]
+  /** Lower is more urgent. */
+  readonly priority: number
+}
+
+const lostAfterMs = period(60_000)
+const rebootMs = 15 * 60_000
+const repairsPerPass = 20_000
+
+/** On the leader, gives every stored item two verified replicas. See docs/decisions/0030-re-replication.md. */
+export class Replicator {
+  readonly #options: ReplicatorOptions
+  readonly #stopped = new AbortController()
+  readonly #unrecorded: { item: StoredItem; to: string[] }[] = []
+  readonly #serially = pLimit(1)
+  /** The digests whose last repair failed. They must not hold up the others. */
+  readonly #failed = new Set<string>()
+  #running: Promise<void> | undefined
+
+  constructor(options: ReplicatorOptions) {
+    this.#options = options
+  }
+
+  start(): void {
+    this.#running ??= this.#run()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#running
+  }
+
+  async #run(): Promise<void> {
+    const { cluster } = this.#options
+    let last = { nodes: '', settledAt: -1, dueAt: 0 }
+    while (await pause(period(4000), this.#stopped.signal)) {
+      const [{ isLeader, applied }, began] = [cluster.status(), performance.now()]
+      const nodes = String([...this.#conditions()])
+      if (!isLeader || (nodes === last.nodes && (applied === last.settledAt || began < last.dueAt))) continue
+      const result = await this.repair().catch(this.#warn)
+      // Passes that achieve nothing take a small share of the time, however much is stored.
+      const restMs = result?.repaired ? 0 : Math.min(50 * (performance.now() - began), 10 * 60_000)
+      last = { nodes, settledAt: result?.planned === 0 ? applied : -1, dueAt: performance.now() + restMs }
+    }
+  }
+
+  /** Runs one pass. It ends early if the condition of a node changes, because other data may then be more urgent. */
+  async repair(): Promise<{ planned: number; repaired: number }> {
+    const { cluster } = this.#options
+    await cluster.barrier()
+    const nodes = this.#conditions()
+    const repairs = await this.#plan(nodes)
+    const record = () => this.#serially(() => this.#record().catch(this.#warn))
+    let repaired = 0
+    let failure: unknown
+    const run = async (repair: Repair) => {
+      const isCurrent = cluster.status().isLeader && String([...nodes]) === String([...this.#conditions()])
+      if (!isCurrent || this.#stopped.signal.aborted) return
+      try {
+        await this.#replicate(repair)
+        repaired++
+      } catch (error) {
+        this.#failed.add(repair.item.sha256)
+        failure ??= error
+      }
+      if (this.#unrecorded.length >= 200) await record()
+    }
+    await pMap(repairs, run, { concurrency: 8 }).finally(every(1000, () => void record()))
+    await record()
+    if (failure) this.#warn(failure)
+    if (!repairs.length) this.#failed.clear()
+    return { planned: repairs.length, repaired }
+  }
+
+  readonly #warn = (err: unknown): undefined => {
+    if (!this.#stopped.signal.aborted) this.#options.log.warn({ err }, 'failed to replicate data; retrying')
+  }
+
+  #conditions(): Conditions {
+    const { cluster } = this.#options
+    const conditionOf = ({ id, unreachable_since: since, cordon }: NodeRow): Condition => {
+      const { reboot, power_off } = cordon?.drain ?? {}
+      if (since) return Date.now() - Date.parse(since) < (reboot ? rebootMs : lostAfterMs) ? 'away' : 'lost'
+      const { liveness = 'ready', usage } = cluster.peers.liveness().get(id) ?? {}
+      if (liveness !== 'ready') return 'away'
+      return power_off ? 'leaving' : usage?.disk_low ? 'full' : 'ready'
+    }
+    return new Map(cluster.state().nodes.map(conditionOf))
+  }
+
+  async #plan(nodes: Conditions): Promise<Repair[]> {
+    let repairs: Repair[] = []
+    const mostUrgent = () =>
+      repairs.sort((a, b) => a.priority - b.priority || a.item.bytes - b.item.bytes).slice(0, repairsPerPass)
+    for await (const item of inventory(this.#options)) {
+      this.#stopped.signal.throwIfAborted()
+      const repair = needsReplicas(item) && this.#repairOf(item, nodes)
+      if (repair && repairs.push(repair) >= 2 * repairsPerPass) repairs = mostUrgent()
+    }
+    return mostUrgent()
+  }
+
+  #repairOf(item: StoredItem, nodes: Conditions): Repair | undefined {
+    const state = this.#options.cluster.state()
+    const intact = intactHolders(state, item)
+    const that = (...are: Condition[]) => intact.filter((node) => are.includes(nodes.get(node) ?? 'lost'))
+    const [staying, target] = [that('ready', 'full'), targetReplicas(state)]
+    if (staying.length <= target && staying.length + that('away').length >= target) return undefined
+    const sources = staying.length + that('leaving').length
+    // After a recovery, a node can have files that are recorded under its former ID.
+    const isOrphan = item.holders.length > 0 && !item.holders.some((node) => nodes.has(node))
+    const free = [...nodes.keys()].filter((node) => nodes.get(node) === 'ready' && !intact.includes(node))
+    if ((!sources && !isOrphan) || (!free.length && staying.length < target)) return undefined
+    // The parts of an upload stay together, because a model that is made of them needs a node with all of them.
+    const others = ranked(item.source === 'upload' ? String(item.owner) : item.id, free).slice(0, 3)
+    const safety = isOrphan || this.#failed.has(item.sha256) ? 100 : sources + staying.length
+    const priority = 100 * safety + DataCategory.options.indexOf(item.category)
+    return { item, candidates: [...staying, ...others], priority }
+  }
+
+  /** A holder is dropped only after enough others have verified their replicas. A lost one stays: it may return. */
+  async #replicate({ item, candidates }: Repair): Promise<void> {
+    const { cluster, scrubber } = this.#options
+    const state = cluster.state()
+    const verified: string[] = []
+    const isComplete = () => verified.length >= targetReplicas(state)
+    let failure: unknown
+    for (const node of candidates)
+      if (!isComplete())
+        await scrubber.ensureOn(node, item, this.#stopped.signal).then(
+          () => verified.push(node),
+          (error: unknown) => (failure ??= error),
+        )
+    const isSurplus = (node: string) => isComplete() && candidates.includes(node) && !verified.includes(node)
+    const to = [...new Set([...item.holders, ...verified])].filter(
+      (id) => state.nodes.has(id) && !isSurplus(id),
+    )
+    if (verified.length && String(to) !== String(item.holders)) this.#unrecorded.push({ item, to })
+    if (failure && !isComplete()) throw failure as Error
+  }
+
+  async #record(): Promise<void> {
+    const { cluster, tracking } = this.#options
+    const writes: Promise<unknown>[] = []
+    const changes: HolderChange[] = []
+    const archived = new Set<string>()
+    for (const { item, to } of this.#unrecorded.splice(0)) {
+      const { source, id, sha256, holders: from, workload } = item
+      if (source === 'run') writes.push(tracking.write({ type: 'copied', sha256, holders: to }))
+      else changes.push({ source, id, sha256, from, to, ...(item.form === 'stream' && { key: item.key }) })
+      if (workload && !cluster.state().workloads.has(workload.id)) archived.add(workload.id)
+    }
+    if (changes.length) writes.push(cluster.propose({ type: 'holders.update', changes }, system))
+    await Promise.all(writes)
+    for (const ids = [...archived]; ids.length;) {
+      const archive = cluster.archive()
+      const records: Archived[] = []
+      while (ids.length && JSON.stringify(records).length < 64 * 1024)
+        records.push(...(await archive.find('id', ids.pop() ?? '')))
+      await cluster.propose(
+        { type: 'holders.update_archived', changes, records, read_at: archive.applied },
+        system,
+      )
+    }
+  }
+}

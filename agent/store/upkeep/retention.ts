@@ -1,0 +1,150 @@
+// Finds and deletes the logs, outputs and metrics that exceed the retention rules.
+import { isDeepStrictEqual } from 'node:util'
+import type { Logger } from 'pino'
+import { type Expiry, type Retention, retentionKinds } from '../../../contract/cluster/retention.ts'
+import { recall } from '../../cluster/recall.ts'
+import { every } from '../../time/every.ts'
+import { system } from '../../state/commands.ts'
+import { isOnStorage } from '../../state/output-storage.ts'
+import { workloadRefs } from '../../state/references.ts'
+import { isProtected, isRetained, retentionOf } from '../../state/rules/retention.ts'
+import type { State } from '../../state/state.ts'
+import { period } from '../../time/time-scale.ts'
+import { allWorkloads } from '../metadata/archive.ts'
+import { ClockJumps } from './clock-jumps.ts'
+import { type DataSources, publishTeamUsage } from './disk-usage.ts'
+import { itemsOfTask } from './inventory.ts'
+
+/** `ended` is in ms since 1970. */
+type Candidate = Expiry & { readonly workload: string | null; readonly ended: number }
+type Planned = Candidate & { readonly lineage: readonly string[] }
+type Summary = { id: string; name: string; parent: string | undefined; ended: number; isRetained: boolean }
+
+const dayMs = 24 * 3600_000
+const categories = { logs: 'logs', outputs: 'outputs', metrics: 'usage' } as const
+/** Keeps a pass short, so that its plan stays current. */
+const itemsPerPass = 1000
+
+/** Starts the leader's work on retention and team quotas. Returns the function that stops it. */
+export function startRetention(sources: DataSources, log: Logger): () => void {
+  const jumps = new ClockJumps(Date.now, () => performance.now())
+  const repeat = (failure: string, work: () => Promise<void>) => {
+    let due = 0
+    return every(period(10_000), () => {
+      const began = performance.now()
+      if (began < due || !sources.cluster.status().isLeader) return
+      due = Infinity
+      void work()
+        .catch((err: unknown) => log.warn({ err }, failure))
+        // However much is stored, the scans take a fiftieth of the time.
+        .then(() => (due = began + Math.min(3600_000, 50 * (performance.now() - began))))
+    })
+  }
+  const stops = [
+    repeat('failed to measure the storage of teams; retrying', () => publishTeamUsage(sources)),
+    repeat('failed to apply the retention rules; retrying', async () => {
+      // A clock that was set ahead makes everything look old.
+      if (jumps.sinceLast() >= dayMs) await applyRetention(sources, Date.now())
+    }),
+  ]
+  return () => stops.forEach((stop) => stop())
+}
+
+/** Deletes the data that has expired at `now` (ms). One item that fails does not hold up the others. */
+export async function applyRetention(sources: DataSources, now: number): Promise<void> {
+  const { cluster } = sources
+  const rules = retentionOf(cluster.state())
+  let failure: unknown
+  for (const item of (await planRetention(sources, rules, now)).slice(0, itemsPerPass)) {
+    if (!cluster.status().isLeader || !isDeepStrictEqual(rules, retentionOf(cluster.state()))) break
+    await expire(sources, item).catch((error: unknown) => (failure ??= error))
+  }
+  if (failure) throw failure as Error
+}
+
+async function expire({ cluster, tracking }: DataSources, { source, id, kind, lineage }: Planned) {
+  if (isProtected(cluster.state(), lineage, kind)) return
+  if (source === 'run') return tracking.write({ type: 'expire', id })
+  const wasArchived = !cluster.state().workloads.has(id)
+  await recall(cluster, id)
+  await cluster.propose({ type: 'workload.expire', id, kind, lineage }, system)
+  if (wasArchived && !cluster.state().workloads.get(id)?.pinned)
+    await cluster.propose({ type: 'workloads.archive', ids: [id] }, system)
+}
+
+/** Returns the data that these rules would delete at `now` (ms), the oldest first. */
+export async function planRetention(sources: DataSources, rules: Retention, now: number): Promise<Planned[]> {
+  if (!Object.values(rules).some(({ max_age, max_size }) => max_age ?? max_size)) return []
+  await sources.cluster.barrier()
+  const totals = { logs: 0, outputs: 0, metrics: 0 }
+  return (await unprotected(sources))
+    .sort((a, b) => b.ended - a.ended)
+    .filter(({ kind, bytes, ended }) => {
+      const { max_age, max_size } = rules[kind]
+      const limit = max_size ?? Infinity
+      // An item that can never fit must not push out everybody's older data.
+      if (bytes <= limit) totals[kind] += bytes
+      // Users get a day to download or pin a result, however large it is.
+      const isSurplus = Math.max(bytes, totals[kind]) > limit && now - ended > dayMs
+      return isSurplus || now - ended > (max_age ?? Infinity) * 1000
+    })
+    .reverse()
+}
+
+async function unprotected(sources: DataSources): Promise<Planned[]> {
+  const summaries = new Map<string, Summary>()
+  const candidates = await Array.fromAsync(candidatesOf(sources, summaries))
+  const familyOf = (id: string | null | undefined): Summary[] => {
+    const one = summaries.get(id ?? '')
+    return one ? [one, ...familyOf(one.parent)] : []
+  }
+  const state = sources.cluster.state()
+  const awaited = inputsOfFlows(state)
+  return candidates.flatMap((item) => {
+    const family = familyOf(item.workload)
+    const lineage = family.map(({ id }) => id)
+    if (family.some((one) => one.isRetained) || isProtected(state, lineage, item.kind)) return []
+    if (item.kind === 'outputs' && family.some(({ id, name }) => awaited.has(id) || awaited.has(name)))
+      return []
+    // The first trials of a long sweep must not expire at the moment when the sweep ends.
+    return { ...item, lineage, ended: Math.max(item.ended, ...family.map(({ ended }) => ended)) }
+  })
+}
+
+/** Also fills `summaries` with every workload. */
+async function* candidatesOf(
+  { cluster, tracking }: DataSources,
+  summaries: Map<string, Summary>,
+): AsyncGenerator<Candidate> {
+  for await (const { workload, tasks } of allWorkloads(cluster)) {
+    const { id, name, owner, parent, finished_at, created_at } = workload
+    const ended = Date.parse(finished_at ?? created_at)
+    summaries.set(id, { id, name, parent, ended, isRetained: isRetained(workload) })
+    const stored = tasks.flatMap((task) => [...itemsOfTask(task, workload)])
+    for (const kind of retentionKinds) {
+      const items = stored.filter(({ category, isFallback }) => category === categories[kind] && !isFallback)
+      const bytes = items.reduce((sum, item) => sum + item.bytes, 0)
+      if (bytes && !items.some(isOnStorage))
+        yield { source: 'experiment', kind, id, name, owner, bytes, workload: id, ended }
+    }
+  }
+  for (
+    let after = 0, runs;
+    tracking.isUsed && (runs = await tracking.read('expirableHistories', after)).length;
+  )
+    for (const { n, ...run } of runs) {
+      after = n
+      yield { source: 'run', kind: 'metrics', ...run }
+    }
+}
+
+/** Returns the names and IDs in the inputs of active pipelines and sweeps, whose later steps are not workloads yet. */
+function inputsOfFlows({ workloads }: State): Set<string> {
+  const namesIn = (value: unknown, isInput: boolean): string[] => {
+    if (typeof value === 'string') return isInput ? value.split(/[/:]/, 1) : []
+    return Object.entries(value ?? {}).flatMap(([key, inner]) => namesIn(inner, isInput || key === 'inputs'))
+  }
+  return new Set(
+    workloadRefs.find(workloads, 'flow:active').flatMap(({ flow }) => namesIn(flow?.document, false)),
+  )
+}

@@ -1,0 +1,188 @@
+import { randomInt } from 'node:crypto'
+import { json } from 'node:stream/consumers'
+import pMap from 'p-map'
+import type { Logger } from 'pino'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { period } from '../../time/time-scale.ts'
+import { proven } from '../blobs/local-blobs.ts'
+import { blobsOfItem, inventory, type InventorySources, needsReplicas, type StoredItem } from './inventory.ts'
+import { discard, pause } from '../peer-io.ts'
+import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
+import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
+
+export interface ScrubberOptions extends InventorySources {
+  readonly cluster: Cluster
+  readonly blobs: ReplicatedBlobs
+  readonly streams: ReplicatedStreams
+  readonly log: Logger
+}
+
+/** Is called with the number of bytes that were read, and can delay the reader. */
+type Throttle = (bytes: number) => Promise<void>
+
+const path = '/ensure-replica'
+const scrubBytesPerMs = (16 * 1024 ** 2) / 1000
+/** Opening a file counts as reading this much. */
+const seekBytes = 64 * 1024
+const dayMs = 24 * 3600_000
+/** Limits the size of the node's row. */
+const mostDamaged = 1000
+
+/** Verifies this node's replicas and fetches missing or corrupt files: slowly in the background, and on request. */
+export class Scrubber {
+  readonly #options: ScrubberOptions
+  readonly #stopped = new AbortController()
+  #running: Promise<unknown> | undefined
+
+  constructor(options: ScrubberOptions) {
+    this.#options = options
+    options.cluster.peers.serve(path, async (_from, request, response) => {
+      await this.#ensure((await json(request)) as StoredItem)
+      response.end()
+    })
+  }
+
+  start(): void {
+    this.#running ??= Promise.all([
+      this.#repeat(() => this.scrub(), 50),
+      this.#repeat(() => this.retryDamaged(), 1),
+    ])
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    await this.#running
+  }
+
+  /** Resolves when a node has a complete and verified replica of the item. */
+  async ensureOn(node: string, { workload: _, ...item }: StoredItem, stopped: AbortSignal): Promise<void> {
+    const { self, peers } = this.#options.cluster
+    if (node === self.node) return this.#ensure(item)
+    const lost = new AbortController()
+    const unsubscribe = peers.onLiveness(() => {
+      if ((peers.liveness().get(node)?.liveness ?? 'unreachable') === 'unreachable') lost.abort()
+    })
+    const signal = AbortSignal.any([stopped, lost.signal])
+    const timeoutMs = Math.min(dayMs, 120_000 + Math.ceil(item.bytes / 1024))
+    const request = { method: 'POST', path, body: JSON.stringify(item), signal, timeoutMs } as const
+    discard(await peers.request(node, request).finally(unsubscribe))
+  }
+
+  /** Verifies everything, in 16 parts. The first is random, so that restarts starve none. Returns the bytes read. */
+  async scrub(): Promise<number> {
+    let bytes = 0
+    for (let first = randomInt(16), part = first; part < first + 16; part++)
+      bytes += await this.#scrubItems(await this.#held((sha256) => sha256[0] === (part % 16).toString(16)))
+    return bytes
+  }
+
+  /** Tries again to repair the replicas that are marked as damaged. Returns the bytes read. */
+  async retryDamaged(): Promise<number> {
+    const damaged = new Set(this.#damaged())
+    const items = damaged.size ? await this.#held((sha256) => damaged.has(sha256)) : []
+    for (const sha256 of damaged)
+      if (!items.some((item) => item.sha256 === sha256)) await this.#mark(sha256, false)
+    return this.#scrubItems(items)
+  }
+
+  /** After each pass, waits `rest` times as long as its reads took: at least a minute, and at most a week. */
+  async #repeat(pass: () => Promise<number>, rest: number): Promise<void> {
+    const { signal } = this.#stopped
+    for (let ms = 0; await pause(Math.max(period(60_000), Math.min(ms, 7 * dayMs)), signal);)
+      try {
+        ms = (rest * (await pass())) / scrubBytesPerMs
+      } catch (err) {
+        ms = 0
+        if (!signal.aborted) this.#options.log.warn({ err }, 'scrub failed; retrying')
+      }
+  }
+
+  async #held(matches: (sha256: string) => boolean): Promise<StoredItem[]> {
+    const { node } = this.#options.cluster.self
+    const items: StoredItem[] = []
+    for await (const item of inventory(this.#options)) {
+      this.#stopped.signal.throwIfAborted()
+      if (matches(item.sha256) && item.holders.includes(node) && needsReplicas(item)) items.push(item)
+    }
+    return items
+  }
+
+  async #scrubItems(items: readonly StoredItem[]): Promise<number> {
+    const { signal } = this.#stopped
+    let total = 0
+    const throttle = async (bytes: number) => {
+      total += bytes
+      await pause(bytes / scrubBytesPerMs, signal)
+    }
+    for (const item of items)
+      await this.#ensure(item, throttle).catch((err: unknown) => {
+        signal.throwIfAborted()
+        this.#options.log.error({ err, category: item.category, id: item.id }, 'failed to repair a replica')
+      })
+    return total
+  }
+
+  async #ensure(item: StoredItem, throttle?: Throttle): Promise<void> {
+    const { cluster, blobs, streams, log } = this.#options
+    const isHolder = item.holders.includes(cluster.self.node)
+    const failures: unknown[] = []
+    const repair = async (
+      sha256: string,
+      chunks: AsyncIterable<Buffer> | undefined,
+      fetch: () => Promise<void>,
+    ) => {
+      if (chunks && (await this.#isReadable(chunks, throttle))) return
+      this.#stopped.signal.throwIfAborted()
+      if (isHolder)
+        log.warn({ sha256, id: item.id }, 'a stored file is missing or corrupt; fetching it again')
+      await fetch().catch((error: unknown) => failures.push(error))
+    }
+    const repairBlob = (sha256: string) => {
+      // Garbage collection must spare a new replica until it is recorded.
+      if (!isHolder) blobs.local.touch(sha256)
+      return repair(sha256, blobs.local.scan(sha256), () => blobs.replace(sha256, item.holders))
+    }
+    try {
+      if (item.form === 'stream') {
+        // A copy that is not recorded is fetched again, for the same reason.
+        const file = isHolder ? await streams.local.find(item.key).catch(() => undefined) : undefined
+        const chunks = file?.sealed && proven(item.sha256, file.bytes(0, file.size))
+        await repair(item.sha256, chunks, () => streams.replace(item.key, item, this.#stopped.signal))
+      } else {
+        if (item.form === 'tree') await repairBlob(item.sha256)
+        await pMap(blobsOfItem(blobs, item), repairBlob, { concurrency: throttle ? 1 : 4 })
+      }
+    } catch (error) {
+      failures.push(error)
+    }
+    this.#stopped.signal.throwIfAborted()
+    if (isHolder || !failures.length) await this.#mark(item.sha256, failures.length > 0)
+    if (failures.length) throw failures[0]
+  }
+
+  async #isReadable(chunks: AsyncIterable<Buffer>, throttle?: Throttle): Promise<boolean> {
+    try {
+      await throttle?.(seekBytes)
+      this.#stopped.signal.throwIfAborted()
+      for await (const { length } of chunks) {
+        await throttle?.(length)
+        this.#stopped.signal.throwIfAborted()
+      }
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  #damaged(): readonly string[] {
+    const { cluster } = this.#options
+    return cluster.state().nodes.get(cluster.self.node)?.damaged ?? []
+  }
+
+  async #mark(sha256: string, damaged: boolean): Promise<void> {
+    const { cluster } = this.#options
+    const [{ node }, known] = [cluster.self, this.#damaged()]
+    if (known.includes(sha256) === damaged || (damaged && known.length >= mostDamaged)) return
+    await cluster.propose({ type: 'node.damaged', node, sha256, damaged }, { kind: 'node', node })
+  }
+}
