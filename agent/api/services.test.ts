@@ -20,7 +20,7 @@ afterEach(async () => {
 })
 const strong = { consistency: 'strong' } as const
 const page = { ...strong, page_size: 100 }
-const live = (node: string, liveness: 'ready' | 'unreachable', disk_low = false) =>
+const setLiveness = (node: string, liveness: 'ready' | 'unreachable', disk_low = false) =>
   world.log.liveness.set(node, {
     liveness,
     silent_ms: 0,
@@ -37,8 +37,8 @@ const live = (node: string, liveness: 'ready' | 'unreachable', disk_low = false)
     },
   })
 
-describe('the cluster', () => {
-  it('of one host says that it may not fail', async () => {
+describe('cluster status', () => {
+  it('warns that a single-node cluster tolerates no node failure', async () => {
     await start(1)
     const { warnings, may_fail, voters } = await services.cluster.get(admin, strong)
     expect([may_fail, voters]).toEqual([0, 1])
@@ -47,16 +47,16 @@ describe('the cluster', () => {
     ])
   })
 
-  it('of two hosts says which one may not, and what the other keeps', async () => {
+  it('warns that a two-node cluster has only one voter, and names the replica', async () => {
     await start(2)
     const { warnings } = await services.cluster.get(admin, strong)
     expect(warnings).toHaveLength(1)
     expect(warnings[0]).toMatch(/^host-1 is the only voter\. If it fails.*host-2 has a full replica/)
   })
 
-  it('of three has nothing to warn of until a voter is silent, a disk full, the leader gone', async () => {
+  it('warns about an unreachable voter, low disk space and a missing leader', async () => {
     await start(3)
-    for (const node of ['node-1', 'node-2', 'node-3']) live(node, 'ready')
+    for (const node of ['node-1', 'node-2', 'node-3']) setLiveness(node, 'ready')
     const healthy = Cluster.parse(await services.cluster.get(admin, strong))
     expect([healthy.warnings, healthy.may_fail]).toEqual([[], 1])
     expect(
@@ -66,8 +66,8 @@ describe('the cluster', () => {
       ['host-2', 'voter', false, true],
       ['host-3', 'voter', false, true],
     ])
-    live('node-3', 'unreachable')
-    live('node-2', 'ready', true)
+    setLiveness('node-3', 'unreachable')
+    setLiveness('node-2', 'ready', true)
     const { warnings } = await services.cluster.get(admin, strong)
     expect(warnings).toEqual([
       expect.stringMatching(/^host-3 is unreachable\. If another voter fails/),
@@ -81,9 +81,9 @@ describe('the cluster', () => {
     expect(stale.leader).toBeNull()
   })
 
-  it('warns of a host that can start nothing, until something starts there', async () => {
+  it('warns about a node after three failed task starts, until a task starts there', async () => {
     await start(3)
-    for (const node of ['node-1', 'node-2', 'node-3']) live(node, 'ready')
+    for (const node of ['node-1', 'node-2', 'node-3']) setLiveness(node, 'ready')
     const reason = because('start_failed', 'no runtime nvidia')
     const report = (id: string, more: object) => {
       const [task = ''] = world.submit(id)
@@ -106,7 +106,7 @@ describe('the cluster', () => {
     expect(await warnings()).toEqual([])
   })
 
-  it('gives a join token that says where, who and how long', async () => {
+  it('creates a join token with node addresses, the CA fingerprint and an expiry time', async () => {
     await start(2)
     const { token, expires_at } = await services.cluster.createJoinToken(admin)
     const { addresses, ca_sha256, secret } = parseJoinToken(token)
@@ -118,7 +118,7 @@ describe('the cluster', () => {
 })
 
 describe('nodes', () => {
-  it('are asked themselves how busy they were', async () => {
+  it('fetches the load history of a node from that node', async () => {
     await start(2)
     const points: LoadPoint[] = [[1_772_352_000, 40, 25, null]]
     const second = createServices(
@@ -129,27 +129,27 @@ describe('nodes', () => {
     await second.close()
   })
 
-  it('are asked themselves what their agents wrote, by admins', async () => {
+  it('fetches the agent log of a node from that node, for admins only', async () => {
     await start(2)
     const line = { time: '2026-03-01T08:00:00.000Z', level: 'warn', message: 'no route', about: '' } as const
-    const asked: unknown[] = []
-    const agentLog = (query: unknown) => (asked.push(query), { lines: [line], next: 'a:1' })
+    const queries: unknown[] = []
+    const agentLog = (query: unknown) => (queries.push(query), { lines: [line], next: 'a:1' })
     const second = createServices(world.deps(world.agents[1], { agentLog }))
     const query = { after: 'a:0', level: 'info', tail: 5 } as const
     expect(await services.nodes.log(admin, 'host-2', query)).toEqual({ lines: [line], next: 'a:1' })
-    expect(asked).toEqual([query])
+    expect(queries).toEqual([query])
     const member = { kind: 'user', name: 'ana', role: 'member' } as const
     expect((await services.nodes.log(admin, 'host-1', query)).lines).toEqual([])
     await expect(services.nodes.log(member, 'host-2', query)).rejects.toThrow(ProblemError)
     await second.close()
   })
 
-  it('show what their tasks hold', async () => {
+  it('lists nodes with their task counts and allocated resources', async () => {
     await start(2)
     world.report('node-2', { gpuIds: ['GPU-a'] })
     world.submit('exp-1', { replicas: 3 })
     world.run('exp-1', 'node-2')
-    live('node-2', 'ready')
+    setLiveness('node-2', 'ready')
     const { items } = await services.nodes.list(admin, page)
     for (const item of items) Node.parse(item)
     expect(
@@ -164,9 +164,9 @@ describe('nodes', () => {
     })
   })
 
-  it('that the log calls silent are so, whatever an older table of this agent still says', async () => {
+  it('shows a node as unreachable if the Raft log says so, despite stale liveness data', async () => {
     await start(2)
-    live('node-2', 'ready')
+    setLiveness('node-2', 'ready')
     const actor = { kind: 'system' } as const
     world.log.propose({ type: 'node.liveness', node: 'node-2', unreachable: true, silent_ms: 8000 }, actor)
     const node = await services.nodes.get(admin, 'node-2', strong)
@@ -175,8 +175,8 @@ describe('nodes', () => {
   })
 })
 
-describe('a dry run', () => {
-  it('says that there is no leader instead of guessing where it would go', async () => {
+describe('dry runs', () => {
+  it('fails a dry run with no_leader when the cluster has no leader', async () => {
     await start(1)
     const dryRun = (input: object) => services.experiments.create(admin, input, { dryRun: true })
     const spec = { name: 'train', command: 'true' }
@@ -188,7 +188,7 @@ describe('a dry run', () => {
 })
 
 describe('events', () => {
-  it('of an experiment are oldest first, of the cluster newest first, page by page', async () => {
+  it('paginates experiment events oldest first, and cluster events newest first', async () => {
     await start(1)
     world.submit('exp-1')
     world.submit('exp-2')
@@ -219,7 +219,7 @@ describe('artifacts', () => {
       Array.from({ length: count }, (_, at) => [`f/${String(from + at).padStart(4, '0')}`, `${at}`]),
     )
 
-  it('of several tasks come in pages that fit together, whatever their size', async () => {
+  it('paginates the artifacts of several tasks consistently at any page size', async () => {
     await start(2)
     const tasks = world.submit('exp-1', { replicas: 3 })
     world.run('exp-1')
@@ -246,7 +246,7 @@ describe('artifacts', () => {
     expect(one.items.map((item) => item.task)).toEqual(Array.from({ length: 37 }, () => tasks[2]))
   })
 
-  it('of a task that left none are none, and a page of a replaced list is refused', async () => {
+  it('lists no artifacts for a pending task, and rejects a stale page token', async () => {
     await start(1)
     const [task = ''] = world.submit('exp-1')
     expect((await services.artifacts.list(admin, 'exp-1', page)).items).toEqual([])
@@ -260,14 +260,14 @@ describe('artifacts', () => {
   })
 })
 
-describe('who may not know an experiment', () => {
+describe('experiment visibility', () => {
   const task = (workload: string): Actor => ({
     kind: 'task',
     task: `${workload}-worker-0`,
     workload,
     attempt: 1,
   })
-  it('gets the answer for none, and a list without it', async () => {
+  it('hides other experiments from a task as if they did not exist', async () => {
     await start(1)
     world.submit('exp-1', { name: 'secret' })
     world.submit('exp-2', { name: 'own' })
@@ -288,19 +288,21 @@ describe('who may not know an experiment', () => {
     })
   })
 
-  it('is everybody before sign-in', async () => {
+  it('rejects anonymous requests for experiments and nodes', async () => {
     await start(1)
-    const nobody: Actor = { kind: 'anonymous' }
-    await expect(services.experiments.list(nobody, page)).rejects.toMatchObject({ code: 'unauthenticated' })
-    await expect(services.experiments.get(nobody, 'x', strong)).rejects.toMatchObject({
+    const anonymous: Actor = { kind: 'anonymous' }
+    await expect(services.experiments.list(anonymous, page)).rejects.toMatchObject({
       code: 'unauthenticated',
     })
-    await expect(services.nodes.list(nobody, page)).rejects.toMatchObject({ code: 'unauthenticated' })
+    await expect(services.experiments.get(anonymous, 'x', strong)).rejects.toMatchObject({
+      code: 'unauthenticated',
+    })
+    await expect(services.nodes.list(anonymous, page)).rejects.toMatchObject({ code: 'unauthenticated' })
   })
 })
 
-describe('editing', () => {
-  it('is the admin’s, and not a task’s; the answer is the experiment as it is then', async () => {
+describe('experiment editing', () => {
+  it('lets an admin but not a task edit an experiment, and returns the new version', async () => {
     await start(2)
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
@@ -321,7 +323,7 @@ describe('editing', () => {
 })
 
 describe('stopping and deleting', () => {
-  it('follow the state: what runs is stopped, what ended is deleted', async () => {
+  it('stops only running experiments, and deletes only finished ones', async () => {
     await start(1)
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')

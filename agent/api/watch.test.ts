@@ -29,8 +29,8 @@ const shown = (item: WatchItem | undefined): [string, string] | undefined => {
   return data?.kind === 'experiment' ? [data.type, data.object.state] : undefined
 }
 
-describe('what waits for a slow reader', () => {
-  it('is the newest of each object', async () => {
+describe('buffering for slow watch clients', () => {
+  it('sends a slow watch client only the latest version of each object', async () => {
     const { next } = reader()
     await next() // the bookmark
     world.submit('exp-1')
@@ -45,7 +45,7 @@ describe('what waits for a slow reader', () => {
     expect(Number(first?.id)).toBeLessThan(Number(second?.id))
   })
 
-  it('is bounded: past that the stream ends, and can be resumed where it ended', async () => {
+  it('ends a watch when its buffer overflows, and lets the client resume', async () => {
     const start = world.log.index
     const { next } = reader()
     await next()
@@ -56,8 +56,8 @@ describe('what waits for a slow reader', () => {
   })
 })
 
-describe('what is kept to resume after', () => {
-  it('is bounded by whole versions; before it the watch has expired', async () => {
+describe('watch history', () => {
+  it('resumes a watch from a recent version, and reports older versions as expired', async () => {
     const versions: number[] = []
     for (let at = 0; at < 300; at++) {
       world.submit(`exp-${at}`)
@@ -72,7 +72,7 @@ describe('what is kept to resume after', () => {
         return false
       }
     })
-    // Each submit is two changes of one version, and the ring holds about a hundred.
+    // Each submission makes two changes with one version. The ring buffer holds about 100 changes.
     expect(resumable.length).toBeGreaterThanOrEqual(50)
     expect(resumable.length).toBeLessThanOrEqual(60)
     expect(resumable).toEqual(versions.slice(-resumable.length))
@@ -83,18 +83,18 @@ describe('what is kept to resume after', () => {
     }
   })
 
-  it('is not told twice to a client that knows more than this agent', async () => {
+  it('sends no duplicate changes to a watch client that is ahead of the agent', async () => {
     const { next } = reader('experiment', world.log.index + 1)
     await next()
     world.submit('exp-known')
     world.submit('exp-new')
-    const told = await next()
-    expect(told?.data).toMatchObject({ object: { id: 'exp-new' } })
+    const received = await next()
+    expect(received?.data).toMatchObject({ object: { id: 'exp-new' } })
   })
 })
 
-describe('a reader that left', () => {
-  it('ends, also before it read anything', async () => {
+describe('watch shutdown', () => {
+  it('ends a watch when the client aborts, even before the first read', async () => {
     const { next, control } = reader()
     control.abort()
     expect(await next()).toBeUndefined()
@@ -105,7 +105,7 @@ describe('a reader that left', () => {
     expect(await pending).toBeUndefined()
   })
 
-  it('ends when the agent stops', async () => {
+  it('ends a watch when the agent stops', async () => {
     const { next } = reader()
     await next()
     const pending = next()

@@ -16,14 +16,14 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const person = (name: string, teams: Record<string, TeamRole> = {}): UserActor => ({
+const member = (name: string, teams: Record<string, TeamRole> = {}): UserActor => ({
   kind: 'user',
   name,
   role: 'member',
   teams,
 })
-const ana = person('ana', { bio: 'member' })
-const otto = person('otto')
+const ana = member('ana', { bio: 'member' })
+const otto = member('otto')
 const strong = { consistency: 'strong' } as const
 const spec = {
   name: 'x',
@@ -32,11 +32,11 @@ const spec = {
   resources: 'cpu=1, memory=64Mi',
 }
 
-describe('work for a team', () => {
+describe('team experiments', () => {
   const submit = (actor: Actor, team: string) =>
     createExperiments(world.deps()).create(actor, { ...spec, team }, { dryRun: false })
 
-  it('is submitted by its members alone', async () => {
+  it('lets only members of a team submit an experiment for it', async () => {
     expect((await submit(ana, 'bio')).spec.team).toBe('bio')
     await expect(submit(otto, 'bio')).rejects.toMatchObject({
       code: 'forbidden',
@@ -44,7 +44,7 @@ describe('work for a team', () => {
     })
   })
 
-  it('needs that there is such a team', async () => {
+  it('rejects an experiment for an unknown team', async () => {
     await expect(submit(ana, 'bios')).rejects.toMatchObject({
       code: 'invalid_spec',
       errors: [{ pointer: '/team', message: 'team bios not found' }],
@@ -53,7 +53,7 @@ describe('work for a team', () => {
 })
 
 describe('uploaded code', () => {
-  it('is run by whoever sent it, and by those who may run an experiment that uses it', async () => {
+  it('limits uploaded code to its uploader and users with run access to its experiment', async () => {
     const { sha256, bytes } = world.blobs.add('print(1)')
     world.log.propose({ type: 'blob.create', sha256, bytes, holders: ['node-1'], by: 'user:ana' }, ana)
     const experiments = createExperiments(world.deps())
@@ -77,8 +77,8 @@ describe('uploaded code', () => {
   })
 })
 
-describe('why something waits', () => {
-  it('names work of others by whose it is, where its name is not for them', async () => {
+describe('explanations of pending jobs', () => {
+  it("shows the owner but hides the name of another user's private job", async () => {
     world.submit('secret', { owner: 'ana', replicas: 8 })
     world.run('secret')
     const { id } = await createExperiments(world.deps()).create(otto, spec, { dryRun: false })
@@ -93,21 +93,22 @@ describe('why something waits', () => {
     expect(all.nodes[0]?.holders.map(({ workload }) => workload)).toContain('secret')
   })
 
-  it('does not tell why work of others waits, which is written for those who know of it', async () => {
+  it("hides the pending reason of another user's job", async () => {
     world.submit('theirs', { owner: 'ana' })
     const { id } = await createExperiments(world.deps()).create(otto, spec, { dryRun: false })
-    const made = await createExplanations(world.deps()).get(otto, id, strong)
+    const explanation = await createExplanations(world.deps()).get(otto, id, strong)
     const ahead = [{ workload: 'theirs', name: 'theirs', owner: 'ana', why: 'the room is kept for hidden' }]
-    const seen = (actor: Actor) => explanationFor(actor, world.cluster.state(), { ...made, ahead }).ahead
-    expect(seen(ana)).toEqual(ahead)
-    expect(seen(otto)).toEqual([
+    const visibleTo = (actor: Actor) =>
+      explanationFor(actor, world.cluster.state(), { ...explanation, ahead }).ahead
+    expect(visibleTo(ana)).toEqual(ahead)
+    expect(visibleTo(otto)).toEqual([
       { workload: '', name: 'a job of ana', owner: 'ana', why: 'has its turn first' },
     ])
   })
 })
 
 describe('usage', () => {
-  it('is one’s own, and that of teams one answers for', async () => {
+  it('shows users only their own usage and that of the teams they administer', async () => {
     for (const [id, more] of [
       ['own', { owner: 'ana' }],
       ['team', { owner: 'ana', team: 'bio' }],
@@ -116,16 +117,16 @@ describe('usage', () => {
       world.run(id)
     }
     world.now += 3600_000
-    const seen = async (actor: Actor) =>
+    const visibleTo = async (actor: Actor) =>
       (await createUsage(world.deps()).report(actor, { by: 'workload' })).rows.map(({ workload }) => workload)
-    expect(await seen(ana)).toEqual(['own', 'team'])
-    expect(await seen(person('mia', { bio: 'admin' }))).toEqual(['team'])
-    expect(await seen(otto)).toEqual([])
+    expect(await visibleTo(ana)).toEqual(['own', 'team'])
+    expect(await visibleTo(member('mia', { bio: 'admin' }))).toEqual(['team'])
+    expect(await visibleTo(otto)).toEqual([])
   })
 })
 
 describe('events', () => {
-  it('of others do not keep one’s own from being found', async () => {
+  it("lists a user's own events even behind many hidden events of other users", async () => {
     world.submit('mine', { owner: 'otto' })
     for (let at = 0; at < 20; at++) world.submit(`theirs-${at}`, { owner: 'ana' })
     const page = await createEvents(world.deps()).list(otto, { page_size: 3, ...strong })
@@ -134,8 +135,8 @@ describe('events', () => {
   })
 })
 
-describe('the watch', () => {
-  async function told(actor: Actor, change: () => void): Promise<string[]> {
+describe('watch streams', () => {
+  async function watchedChanges(actor: Actor, change: () => void): Promise<string[]> {
     const watch = new Watch({ cluster: world.cluster })
     const end = new AbortController()
     const items: WatchItem[] = []
@@ -152,14 +153,14 @@ describe('the watch', () => {
   const share = (visibility: 'private' | 'everyone') =>
     world.log.propose({ type: 'workload.share', id: 'one', sharing: { visibility, shares: [] } }, ana)
 
-  it('tells that something came when it is shared, and that it went when it is not any more', async () => {
+  it('sends ADDED when an experiment is shared, and DELETED when it becomes private', async () => {
     world.submit('one', { owner: 'ana' })
-    expect(await told(otto, () => share('everyone'))).toEqual(['ADDED one'])
-    expect(await told(otto, () => share('private'))).toEqual(['DELETED one'])
-    expect(await told(ana, () => share('everyone'))).toEqual(['MODIFIED one'])
+    expect(await watchedChanges(otto, () => share('everyone'))).toEqual(['ADDED one'])
+    expect(await watchedChanges(otto, () => share('private'))).toEqual(['DELETED one'])
+    expect(await watchedChanges(ana, () => share('everyone'))).toEqual(['MODIFIED one'])
   })
 
-  it('begins anew for somebody who comes into a team, or leaves it', async () => {
+  it("expires a user's watch when the user joins a team", async () => {
     const watch = new Watch({ cluster: world.cluster })
     const before = world.cluster.status().applied
     world.addTeam('nlp', { otto: 'member' })

@@ -19,24 +19,24 @@ const refusal = (promise: Promise<unknown>) =>
     ({ code, message }: ProblemError) => `${code}: ${message}`,
   )
 
-describe('the policy of containers', () => {
-  it('allows nothing at first, and what an admin says then', async () => {
+describe('container policy', () => {
+  it('starts with an empty container policy that only an admin can change', async () => {
     const service = policy()
     expect(await service.get(admin, { consistency: 'strong' })).toEqual({ mounts: [], ...nothing })
-    const made = { mounts: [{ path: '/data', read_only: true, for: ['user:admin'] }], ...nothing }
-    await service.set(admin, made)
-    expect(await service.get(admin, { consistency: 'strong' })).toEqual(made)
+    const created = { mounts: [{ path: '/data', read_only: true, for: ['user:admin'] }], ...nothing }
+    await service.set(admin, created)
+    expect(await service.get(admin, { consistency: 'strong' })).toEqual(created)
     expect(world.log.events.at(-1)).toMatchObject({ code: 'policy.changed', subject: { kind: 'cluster' } })
     const member: Actor = { kind: 'user', name: 'ben', role: 'member' }
-    expect(await service.get(member, { consistency: 'strong' })).toEqual(made)
-    expect(await refusal(service.set(member, made))).toContain('forbidden')
+    expect(await service.get(member, { consistency: 'strong' })).toEqual(created)
+    expect(await refusal(service.set(member, created))).toContain('forbidden')
     const mistyped = { ...nothing, mounts: [{ path: '/data', read_only: true, for: ['*', 'team:visoin'] }] }
     await expect(service.set(admin, mistyped)).rejects.toMatchObject({
       errors: [{ pointer: '/mounts/0/for/1', message: 'team visoin not found' }],
     })
   })
 
-  it('can be changed although somebody it names has left', async () => {
+  it('updates a policy that still names a deleted team', async () => {
     const [system, service] = [{ kind: 'system' } as const, policy()]
     world.log.propose({ type: 'team.put', name: 'guests', change: {} }, system)
     const both = { ...nothing, mounts: [], root: ['team:guests'], host_network: ['team:guests'] }
@@ -46,7 +46,7 @@ describe('the policy of containers', () => {
     expect((await service.get(admin, { consistency: 'strong' })).host_network).toEqual(['team:guests'])
   })
 
-  it('is asked at every submit, a dry run too, and the refusal says what an admin would have to add', async () => {
+  it('rejects a forbidden mount, also in a dry run, and names the missing policy rule', async () => {
     const spec = { name: 'x', ...small, mounts: ['/data'] }
     for (const dryRun of [true, false]) {
       const refused = await refusal(experiments().create(admin, spec, { dryRun }))
@@ -54,11 +54,11 @@ describe('the policy of containers', () => {
     }
     expect(world.log.state.workloads.size).toBe(0)
     await policy().set(admin, { mounts: [{ path: '/data', read_only: true, for: ['*'] }], ...nothing })
-    const made = await experiments().create(admin, spec, { dryRun: false })
-    expect(made.spec.mounts).toEqual([{ path: '/data', target: '/data', read_only: true }])
+    const created = await experiments().create(admin, spec, { dryRun: false })
+    expect(created.spec.mounts).toEqual([{ path: '/data', target: '/data', read_only: true }])
   })
 
-  it('containers of whoever is gone run as a user id of their name, which nobody is given', () => {
+  it('derives a distinct high UID from the name of a user that no longer exists', () => {
     expect(uidOf(world.log.state, 'admin')).toBe(20_000)
     expect(uidOf(world.log.state, 'somebody')).toBeGreaterThan(1_000_000_000)
     expect(uidOf(world.log.state, 'somebody')).not.toBe(uidOf(world.log.state, 'somebody-else'))

@@ -20,16 +20,16 @@ const problem = (promise: Promise<unknown>) =>
   )
 
 describe('queues, quotas, prices and reservations', () => {
-  it('are shown as they were set, the default queue always', async () => {
+  it('creates, updates and deletes queues, and always lists the default queue', async () => {
     expect((await queues.queues(admin, query)).items).toMatchObject([
       { name: 'default', open: true, resource_version: 0 },
     ])
-    const made = await queues.putQueue(admin, 'a-night', {
+    const created = await queues.putQueue(admin, 'a-night', {
       max_runtime: 3600,
       priority: 'low',
       constraints: [],
     })
-    expect(made).toMatchObject({
+    expect(created).toMatchObject({
       name: 'a-night',
       max_runtime_seconds: 3600,
       default_runtime_seconds: null,
@@ -39,19 +39,19 @@ describe('queues, quotas, prices and reservations', () => {
       admin,
       'a-night',
       { open: false, max_runtime: null },
-      made.resource_version,
+      created.resource_version,
     )
     expect(changed).toMatchObject({ open: false, max_runtime_seconds: null, priority: 'low' })
-    expect(await problem(queues.putQueue(admin, 'a-night', { open: true }, made.resource_version))).toContain(
-      'precondition_failed',
-    )
+    expect(
+      await problem(queues.putQueue(admin, 'a-night', { open: true }, created.resource_version)),
+    ).toContain('precondition_failed')
     expect(await problem(queues.putQueue(admin, '../x', {}))).toContain('/path/queue')
     expect((await queues.queues(admin, query)).items.map(({ name }) => name)).toEqual(['default', 'a-night'])
     await queues.deleteQueue(admin, 'a-night')
     expect(await problem(queues.deleteQueue(admin, 'a-night'))).toContain('not_found')
   })
 
-  it("keep the guarantee and the weight of all others in a first quota of one's own", async () => {
+  it("copies the default guarantee and weight into a user's first quota", async () => {
     await queues.putQuota(admin, 'user:*', { limits: { gpu: 4 }, guaranteed_gpu: 2, weight: 3 })
     const first = await queues.putQuota(admin, 'user:admin', { limits: { cpu: 2 } })
     expect(first).toMatchObject({ limits: { gpu: 4, cpu: 2 }, guaranteed_gpu: 2, weight: 3 })
@@ -60,12 +60,12 @@ describe('queues, quotas, prices and reservations', () => {
     expect(await queues.putQuota(admin, 'user:admin', {})).toMatchObject({ guaranteed_gpu: 1, weight: 5 })
   })
 
-  it('say what is used of a quota', async () => {
-    const made = await queues.putQuota(admin, 'user:admin', {
+  it('lists quotas with their usage, rejects invalid subjects, and sets prices', async () => {
+    const created = await queues.putQuota(admin, 'user:admin', {
       limits: { gpu: 4, memory: 64 * GiB },
       guaranteed_gpu: 1,
     })
-    expect(made).toMatchObject({
+    expect(created).toMatchObject({
       subject: 'user:admin',
       limits: { gpu: 4, memory: 64 * GiB, cpu: null },
       weight: 1,
@@ -89,7 +89,7 @@ describe('queues, quotas, prices and reservations', () => {
     })
   })
 
-  it('take nodes by name, and reservations back by name where only one has it', async () => {
+  it('reserves nodes by name, and deletes a reservation by name only if it is unique', async () => {
     const input = {
       name: 'course',
       holders: ['user:admin'],
@@ -97,8 +97,8 @@ describe('queues, quotas, prices and reservations', () => {
       ends_at: '2026-03-02T00:00:00Z',
       over_running: false,
     }
-    const made = await queues.reserve(admin, input)
-    expect(made).toMatchObject({
+    const created = await queues.reserve(admin, input)
+    expect(created).toMatchObject({
       nodes: ['node-2'],
       gpus: null,
       starts_at: '2026-03-01T08:00:00.000Z',
@@ -109,7 +109,7 @@ describe('queues, quotas, prices and reservations', () => {
     expect(await problem(queues.reserve(admin, { ...input, holders }))).toContain('/holders/1')
     await queues.reserve(admin, { ...input, nodes: ['node-1'] })
     expect(await problem(queues.unreserve(admin, 'course'))).toContain('2 reservations are named course.')
-    await queues.unreserve(admin, made.id)
+    await queues.unreserve(admin, created.id)
     await queues.unreserve(admin, 'course')
     expect((await queues.reservations(admin, query)).items).toEqual([])
     expect(await problem(queues.reserve(admin, { ...input, nodes: ['nowhere'] }))).toContain(
@@ -117,7 +117,7 @@ describe('queues, quotas, prices and reservations', () => {
     )
   })
 
-  it('are nothing for tasks', async () => {
+  it('denies a task access to queues, quotas, prices and reservations', async () => {
     const task = { kind: 'task', task: 't', workload: 'w', attempt: 1 } as const
     for (const call of [
       queues.putQueue(task, 'q', {}),
@@ -129,8 +129,8 @@ describe('queues, quotas, prices and reservations', () => {
   })
 })
 
-describe('the usage', () => {
-  function used(): Replica {
+describe('usage reports', () => {
+  function clusterWithUsage(): Replica {
     const replica = cluster([2])
     replica.do({ type: 'prices.put', change: { currency: 'CHF', gpu: 1 } })
     replica.now = Date.parse('2026-03-31T22:00:00Z')
@@ -143,8 +143,8 @@ describe('the usage', () => {
     return replica
   }
 
-  it('is told by person, team, workload and day, running attempts included', () => {
-    const { state, now } = used()
+  it('reports usage by user, team and day, including running attempts', () => {
+    const { state, now } = clusterWithUsage()
     expect(usageReport(state, { by: 'user' }, now)).toMatchObject({
       from: '2026-04-01',
       to: '2026-04-01',

@@ -23,31 +23,33 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const give = (made: MadeRelease = {}) =>
-  upgrade.import(admin, Readable.from([releaseBundle({ version: '2.0.0', ...made })]), {})
+const importRelease = (options: MadeRelease = {}) =>
+  upgrade.import(admin, Readable.from([releaseBundle({ version: '2.0.0', ...options })]), {})
 const step = () => nextStep(world.cluster)
 const turn = (node: string) => world.log.propose({ type: 'upgrade.turn', node }, { kind: 'system' })
-const comesUp = (node: string, version: string) => {
+const reportUpgraded = (node: string, version: string) => {
   world.report(node, { agent_version: version })
   world.log.propose({ type: 'upgrade.done', node, version }, { kind: 'node', node })
 }
 const codes = () => world.log.events.map(({ code }) => code).filter((code) => code.startsWith('upgrade.'))
-/** Gives all their turn, as the leader does; answers in which order. */
-function all(version: string): string[] {
+/** Upgrades the nodes one by one, as the leader does. Returns their order. */
+function upgradeAll(version: string): string[] {
   const order: string[] = []
   for (let next = step(); next && 'turn' in next; next = step()) {
     order.push(next.turn)
     turn(next.turn)
-    comesUp(next.turn, version)
+    reportUpgraded(next.turn, version)
   }
   expect(step()).toEqual({ finish: true })
   world.log.propose({ type: 'upgrade.finish' }, { kind: 'system' })
   return order
 }
 
-describe('a release', () => {
-  it('is kept, with its files, when the trusted key signed it', async () => {
-    expect(await give({ files: { 'agent-x64.tar.gz': 'a', 'console.AppImage': 'bc' } })).toMatchObject({
+describe('release import', () => {
+  it('stores a release and its files if the trusted key signed it', async () => {
+    expect(
+      await importRelease({ files: { 'agent-x64.tar.gz': 'a', 'console.AppImage': 'bc' } }),
+    ).toMatchObject({
       version: '2.0.0',
       bytes: 3,
       copies: 2,
@@ -68,40 +70,44 @@ describe('a release', () => {
 
   it.each<[string, MadeRelease, string]>([
     [
-      'signed by somebody else',
+      'signed with an untrusted key',
       { key: generateKeyPairSync('ed25519').privateKey },
       'not signed with the key',
     ],
-    ['with another file than was signed', { changed: { 'agent-x64.tar.gz': 'agenx' } }, 'has the digest'],
     [
-      'with a longer file than was signed',
+      'with a file that changed after signing',
+      { changed: { 'agent-x64.tar.gz': 'agenx' } },
+      'has the digest',
+    ],
+    [
+      'with a file that grew after signing',
       { changed: { 'agent-x64.tar.gz': 'agent!' } },
       'has 6 bytes, but the manifest says 5',
     ],
-    ['with a file more', { changed: { extra: 'x' } }, 'not in its manifest'],
+    ['with an extra file', { changed: { extra: 'x' } }, 'not in its manifest'],
     [
-      'with another manifest than was signed',
+      'with a manifest that changed after signing',
       { changed: { 'manifest.json': '{}' } },
       'not signed with the key',
     ],
-  ])('is refused %s', async (_, made, why) => {
-    await expect(give(made)).rejects.toThrow(why)
+  ])('rejects a release %s', async (_, options, error) => {
+    await expect(importRelease(options)).rejects.toThrow(error)
     expect((await upgrade.releases(admin, strong)).items).toEqual([])
   })
 
-  it('is refused by agents that know no key, and beside another of its version', async () => {
+  it('rejects a release if the agent has no public key or the version is taken', async () => {
     const keyless = createUpgrade(world.deps(world.cluster, { releaseKey: async () => undefined }))
     await expect(keyless.import(admin, Readable.from([releaseBundle()]), {})).rejects.toThrow(
       'has no public key',
     )
-    await give()
-    await expect(give({ state_level: 2 })).rejects.toThrow('different release 2.0.0')
+    await importRelease()
+    await expect(importRelease({ state_level: 2 })).rejects.toThrow('different release 2.0.0')
   })
 })
 
-describe('an upgrade', () => {
-  it('gives each node its turn, the leader last, and the next one only when the one before is back', async () => {
-    await give()
+describe('rolling upgrades', () => {
+  it('upgrades one node at a time, and the leader last', async () => {
+    await importRelease()
     await upgrade.start(admin, { version: '2.0.0' })
     expect(step()).toEqual({ turn: 'node-2' })
     turn('node-2')
@@ -110,8 +116,8 @@ describe('an upgrade', () => {
       turn: 'node-2',
       message: 'host-2 is switching versions',
     })
-    comesUp('node-2', '2.0.0')
-    expect(all('2.0.0')).toEqual(['node-3', 'node-1'])
+    reportUpgraded('node-2', '2.0.0')
+    expect(upgradeAll('2.0.0')).toEqual(['node-3', 'node-1'])
     const now = await upgrade.get(admin, strong)
     expect(now).toMatchObject({ state: 'done', no_way_back: null })
     expect(now.nodes.map(({ version, before, state }) => [version, before, state])).toEqual(
@@ -119,8 +125,8 @@ describe('an upgrade', () => {
     )
   })
 
-  it('waits while a voter is silent, and while it is paused', async () => {
-    await give()
+  it('upgrades no node while a voter is not responding or the upgrade is paused', async () => {
+    await importRelease()
     await upgrade.start(admin, { version: '2.0.0' })
     world.log.liveness.set('node-3', { liveness: 'suspect', silent_ms: 5000, usage: null })
     expect(step()).toEqual({ wait: message('upgrade.voters_down', { nodes: ['host-3'] }) })
@@ -131,11 +137,11 @@ describe('an upgrade', () => {
     expect(step()).toEqual({ turn: 'node-2' })
   })
 
-  it('stops where a version does not come up, can be begun again, and be rolled back', async () => {
-    await give()
+  it('stops an upgrade when a node fails, and allows a retry and a rollback', async () => {
+    await importRelease()
     await upgrade.start(admin, { version: '2.0.0' })
     turn('node-2')
-    comesUp('node-2', '2.0.0')
+    reportUpgraded('node-2', '2.0.0')
     turn('node-3')
     const failed = {
       type: 'upgrade.failed',
@@ -152,7 +158,7 @@ describe('an upgrade', () => {
     await upgrade.start(admin, { version: '2.0.0' })
     expect(step()).toEqual({ turn: 'node-3' })
     await upgrade.rollback(admin)
-    expect(all('1.0.0')).toEqual(['node-2', 'node-3'])
+    expect(upgradeAll('1.0.0')).toEqual(['node-2', 'node-3'])
     expect(codes()).toEqual([
       'upgrade.started',
       'upgrade.node_started',
@@ -170,50 +176,50 @@ describe('an upgrade', () => {
     await expect(upgrade.rollback(admin)).rejects.toThrow('already rolled back')
   })
 
-  it('can be rolled back if every node supported the level before', async () => {
+  it('allows a rollback if every node already supported the new state level', async () => {
     for (const node of world.log.state.nodes.keys())
       world.report(node, { agent_version: '1.0.0', state_level: 2 })
-    await give({ state_level: 2 })
+    await importRelease({ state_level: 2 })
     await upgrade.start(admin, { version: '2.0.0' })
-    all('2.0.0')
+    upgradeAll('2.0.0')
     expect(await upgrade.get(admin, strong)).toMatchObject({ state: 'done', no_way_back: null })
   })
 
-  it('raises the form of the state when all run it, and then there is no way back', async () => {
-    await give({ state_level: 2 })
+  it('raises the state level after all nodes upgrade, and then refuses a rollback', async () => {
+    await importRelease({ state_level: 2 })
     await upgrade.start(admin, { version: '2.0.0' })
     expect((await upgrade.get(admin, strong)).state_level).toBe(1)
-    all('2.0.0')
+    upgradeAll('2.0.0')
     expect(await upgrade.get(admin, strong)).toMatchObject({
       state_level: 2,
       no_way_back: expect.stringContaining('older versions cannot read'),
     })
     await expect(upgrade.rollback(admin)).rejects.toThrow('Cannot roll back')
-    await give({ version: '3.0.0', state_level: 1 })
+    await importRelease({ version: '3.0.0', state_level: 1 })
     await expect(upgrade.start(admin, { version: '3.0.0' })).rejects.toThrow('cannot read the current format')
   })
 
   it.each<[string, Parameters<World['report']>[1], string]>([
     [
-      'an agent that no service started',
+      'an agent cannot upgrade itself',
       { agent_version: '1.0.0', self_upgrade: false },
       'host-3 cannot upgrade itself',
     ],
     [
-      'a machine that it has no agent for',
+      "the release lacks a node's architecture",
       { agent_version: '1.0.0', arch: 'arm64' },
       'host-3 is an arm64 machine',
     ],
     [
-      'an agent that is too old',
+      'an agent is too old',
       { agent_version: '0.4.0' },
       'host-3 runs 0.4.0, but upgrading to 2.0.0 requires 0.5.0',
     ],
-    ['a newer agent', { agent_version: '10.0.0' }, 'host-3 runs 10.0.0, which is newer'],
-  ])('is refused as a whole because of %s', async (_, report, why) => {
-    await give({ upgrades_from: '0.5.0' })
+    ['an agent is newer than the release', { agent_version: '10.0.0' }, 'host-3 runs 10.0.0, which is newer'],
+  ])('refuses to start an upgrade if %s', async (_, report, error) => {
+    await importRelease({ upgrades_from: '0.5.0' })
     world.report('node-3', report)
-    await expect(upgrade.start(admin, { version: '2.0.0' })).rejects.toThrow(why)
+    await expect(upgrade.start(admin, { version: '2.0.0' })).rejects.toThrow(error)
     expect(step()).toBeUndefined()
   })
 })

@@ -39,7 +39,7 @@ const addSecret = (actor: Actor, name: string, fields: Partial<InputOf<'secret'>
 describe('storages', () => {
   const reading = { command: 'train --input=s3://data/train' }
 
-  test("a URL in the command means an admin's storage, but never another member's", async () => {
+  test("resolves a URL in the command to an admin's storage, never to another member's", async () => {
     await addStorage(ben, 'trap')
     expect((await submit(ana, reading)).spec.storages).toBeUndefined()
     await addStorage(admin, 'lake')
@@ -49,7 +49,7 @@ describe('storages', () => {
     ])
   })
 
-  test('of several storages, the one that lists the bucket wins', async () => {
+  test('chooses the storage that lists the bucket when several storages match', async () => {
     for (const name of ['a', 'b']) await addStorage(admin, name)
     await expect(submit(ana, reading)).rejects.toThrow(
       'only one s3 storage, but the spec matches admin/a and admin/b',
@@ -73,7 +73,7 @@ describe('storages', () => {
     expect((await submit(ana, reading)).spec.storages).toEqual([{ storage: 'ben/trap' }])
   })
 
-  test('the work does not grow with the product of URLs, storages and secrets', async () => {
+  test('matches many URLs to storages and secrets without parsing every combination', async () => {
     for (let at = 0; at < 20; at++) {
       await addStorage(ben, `s${at}`)
       await addSecret(ben, `s${at}`, { url: `${url}/${at}` })
@@ -85,7 +85,7 @@ describe('storages', () => {
     expect(parse.mock.calls.length).toBeLessThan(200)
   })
 
-  test('credentials are not taken from other members, or used as a token', async () => {
+  test("never uses another member's storage credentials, or sends credentials as a token", async () => {
     await addSecret(ben, 'bait')
     await services
       .resources('secret')
@@ -114,7 +114,7 @@ describe('storages', () => {
     expect(open).toThrow('was denied')
   })
 
-  test('a token that may not use secrets gets no credentials', async () => {
+  test('denies storage credentials to a token without the secret:use scope', async () => {
     await addStorage(admin, 'lake')
     await addSecret(ana, 'key')
     await expect(submit({ ...ana, scopes: ['experiment'] }, reading)).rejects.toThrow(
@@ -128,7 +128,7 @@ describe('storages', () => {
     [{ type: 'nfs', url: '/etc' }, 'expected a path such as'],
     [{ type: 'postgres', url: 'postgres://db.lab.example' }, 'expected a URL such as'],
     [{ type: 'hdfs', region: 'eu' }, 'does not apply to the type hdfs'],
-  ] as const)('refuses %j', async (fields, cause) => {
+  ] as const)('rejects a storage with the fields %j', async (fields, cause) => {
     await expect(addStorage(ana, 'bad', fields)).rejects.toMatchObject({
       errors: [{ message: expect.stringContaining(cause) }],
     })
@@ -145,7 +145,7 @@ describe('datasets', () => {
       root: [],
     })
 
-  test("a host path is pinned to its version, and needs the reader's own permission", async () => {
+  test('mounts the host path of a dataset version only if the policy allows the reader', async () => {
     await allow('user:ana')
     for (const version of ['v1', 'v2'])
       await services.datasets.put(ana, 'images', { url: `/data/${version}` })
@@ -174,7 +174,7 @@ describe('datasets', () => {
     expect(await services.datasets.lineage(ana, 'raw', 'strong')).toMatchObject({ models: ['ana/fitted@1'] })
   })
 
-  test('lineage leads both ways, and hides private experiments', async () => {
+  test('shows the source and consumers of a dataset, but hides private experiments', async () => {
     await services.datasets.put(ana, 'raw', { url: 'https://data.lab.example/raw.csv' })
     await services.datasets.share(ana, 'raw', everyone)
     const { id } = await submit(ana, { name: 'clean', datasets: ['raw'] })

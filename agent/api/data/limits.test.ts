@@ -1,4 +1,4 @@
-// A user controls the server and the archive, and so every size that a download reports.
+// A user controls the server and the archive, so no size that a download reports can be trusted.
 import { once } from 'node:events'
 import { link, mkdir, mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -35,7 +35,7 @@ test('hard links count towards the size of a download', async () => {
   await expect(store()).rejects.toThrow('The download has more than 16')
 })
 
-test('a very long path is refused', async () => {
+test('rejects a download that contains a very long path', async () => {
   await mkdir(path.join(root, `${'a'.repeat(200)}/`.repeat(11)), { recursive: true })
   await expect(store()).rejects.toThrow('has a path of more than')
 })

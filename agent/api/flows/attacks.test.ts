@@ -34,7 +34,7 @@ const put = (fields: object, actor: Actor = eve) =>
 const times = <T>(length: number, make: (at: number) => T) => Array.from({ length }, (_, at) => make(at))
 const sweep = { parameters: { v: 'uniform:0:1' } }
 
-describe('a small request takes little CPU time', () => {
+describe('CPU cost of malicious requests', () => {
   async function expectCheapRefusal(document: object) {
     const before = process.threadCpuUsage()
     expect(await submit(document)).not.toBe('accepted')
@@ -43,18 +43,18 @@ describe('a small request takes little CPU time', () => {
   const putWith = (type: string, experiment: object = { command: ['a', '{{v}}'] }) =>
     put({ parameters: [{ name: 'v', type }], experiment })
 
-  it('with many values below a long name', async () => {
+  it('quickly rejects many parameter values nested under a long key', async () => {
     await putWith('string')
     const parameters = { ['k'.repeat(100_000)]: Object.fromEntries(times(1000, (at) => [at, 1])) }
     await expectCheapRefusal({ template: 't', parameters })
   })
 
-  it('with many locations', async () => {
+  it('quickly rejects a data parameter with thousands of URLs', async () => {
     await putWith('data')
     await expectCheapRefusal({ template: 't', parameters: { v: times(3000, (at) => `s3://b/${at}`) } })
   })
 
-  it('with long names that are almost right', async () => {
+  it('quickly rejects many long, slightly misspelled parameter names', async () => {
     const names = times(84, (at) => String(at).padStart(100, 'a'))
     const declared = names.slice(20)
     await put({
@@ -67,7 +67,7 @@ describe('a small request takes little CPU time', () => {
     })
   })
 
-  it('with a long entrypoint and many commands', () =>
+  it('quickly rejects a sweep with a long entrypoint and many commands', () =>
     expectCheapRefusal({
       sweep,
       entrypoint: times(9000, () => 'a'),
@@ -75,24 +75,27 @@ describe('a small request takes little CPU time', () => {
     }))
 })
 
-it('limits a list that is given as text', async () => {
+it('limits the length of a list parameter that is passed as a JSON string', async () => {
   await put({ parameters: [{ name: 'v', type: 'list' }], experiment: { command: 'echo {{v}}' } })
   const v = JSON.stringify(times(5000, () => 1))
   expect(await submit({ template: 't', parameters: { v } })).toContain('at most 4096')
 })
 
-it.each(['__proto__', 'constructor', 'toString'])('refuses the key %s', async (key) => {
-  await put({ experiment: { command: 'true', resources: 'cpu=1' } })
-  const odd = { [key]: { polluted: 1 } }
-  for (const fields of [
-    { parameters: odd },
-    { type: odd },
-    { template: key },
-    { sweep: { parameters: odd } },
-  ])
-    expect(await submit({ template: 't', ...fields })).not.toBe('accepted')
-  expect({}).not.toHaveProperty('polluted')
-})
+it.each(['__proto__', 'constructor', 'toString'])(
+  'rejects %s as a parameter, type or template name',
+  async (key) => {
+    await put({ experiment: { command: 'true', resources: 'cpu=1' } })
+    const odd = { [key]: { polluted: 1 } }
+    for (const fields of [
+      { parameters: odd },
+      { type: odd },
+      { template: key },
+      { sweep: { parameters: odd } },
+    ])
+      expect(await submit({ template: 't', ...fields })).not.toBe('accepted')
+    expect({}).not.toHaveProperty('polluted')
+  },
+)
 
 it('refuses a flow whose finished children would block all submissions of its owner', async () => {
   const one = { command: 'echo {{v}}', sweep: { ...sweep, trials: 1000 } }

@@ -24,7 +24,7 @@ beforeEach(async () => {
   services = createServices(deps)
   warnings = []
   const log = { warn: (fields: object) => warnings.push(fields) }
-  // Two runners stand for a former leader that has not noticed its successor.
+  // Two runners simulate a former leader that has not noticed its successor.
   runners = [1, 2].map(
     () => new ControllerRunner({ cluster: world.cluster, controllers: [services.flowController], log }),
   )
@@ -84,7 +84,7 @@ describe('templates', () => {
     experiment: { command: ['train', '{{training.epochs}}', '{{lr}}'], resources: 'vcore=2, mem=2Gi' },
   }
 
-  it('expands through another template, with overrides', async () => {
+  it('expands nested templates and applies overrides', async () => {
     await put('train', train)
     await put('short', { experiment: { template: 'train', parameters: { training: { epochs: '3' } } } })
     const { spec } = await submit({ template: 'short', resources: { cpu: 4 } })
@@ -94,7 +94,7 @@ describe('templates', () => {
     })
   })
 
-  it('names the place of a missing, mistyped or unknown parameter, and of a cycle', async () => {
+  it('reports the location of invalid template parameters and of template cycles', async () => {
     await put('train', train)
     const run = (parameters: object) =>
       errorOf(submit({ steps: [{ name: 'a', template: 'train', parameters }] }))
@@ -111,7 +111,7 @@ describe('templates', () => {
     expect(await errorOf(submit({ template: 'a' }))).toContain('ana/a@1 calls ana/b@1 calls ana/a@1')
   })
 
-  it('lends its code only to its readers', async () => {
+  it("lets only users with read access run a template's code", async () => {
     const experiment = { command: 'true', code: { upload: world.uploadTree({ 'a.py': '' }) } }
     await services.templates.put(admin, 'train', { parameters: [], experiment })
     for (const request of [
@@ -124,7 +124,7 @@ describe('templates', () => {
     expect((await submit({ template: 'admin/train' })).spec.code).toEqual(experiment.code)
   })
 
-  it('can be swept', async () => {
+  it('runs a sweep over a template parameter', async () => {
     await put('train', train)
     const sweep = (epochs: string) =>
       submit({ template: 'train', sweep: { algorithm: 'grid', parameters: { 'training.epochs': epochs } } })
@@ -150,11 +150,11 @@ describe('pipelines', () => {
     ],
     [[step('a'), step('b', { comand: 'x' })], '/steps/1/comand'],
     [[step('a'), step('b', { resources: 'cpu=999' })], '/steps/1 Unschedulable'],
-  ])('refuses %j', async (steps, error) => {
+  ])('rejects a pipeline with the steps %j', async (steps, error) => {
     expect(await errorOf(submit({ steps }))).toContain(error)
   })
 
-  it('passes outputs on, resumes from the archive at the failed step, and registers and deploys a model', async () => {
+  it('retries an archived pipeline from its failed step, then registers and deploys a model', async () => {
     const steps = [
       step('split'),
       step('train', { needs: ['split'], outputs: ['model.bin'] }),
@@ -181,7 +181,7 @@ describe('pipelines', () => {
     })
   })
 
-  it('stops, shares and deletes its descendants', async () => {
+  it('stops, shares and deletes nested steps together with their pipeline', async () => {
     await submit({ steps: [{ name: 'a', steps: [step('b')] }, step('c', { needs: ['a'] })] })
     await eventually(() => world.log.state.workloads.size).toBe(3)
     await services.experiments.stop(ana, 'job')
@@ -196,7 +196,7 @@ describe('pipelines', () => {
     expect(await errorOf(get('job.a.b'))).toContain('not found')
   })
 
-  it("has no more access than the owner's token, and stops when the owner is disabled", async () => {
+  it("limits a pipeline to its token's scopes, and stops it when its owner is disabled", async () => {
     const register = { name: 'b', type: 'register', from: 'a', model: 'm' }
     expect(
       await errorOf(submit({ steps: [step('a'), register] }, { ...ana, scopes: ['experiment:*'] })),
@@ -217,7 +217,7 @@ describe('sweeps', () => {
       sweep: { parameters: { x: 'int:1:3' }, minimize: 'loss', ...fields },
     })
 
-  it('runs a grid within its parallel limit, and stands for its best trial', async () => {
+  it("runs a grid sweep within its parallel limit, and registers the best trial's model", async () => {
     await sweep({ algorithm: 'grid', parallel: 2 })
     await eventually(async () => (await get('job')).progress?.counts).toEqual({ Accepted: 2 })
     const ids = []
@@ -229,7 +229,7 @@ describe('sweeps', () => {
     expect(source).toMatchObject({ experiment: ids[1] })
   })
 
-  describe('whose trials have several runs', () => {
+  describe('trials with several runs', () => {
     let time = 0
     async function trial(name: string) {
       const id = await start(name)
@@ -244,7 +244,7 @@ describe('sweeps', () => {
       return { id, log, run, folds, finish: () => world.finish(actor.task, {}) }
     }
 
-    it('ranks by the top-level run, and names it', async () => {
+    it('ranks trials by their top-level run, and reports that run', async () => {
       await sweep({ trials: 2, minimize: undefined, maximize: 'loss' })
       const [good, poor] = [await trial('0'), await trial('1')]
       // A parent outside the trial, such as one for the whole sweep, does not count.
@@ -265,7 +265,7 @@ describe('sweeps', () => {
       expect(await tracking.read('results', poor.id, `${poor.id}-worker-0`)).toEqual({ loss: 0.5 })
     })
 
-    it('uses a mean that follows unnested folds, or a single nested run, but never one of several folds', async () => {
+    it('scores a trial by its mean or its only nested run, never by one of several folds', async () => {
       await sweep({ trials: 3 })
       const [flat, single, several] = [await trial('0'), await trial('1'), await trial('2')]
       const mean = await flat.run()
@@ -278,7 +278,7 @@ describe('sweeps', () => {
       expect((await children()).map(({ value }) => value)).toEqual([2, 4, undefined])
     })
 
-    it('does not offer a fold to early stopping', async () => {
+    it('ignores the metrics of cross-validation folds for early stopping', async () => {
       await sweep({ trials: 1 })
       const { id, run, folds, log } = await trial('0')
       const parent = await run()
@@ -289,14 +289,14 @@ describe('sweeps', () => {
     })
   })
 
-  it('gives up if no trial logs the metric', async () => {
+  it('fails a sweep if no trial logs the objective metric', async () => {
     await sweep({ trials: 100, parallel: 1 })
     for (let trial = 0; trial < 10; trial++) await complete(String(trial))
     await reaches('Failed')
     expect((await get('job')).reason?.message).toContain('No trial logged a finite value for loss')
   })
 
-  it('stops its trials at the limit of GPU-hours', async () => {
+  it('stops the trials of a sweep at its GPU-hour limit', async () => {
     world.report('node-1', { gpuIds: ['GPU-1', 'GPU-2'] })
     await sweep({ parallel: 1, max_gpu_hours: 1.5 }, { resources: 'gpu=1' })
     // In this cluster, a finished trial has taken one hour, and a running one started long ago.
@@ -305,7 +305,7 @@ describe('sweeps', () => {
     await eventually(async () => (await get('job.1')).stop_requested).toBe(true)
   })
 
-  it('refuses unused and unknown parameters', async () => {
+  it('rejects unused and unknown sweep parameters', async () => {
     expect(await errorOf(sweep({}, { command: 'train' }))).toContain('/sweep/parameters/x is not used')
     expect(await errorOf(sweep({}, { command: ['train', '{{y}}'] }))).toContain(
       '/command/1 unknown parameter {{y}}',

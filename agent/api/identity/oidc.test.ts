@@ -39,9 +39,9 @@ async function problemOf(work: Promise<unknown>): Promise<ProblemError> {
 }
 
 describe.each([
-  ['asked for', false],
-  ['in the signed token', true],
-])('a provider whose claims are %s', (_where, inToken) => {
+  ['the UserInfo response', false],
+  ['the ID token', true],
+])('an OIDC provider with claims in %s', (_where, inToken) => {
   let issuer: Issuer
   let clients: OidcClients
   beforeAll(async () => {
@@ -50,16 +50,16 @@ describe.each([
   })
   afterAll(() => issuer?.stop())
 
-  /** A sign-in up to where the browser comes back. */
-  async function comeBack(login: string, change: (url: URL) => void = () => undefined) {
+  /** Runs a login until the provider redirects the browser to the callback URL. */
+  async function logInUntilCallback(login: string, change: (url: URL) => void = () => undefined) {
     const { url, checks } = await clients.begin(access(issuer.url), callback)
     change(url)
     return { returned: await new Visitor(login).walk(url.href, callback), checks }
   }
   const finish = (returned: URL, checks: Checks) => clients.finish(access(issuer.url), returned, checks)
 
-  it('says who somebody is', async () => {
-    const ana = await comeBack('ana')
+  it("returns the user's name, email and groups after an OIDC login", async () => {
+    const ana = await logInUntilCallback('ana')
     expect(await finish(ana.returned, ana.checks)).toEqual({
       id: 'ana',
       name: 'ana',
@@ -68,14 +68,14 @@ describe.each([
       groups: ['ml', 'staff'],
     })
     expect(issuer.asked.includes('GET /me')).toBe(!inToken)
-    const ben = await comeBack('ben')
+    const ben = await logInUntilCallback('ben')
     expect(await finish(ben.returned, ben.checks)).toEqual({ id: 'ben', name: 'ben', groups: ['ml'] })
   })
 
-  it('sends the browser with a challenge, a state and a nonce, and no two alike', async () => {
+  it('uses a new PKCE challenge, state and nonce for each login', async () => {
     const [one, two] = await Promise.all([1, 2].map(() => clients.begin(access(issuer.url), callback)))
     for (const name of ['state', 'nonce', 'code_challenge']) {
-      const [a, b] = [one, two].map((begun) => begun?.url.searchParams.get(name) ?? '')
+      const [a, b] = [one, two].map((started) => started?.url.searchParams.get(name) ?? '')
       expect(a?.length).toBeGreaterThan(40)
       expect(a).not.toBe(b)
     }
@@ -83,78 +83,80 @@ describe.each([
     expect(one?.url.href).not.toContain(one?.checks.verifier)
   })
 
-  it('is not believed with another nonce, state or verifier, nor a second time', async () => {
-    const nonce = await comeBack('ana', (url) => url.searchParams.set('nonce', 'another'))
+  it('rejects a login with a wrong nonce, state or verifier, or with a reused code', async () => {
+    const nonce = await logInUntilCallback('ana', (url) => url.searchParams.set('nonce', 'another'))
     expect((await problemOf(finish(nonce.returned, nonce.checks))).message).toMatch(/nonce/)
-    const state = await comeBack('ana')
+    const state = await logInUntilCallback('ana')
     expect((await problemOf(finish(state.returned, { ...state.checks, state: 'x' }))).message).toMatch(
       /state/,
     )
     const other = await clients.begin(access(issuer.url), callback)
     const verifier = { ...state.checks, verifier: other.checks.verifier }
     expect((await problemOf(finish(state.returned, verifier))).message).toMatch(/invalid_grant/)
-    const twice = await comeBack('ana')
+    const twice = await logInUntilCallback('ana')
     await finish(twice.returned, twice.checks)
     expect((await problemOf(finish(twice.returned, twice.checks))).message).toMatch(/invalid_grant/)
   })
 
-  it('has no name for somebody, or one of a foreign domain', async () => {
-    const none = await comeBack('nameless')
+  it('rejects a login whose user name is missing or belongs to another domain', async () => {
+    const none = await logInUntilCallback('nameless')
     expect((await problemOf(finish(none.returned, none.checks))).message).toBe(
       'The identity provider did not send the claim preferred_username.',
     )
-    const foreign = await comeBack('domain')
+    const foreign = await logInUntilCallback('domain')
     expect((await problemOf(finish(foreign.returned, foreign.checks))).message).toContain(
       'domain of your user name',
     )
   })
 
-  it('changes its keys: one sign-in is begun anew, and holds', async () => {
-    const before = await comeBack('ana')
+  it('fails one login after the provider rotates its keys, and accepts the next', async () => {
+    const before = await logInUntilCallback('ana')
     await finish(before.returned, before.checks)
     issuer.rotate()
-    const after = await comeBack('ana')
+    const after = await logInUntilCallback('ana')
     const unknown = await problemOf(finish(after.returned, after.checks))
     expect([unknown.constructor.name, unknown.code]).toEqual(['KeyUnknown', 'provider_failed'])
-    const again = await comeBack('ana')
+    const again = await logInUntilCallback('ana')
     expect((await finish(again.returned, again.checks)).name).toBe('ana')
   })
 
-  it('lets somebody without a browser sign in by another one', async () => {
-    const begun = await clients.beginDevice(access(issuer.url))
-    expect(await clients.pollDevice(access(issuer.url), begun.device_code)).toBe('pending')
+  it('logs a user in with the device flow', async () => {
+    const started = await clients.beginDevice(access(issuer.url))
+    expect(await clients.pollDevice(access(issuer.url), started.device_code)).toBe('pending')
     const visitor = new Visitor('ben')
-    await visitor.walk(begun.verification_uri_complete ?? '', 'no:where').catch(() => undefined)
-    expect(await clients.pollDevice(access(issuer.url), begun.device_code)).toMatchObject({ name: 'ben' })
-    const twice = await problemOf(clients.pollDevice(access(issuer.url), begun.device_code))
+    await visitor.walk(started.verification_uri_complete ?? '', 'no:where').catch(() => undefined)
+    expect(await clients.pollDevice(access(issuer.url), started.device_code)).toMatchObject({ name: 'ben' })
+    const twice = await problemOf(clients.pollDevice(access(issuer.url), started.device_code))
     expect(twice.message).toMatch(/invalid_grant/)
   })
 
-  it('ends its own sign-in, too', async () => {
+  it("builds the provider's logout URL", async () => {
     const url = await clients.end(access(issuer.url), 'http://127.0.0.1:9/')
     expect(url?.href.startsWith(`${issuer.url}/session/end?`)).toBe(true)
     expect(url?.searchParams.get('post_logout_redirect_uri')).toBe('http://127.0.0.1:9/')
   })
 
-  it('refuses a wrong secret and an unknown address, in words', async () => {
-    const { returned, checks } = await comeBack('ana')
-    const stranger = new OidcClients(() => 0)
-    const wrong = await problemOf(stranger.finish(access(issuer.url, {}, 'wrong'), returned, checks))
+  it('explains a wrong client secret, an unreachable provider and a wrong issuer URL', async () => {
+    const { returned, checks } = await logInUntilCallback('ana')
+    const freshClients = new OidcClients(() => 0)
+    const wrong = await problemOf(freshClients.finish(access(issuer.url, {}, 'wrong'), returned, checks))
     expect([wrong.code, wrong.message]).toEqual([
       'provider_failed',
       'The identity provider rejected the client ID or client secret.',
     ])
-    const down = await problemOf(stranger.begin({ ...access('http://127.0.0.1:33'), name: 'down' }, callback))
+    const down = await problemOf(
+      freshClients.begin({ ...access('http://127.0.0.1:33'), name: 'down' }, callback),
+    )
     expect([down.code, String(down.cause)]).toEqual([
       'provider_unreachable',
       expect.stringContaining('ECONNREFUSED'),
     ])
     const elsewhere = { ...access(`${issuer.url}/elsewhere`), name: 'elsewhere' }
-    expect((await problemOf(stranger.begin(elsewhere, callback))).code).toBe('provider_failed')
+    expect((await problemOf(freshClients.begin(elsewhere, callback))).code).toBe('provider_failed')
   })
 })
 
-describe('a provider that lies', () => {
+describe('ID token validation', () => {
   const good = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const evil = generateKeyPairSync('rsa', { modulusLength: 2048 })
   let token: (nonce: string) => string
@@ -209,23 +211,23 @@ describe('a provider that lies', () => {
       verifier: 'v'.repeat(43),
     })
 
-  it('is believed when it does not', async () => {
+  it('accepts a valid ID token', async () => {
     token = () => signed({})
     expect((await exchange()).name).toBe('ana')
   })
 
   it.each([
     ['a token that has expired', () => signed({ iat: 1_000_000, exp: 1_000_060 })],
-    ['a token of another sign-in', () => signed({ nonce: 'another' })],
+    ['a token from another login', () => signed({ nonce: 'another' })],
     ['a token without a nonce', () => signed({ nonce: undefined })],
-    ['a token for another program', () => signed({ aud: 'another' })],
+    ['a token for another client', () => signed({ aud: 'another' })],
     ['a token of another issuer', () => signed({ iss: 'https://evil.example' })],
-    ['a token that it did not sign', () => signed({}, evil.privateKey)],
-    ['a token by a key that it does not show', () => signed({}, evil.privateKey, { kid: 'evil' })],
-    ['a token that nobody signed', () => `${encode({ alg: 'none' })}.${signed({}).split('.')[1]}.`],
+    ['a token with a forged signature', () => signed({}, evil.privateKey)],
+    ['a token signed with an unpublished key', () => signed({}, evil.privateKey, { kid: 'evil' })],
+    ['an unsigned token', () => `${encode({ alg: 'none' })}.${signed({}).split('.')[1]}.`],
     ['no token', () => undefined as unknown as string],
-  ])('is not believed about %s', async (_what, made) => {
-    token = made
+  ])('rejects an OIDC login with %s', async (_what, makeToken) => {
+    token = makeToken
     expect((await problemOf(exchange())).code).toBe('provider_failed')
   })
 })

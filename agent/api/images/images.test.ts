@@ -17,7 +17,7 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const send = async (archive: Buffer, name?: string): Promise<Image[]> =>
+const importArchive = async (archive: Buffer, name?: string): Promise<Image[]> =>
   (await images.import(admin, Readable.from([archive]), { name })).items
 const list = async (imported = false) =>
   (await images.list(admin, { page_size: 100, consistency: 'strong', imported })).items
@@ -26,14 +26,14 @@ const onNodes = (image: Image | undefined) =>
 
 const [base, tool] = [layerOf('base'), layerOf('tool')]
 
-describe('importing', () => {
-  it('takes what docker save wrote, with a layer that two images share', async () => {
+describe('image import', () => {
+  it('imports a `docker save` archive in which two images share a layer', async () => {
     const archive = savedArchive([
       { layers: [base, tool], names: ['lab/tool:v1', 'docker.io/lab/tool:latest'] },
       { layers: [base], names: ['python'] },
     ])
-    const made = await send(gzipSync(archive))
-    expect(made).toMatchObject([
+    const created = await importArchive(gzipSync(archive))
+    expect(created).toMatchObject([
       {
         names: ['lab/tool:v1', 'lab/tool:latest'],
         layers: 2,
@@ -56,7 +56,7 @@ describe('importing', () => {
     expect(onNodes((await list())[0])).toEqual(['-L', '-L', '--'])
   })
 
-  it('takes an OCI layout for several kinds of machine as one image', async () => {
+  it('imports a multi-platform OCI layout as one image', async () => {
     const archive = layoutArchive(
       [
         { architecture: 'amd64', layers: [base] },
@@ -64,60 +64,63 @@ describe('importing', () => {
       ],
       'docker.io/library/multi:1',
     )
-    const [made] = await send(archive)
-    expect(made).toMatchObject({ names: ['multi:1'], copies: 2 })
-    expect(made?.platforms.map(({ architecture }) => architecture)).toEqual(['amd64', 'arm64'])
-    expect(await images.get(admin, 'docker.io/multi:1', { consistency: 'strong' })).toEqual(made)
-    expect(await images.get(admin, made?.id ?? '', { consistency: 'strong' })).toEqual(made)
+    const [created] = await importArchive(archive)
+    expect(created).toMatchObject({ names: ['multi:1'], copies: 2 })
+    expect(created?.platforms.map(({ architecture }) => architecture)).toEqual(['amd64', 'arm64'])
+    expect(await images.get(admin, 'docker.io/multi:1', { consistency: 'strong' })).toEqual(created)
+    expect(await images.get(admin, created?.id ?? '', { consistency: 'strong' })).toEqual(created)
   })
 
-  it('gives the same image the same digest, whoever saved it how often', async () => {
-    const [first] = await send(savedArchive([{ layers: [base], names: ['one:1'] }]))
-    const [again] = await send(savedArchive([{ layers: [base], names: ['two:1'] }]))
+  it('gives an image the same digest when it is imported again under another name', async () => {
+    const [first] = await importArchive(savedArchive([{ layers: [base], names: ['one:1'] }]))
+    const [again] = await importArchive(savedArchive([{ layers: [base], names: ['two:1'] }]))
     expect(again).toMatchObject({ id: first?.id, names: ['one:1', 'two:1'] })
   })
 
-  it('has two nodes that hold all of it, also when one was silent in between', async () => {
-    const places = ['node-2', 'node-3']
-    let asked = 0
-    world.blobs.replicate = async () => ['node-1', places[asked++ === 1 ? 1 : 0] ?? '']
-    const [made] = await send(savedArchive([{ layers: [base, tool], names: ['lab/tool:v1'] }]))
-    expect(onNodes(made)).toEqual(['-L', '-L', '--'])
+  it('replicates all layers to the same two nodes, even if one is briefly unreachable', async () => {
+    const peers = ['node-2', 'node-3']
+    let calls = 0
+    world.blobs.replicate = async () => ['node-1', peers[calls++ === 1 ? 1 : 0] ?? '']
+    const [created] = await importArchive(savedArchive([{ layers: [base, tool], names: ['lab/tool:v1'] }]))
+    expect(onNodes(created)).toEqual(['-L', '-L', '--'])
     world.blobs.replicate = async () => ['node-1']
-    await expect(send(savedArchive([{ layers: [base], names: ['a:1'] }]))).rejects.toThrow('to a second node')
+    await expect(importArchive(savedArchive([{ layers: [base], names: ['a:1'] }]))).rejects.toThrow(
+      'to a second node',
+    )
   })
 
-  it('moves a name to the newest image that got it', async () => {
-    const [old] = await send(savedArchive([{ layers: [base] }]), 'tool:v1')
-    const [now] = await send(savedArchive([{ layers: [tool] }]), 'tool:v1')
+  it('moves a tag to the most recently imported image', async () => {
+    const [old] = await importArchive(savedArchive([{ layers: [base] }]), 'tool:v1')
+    const [now] = await importArchive(savedArchive([{ layers: [tool] }]), 'tool:v1')
     expect(await images.get(admin, 'tool:v1', { consistency: 'strong' })).toMatchObject({ id: now?.id })
     expect(await images.get(admin, old?.id ?? '', { consistency: 'strong' })).toMatchObject({ names: [] })
   })
 
-  it('lets nobody but its owner or an admin give a name to another image', async () => {
+  it('lets only the owner or an admin move a tag to another image', async () => {
     const ana = { kind: 'user', name: 'ana', role: 'member', teams: { shared: 'member' } } as const
-    const by = (archive: Buffer, name: string) => images.import(ana, Readable.from([archive]), { name })
+    const importAsAna = (archive: Buffer, name: string) =>
+      images.import(ana, Readable.from([archive]), { name })
     world.addUser('ana')
     world.addTeam('shared', { ana: 'member' })
-    const [mine] = await send(savedArchive([{ layers: [base] }]), 'shared/tool:1')
-    await expect(by(savedArchive([{ layers: [tool] }]), 'shared/tool:1')).rejects.toMatchObject({
+    const [mine] = await importArchive(savedArchive([{ layers: [base] }]), 'shared/tool:1')
+    await expect(importAsAna(savedArchive([{ layers: [tool] }]), 'shared/tool:1')).rejects.toMatchObject({
       code: 'forbidden',
       message: 'shared/tool:1 is already the name of an image that admin imported.',
     })
-    // The same again changes nothing, not even whose it is.
-    expect((await by(savedArchive([{ layers: [base] }]), 'shared/tool:1')).items).toEqual([mine])
-    await by(savedArchive([{ layers: [tool] }]), 'ana/tool:1')
-    await send(savedArchive([{ layers: [base, tool] }]), 'ana/tool:1')
+    // Importing the same image again changes nothing, not even its owner.
+    expect((await importAsAna(savedArchive([{ layers: [base] }]), 'shared/tool:1')).items).toEqual([mine])
+    await importAsAna(savedArchive([{ layers: [tool] }]), 'ana/tool:1')
+    await importArchive(savedArchive([{ layers: [base, tool] }]), 'ana/tool:1')
     expect(await images.get(admin, 'ana/tool:1', { consistency: 'strong' })).toMatchObject({ layers: 2 })
   })
 
-  it('gives no name away that somebody else has got while it was copied', async () => {
+  it('rejects an import if another user takes the tag during replication', async () => {
     world.addTeam('lab')
     const ana = { kind: 'user', name: 'ana', role: 'member', teams: { lab: 'member' } } as const
     const replicate = world.blobs.replicate.bind(world.blobs)
     world.blobs.replicate = async (...args) => {
       world.blobs.replicate = replicate
-      await send(savedArchive([{ layers: [base] }]), 'lab/tool:v1')
+      await importArchive(savedArchive([{ layers: [base] }]), 'lab/tool:v1')
       return replicate(...args)
     }
     const late = images.import(ana, Readable.from([savedArchive([{ layers: [tool] }])]), {
@@ -129,47 +132,51 @@ describe('importing', () => {
   })
 
   it.each([
-    ['no tar at all', Buffer.from('hello'.repeat(500)), /Invalid image archive/],
-    ['a code folder', tarOf({ 'main.py': 'print()' }), /neither a manifest.json nor an index.json/],
+    ['a file that is not a tar archive', Buffer.from('hello'.repeat(500)), /Invalid image archive/],
     [
-      'one cut off',
+      'an archive of source code',
+      tarOf({ 'main.py': 'print()' }),
+      /neither a manifest.json nor an index.json/,
+    ],
+    [
+      'a truncated archive',
       savedArchive([{ layers: [base], names: ['a:1'] }]).subarray(0, 1500),
       /Invalid image archive/,
     ],
     [
-      'one without its layer',
+      'an archive with a missing layer',
       tarOf({
         'c.json': JSON.stringify({ architecture: 'amd64', os: 'linux', rootfs: { diff_ids: [] } }),
         'manifest.json': JSON.stringify([{ Config: 'c.json', RepoTags: ['a:1'], Layers: ['x/layer.tar'] }]),
       }),
       /lists 0 layers, but the manifest has 1/,
     ],
-  ] as const)('refuses %s', async (_, archive, why) => {
-    await expect(send(archive as Buffer)).rejects.toMatchObject({
+  ] as const)('refuses to import %s as an image', async (_, archive, error) => {
+    await expect(importArchive(archive as Buffer)).rejects.toMatchObject({
       code: 'invalid_request',
-      message: expect.stringMatching(why),
+      message: expect.stringMatching(error),
     })
     expect(world.blobs.count).toBe(0)
     expect(world.cluster.state().images.size).toBe(0)
   })
 
-  it('refuses a layout whose blob is not what its name says', async () => {
+  it('rejects an OCI layout with a blob that does not match its digest', async () => {
     const damaged = layoutArchive([{ layers: [base] }], 'a:1')
     const at = damaged.indexOf('"architecture":"amd64"')
     damaged.write('"architecture":"amd65"', at)
-    await expect(send(damaged)).rejects.toThrow('is corrupt')
+    await expect(importArchive(damaged)).rejects.toThrow('is corrupt')
   })
 
-  it('refuses one name for several images, and a name that Docker would not take', async () => {
+  it('rejects a single name for an archive with several images', async () => {
     const two = savedArchive([
       { layers: [base], names: ['a:1'] },
       { layers: [tool], names: ['b:1'] },
     ])
-    await expect(send(two, 'both:1')).rejects.toThrow('for the 2 images')
+    await expect(importArchive(two, 'both:1')).rejects.toThrow('for the 2 images')
   })
 })
 
-describe('what nodes have', () => {
+describe('images on nodes', () => {
   const engineHas = (
     node: string,
     id: string,
@@ -196,9 +203,9 @@ describe('what nodes have', () => {
     )
   const configOf = (id: string) => world.cluster.state().images.get(id)?.manifests[0]?.config.digest ?? ''
 
-  it('shows imported images and those that only engines have, node by node', async () => {
-    const [made] = await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
-    engineHas('node-3', configOf(made?.id ?? ''), ['tool:v1'])
+  it('lists imported images and local Docker images for each node', async () => {
+    const [created] = await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
+    engineHas('node-3', configOf(created?.id ?? ''), ['tool:v1'])
     engineHas('node-2', `sha256:${'ab'.repeat(32)}`, ['own:1'], null)
     const found = await list()
     expect(found.map(({ names }) => names)).toEqual([['tool:v1'], ['own:1']])
@@ -208,9 +215,9 @@ describe('what nodes have', () => {
     ])
   })
 
-  it('shows what engines alone call an image that the cluster keeps', async () => {
-    const [made] = await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
-    engineHas('node-3', configOf(made?.id ?? ''), ['tool:v1', 'ana/base:latest'], null)
+  it('lists a local Docker tag of an imported image separately, and protects the tag', async () => {
+    const [created] = await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
+    engineHas('node-3', configOf(created?.id ?? ''), ['tool:v1', 'ana/base:latest'], null)
     expect((await list()).map(({ names, imported }) => [names, imported])).toEqual([
       [['tool:v1'], true],
       [['ana/base:latest'], false],
@@ -223,8 +230,8 @@ describe('what nodes have', () => {
     )
   })
 
-  it('asks nodes to pull, tells why one could not, and forgets what is done', async () => {
-    await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
+  it('requests image pulls on nodes, shows failures, and clears completed pulls', async () => {
+    await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
     expect(await images.ask(admin, 'pull', { image: 'tool:v1', nodes: ['host-2', 'node-3'] })).toEqual({
       image: 'tool:v1',
       nodes: ['host-2', 'host-3'],
@@ -252,7 +259,7 @@ describe('what nodes have', () => {
     })
   })
 
-  it('does what was asked last, although what was asked before is done only now', async () => {
+  it('keeps an image removal pending when an earlier pull finishes', async () => {
     for (const kind of ['pull', 'remove'] as const)
       await images.ask(admin, kind, { image: 'tool:v1', nodes: ['node-2'] })
     const done = (kind: 'pull' | 'remove') =>
@@ -266,16 +273,16 @@ describe('what nodes have', () => {
     expect(world.cluster.state().imageJobs.size).toBe(0)
   })
 
-  it('stays while a host is to get it, and says which', async () => {
-    await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
+  it('refuses to remove an image while a node pulls it, and names the node', async () => {
+    await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
     await images.ask(admin, 'pull', { image: 'tool:v1', nodes: ['node-2'] })
     await expect(images.remove(admin, 'tool:v1')).rejects.toThrow('host-2 (pull in progress)')
     await images.ask(admin, 'remove', { image: 'tool:v1', nodes: ['node-2'] })
     await images.remove(admin, 'tool:v1')
   })
 
-  it('is removed by name, then whole; not while something waits for it', async () => {
-    const [made] = await send(savedArchive([{ layers: [base], names: ['tool:v1', 'tool:v2'] }]))
+  it('removes an image with its last tag, but not while a pending job needs it', async () => {
+    const [created] = await importArchive(savedArchive([{ layers: [base], names: ['tool:v1', 'tool:v2'] }]))
     const resources = { cpu: 1, memory: 1, gpu: 0, disk: 0 }
     const image = 'docker.io/library/tool:v1'
     const roles = { worker: { replicas: 1, image, resources, command: ['true'], env: {} } }
@@ -286,13 +293,13 @@ describe('what nodes have', () => {
     )
     await expect(images.remove(admin, 'tool:v1')).rejects.toMatchObject({ code: 'conflict' })
     await images.remove(admin, 'tool:v2')
-    await expect(images.remove(admin, made?.id ?? '')).rejects.toMatchObject({ code: 'conflict' })
+    await expect(images.remove(admin, created?.id ?? '')).rejects.toMatchObject({ code: 'conflict' })
     world.log.propose({ type: 'workload.stop', id: 'exp-1' }, admin)
     await images.remove(admin, 'tool:v1')
     expect(world.cluster.state().images.size).toBe(0)
   })
 
-  it('is taken away by whoever imported it, and by admins', async () => {
+  it("lets a member remove their own image, but not another member's", async () => {
     for (const name of ['ana', 'otto']) world.addUser(name)
     const [ana, otto] = (['ana', 'otto'] as const).map(
       (name) => ({ kind: 'user', name, role: 'member' }) as const,
@@ -304,21 +311,21 @@ describe('what nodes have', () => {
     expect(world.cluster.state().images.size).toBe(0)
   })
 
-  it('is what an experiment runs that was submitted with its name, although the name moves on', async () => {
+  it('pins an experiment to its image digest, even if the tag moves later', async () => {
     const experiments = createExperiments(world.deps())
     const submit = (image: string) =>
       experiments.create(admin, { name: 'x', command: 'true', environment: { image } }, { dryRun: false })
-    const [old] = await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
+    const [old] = await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
     const first = await submit('docker.io/library/tool:v1')
     expect(first.spec.roles.worker).toMatchObject({
       image: 'docker.io/library/tool:v1',
       image_digest: old?.id,
       image_arch: ['x64'],
     })
-    const [now] = await send(savedArchive([{ layers: [tool], names: ['tool:v1'] }]))
+    const [now] = await importArchive(savedArchive([{ layers: [tool], names: ['tool:v1'] }]))
     expect((await submit('tool:v1')).spec.roles.worker?.image_digest).toBe(now?.id)
     expect((await submit('python:3.12')).spec.roles.worker).not.toHaveProperty('image_digest')
-    // It has no name any more, and is still needed.
+    // The old image has lost its tag, but the first experiment still needs it.
     await expect(images.remove(admin, old?.id ?? '')).rejects.toMatchObject({ code: 'conflict' })
     world.now += 3600_000
     const { cluster } = await images.collect(admin, { unused_seconds: 0, dry_run: true })
@@ -327,35 +334,35 @@ describe('what nodes have', () => {
     await images.remove(admin, old?.id ?? '')
   })
 
-  it('is the same for all tasks that work together, where its registry tells which it is', async () => {
+  it('pins all tasks of a distributed job to the image digest from the registry', async () => {
     const digest = `sha256:${'ef'.repeat(32)}`
-    const asked: string[] = []
-    const digestNow = async (name: string) => (asked.push(name), name.includes('gone') ? undefined : digest)
+    const calls: string[] = []
+    const digestNow = async (name: string) => (calls.push(name), name.includes('gone') ? undefined : digest)
     const experiments = createExperiments(world.deps(undefined, { digestNow }))
     engineHas('node-2', `sha256:${'cd'.repeat(32)}`, ['mine:v1'], null)
     const submit = async (image: string, replicas: number, dryRun = false) => {
       const input = { name: 'x', command: 'true', environment: { image }, roles: { worker: { replicas } } }
-      const made = await experiments.create(admin, input, { dryRun })
-      return made.spec.roles['worker']?.image_digest
+      const created = await experiments.create(admin, input, { dryRun })
+      return created.spec.roles['worker']?.image_digest
     }
     expect(await submit('lab/train:v3', 2)).toBe(digest)
     expect(await submit('lab/gone:v3', 2)).toBeUndefined()
-    expect(asked).toEqual(['lab/train:v3', 'lab/gone:v3'])
-    // Alone it takes what its host has; so does what somebody made there.
+    expect(calls).toEqual(['lab/train:v3', 'lab/gone:v3'])
+    // A single task, a locally built image and a dry run need no registry lookup.
     for (const [image, replicas, dryRun] of [
       ['lab/train:v3', 1, false],
       ['mine:v1', 2, false],
       ['lab/train:v3', 2, true],
     ] as const)
       expect(await submit(image, replicas, dryRun)).toBeUndefined()
-    expect(asked).toHaveLength(2)
+    expect(calls).toHaveLength(2)
   })
 
-  it('is freed when nobody used it, but never the only copy, nor what is wanted or somebody else brought', async () => {
-    const [kept] = await send(savedArchive([{ layers: [base], names: ['kept:1'] }]))
-    const [copy] = await send(savedArchive([{ layers: [tool], names: ['copied:1'] }]))
+  it('garbage-collects unused images, except last copies and locally added images', async () => {
+    const [retained] = await importArchive(savedArchive([{ layers: [base], names: ['kept:1'] }]))
+    const [copy] = await importArchive(savedArchive([{ layers: [tool], names: ['copied:1'] }]))
     engineHas('node-1', configOf(copy?.id ?? ''), ['copied:1'], null)
-    engineHas('node-2', configOf(kept?.id ?? ''), ['kept:1', 'kept:also'])
+    engineHas('node-2', configOf(retained?.id ?? ''), ['kept:1', 'kept:also'])
     engineHas('node-3', `sha256:${'cd'.repeat(32)}`, ['orphan:1'])
     world.now += 3600_000
     const dry = await images.collect(admin, { unused_seconds: 0, dry_run: true })
@@ -371,9 +378,9 @@ describe('what nodes have', () => {
     expect([...world.cluster.state().images.values()].map(({ names }) => names)).toEqual([['kept:1']])
   })
 
-  it('is kept as long as the policy says', async () => {
+  it('collects no images when the retention policy has no time limit', async () => {
     await images.setPolicy(admin, { engine_unused_seconds: null, cluster_unused_seconds: null })
-    await send(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
+    await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
     engineHas('node-2', [...world.cluster.state().images.values()][0]?.manifests[0]?.config.digest ?? '', [
       'tool:v1',
     ])

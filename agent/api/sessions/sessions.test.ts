@@ -33,7 +33,7 @@ function runLab(): void {
   world.run('ses-lab')
 }
 
-test('users and shared sessions each have an origin, which is not given to another', async () => {
+test('gives each user and each shared session a separate browser origin', async () => {
   const origins = []
   for (const [actor, name, shared] of [
     [ana, 'a', false],
@@ -96,7 +96,7 @@ test('JupyterLab that was built in one image is not used in another', async () =
   expect(new Set(labs).size).toBe(2)
 })
 
-test('a notebook follows its file, and outlives it', async () => {
+test('tracks a notebook when its file moves, and retains it when the file is deleted', async () => {
   runLab()
   await save('a/Untitled.ipynb', 'one')
   await save('b/Untitled.ipynb', 'other')
@@ -111,7 +111,7 @@ test('a notebook follows its file, and outlives it', async () => {
   })
 })
 
-test('many saves do not push out the first version or the newest ones', async () => {
+test('retains the first and the newest versions of a notebook after many saves', async () => {
   runLab()
   for (let version = 1; version <= 150; version++) await save('a.ipynb', String(version))
   const versions = (await services.notebooks.versions(ana, 'a', query)).items.map(({ version }) => version)

@@ -25,32 +25,32 @@ const submit = (id: string, interactive = true) =>
     { type: 'workload.create', kind: 'experiment', id, owner: 'admin', spec: specOf({ interactive }) },
     admin,
   )
-const pass = async (seconds: number) => {
+const advanceSeconds = async (seconds: number) => {
   for (let at = 0; at < seconds; at += sweepSeconds) for (const agent of agents) await agent.sweep()
 }
 const taskOf = (id: string) => world.log.state.tasks.get(`${id}-worker-0`)
 
-it('stops pending and running interactive experiments whose client has gone, and no others', async () => {
+it('stops an interactive experiment only after its client disconnects', async () => {
   for (const id of ['pending', 'running', 'attended']) submit(id)
   submit('batch', false)
   world.run('running', 'node-1')
-  await pass(keepAliveGraceSeconds)
+  await advanceSeconds(keepAliveGraceSeconds)
   expect(taskOf('pending')?.state).toBe('Accepted')
   // This agent is not the leader.
   await agents[1]?.renew('attended')
-  await pass(sweepSeconds)
+  await advanceSeconds(sweepSeconds)
   expect(taskOf('pending')).toMatchObject({ state: 'Stopped', reason: { code: 'abandoned' } })
   expect(taskOf('running')?.evict).toMatchObject({ then: 'stop', reason: { code: 'abandoned' } })
   expect([taskOf('attended')?.state, taskOf('batch')?.state]).toEqual(['Accepted', 'Accepted'])
 })
 
-it('gives the client a whole grace period after an election', async () => {
+it('restarts the keep-alive grace period after a leader election', async () => {
   submit('shell')
-  await pass(keepAliveGraceSeconds)
+  await advanceSeconds(keepAliveGraceSeconds)
   world.log.setLeader('node-2')
-  await pass(keepAliveGraceSeconds)
+  await advanceSeconds(keepAliveGraceSeconds)
   expect(taskOf('shell')?.state).toBe('Accepted')
-  await pass(sweepSeconds)
+  await advanceSeconds(sweepSeconds)
   expect(taskOf('shell')?.state).toBe('Stopped')
 })
 

@@ -9,7 +9,7 @@ const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const mia: Actor = { kind: 'user', name: 'mia', role: 'admin' }
 const never = new AbortController().signal
 
-/** TEST DOUBLE of a command: prints what it is told to, keeps what is typed. */
+/** TEST DOUBLE of a command: the test controls its output, and it records its input. */
 function command() {
   const printed = new PassThrough()
   const typed: string[] = []
@@ -37,14 +37,14 @@ const order = (id: string, more: Partial<ShellOrder> = {}): ShellOrder => ({
   ...more,
 })
 
-describe('shells of a node', () => {
+describe('shell sessions', () => {
   let sessions: ShellSessions
   let now = 0
   let refused: Reason | undefined
   const ended = vi.fn()
   afterEach(() => sessions.stop())
 
-  function begin(timing: Partial<ShellTiming> = {}) {
+  function setUp(timing: Partial<ShellTiming> = {}) {
     const one = command()
     const runIn = vi.fn(async () => one.execution)
     now = 0
@@ -60,18 +60,18 @@ describe('shells of a node', () => {
     return { ...one, runIn }
   }
   const read = async (from = 0, count = Infinity) => {
-    const got: ShellOutput[] = []
+    const events: ShellOutput[] = []
     for await (const event of await sessions.output('a', ana, from, never))
-      if (got.push(event) >= count) break
-    return got.map((event) =>
+      if (events.push(event) >= count) break
+    return events.map((event) =>
       event.kind === 'end'
         ? (event.reason?.code ?? event.exit_code)
         : Buffer.from(event.data, 'base64').toString(),
     )
   }
 
-  it('run a command once however often it is asked for, and take what is typed once and in order', async () => {
-    const { runIn, typed } = begin()
+  it('ignores duplicate requests to open a shell and duplicate input', async () => {
+    const { runIn, typed } = setUp()
     await sessions.open(order('a'))
     await sessions.open(order('a'))
     expect(runIn).toHaveBeenCalledOnce()
@@ -82,8 +82,8 @@ describe('shells of a node', () => {
     expect(typed).toEqual(['ls', '<100x30>', '<end>'])
   })
 
-  it('tell a reader who comes back only what it did not get, and the exit code at the end', async () => {
-    const { printed } = begin()
+  it('resumes shell output after a reconnect, and ends with the exit code', async () => {
+    const { printed } = setUp()
     await sessions.open(order('a'))
     printed.write('one')
     expect(await read(0, 1)).toEqual(['one'])
@@ -93,8 +93,8 @@ describe('shells of a node', () => {
     expect(await read(1)).toEqual(['two', 3])
   })
 
-  it('are their opener’s alone', async () => {
-    begin()
+  it('lets only the user who opened a shell access it', async () => {
+    setUp()
     await sessions.open(order('a'))
     await expect(sessions.output('a', mia, 0, never)).rejects.toThrow('This shell has ended.')
     await expect(sessions.input('a', mia, { sequence: 1, end: true })).rejects.toThrow(
@@ -103,14 +103,14 @@ describe('shells of a node', () => {
     await expect(sessions.close('b', ana)).rejects.toThrow('This shell has ended.')
   })
 
-  it('end when nobody listens, when nothing is typed or printed, and when it is not allowed any more', async () => {
+  it('closes a shell when its client leaves, it is idle, or access is revoked', async () => {
     const reasons: [ShellTimingChange, string][] = [
       [{ unheardMs: 1000 }, 'left'],
       [{ idleMs: 1000 }, 'idle'],
       [{}, 'forbidden'],
     ]
     for (const [timing, code] of reasons) {
-      begin({ unheardMs: 1e9, idleMs: 1e9, ...timing })
+      setUp({ unheardMs: 1e9, idleMs: 1e9, ...timing })
       await sessions.open(order('a'))
       await sessions.reconcile()
       expect(ended).not.toHaveBeenCalled()
@@ -123,8 +123,8 @@ describe('shells of a node', () => {
     }
   })
 
-  it('run the main command for one terminal only, and never close it for being idle', async () => {
-    begin({ idleMs: 1000 })
+  it('attaches only one terminal to the main command, and applies no idle timeout', async () => {
+    setUp({ idleMs: 1000 })
     const request = { ...order('a').request, program: 'main' as const }
     await sessions.open(order('a', { request }))
     await expect(sessions.open(order('b', { request }))).rejects.toThrow('Another terminal is attached')
@@ -133,9 +133,9 @@ describe('shells of a node', () => {
     expect(ended).not.toHaveBeenCalled()
   })
 
-  it('let a command that prints without end wait for its reader', async () => {
+  it("pauses a command's output until the reader catches up", async () => {
     let printed = 0
-    const { runIn, execution } = begin()
+    const { runIn, execution } = setUp()
     const output = (async function* () {
       for (; printed < 1000; printed++)
         yield { stream: 'stdout' as const, bytes: Buffer.alloc(64 * 1024, 'x') }

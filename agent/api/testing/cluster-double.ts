@@ -23,8 +23,8 @@ import { archiveOrder } from '../../store/metadata/archive-table.ts'
 import { datasetsOf } from '../../state/datasets.ts'
 
 /**
- * TEST DOUBLE. The log of a cluster without Raft: one state in this process, shared by any number of agents. The rules
- * are the real ones (`apply`); what it cannot show is time passing between agents.
+ * TEST DOUBLE of the cluster log without Raft: any number of agents share one state in this process. It uses the real
+ * rules (`apply`), but cannot simulate replication delays.
  */
 export class LogDouble {
   state: State = emptyState
@@ -189,14 +189,14 @@ export class ClusterDouble implements Cluster {
   }
 }
 
-/** TEST DOUBLE of the peer wire: plain HTTP over loopback between the agents of one LogDouble. */
+/** TEST DOUBLE of the peer transport: plain HTTP over loopback between the agents of one LogDouble. */
 export class PeersDouble implements Peers {
   readonly #log: LogDouble
   readonly #node: string
   readonly #handlers = new Map<string, PeerHandler>()
   readonly #liveness = new Set<() => void>()
   #server: Server | undefined
-  /** Set: requests to this agent fail as if it were off. */
+  /** If true, requests to this agent fail as if it were offline. */
   unreachable = false
 
   constructor(log: LogDouble, node: string) {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { Header } from 'tar'
 
-/** An entry of an archive: its content, or where a link leads. */
+/** An archive entry: file content or a symlink target. */
 export type Entry = Buffer | string | { readonly link: string }
 
 const hex = (content: Buffer | string) => createHash('sha256').update(content).digest('hex')
@@ -33,9 +33,9 @@ export const layerOf = (text: string | Buffer): Buffer => tarOf({ 'file.txt': te
 export interface Made {
   readonly architecture?: string
   readonly variant?: string
-  /** More of the image's configuration, such as Labels or Volumes. */
+  /** Extra fields of the image configuration, such as Labels or Volumes. */
   readonly config?: object
-  /** More fields of its manifest in an OCI layout. */
+  /** Extra fields of the manifest in an OCI layout. */
   readonly manifest?: object
   readonly layers?: readonly Buffer[]
   readonly names?: readonly string[]
@@ -57,15 +57,15 @@ export const savedArchive = (images: readonly Made[]): Buffer => Buffer.concat([
 /** Like `savedArchive`, in chunks. */
 export function savedParts(images: readonly Made[]): Generator<Buffer> {
   const entries: Record<string, Entry> = {}
-  const places = new Map<string, string>()
+  const layerPaths = new Map<string, string>()
   const manifest = images.map((image, number) => {
     const config = configOf(image)
     const Layers = (image.layers ?? []).map((layer, i) => {
       const at = `${hex(`${number} ${i}`)}/layer.tar`
-      const before = places.get(hex(layer))
+      const before = layerPaths.get(hex(layer))
       entries[at.replace('layer.tar', 'VERSION')] = '1.0'
       entries[at] = before ? { link: `../${before}` } : layer
-      if (!before) places.set(hex(layer), at)
+      if (!before) layerPaths.set(hex(layer), at)
       return at
     })
     entries[`${hex(config)}.json`] = config
@@ -77,16 +77,16 @@ export function savedParts(images: readonly Made[]): Generator<Buffer> {
 /** Returns an OCI layout with compressed layers. Several images form one multi-platform index. */
 export function layoutArchive(images: readonly Made[], name?: string): Buffer {
   const blobs: Record<string, Buffer> = {}
-  const keep = (content: Buffer | string, mediaType: string) => {
+  const addBlob = (content: Buffer | string, mediaType: string) => {
     const bytes = Buffer.from(content)
     blobs[`blobs/sha256/${hex(bytes)}`] = bytes
     return { mediaType, digest: `sha256:${hex(bytes)}`, size: bytes.length }
   }
-  const type = (what: string) => `application/vnd.oci.image.${what}`
+  const type = (suffix: string) => `application/vnd.oci.image.${suffix}`
   const manifests = images.map((image) => {
     const { architecture = 'amd64', variant, layers = [] } = image
-    const config = keep(configOf(image), type('config.v1+json'))
-    const packed = layers.map((layer) => keep(gzipSync(layer), type('layer.v1.tar+gzip')))
+    const config = addBlob(configOf(image), type('config.v1+json'))
+    const packed = layers.map((layer) => addBlob(gzipSync(layer), type('layer.v1.tar+gzip')))
     const text = JSON.stringify({
       schemaVersion: 2,
       mediaType: type('manifest.v1+json'),
@@ -94,11 +94,11 @@ export function layoutArchive(images: readonly Made[], name?: string): Buffer {
       layers: packed,
       ...image.manifest,
     })
-    return { ...keep(text, type('manifest.v1+json')), platform: { os: 'linux', architecture, variant } }
+    return { ...addBlob(text, type('manifest.v1+json')), platform: { os: 'linux', architecture, variant } }
   })
   const [only] = manifests
   const index = JSON.stringify({ schemaVersion: 2, mediaType: type('index.v1+json'), manifests })
-  const top = manifests.length === 1 && only ? only : keep(index, type('index.v1+json'))
+  const top = manifests.length === 1 && only ? only : addBlob(index, type('index.v1+json'))
   const annotations = name === undefined ? {} : { 'io.containerd.image.name': name }
   const layout = { schemaVersion: 2, manifests: [{ ...top, annotations }] }
   return tarOf({

@@ -18,9 +18,15 @@ export interface MadeRelease {
 }
 
 /** A release bundle as `package:release` makes it, with small files. */
-export function releaseBundle(made: MadeRelease = {}): Buffer {
-  const { version = '9.0.0', upgrades_from = '0.0.0', state_level = 1, key = privateKey, changed = {} } = made
-  const { files = { 'agent-x64.tar.gz': 'agent' } } = made
+export function releaseBundle(options: MadeRelease = {}): Buffer {
+  const {
+    version = '9.0.0',
+    upgrades_from = '0.0.0',
+    state_level = 1,
+    key = privateKey,
+    changed = {},
+  } = options
+  const { files = { 'agent-x64.tar.gz': 'agent' } } = options
   const entries = Object.entries(files).map(([name, content]) => ({
     name,
     kind: name.startsWith('agent') ? 'agent' : 'desktop',

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { ProblemError } from '../../../contract/index.ts'
 import type { Blobs, Space, StreamKey, StreamRead, StreamRecord, Streams } from '../../store/store.ts'
 
-/** TEST DOUBLE: files in memory, the same for every agent; `copies` says how many nodes took part. */
+/** TEST DOUBLE: in-memory files that all agents share. `holders` lists the nodes that are reported as replicas. */
 export class BlobsDouble implements Blobs {
   readonly #files = new Map<string, Buffer>()
   holders: string[]
@@ -20,12 +20,12 @@ export class BlobsDouble implements Blobs {
     return { sha256, bytes: bytes.length }
   }
 
-  async put(source: Readable, promised: { readonly sha256?: string } = {}) {
+  async put(source: Readable, expected: { readonly sha256?: string } = {}) {
     const parts: Buffer[] = []
     for await (const part of source as AsyncIterable<Buffer>) parts.push(part)
     const content = Buffer.concat(parts)
     const sha256 = createHash('sha256').update(content).digest('hex')
-    if (promised.sha256 !== undefined && promised.sha256 !== sha256)
+    if (expected.sha256 !== undefined && expected.sha256 !== sha256)
       throw new ProblemError('invalid_request', `the body has the digest ${sha256}`)
     const isNew = !this.#files.has(sha256)
     return { ...this.add(content), isNew, touched: 0 }
@@ -65,12 +65,12 @@ export class BlobsDouble implements Blobs {
   }
 }
 
-/** Uneven on purpose: lines and ranges must not depend on where a chunk ends. */
+/** The chunk size is odd on purpose: lines and ranges must not depend on chunk boundaries. */
 function* inChunks(content: Buffer): Generator<Buffer> {
   for (let at = 0; at < content.length; at += 4093) yield content.subarray(at, at + 4093)
 }
 
-interface Kept {
+interface StoredStream {
   records: StreamRecord[]
   sealed: boolean
   waiting: Set<() => void>
@@ -78,7 +78,7 @@ interface Kept {
 
 /** TEST DOUBLE: streams in memory, the same for every agent. */
 export class StreamsDouble implements Streams {
-  readonly #streams = new Map<string, Kept>()
+  readonly #streams = new Map<string, StoredStream>()
   copies = 2
   /** Reads of these streams fail, as if all replicas were offline. */
   readonly lost = new Set<string>()
@@ -86,13 +86,13 @@ export class StreamsDouble implements Streams {
   async setLive(): Promise<void> {}
 
   async append(key: StreamKey, records: readonly object[]) {
-    const kept = this.#kept(key)
+    const stream = this.#kept(key)
     for (const value of records) {
-      const next = (kept.records.at(-1)?.next ?? 0) + JSON.stringify(value).length + 1
-      kept.records.push({ next, value })
+      const next = (stream.records.at(-1)?.next ?? 0) + JSON.stringify(value).length + 1
+      stream.records.push({ next, value })
     }
-    this.#wake(kept)
-    return { size: kept.records.at(-1)?.next ?? 0, copies: this.copies }
+    this.#wake(stream)
+    return { size: stream.records.at(-1)?.next ?? 0, copies: this.copies }
   }
 
   async size(key: StreamKey) {
@@ -106,38 +106,38 @@ export class StreamsDouble implements Streams {
     if (this.lost.has(nameOf(key))) throw new ProblemError('node_unreachable', `nobody holds ${nameOf(key)}`)
     const whole = this.#streams.get(nameOf(key))
     if (!whole) throw new ProblemError('not_found')
-    const kept =
+    const stream =
       before === Infinity ? whole : { ...whole, records: whole.records.filter(({ next }) => next < before) }
-    let at = tail === undefined ? kept.records.findIndex((record) => record.next > from) : -1
-    if (at < 0) at = Math.max(0, kept.records.length - (tail ?? 0))
+    let at = tail === undefined ? stream.records.findIndex((record) => record.next > from) : -1
+    if (at < 0) at = Math.max(0, stream.records.length - (tail ?? 0))
     for (;;) {
-      for (; at < kept.records.length && !signal?.aborted; at++) yield kept.records[at] as StreamRecord
-      if (!follow || kept.sealed || signal?.aborted) return
+      for (; at < stream.records.length && !signal?.aborted; at++) yield stream.records[at] as StreamRecord
+      if (!follow || stream.sealed || signal?.aborted) return
       await new Promise<void>((resolve) => {
-        kept.waiting.add(resolve)
+        stream.waiting.add(resolve)
         signal?.addEventListener('abort', () => resolve(), { once: true })
       })
     }
   }
 
   async seal(key: StreamKey) {
-    const kept = this.#kept(key)
-    kept.sealed = true
-    this.#wake(kept)
-    return { sha256: '0'.repeat(64), bytes: kept.records.at(-1)?.next ?? 0, holders: ['node-1'] }
+    const stream = this.#kept(key)
+    stream.sealed = true
+    this.#wake(stream)
+    return { sha256: '0'.repeat(64), bytes: stream.records.at(-1)?.next ?? 0, holders: ['node-1'] }
   }
 
-  #kept(key: StreamKey): Kept {
+  #kept(key: StreamKey): StoredStream {
     const known = this.#streams.get(nameOf(key))
     if (known) return known
-    const made: Kept = { records: [], sealed: false, waiting: new Set() }
-    this.#streams.set(nameOf(key), made)
-    return made
+    const created: StoredStream = { records: [], sealed: false, waiting: new Set() }
+    this.#streams.set(nameOf(key), created)
+    return created
   }
 
-  #wake(kept: Kept): void {
-    for (const resolve of kept.waiting) resolve()
-    kept.waiting.clear()
+  #wake(stream: StoredStream): void {
+    for (const resolve of stream.waiting) resolve()
+    stream.waiting.clear()
   }
 }
 

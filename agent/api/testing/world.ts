@@ -63,7 +63,7 @@ export interface Report extends Partial<Inventory> {
   readonly gpuIds?: readonly string[]
 }
 
-/** A cluster of doubles with an admin, as tests of services and of HTTP use it. */
+/** A cluster of test doubles with an admin user, for service and HTTP tests. */
 export class World {
   readonly uploadDirectory = path.join(os.tmpdir(), `image-uploads-${crypto.randomUUID()}`)
   readonly log = new LogDouble()
@@ -117,7 +117,7 @@ export class World {
       submitters: { validate: async () => undefined, check: async () => [], sweep: async () => undefined },
       sandboxes: new Sandboxes(agent, undefined, async (sealed, context) => open(this.key, sealed, context)),
       outputStorage: new OutputStorage(agent, async (sealed, context) => open(this.key, sealed, context)),
-      // The hash of a double's password is the password.
+      // This double stores passwords without hashing them.
       verifyPassword: async (given, hashed) => given === hashed,
       hashPassword: async (given) => given,
       seal: async (text, context) => seal(this.key, text, context),
@@ -188,7 +188,7 @@ export class World {
     )
   }
 
-  /** A bearer token of the admin. */
+  /** Returns a login token for `user`. */
   logIn(user = 'admin'): string {
     const { token, sha256 } = newToken()
     const expires_at = new Date(this.now + 3600_000).toISOString()
@@ -196,7 +196,7 @@ export class World {
     return token
   }
 
-  /** A user whose password is their name. */
+  /** Adds a user whose password is the user name. */
   addUser(name: string, role: UserRole = 'member'): void {
     this.log.propose({ type: 'user.create', name, role, password_hash: name }, admin)
   }
@@ -265,10 +265,10 @@ export class World {
     const tasks = this.log.state.workloads.get(id)?.tasks ?? []
     const attempt = (task: string) => (this.log.state.tasks.get(task)?.attempt ?? 0) + 1
     const runtime = 'docker'
-    const held = new Set(
+    const allocated = new Set(
       [...this.log.state.tasks.values()].flatMap((row) => (row.node === node ? row.gpus : [])),
     )
-    const free = (this.log.state.nodes.get(node)?.gpus ?? []).filter((uuid) => !held.has(uuid))
+    const free = (this.log.state.nodes.get(node)?.gpus ?? []).filter((uuid) => !allocated.has(uuid))
     const placements = tasks.map((task) => {
       const gpus = free.splice(0, this.log.state.tasks.get(task)?.resources.gpu ?? 0)
       return { task, attempt: attempt(task), node, runtime, gpus } as const
@@ -289,7 +289,12 @@ export class World {
 
   finish(
     task: string,
-    kept: { log?: StoredOutput; metrics?: StoredOutput; artifacts?: StoredOutput; finished_at?: string } = {},
+    outputs: {
+      log?: StoredOutput
+      metrics?: StoredOutput
+      artifacts?: StoredOutput
+      finished_at?: string
+    } = {},
   ): void {
     const { attempt = 0, node } = this.log.state.tasks.get(task) ?? {}
     this.log.propose(
@@ -301,7 +306,7 @@ export class World {
         state: 'Succeeded',
         exit_code: 0,
         finished_at: '2026-03-01T09:30:00.000Z',
-        ...kept,
+        ...outputs,
       },
       { kind: 'node', node: node ?? '' },
     )
@@ -315,7 +320,7 @@ export class World {
     return { files: Object.keys(files).length, bytes, sha256: manifest.sha256, holders: ['node-1', 'node-2'] }
   }
 
-  /** Registers a tree of code that nobody has uploaded, and returns its digest. */
+  /** Registers a code tree that belongs to no user, and returns its digest. */
   uploadTree(files: Record<string, string>): string {
     const manifest = this.blobs.add(manifestOf(entriesOf(files, '', (content) => this.blobs.add(content))))
     const tree = { bytes: 0, blobs: [] }

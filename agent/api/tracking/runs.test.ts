@@ -45,7 +45,7 @@ function taskOf(workload: string, more: Parameters<World['submit']>[1] = {}) {
   return { kind: 'task', task, workload, attempt: 1 } as const
 }
 
-describe('a search', () => {
+describe('run search', () => {
   beforeEach(async () => {
     await logged('a', { params: { size: '128', net: "it's*" }, metrics: loss(1, 5) })
     await logged('b', { params: { size: '64', net: 'ResNet' }, metrics: loss(3, 2) })
@@ -63,13 +63,13 @@ describe('a search', () => {
     ["params.net LIKE '%''s*'", 'a'],
     ['params.net IS NULL', 'cd'],
     ["state IN ('Running', 'Succeeded')", 'abcd'],
-  ])('filters by %s', async (filter, found) => expect(await names({ filter })).toBe(found))
+  ])('filters runs by %s', async (filter, found) => expect(await names({ filter })).toBe(found))
 
   it.each([
     ['metrics.loss', 'badc'],
     ['metrics.loss DESC', 'abdc'],
     ['params.size', 'bacd'],
-  ])('sorts by %s', async (order, found) => expect(await names({ order_by: [order] })).toBe(found))
+  ])('sorts runs by %s', async (order, found) => expect(await names({ order_by: [order] })).toBe(found))
 
   it.each([
     'loss < 1',
@@ -77,24 +77,24 @@ describe('a search', () => {
     'metrics.a < 1 OR metrics.b < 1',
     "params.a = 'b",
     "constructor = 'a'",
-  ])('refuses %s', (filter) => refused(names({ filter }), 'invalid_request'))
+  ])('rejects the invalid run filter %s', (filter) => refused(names({ filter }), 'invalid_request'))
 })
 
-it('stores nothing of a request that changes a parameter', async () => {
+it("rejects the whole log request if it changes a run's parameter", async () => {
   const id = await logged('a', { params: { lr: '1' } })
   await refused(api.runs.log(ana, id, { params: { seed: '1', lr: '2' }, metrics: loss(1) }), 'conflict')
   const { params, metrics } = await api.runs.get(ana, id)
   expect([params, metrics]).toEqual([{ lr: '1' }, {}])
 })
 
-it('doubles no point when one of many processes that log the same steps retries', async () => {
+it('stores no duplicate metric points when one of many ranks retries a request', async () => {
   const ofRank = (rank: number) => ({ metrics: loss(...Array<number>(100).fill(rank)) })
   const id = await logged('a')
   for (const rank of [...Array(50).keys(), 0]) await api.runs.log(ana, id, ofRank(rank))
   expect((await api.runs.get(ana, id)).metrics['loss']?.count).toBe(5000)
 })
 
-it('lets a user with the level run log only their own runs', async () => {
+it('lets a user with run access to a project write only to their own runs', async () => {
   const id = await logged('a')
   expect(await names({}, bob)).toBe('')
   await api
@@ -105,7 +105,7 @@ it('lets a user with the level run log only their own runs', async () => {
   await refused(api.runs.edit(bob, id, { deleted: true }), 'forbidden')
 })
 
-it("gives a task its owner's runs, unless other users can get its token", async () => {
+it("lets a task read its owner's runs, unless other users can get its token", async () => {
   const id = await logged('a')
   const shared = taskOf('exp-2', {
     sharing: { visibility: 'private', shares: [{ with: 'user:bob', level: 'write' }] },
@@ -117,7 +117,7 @@ it("gives a task its owner's runs, unless other users can get its token", async 
   expect(await names({}, taskOf('exp-3', { owner: 'admin' }))).toBe('')
 })
 
-it('ends a run with its task', async () => {
+it('marks a run as finished when its task finishes', async () => {
   const task = taskOf('exp-1')
   const { id } = await api.runs.get(task, 'self')
   await endRuns(world.cluster, store)
@@ -127,7 +127,7 @@ it('ends a run with its task', async () => {
   expect(await api.runs.get(ana, id)).toMatchObject({ status: 'FINISHED', project: 'ana/default' })
 })
 
-it('lists directories page by page, and registers one as a model', async () => {
+it('paginates the files of a run, and registers a directory as a model', async () => {
   const id = await logged('a')
   for (const path of ['m/x/a.onnx', 'm.txt', 'm0', 'm/b']) await upload(id, path)
   await refused(upload(id, 'm0/c'), 'conflict')
@@ -143,7 +143,7 @@ it('lists directories page by page, and registers one as a model', async () => {
   await refused(api.models.register(bob, 'net', { from }), 'not_found')
 })
 
-it('counts runs against the storage quota, and frees them with their project', async () => {
+it('counts runs against the storage quota until their project is deleted', async () => {
   const id = await logged('a', { metrics: loss(1, 2) })
   world.log.propose(
     { type: 'quota.put', subject: 'user:ana', change: { limits: { storage: 10_000 } } },
@@ -166,18 +166,18 @@ it('retains a deleted run for 30 days', async () => {
   expect(await names({ deleted: true })).toBe('')
 })
 
-describe('a hostile member', () => {
+describe('attacks by a member', () => {
   const shares = [{ with: 'user:bob', level: 'write' as const }]
   const share = () => api.resources('project').share(ana, 'vision', { visibility: 'private', shares })
 
-  it("cannot capture the owner's later runs by renaming a shared project", async () => {
+  it('prevents a member from capturing future runs by renaming a shared project', async () => {
     await logged('a')
     await share()
     await api.resources('project').put(bob, 'ana/vision', { tags: { task: 'vision' } })
     await refused(api.resources('project').put(bob, 'ana/vision', { title: 'default' }), 'forbidden')
   })
 
-  it("gains nothing with a task's token when the job is no longer shared", async () => {
+  it("hides the owner's runs from the task token of a job that was once shared", async () => {
     const id = await logged('a')
     const task = taskOf('exp-1', { sharing: { visibility: 'private', shares } })
     world.log.propose(
@@ -187,7 +187,7 @@ describe('a hostile member', () => {
     await refused(api.runs.get(task, id), 'not_found')
   })
 
-  it('cannot purge a logged model in a private project through its run', async () => {
+  it('retains a model in a private project when another user purges its source run', async () => {
     const [source_run, caller] = [await logged('a'), api.runs.writer(ana)]
     const project = await ensureProject(api.mlflow.deps, caller, 'private')
     const id = await api.runs.start(caller, project, { kind: 'model', source_run })
@@ -196,13 +196,13 @@ describe('a hostile member', () => {
     expect(await api.runs.load(caller, id)).toMatchObject({ id })
   })
 
-  it('cannot read a run with a token that may only log', async () => {
+  it("hides a run's parameters from a token that may only log", async () => {
     const id = await logged('a', { params: { lr: '1' } })
     const run = await api.runs.edit({ ...ana, scopes: ['project:log'] }, id, {})
     expect(run.params).toEqual({})
   })
 
-  it('cannot exceed the quota with parallel uploads', async () => {
+  it('enforces the storage quota on parallel uploads', async () => {
     const id = await logged('a')
     world.log.propose(
       { type: 'quota.put', subject: 'user:ana', change: { limits: { storage: 10_000 } } },
@@ -212,7 +212,7 @@ describe('a hostile member', () => {
     expect((await store.read('header', id))?.file_bytes).toBeLessThan(10_000)
   })
 
-  it("cannot occupy the writer's thread by reading a large run", async () => {
+  it('reads a large run without blocking the writer thread', async () => {
     const id = await logged('a', {
       metrics: Array.from({ length: 1000 }, (_, step) => ({ key: `k${step}`, value: 1, step, time: 1 })),
     })
@@ -221,7 +221,7 @@ describe('a hostile member', () => {
     expect(read).not.toHaveBeenCalledWith('run', id)
   })
 
-  it('cannot evade the time limit of a search with the datasets of one run', async () => {
+  it('enforces the search time limit on a run with many datasets', async () => {
     const datasets = Array.from({ length: 50 }, (_, at) => ['dataset', `d${at}`, '{"name":"a"}'] as const)
     await api.runs.append(api.runs.writer(ana), await logged('a'), [], datasets)
     let now = performance.now()
@@ -233,7 +233,7 @@ describe('a hostile member', () => {
   })
 })
 
-describe('registering an experiment that logged a model', () => {
+describe('model registration from an experiment', () => {
   async function train(output: string) {
     const task = taskOf('exp-1')
     const caller = api.runs.writer(task)
@@ -254,12 +254,12 @@ describe('registering an experiment that logged a model', () => {
     ['kernel.lock.yml', 'model', 'mlflow'],
     ['model.joblib', undefined, 'sklearn'],
     ['weights', 'weights', 'other'],
-  ])('with the output %s and the path %s gives the format %s', async (output, path, format) => {
+  ])('registers the output %s with the path %s as a model of format %s', async (output, path, format) => {
     await train(output)
     expect(await register(path)).toMatchObject({ format })
   })
 
-  it("prefers the top-level run's model to a newer one of a fold", async () => {
+  it("prefers the top-level run's model to a newer model from a nested run", async () => {
     const task = taskOf('exp-1')
     const caller = api.runs.writer(task)
     const project = await ensureProject(world.deps(), caller, 'ana/vision')
@@ -272,7 +272,7 @@ describe('registering an experiment that logged a model', () => {
     expect(await api.runFiles.modelLoggedBy(ana, 'exp-1')).toBe(wanted)
   })
 
-  it('refuses another name or another user', async () => {
+  it('refuses to register a logged model with a wrong path or for another user', async () => {
     await train('notes.txt')
     await refused(register('typo'), 'not_found')
     await refused(register('model', bob), 'not_found')

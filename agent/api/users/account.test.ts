@@ -5,8 +5,8 @@ import { createAccount, type AccountService } from './account.ts'
 import { admin, password, World } from '../testing/world.ts'
 import { TokenUse } from '../access/token-use.ts'
 
-/** No directory is connected. */
-const nobody: Directories = { check: async () => undefined }
+/** No LDAP directory is configured. */
+const noDirectories: Directories = { check: async () => undefined }
 
 let world: World
 let account: AccountService
@@ -14,7 +14,7 @@ let use: TokenUse
 beforeEach(async () => {
   world = await World.create(1)
   use = new TokenUse(world.cluster, () => world.now)
-  account = createAccount(world.deps(), use, nobody)
+  account = createAccount(world.deps(), use, noDirectories)
 })
 afterEach(() => {
   use.close()
@@ -22,15 +22,15 @@ afterEach(() => {
 })
 
 const office = '192.0.2.1'
-const wrong = (address = office, user = 'admin') =>
+const wrongLogin = (address = office, user = 'admin') =>
   account
     .logIn({ user, password: 'guess' }, { address })
     .catch((error: unknown) => error as { code: string; retryAfter?: number })
-const right = (address = office) => account.logIn({ user: 'admin', password }, { address })
+const correctLogin = (address = office) => account.logIn({ user: 'admin', password }, { address })
 
-describe('signing in', () => {
-  it('answers a token for thirty days, of which the state knows the digest only', async () => {
-    const { token, expires_at } = await right()
+describe('login', () => {
+  it('issues a login token for 30 days, and stores only its digest', async () => {
+    const { token, expires_at } = await correctLogin()
     expect(Date.parse(expires_at) - world.now).toBe(30 * 24 * 3600 * 1000)
     expect(JSON.stringify(world.log.state.tokens)).not.toContain(token)
     expect(await account.actorOf(token)).toMatchObject(admin)
@@ -39,70 +39,70 @@ describe('signing in', () => {
     expect(account.stillThere(token)).toBeUndefined()
   })
 
-  it('says the same for a wrong password and for nobody', async () => {
-    expect(await wrong()).toMatchObject({ code: 'bad_credentials' })
-    expect(await wrong(office, 'nobody')).toMatchObject({ code: 'bad_credentials' })
-    expect(await wrong(office, '__proto__')).toMatchObject({ code: 'bad_credentials' })
+  it('returns the same error for a wrong password and an unknown user', async () => {
+    expect(await wrongLogin()).toMatchObject({ code: 'bad_credentials' })
+    expect(await wrongLogin(office, 'nobody')).toMatchObject({ code: 'bad_credentials' })
+    expect(await wrongLogin(office, '__proto__')).toMatchObject({ code: 'bad_credentials' })
   })
 
-  it('slows guessing down, a little longer each time, and never for more than a minute', async () => {
-    for (let at = 0; at < 5; at++) expect(await wrong()).toMatchObject({ code: 'bad_credentials' })
+  it('delays repeated failed logins exponentially, up to one minute', async () => {
+    for (let at = 0; at < 5; at++) expect(await wrongLogin()).toMatchObject({ code: 'bad_credentials' })
     const waits: number[] = []
     for (let at = 0; at < 9; at++) {
-      const refused = await wrong()
+      const refused = await wrongLogin()
       expect(refused).toMatchObject({ code: 'rate_limited' })
       waits.push(Number('retryAfter' in refused ? refused.retryAfter : 0))
       world.now += (waits.at(-1) ?? 0) * 1000
-      expect(await wrong()).toMatchObject({ code: 'bad_credentials' })
+      expect(await wrongLogin()).toMatchObject({ code: 'bad_credentials' })
     }
     expect(waits).toEqual([1, 2, 4, 8, 16, 32, 60, 60, 60])
-    // The right password waits too, then opens, and the count begins anew.
-    await expect(right()).rejects.toMatchObject({ code: 'rate_limited' })
+    // The correct password is also rate-limited. After the delay it succeeds and resets the counter.
+    await expect(correctLogin()).rejects.toMatchObject({ code: 'rate_limited' })
     world.now += 60_000
-    await right()
-    expect(await wrong()).toMatchObject({ code: 'bad_credentials' })
-    await right()
+    await correctLogin()
+    expect(await wrongLogin()).toMatchObject({ code: 'bad_credentials' })
+    await correctLogin()
   })
 
-  it('locks out neither colleagues behind the same address nor the user elsewhere', async () => {
-    for (let at = 0; at < 20; at++) await wrong(office, `guessed-${at % 2}`)
-    await right()
-    for (let at = 0; at < 20; at++) await wrong('198.51.100.7')
-    await right()
+  it('rate-limits failed logins separately for each pair of user and IP address', async () => {
+    for (let at = 0; at < 20; at++) await wrongLogin(office, `guessed-${at % 2}`)
+    await correctLogin()
+    for (let at = 0; at < 20; at++) await wrongLogin('198.51.100.7')
+    await correctLogin()
   })
 
-  it('checks few passwords at once: each costs memory', async () => {
+  it('verifies at most 8 passwords at once to limit memory use', async () => {
     let running = 0
-    let most = 0
+    let peak = 0
     const slow = createAccount(
       world.deps(world.cluster, {
         verifyPassword: async () => {
-          most = Math.max(most, ++running)
+          peak = Math.max(peak, ++running)
           await new Promise((resolve) => setTimeout(resolve, 10))
           running--
           return true
         },
       }),
       use,
-      nobody,
+      noDirectories,
     )
     const all = Array.from({ length: 50 }, (_, at) =>
       slow.logIn({ user: 'admin', password }, { address: `10.0.0.${at}` }),
     )
     const results = await Promise.allSettled(all)
-    expect(most).toBe(8)
+    expect(peak).toBe(8)
     expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(8)
   })
 
-  it('needs a leader', async () => {
+  it('fails a login when the cluster has no leader', async () => {
     world.log.setLeader(null)
-    await expect(right()).rejects.toMatchObject({ code: 'no_leader' })
+    await expect(correctLogin()).rejects.toMatchObject({ code: 'no_leader' })
     await expect(account.actorOf('sdc_unknown')).rejects.toMatchObject({ code: 'no_leader' })
   })
 })
 
-describe('a task’s token', () => {
-  it('is good for the attempt that holds it, while it runs', async () => {
+describe('task tokens', () => {
+  it('accepts a task token only while its attempt runs', async () => {
     const [task = ''] = world.submit('exp-1')
     const [token = ''] = world.run('exp-1')
     const actor: Actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 }
@@ -112,7 +112,7 @@ describe('a task’s token', () => {
     await expect(account.actorOf(token)).rejects.toMatchObject({ code: 'unauthenticated' })
   })
 
-  it('may do what the evaluator says, and has no account', async () => {
+  it('gives a task token a fixed set of permissions and no user account', async () => {
     world.submit('exp-1')
     const actor = await account.actorOf(world.run('exp-1')[0] ?? '')
     const answers = await Promise.all(actions.map((action) => account.mayI(actor, action)))
@@ -130,7 +130,7 @@ describe('a task’s token', () => {
   })
 })
 
-it('nobody is nobody', () => {
+it("returns the current user's account, and rejects an anonymous caller", () => {
   expect(() => account.me({ kind: 'anonymous' })).toThrow(
     expect.objectContaining({ code: 'unauthenticated' }),
   )

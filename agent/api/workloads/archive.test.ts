@@ -41,8 +41,8 @@ async function listed(actor: Actor, page_size: number, filter = {}): Promise<str
   }
 }
 
-describe('an experiment in the archive', () => {
-  it('is in lists where it always was', async () => {
+describe('archived experiments', () => {
+  it('lists archived experiments in their original order', async () => {
     expect(await listed(admin, 2)).toEqual([['e5', 'e4'], ['e3', 'e2'], ['e1']])
     expect(await listed(ana, 3)).toEqual([['e5', 'e3', 'e2'], ['e1']])
     expect(await listed(admin, 10, { name: 'train-e1' })).toEqual([['e1']])
@@ -50,14 +50,14 @@ describe('an experiment in the archive', () => {
     expect(await listed(admin, 10, { search: 'TRAIN e3' })).toEqual([['e3']])
   })
 
-  it('is shown by id or name without coming back, and not to others', async () => {
+  it('reads an archived experiment by ID or name without restoring it, and checks access', async () => {
     const { id, tasks } = await services.experiments.get(ana, 'train-e3', strong)
     expect([id, tasks.map((task) => task.state)]).toEqual(['e3', ['Succeeded']])
     expect(world.log.state.workloads.has('e3')).toBe(false)
     await expect(services.experiments.get(eve, 'e3', strong)).rejects.toMatchObject({ code: 'not_found' })
   })
 
-  it('comes back to be changed or deleted, with the version that it was shown with', async () => {
+  it('restores an archived experiment with the same version to edit or delete it', async () => {
     const { resource_version } = await services.experiments.get(ana, 'e3', strong)
     await services.experiments.edit(ana, 'e3', { description: 'the good one' }, resource_version)
     expect(world.log.state.workloads.get('e3')?.description).toBe('the good one')
@@ -65,7 +65,7 @@ describe('an experiment in the archive', () => {
     expect(await listed(admin, 10)).toEqual([['e5', 'e4', 'e3', 'e2']])
   })
 
-  it('has its events, for those who may see it', async () => {
+  it('shows the events of an archived experiment only to users with read access', async () => {
     const page = { ...strong, page_size: 100 }
     const { items } = await services.events.ofExperiment(ana, 'e3', page)
     expect(items.map(({ code }) => code)).toContain('experiment.succeeded')
@@ -78,7 +78,7 @@ describe('an experiment in the archive', () => {
     })
   })
 
-  it('is not gone for those who watch', async () => {
+  it('sends no DELETED watch event when an experiment is archived', async () => {
     const { signal } = new AbortController()
     const watch = services.watch.open(admin, { kinds: 'experiment' }, signal)[Symbol.asyncIterator]()
     await watch.next()
