@@ -13,9 +13,9 @@ beforeEach(async () => {
 afterEach(() => served.close())
 const cli = (...args: string[]) => runCli(args, { env })
 
-/** Submitted, and running on the first node. */
+/** Submits a job and starts it on the first node. */
 async function running(...options: string[]): Promise<{ id: string; tasks: readonly string[] }> {
-  const made = await cli(
+  const submitted = await cli(
     'run',
     '--no-upload',
     '-d',
@@ -27,7 +27,7 @@ async function running(...options: string[]): Promise<{ id: string; tasks: reado
     '--',
     'true',
   )
-  const id = made.stdout.trim()
+  const id = submitted.stdout.trim()
   served.world.run(id)
   return { id, tasks: served.world.log.state.workloads.get(id)?.tasks ?? [] }
 }
@@ -50,7 +50,7 @@ function fail(task = '', more = {}): void {
   )
 }
 
-test('`experiment get` tells where and why an earlier attempt ended', async () => {
+test('`experiment get` shows where and why an earlier attempt ended', async () => {
   const { id, tasks } = await running('--retries', '1')
   expect((await cli('experiment', 'get', id)).stdout).not.toContain('Previous')
   fail(tasks[0])
@@ -59,7 +59,7 @@ test('`experiment get` tells where and why an earlier attempt ended', async () =
   )
 })
 
-test('what is stopped between two attempts has the files of the one before', async () => {
+test("serves the previous attempt's files for a job stopped between attempts", async () => {
   const { id, tasks } = await running('--retries', '1')
   fail(tasks[0], { artifacts: served.world.keep({ 'model.pt': 'weights' }) })
   await cli('experiment', 'stop', id)
@@ -69,7 +69,7 @@ test('what is stopped between two attempts has the files of the one before', asy
   expect(await file.text()).toBe('weights')
 })
 
-test('`rerun --failed` submits the failed indexes of an array, not those that succeeded or still run', async () => {
+test('`rerun --failed` submits only the failed indexes of a job array', async () => {
   const { id, tasks } = await running('--array', '5-8')
   expect(await cli('experiment', 'rerun', id, '--failed')).toMatchObject({
     code: 2,
@@ -82,7 +82,7 @@ test('`rerun --failed` submits the failed indexes of an array, not those that su
   expect((JSON.parse(again.stdout) as Experiment).tasks.map((task) => task.array_index)).toEqual([5, 7])
 })
 
-test('`rerun --failed` of what is no array is refused', async () => {
+test('`rerun --failed` rejects a job that is not an array', async () => {
   const { id, tasks } = await running()
   fail(tasks[0])
   expect(await cli('experiment', 'rerun', id, '--failed')).toMatchObject({
@@ -112,7 +112,7 @@ test('`rerun` applies scheduling options', async () => {
   expect((await cli('experiment', 'rerun', id, '--cluster', 'big')).stderr).toContain('cluster big not found')
 })
 
-test('`sweep` has distributed trials', async () => {
+test('`sweep --nodes` creates distributed trials', async () => {
   const line = 'sweep -d --no-upload -p x=int:1:2 --minimize loss --nodes 2 -- train {{x}}'
   const { stdout, stderr } = await cli(...line.split(' '))
   expect((await cli('experiment', 'spec', stdout.trim())).stdout, stderr).toContain('nodes: 2')

@@ -9,7 +9,7 @@ import { startInTerminal } from '../docker/terminal.ts'
 
 const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
-it('somebody at a terminal signs in with a password that is not shown, and is asked before something is deleted', async () => {
+it('hides the password and confirms a deletion in a real terminal', async () => {
   const served = await serve()
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-terminal-'))
   const env = {
@@ -19,24 +19,24 @@ it('somebody at a terminal signs in with a password that is not shown, and is as
     NO_COLOR: '1',
   }
   const submarine = (...args: string[]) => startInTerminal(folder, [process.execPath, entry, ...args], env)
-  const signIn = await submarine('login', served.origin)
-  await signIn.sees('User name:')
-  signIn.type('admin\r')
-  await signIn.sees('Password')
-  signIn.type(`${password}\r`)
-  expect(await signIn.ended, signIn.shown()).toBe(0)
-  expect(signIn.shown()).not.toContain(password)
+  const login = await submarine('login', served.origin)
+  await login.sees('User name:')
+  login.type('admin\r')
+  await login.sees('Password')
+  login.type(`${password}\r`)
+  expect(await login.ended, login.shown()).toBe(0)
+  expect(login.shown()).not.toContain(password)
   served.world.log.propose({ type: 'team.put', name: 'vision', change: {} }, admin)
 
-  for (const [answer, code, said] of [
+  for (const [answer, code, message] of [
     ['n', 1, 'Nothing was changed'],
     ['y', 0, 'Deleted team vision.'],
   ] as const) {
-    const asked = await submarine('team', 'delete', 'vision')
-    await asked.sees('Delete team vision? [y/N]')
-    asked.type(`${answer}\r`)
-    expect(await asked.ended).toBe(code)
-    expect(asked.shown()).toContain(said)
+    const deletion = await submarine('team', 'delete', 'vision')
+    await deletion.sees('Delete team vision? [y/N]')
+    deletion.type(`${answer}\r`)
+    expect(await deletion.ended).toBe(code)
+    expect(deletion.shown()).toContain(message)
   }
   await served.close()
   await rm(folder, { recursive: true })

@@ -38,7 +38,7 @@ beforeAll(async () => {
 })
 afterAll(() => served.close())
 
-it('`experiment compare` tells parameters and last metrics that differ', async () => {
+it('`experiment compare` shows the parameters and final metrics that differ', async () => {
   const [a = '', b = ''] = ids
   const { stdout, ...ended } = await runCli(['experiment', 'compare', a, b], { env })
   expect(ended).toEqual({ code: 0, stderr: '' })
@@ -62,7 +62,7 @@ it('`experiment compare` tells parameters and last metrics that differ', async (
   })
 })
 
-it('wants two different ones', async () => {
+it('`experiment compare` requires two different experiments', async () => {
   const done = await runCli(['experiment', 'compare', ids[1] ?? '', ids[1] ?? ''], { env })
   expect(done).toMatchObject({ code: 2, stderr: expect.stringContaining('Use IDs') })
 })

@@ -12,7 +12,7 @@ const read = (name: string) =>
     ).input,
   )
 
-test('the examples are valid as they are', () => {
+test("accepts the example specs of Apache Submarine's design unchanged", () => {
   expect(read('script.yaml')).toMatchObject({ spec: { code: { sync_mode: 's3' }, timeout_seconds: 1800 } })
   expect(read('distributed-tf.yaml')).toMatchObject({
     spec: {
@@ -22,7 +22,7 @@ test('the examples are valid as they are', () => {
   })
 })
 
-test('the sketch is refused with the place and the fix of each mistake', async () => {
+test('reports the position and the fix of each mistake in a malformed spec', async () => {
   await expect(async () => read('script-sketch.txt')).rejects.toMatchObject({
     lines: [
       'script-sketch.txt:2:19  remove the final ",": name: "abc"',

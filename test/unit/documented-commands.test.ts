@@ -34,11 +34,11 @@ function refusals(lines: string[]): string[] {
   })
 }
 
-test('finds a wrong command, option and value', () => {
+test('detects an invalid command, option and value in documented commands', () => {
   expect(refusals(['nodde list', 'ps --nope', 'ps -o xml', 'ps -o json | jq . # fine'])).toHaveLength(3)
 })
 
-test('the console', () => {
+test('parses every CLI command that the console suggests', () => {
   const source = globSync('renderer/**/*.svelte', { cwd: root }).map(read).join('\n')
   const lines = [...source.matchAll(/(["'])submarine (.+?)\1/g)].map((found) =>
     found[2]!.replaceAll(/\{.*?\}/g, 'name'),
@@ -47,7 +47,7 @@ test('the console', () => {
 })
 
 test.each(globSync(['README.md', '{docs/guide,docs/admin,examples}/**/*.md'], { cwd: root }))(
-  '%s',
+  'parses every CLI command in %s',
   (file) => {
     const shell = codeBlocks(read(file), 'sh').join('\n').replaceAll('\\\n', ' ')
     expect(refusals(shell.match(/(?<=(?:^|\| |sudo )submarine ).*/gm) ?? [])).toEqual([])

@@ -35,7 +35,7 @@ it('fails a drain for power-off until the only voter has handed over its vote', 
   expect((await cli('node drain host-1 --power-off')).code).toBe(0)
 })
 
-it('does not report success for a job that it stopped following because its output was closed', async () => {
+it('exits with 141 when its output is closed while it follows a job', async () => {
   const args = [path.join(import.meta.dirname, '../../cli/index.ts'), 'run', '--no-upload', '--', 'false']
   const child = spawn(process.execPath, args, { env })
   child.stdout.destroy()

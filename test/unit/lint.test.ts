@@ -30,13 +30,13 @@ describe('import cycles', () => {
     "import type { A } from './a.ts'",
     "export * from './a.ts'",
     "await import('./a.ts')",
-  ])('are found through %s', (statement) => {
+  ])('finds an import cycle through %s', (statement) => {
     expect(run(checkImports, { 'cli/a.ts': "import './b.ts'", 'cli/b.ts': `\n${statement}` })).toEqual([
       'cli/b.ts:2: Import cycle: cli/b.ts -> cli/a.ts -> cli/b.ts',
     ])
   })
 
-  it('are found through a type import in a Svelte component', () => {
+  it('finds an import cycle through a type import in a Svelte component', () => {
     const files = {
       'renderer/a.ts': "import B from './B.svelte'",
       'renderer/B.svelte': `<script lang="ts" generics="T extends Set<string>">\n  import type { A } from './a.ts'\n</script>`,
@@ -44,7 +44,7 @@ describe('import cycles', () => {
     expect(run(checkImports, files)).toEqual([expect.stringContaining('renderer/B.svelte:2: Import cycle')])
   })
 
-  it('are not confused with two paths to one module', () => {
+  it('does not report two import paths to one module as a cycle', () => {
     const files = {
       'cli/a.ts': "import './b.ts'\nimport './c.ts'",
       'cli/b.ts': "import './c.ts'",
@@ -73,7 +73,7 @@ describe('layers', () => {
     ['agent/node/a.ts', 'agent/cluster/member.ts'],
     ['agent/http/a.ts', 'agent/compose/a.ts'],
     ['agent/api/a.ts', 'agent/api/testing/a.ts'],
-  ])('forbid %s to import %s', (file, target) => {
+  ])('forbids %s to import %s', (file, target) => {
     expect(check(file, target)).toEqual([expect.stringContaining(`must not import ${target}`)])
   })
 
@@ -83,15 +83,15 @@ describe('layers', () => {
     ['agent/node/a.ts', 'agent/cluster/cluster.ts'],
     ['agent/main.ts', 'agent/compose/a.ts'],
     ['agent/state/a.test.ts', 'test/setup/a.ts'],
-  ])('allow %s to import %s', (file, target) => expect(check(file, target)).toEqual([]))
+  ])('allows %s to import %s', (file, target) => expect(check(file, target)).toEqual([]))
 
-  it('must cover a new directory', () => {
+  it('reports a directory that belongs to no layer', () => {
     expect(check('agent/new/a.ts', 'contract/a.ts')).toEqual([expect.stringContaining('belongs to no layer')])
   })
 })
 
 describe('retired terms', () => {
-  it('are reported with the line and the term to use', () => {
+  it('reports a retired term with its line and its replacement', () => {
     expect(run(checkTerms, { 'cli/a.ts': 'const text = `Node ${name}\nis silent.`' })).toEqual([
       'cli/a.ts:2: "silent" is a retired term. Use "unreachable" or "not responding".',
     ])
@@ -106,7 +106,9 @@ describe('retired terms', () => {
     ['renderer/A.svelte', '<p title="Take back">x</p>'],
     ['renderer/A.svelte', "<p>{full ? 'No room' : ''}</p>"],
     ['README.md', 'The job gives\nway.'],
-  ])('are found in %s: %s', (file, text) => expect(run(checkTerms, { [file]: text })).toHaveLength(1))
+  ])('finds a retired term in %s: %s', (file, text) =>
+    expect(run(checkTerms, { [file]: text })).toHaveLength(1),
+  )
 
   it.each([
     ['cli/a.ts', "// somebody\nconst people = { level: 'silent' }"],
@@ -116,7 +118,9 @@ describe('retired terms', () => {
     ['cli/a.test.ts', "it('tells people')"],
     ['renderer/A.svelte', '<!-- people --><p class="a silent">x</p><style>.people { top: 0 }</style>'],
     ['docs/a.md', 'See `no room` and [this](silent).'],
-  ])('are ignored in %s: %s', (file, text) => expect(run(checkTerms, { [file]: text })).toEqual([]))
+  ])('reports no retired term in %s: %s', (file, text) =>
+    expect(run(checkTerms, { [file]: text })).toEqual([]),
+  )
 })
 
 it('allows turning Prettier off only in the listed tables', () => {

@@ -11,7 +11,7 @@ let served: Served
 let folder: string
 beforeAll(async () => {
   served = await serve({ nodes: 1 })
-  // Who signs in asks their own clock how long a code is good for.
+  // The CLI checks the expiry of the device code against the real clock.
   served.world.now = Date.now()
   folder = await mkdtemp(path.join(os.tmpdir(), 'sign-in-cli-'))
 })
@@ -24,20 +24,20 @@ const cli = (args: string[], input?: string) =>
     env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn() },
     ...(input === undefined ? {} : { input }),
   })
-async function written(name: string, settings: object): Promise<string> {
+async function writeSettings(name: string, settings: object): Promise<string> {
   const file = path.join(folder, name)
   await writeFile(file, stringify(settings))
   return file
 }
 
-describe('signing in by a browser', () => {
+describe('browser login', () => {
   let issuer: Issuer
   beforeAll(async () => {
     issuer = await startIssuer({
       people: { dana: { preferred_username: 'dana' } },
       redirectUris: [`${served.origin}/api/v2/login/campus/callback`],
     })
-    const file = await written('campus.yaml', {
+    const file = await writeSettings('campus.yaml', {
       kind: 'oidc',
       issuer: issuer.url,
       client_id: client.id,
@@ -51,7 +51,7 @@ describe('signing in by a browser', () => {
   })
   afterAll(() => issuer?.stop())
 
-  it('waits until somebody confirms the code, and keeps the sign-in', async () => {
+  it('waits until the user confirms the device code, then saves the login', async () => {
     const config = path.join(folder, 'config.json')
     const env = { SUBMARINE_CONFIG: config }
     const login = startCli(['login', served.origin, '--provider', 'campus'], { env })

@@ -72,7 +72,7 @@ const submit = (actor: Actor, more: Partial<ExperimentInput>) =>
 const deleteVersion = (version: string) => served.services.models.delete(ana, { model: 'net', version })
 
 describe('a local model', () => {
-  test('is registered once for the same content, and numbers are not reused', async () => {
+  test('registers identical model content once and never reuses a version number', async () => {
     await writeFiles({ 'w.bin': 'one' })
     const from = ['register', 'net', '--from', './w.bin']
     expect(await json(...from)).toMatchObject({
@@ -99,7 +99,7 @@ describe('a local model', () => {
     )
   })
 
-  test('includes ignored weights but no credentials, and its README becomes the card', async () => {
+  test('registers ignored weights but no credentials, and uses the README as the model card', async () => {
     await writeFiles({
       'm/.gitignore': '*.bin',
       'm/w.bin': 'weights',
@@ -122,7 +122,7 @@ describe('a local model', () => {
     })
   })
 
-  test('in the Hugging Face cache is imported with its real content', async () => {
+  test('follows symlinks when it registers a model from the Hugging Face cache', async () => {
     await writeFiles({ 'models--o--r/blobs/abc': 'weights', 'models--o--r/refs/main': 'c0ffee' })
     await mkdir(path.join(cwd, 'models--o--r/snapshots/c0ffee'), { recursive: true })
     await symlink('../../blobs/abc', path.join(cwd, 'models--o--r/snapshots/c0ffee/w.bin'))
@@ -130,7 +130,7 @@ describe('a local model', () => {
       expect(await json('register', 'net', '--from', from)).toMatchObject({ version: 1, files: 1, bytes: 7 })
   })
 
-  test('is refused with a reason, and nothing is created', async () => {
+  test('explains an invalid model source or alias and creates no model', async () => {
     await writeFiles({ key: 'secret', 'm/w.bin': 'weights' })
     await symlink('../key', path.join(cwd, 'm/config.json'))
     for (const [args, error] of [
@@ -143,7 +143,7 @@ describe('a local model', () => {
     expect(modelOf(state(), 'ana/net')).toBeUndefined()
   })
 
-  test('counts against the quota once, also after its upload is pruned', async () => {
+  test('counts a model against the quota once, before and after its upload is pruned', async () => {
     await writeFiles({ 'w.bin': 'x'.repeat(5000) })
     await json('register', 'net', '--from', './w.bin')
     const { uploads, models } = storageParts(state(), 'ana')
@@ -152,7 +152,7 @@ describe('a local model', () => {
     expect(storageParts(state(), 'ana')).toMatchObject({ uploads: 0, models: uploads })
   })
 
-  test('cannot be registered by a user who only knows its digest', async () => {
+  test("refuses to register another user's upload by its digest", async () => {
     await writeFiles({ 'w.bin': 'private' })
     await json('register', 'net', '--from', './w.bin')
     const upload = readableVersion(state(), 'ana', 'ana/net')?.tree.sha256 ?? ''
@@ -163,7 +163,7 @@ describe('a local model', () => {
 })
 
 describe("an experiment's output", () => {
-  test('becomes a version with its lineage, without a copy of the content', async () => {
+  test('registers an output as a model version with lineage, without copying the content', async () => {
     train('exp-a', { 'best/w.bin': 'weights', 'best/sub/x': 'x', 'log.txt': 'log' })
     propose({ type: 'workloads.archive', ids: ['exp-a'] }, { kind: 'system' })
     const blobs = served.world.blobs.count
@@ -180,7 +180,7 @@ describe("an experiment's output", () => {
     expect((await cli('get', 'net@1')).stdout).toMatch(/source +training\/best \(exp-a\)/)
   })
 
-  test('is refused to other users, and beyond the quota', async () => {
+  test("refuses to register another user's output, or an output that exceeds the quota", async () => {
     train('exp-a', { 'w.bin': 'x'.repeat(5000) })
     const from = { experiment: 'exp-a' }
     await expect(served.services.models.register(ben, 'net', { from })).rejects.toThrow(
@@ -193,7 +193,7 @@ describe("an experiment's output", () => {
     expect(modelOf(state(), 'ana/net')).toBeUndefined()
   })
 
-  test('is registered once for a repeated request, also if another version came between', async () => {
+  test('returns the same model version for a repeated idempotency key', async () => {
     train('exp-a', { 'w.bin': 'weights' })
     const request = () =>
       served.services.models.register(ana, 'net', { from: { experiment: 'exp-a' } }, 'key')
@@ -253,7 +253,7 @@ describe('the registry', () => {
     expect(() => add('ana/net', 'last')).toThrow(/at most 200 versions/)
   })
 
-  test('keeps a node that has the only copy of a version', async () => {
+  test('requires force to remove a node that has the only copy of a model version', async () => {
     await writeFiles({ 'w.bin': 'weights' })
     await json('register', 'net', '--from', './w.bin')
     const [first] = modelOf(state(), 'ana/net')?.status.versions ?? []
@@ -273,7 +273,7 @@ describe('a mounted model', () => {
     await register()
   })
 
-  test('is pinned at submission, and a rerun uses the same version', async () => {
+  test("pins a mounted model's version at submission and reuses it for a rerun", async () => {
     const { spec } = await submit(ana, { models: ['net@champion', 'net:new'] })
     expect(spec.models).toEqual([
       { model: 'ana/net@1', target: '/models/net' },
@@ -290,14 +290,14 @@ describe('a mounted model', () => {
     ['../net'],
     ['net:/data/m'],
     ['net', 'net@1'],
-  ])('is refused: %s', async (...models) => {
+  ])('rejects an invalid model mount: %s', async (...models) => {
     await expect(submit(ana, { models, volumes: ['home:/data'] })).rejects.toMatchObject({
       code: 'invalid_spec',
       errors: [{ pointer: `/models/${models.length - 1}` }],
     })
   })
 
-  test('needs access of the token and of the owner', async () => {
+  test("mounts a model only if both the token and the job's owner can read it", async () => {
     const models = ['ana/net']
     await expect(submit(ben, { models })).rejects.toThrow('Model ana/net not found.')
     const { spec } = await submit(ana, { models })
@@ -311,7 +311,7 @@ describe('a mounted model', () => {
     await expect(submit(scoped, { models })).rejects.toMatchObject({ code: 'forbidden' })
   })
 
-  test('cannot be deleted, until its user loses access', async () => {
+  test("refuses to delete a mounted model until the job's owner loses access", async () => {
     await share('read')
     await submit(ben, { name: 'private-name', models: ['ana/net@2'] })
     expect((await json<Model>('get', 'net')).used_by).toEqual([{ workload: '', name: 'a job of ben' }])
@@ -324,7 +324,7 @@ describe('a mounted model', () => {
     await json('delete', 'net', '--yes')
   })
 
-  test('cannot be deleted while an endpoint serves it', async () => {
+  test('refuses to delete a model version that an endpoint serves', async () => {
     const endpoint = {
       model: 'net@2',
       environment: { image: 'server' },

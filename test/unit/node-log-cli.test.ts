@@ -16,7 +16,7 @@ beforeAll(async () => {
 })
 afterAll(() => served.close())
 
-it('`node logs` tells what an agent wrote, and goes on with what it writes', async () => {
+it("`node logs` prints, filters and follows an agent's log", async () => {
   const all = await runCli(['node', 'logs', 'host-1'], { env })
   expect(all).toMatchObject({ code: 0, stderr: '' })
   expect(all.stdout).toMatch(
@@ -33,6 +33,6 @@ it('`node logs` tells what an agent wrote, and goes on with what it writes', asy
   expect((await following.ended).stdout).not.toContain('reported')
 })
 
-it('says where there is no such node', async () => {
+it('`node logs` exits with 3 for an unknown node', async () => {
   expect(await runCli(['node', 'logs', 'host-9'], { env })).toMatchObject({ code: 3, stdout: '' })
 })

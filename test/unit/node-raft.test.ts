@@ -1,5 +1,5 @@
-// Why raft/ is ours (docs/decisions/0001-raft-is-ours.md): what the npm package node-raft 1.0.1 does instead.
-// Should a later version pass where this expects it to fail, the decision deserves another look.
+// These defects of the npm package node-raft 1.0.1 are why we have our own Raft (docs/decisions/0001-raft-is-ours.md).
+// Review that decision if a later version fixes them.
 import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -42,7 +42,7 @@ async function startNode(nodeId: string, storage: Storage = new MemoryStorage())
   return { node, storage, apply }
 }
 
-/** What a leader "b" of term 1 gets for sending the first entry to "a", said to be committed. */
+/** Sends a committed first entry from "b", the leader of term 1, to "a", and returns the response. */
 async function appendTo() {
   const sender = new ClusterTransport(bus)
   await sender.initialize('b', ['a'])
@@ -57,7 +57,7 @@ async function appendTo() {
   })
 }
 
-test('three nodes never elect a leader: the election timeout does nothing', async () => {
+test('node-raft never elects a leader among three nodes', async () => {
   const sent = vi.spyOn(bus, 'emit')
   const started = await Promise.all(names.map((name) => startNode(name)))
   expect(vi.getTimerCount()).toBe(names.length)
@@ -71,7 +71,7 @@ test('three nodes never elect a leader: the election timeout does nothing', asyn
   }
 })
 
-test('a command submitted to a leader is reported as done and goes nowhere: submitCommand is empty', async () => {
+test('node-raft reports success for a command that it never stores or replicates', async () => {
   const [leader, ...others] = await Promise.all(names.map((name) => startNode(name)))
   await expect(leader!.node.submitCommand('pay')).rejects.toThrow('Not the leader')
 
@@ -87,7 +87,7 @@ test('a command submitted to a leader is reported as done and goes nowhere: subm
   }
 })
 
-test('a committed entry is never applied', async () => {
+test('node-raft never applies a committed entry', async () => {
   const { node, apply } = await startNode('a')
   expect(await appendTo()).toEqual({ term: 1, success: true })
   await vi.advanceTimersByTimeAsync(60_000)
@@ -95,11 +95,11 @@ test('a committed entry is never applied', async () => {
   expect(apply).not.toHaveBeenCalled()
 })
 
-test('an entry is acknowledged before it is on disk', async () => {
+test('node-raft acknowledges an entry before it is on disk', async () => {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'node-raft-'))
   await startNode('a', new FileStorage(folder))
   expect(await appendTo()).toEqual({ term: 1, success: true })
-  // No timer has fired since. What a restart would now read knows of the term, but not of the entry.
+  // No timer has fired yet, so a restart would find the term but not the entry.
   const afterCrash = await new FileStorage(folder).loadState()
   expect(afterCrash).toMatchObject({ currentTerm: 1, log: [] })
   await rm(folder, { recursive: true })

@@ -25,7 +25,7 @@ import { createServices } from '../../../agent/api/index.ts'
 import { World } from '../../../agent/api/testing/world.ts'
 import { encodeMessage, frame, type Message } from '../../../raft/index.ts'
 
-/** An agent's port as it is put together in earnest, and the certificate that lies on the third node's disk. */
+/** An agent's listener, wired as in production, and the credentials stolen from the third node's disk. */
 interface Scene {
   readonly world: World
   readonly agent: TestAgent
@@ -56,7 +56,7 @@ beforeEach(async () => {
     handler: http.handler,
     listener: { renew: (socket) => gate.renew(socket) },
   })
-  const renewals = await doorOf(world, agent)
+  const renewals = await renewalGateOf(world, agent)
   gate.renew = (socket) => renewals.answer(socket)
   roster.onGone((member) => {
     agent.transport.forget(member)
@@ -74,8 +74,8 @@ beforeEach(async () => {
 })
 afterEach(cleanUp)
 
-/** Renewal as a voter does it, on the state of this world. */
-async function doorOf(world: World, { self, lines }: TestAgent): Promise<RenewalGate> {
+/** Builds the certificate renewal gate of a voter on this world's state. */
+async function renewalGateOf(world: World, { self, lines }: TestAgent): Promise<RenewalGate> {
   const ca = await theCa()
   const row = world.log.state.cluster.get('self')
   const state = () => ({
@@ -90,7 +90,7 @@ async function doorOf(world: World, { self, lines }: TestAgent): Promise<Renewal
 const remove = () =>
   scene.world.log.propose({ type: 'node.remove', node: 'node-3', force: true }, { kind: 'system' })
 
-async function dialled(protocol: string): Promise<TLSSocket> {
+async function dial(protocol: string): Promise<TLSSocket> {
   const { agent, stolen } = scene
   const socket = connect({
     host: '127.0.0.1',
@@ -109,70 +109,75 @@ const framed = (bytes: Uint8Array) => frame(bytes.length, (w) => w.raw(bytes))
 const hello = framed(Buffer.from(JSON.stringify({ protocol: 1, cluster, member: 3, address: '127.0.0.1:1' })))
 const vote: Message = { type: 'heartbeat', from: 3, to: 1, term: 99, commit: 0, read: 0 }
 
-/** A stream of raft's with a message of another term on it: who is heard here can unseat a leader. */
+/** Opens a Raft stream and sends a message with a higher term, which would depose a leader if accepted. */
 async function speakRaft(): Promise<TLSSocket> {
-  const socket = await dialled(alpn.raft)
+  const socket = await dial(alpn.raft)
   socket.write(hello)
   socket.write(framed(encodeMessage(vote)))
   return socket
 }
 
-async function ask(path: string, socket?: TLSSocket): Promise<[number, string]> {
-  const through = socket ?? (await dialled(alpn.peer))
+async function peerRequest(path: string, socket?: TLSSocket): Promise<[number, string]> {
+  const through = socket ?? (await dial(alpn.peer))
   const sent = httpRequest({ createConnection: () => through, path, headers: { host: 'node-1' } })
   sent.end()
   const [answer] = (await once(sent, 'response')) as [IncomingMessage]
   return [answer.statusCode ?? 0, await text(answer)]
 }
 
-describe('attack: the certificate and key of a node that was removed', () => {
-  it('open everything before, so that what follows proves something', async () => {
+describe('attack: the credentials of a removed node', () => {
+  it("accepts a node's certificate before the node is removed", async () => {
     await speakRaft()
     expect(await scene.messages.first()).toEqual(vote)
-    expect(await ask('/blobs/abc')).toEqual([200, 'served'])
+    expect(await peerRequest('/blobs/abc')).toEqual([200, 'served'])
     expect(scene.asked.all).toEqual(['node-3 /blobs/abc'])
-    expect(JSON.parse(await text(await dialled(alpn.renew)))).toHaveProperty('certificate')
+    expect(JSON.parse(await text(await dial(alpn.renew)))).toHaveProperty('certificate')
   })
 
-  it.each([alpn.raft, alpn.snapshot])('are dropped on %s before a byte is read', async (protocol) => {
-    remove()
-    const socket = await dialled(protocol)
-    socket.write(hello)
-    socket.write(framed(encodeMessage(vote)))
-    await closed(socket)
-    expect(await scene.agent.lines.with('rejected a connection')).toContain('member 3 is not in the cluster')
-    expect(scene.messages.all).toEqual([])
-  })
+  it.each([alpn.raft, alpn.snapshot])(
+    "drops a removed node's %s connection without reading from it",
+    async (protocol) => {
+      remove()
+      const socket = await dial(protocol)
+      socket.write(hello)
+      socket.write(framed(encodeMessage(vote)))
+      await closed(socket)
+      expect(await scene.agent.lines.with('rejected a connection')).toContain(
+        'member 3 is not in the cluster',
+      )
+      expect(scene.messages.all).toEqual([])
+    },
+  )
 
-  it('ask other agents for nothing: files, logs, proposals, admissions, keys', async () => {
+  it('returns 410 for every peer request from a removed node', async () => {
     remove()
     for (const path of ['/blobs/abc', '/streams/abc', '/propose', '/admit', '/cluster-key', '/nothing']) {
-      const [status, answer] = await ask(path)
+      const [status, answer] = await peerRequest(path)
       expect([path, status, (JSON.parse(answer) as { code: string }).code]).toEqual([path, 410, 'removed'])
     }
     expect(scene.asked.all).toEqual([])
   })
 
-  it('are not renewed', async () => {
+  it('does not renew the certificate of a removed node', async () => {
     remove()
-    const answer = JSON.parse(await text(await dialled(alpn.renew))) as object
+    const answer = JSON.parse(await text(await dial(alpn.renew))) as object
     expect(answer).toEqual({ refused: 'member 3 is not in the cluster' })
   })
 
-  it('keep no connection that was open, nor one that was still saying hello', async () => {
-    const [stream, silent, peer] = [await speakRaft(), await dialled(alpn.raft), await dialled(alpn.peer)]
+  it('closes all connections of a removed node, even before their hello message', async () => {
+    const [stream, idle, peer] = [await speakRaft(), await dial(alpn.raft), await dial(alpn.peer)]
     await scene.messages.first()
-    expect((await ask('/blobs/abc'))[0]).toBe(200)
-    // All three have been taken: each has its hello or its request behind it, or waits for one.
+    expect((await peerRequest('/blobs/abc'))[0]).toBe(200)
+    // Wait until the listener has accepted all three connections.
     await vi.waitFor(() => expect(scene.agent.listener.open(3)).toBeGreaterThanOrEqual(3))
     remove()
-    await Promise.all([closed(stream), closed(silent), closed(peer)])
+    await Promise.all([closed(stream), closed(idle), closed(peer)])
     expect(scene.messages.all).toEqual([vote])
   })
 
-  it('are nobody where people are served, before and after', async () => {
+  it('returns 401 for a node certificate on the REST API, before and after removal', async () => {
     const status = async () => {
-      const socket = await dialled('http/1.1')
+      const socket = await dial('http/1.1')
       const headers = `Host: 127.0.0.1:${scene.agent.port}\r\nConnection: close`
       socket.write(`GET /api/v2/nodes HTTP/1.1\r\n${headers}\r\n\r\n`)
       return (await text(socket)).slice(0, 12)

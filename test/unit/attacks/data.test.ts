@@ -29,23 +29,24 @@ afterEach(() => world.close())
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const otto: Actor = { kind: 'user', name: 'otto', role: 'member' }
 
-describe('attack: an archive that is small on its way and large on the disk', () => {
-  it('is refused as an image before its content is written', async () => {
+describe('attack: a decompression bomb', () => {
+  it('rejects a gzip bomb that is imported as an image', async () => {
     const bomb = gzipSync(savedArchive([{ layers: [Buffer.alloc(4 * 1024 * 1024)], names: ['lab/bomb'] }]))
     expect(bomb.length).toBeLessThan(64 * 1024)
     const images = createImages(world.deps(undefined, { maxUpload: 1024 * 1024 }))
     await expect(images.import(admin, Readable.from([bomb]), {})).rejects.toMatchObject({ code: 'too_large' })
   })
-  it('is refused for the sum of its files too, and not for one that fits', async () => {
+  it("applies the size limit to the sum of an archive's files", async () => {
     const files = { a: Buffer.alloc(600), b: Buffer.alloc(600) }
-    const take = (most: number) => storeArchive(Readable.from([gzipSync(tarOf(files))]), world.blobs, most)
-    await expect(take(1000)).rejects.toMatchObject({ code: 'too_large' })
-    expect((await take(1200)).files.size).toBe(2)
+    const store = (maxBytes: number) =>
+      storeArchive(Readable.from([gzipSync(tarOf(files))]), world.blobs, maxBytes)
+    await expect(store(1000)).rejects.toMatchObject({ code: 'too_large' })
+    expect((await store(1200)).files.size).toBe(2)
   })
 })
 
-describe('attack: reading of what is somebody else’s beside the lists', () => {
-  it('a node tells whose work holds its GPUs, and the id only to those who may know of it', async () => {
+describe("attack: indirect reads of another user's data", () => {
+  it("shows only the owner of a private job that uses a node's GPUs", async () => {
     world.report('node-1', { gpuIds: ['GPU-1'] })
     const resources = { cpu: 1, memory: GiB, gpu: 1, disk: 0 }
     const roles = { worker: { replicas: 1, resources, command: ['true'], env: {} } }
@@ -66,7 +67,7 @@ describe('attack: reading of what is somebody else’s beside the lists', () => 
     expect(JSON.stringify(list)).not.toContain('secret-plan')
   })
 
-  it('a log is told no further once it is shared no longer', async () => {
+  it('ends a followed log when the job is no longer shared', async () => {
     const [task = ''] = world.submit('shown', {
       owner: 'ana',
       sharing: { visibility: 'everyone', shares: [] },
@@ -86,7 +87,7 @@ describe('attack: reading of what is somebody else’s beside the lists', () => 
   })
 })
 
-describe('attack: an address that leads our requests to the host’s own services', () => {
+describe('attack: server-side request forgery', () => {
   const hosts = [
     '169.254.169.254',
     '169.254.170.2:80',
@@ -97,7 +98,7 @@ describe('attack: an address that leads our requests to the host’s own service
     '[fd00:ec2::254]',
   ]
 
-  it.each(hosts)('%s is no registry, no directory, no provider, and no image comes from it', (host) => {
+  it.each(hosts)('rejects %s as a registry, LDAP server, OIDC issuer or image host', (host) => {
     expect(isOfHost(host)).toBe(true)
     expect(RegistryInput.safeParse({ host }).success).toBe(false)
     expect(
@@ -111,7 +112,7 @@ describe('attack: an address that leads our requests to the host’s own service
     expect(ImageJob.safeParse({ image: `${host}/latest/x` }).success).toBe(false)
   })
   it.each(['10.0.0.5:5000', 'registry.lab', '127.0.0.1:5000', 'localhost:5000', '192.168.1.2'])(
-    '%s of a lab may be',
+    'accepts the private address %s as a registry or LDAP server',
     (host) => {
       expect(isOfHost(host)).toBe(false)
       expect(RegistryInput.safeParse({ host }).success).toBe(true)
@@ -120,7 +121,7 @@ describe('attack: an address that leads our requests to the host’s own service
       ).toBe(true)
     },
   )
-  it('is refused too where a name or a redirect leads to it', async () => {
+  it('blocks a link-local address at DNS lookup and at connect time', async () => {
     const resolve = resolvingTo('169.254.169.254')
     const refused = await new Promise((done) => resolve('harmless.example', {}, (error) => done(error)))
     expect(refused).toMatchObject({ message: expect.stringContaining('169.254.169.254') })

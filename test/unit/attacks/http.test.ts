@@ -19,7 +19,7 @@ interface Answer {
   readonly headers: Readonly<Record<string, unknown>>
 }
 
-/** Raw: `fetch` would set Origin and Sec-Fetch headers by itself. */
+/** Sends a raw request, because `fetch` would set the Origin and Sec-Fetch headers itself. */
 function send(
   method: string,
   path: string,
@@ -35,7 +35,7 @@ function send(
     })
     sent.on('error', reject)
     sent.on('upgrade', () => reject(new Error('the agent took an upgrade')))
-    // Without a length a body of these would run into the next request.
+    // Node sends no Content-Length for DELETE, so a body would corrupt the next request.
     sent.end(method === 'DELETE' ? undefined : body)
   })
 }
@@ -44,9 +44,9 @@ const codeOf = ({ text }: Answer): string => (JSON.parse(text) as { code: string
 const cookie = () => ({ cookie: `submarine_login=${token}` })
 const bearer = () => ({ authorization: `Bearer ${token}` })
 
-describe('attack: a token in an address', () => {
+describe('attack: a token in a URL', () => {
   it.each(['token', 'access_token', 'TOKEN', '%74oken', 'api_key', 'password'])(
-    '%s is refused, with what to do',
+    'rejects the query parameter %s and suggests the Authorization header',
     async (name) => {
       const answer = await send('GET', `/api/v2/me?${name}=${token}`)
       expect(answer.status).toBe(400)
@@ -57,7 +57,7 @@ describe('attack: a token in an address', () => {
       expect(answer.text).not.toContain(token)
     },
   )
-  it('is never logged, whatever it is called and wherever it stands', async () => {
+  it('never logs a token from the path or the query', async () => {
     const before = served.logged.length
     await send('GET', `/api/v2/me?token=${token}`)
     await send('GET', `/api/v2/me?x=${token}`, bearer())
@@ -68,31 +68,39 @@ describe('attack: a token in an address', () => {
     expect(lines).toContain('/api/v2/me')
     expect(lines).not.toContain(token)
   })
-  it('does not stop a list from being read page by page', () => {
+  it('accepts the page_token query parameter', () => {
     expect(() => checkAddress('/api/v2/nodes?page_token=abc&page_size=3')).not.toThrow()
   })
 })
 
-describe('attack: a request that another site makes its visitor send', () => {
+describe('attack: cross-site request forgery', () => {
   const changing = Object.values(routes).filter(({ method }) => method !== 'GET')
   const pathOf = (path: string) => `/api/v2${path.replaceAll(/\{\w+\*?\}/g, 'x')}`
 
-  it.each(changing.map(({ method, path }) => [method, path] as const))('%s %s', async (method, path) => {
-    const from = { ...cookie(), origin: 'https://evil.example' }
-    // What a form can send without being asked first.
-    for (const type of [
-      'text/plain',
-      'multipart/form-data; boundary=x',
-      'application/x-www-form-urlencoded',
-    ]) {
-      const answer = await send(method, pathOf(path), { ...from, 'content-type': type }, '{"a":"=b"}')
-      expect([type, answer.status, codeOf(answer)]).toEqual([type, 403, 'foreign_origin'])
-    }
-    const silent = await send(method, pathOf(path), { ...cookie(), 'content-type': 'application/json' }, '{}')
-    expect(codeOf(silent)).toBe('foreign_origin')
-  })
+  it.each(changing.map(({ method, path }) => [method, path] as const))(
+    'rejects a cross-site %s %s',
+    async (method, path) => {
+      const from = { ...cookie(), origin: 'https://evil.example' }
+      // A form can send these content types without a preflight request.
+      for (const type of [
+        'text/plain',
+        'multipart/form-data; boundary=x',
+        'application/x-www-form-urlencoded',
+      ]) {
+        const answer = await send(method, pathOf(path), { ...from, 'content-type': type }, '{"a":"=b"}')
+        expect([type, answer.status, codeOf(answer)]).toEqual([type, 403, 'foreign_origin'])
+      }
+      const withoutOrigin = await send(
+        method,
+        pathOf(path),
+        { ...cookie(), 'content-type': 'application/json' },
+        '{}',
+      )
+      expect(codeOf(withoutOrigin)).toBe('foreign_origin')
+    },
+  )
 
-  it('opens no stream, and no connection of another kind', async () => {
+  it('rejects cross-site watch streams, WebSocket upgrades and metrics requests', async () => {
     const origin = 'https://evil.example'
     const socket = {
       upgrade: 'websocket',
@@ -112,23 +120,23 @@ describe('attack: a request that another site makes its visitor send', () => {
     }
     expect((await send('GET', '/metrics', { ...cookie(), origin })).status).toBe(403)
   })
-  it('reads nothing: no answer allows it, and no answer to a question before it', async () => {
+  it('sends no CORS header, even for a preflight request', async () => {
     const headers = { origin: 'https://evil.example', 'access-control-request-method': 'DELETE' }
     for (const method of ['OPTIONS', 'GET', 'POST'])
       expect((await send(method, '/api/v2/me', headers)).headers).not.toHaveProperty(
         'access-control-allow-origin',
       )
   })
-  it('may follow a link, and is then on a page of ours', async () => {
+  it('allows navigation by a link from another site', async () => {
     const link = { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }
     expect((await send('GET', '/', link)).status).toBe(200)
     expect((await send('GET', '/api/v2/ca.pem', link)).status).toBe(200)
   })
 })
 
-describe('attack: our pages in a frame of another site', () => {
+describe('attack: clickjacking', () => {
   it.each(['/', '/experiments', '/api/v2/version', '/api/v2/nothing', '/livez', '/demo.json'])(
-    '%s refuses',
+    'forbids embedding %s in a frame',
     async (path) => {
       const { headers } = await send('GET', path)
       expect(headers['content-security-policy']).toContain("frame-ancestors 'none'")
@@ -137,10 +145,10 @@ describe('attack: our pages in a frame of another site', () => {
   )
 })
 
-describe('attack: line ends in what reaches headers, logs and the audit', () => {
+describe('attack: header and log injection', () => {
   const broken = ['a\r\nset-cookie: x=1', 'a\nb', 'a\rb', 'a\u0000b', 'a\u007fb', '\u001b[2J']
 
-  it.each(broken)('%j names nothing', async (name) => {
+  it.each(broken)('rejects the name %j', async (name) => {
     const names = [
       `/api/v2/users/${encodeURIComponent(name)}`,
       `/api/v2/nodes/${encodeURIComponent(name)}`,
@@ -167,7 +175,7 @@ describe('attack: line ends in what reaches headers, logs and the audit', () => 
     }
     expect(disposition(name)).toMatch(/^[\x20-\x7e]*$/)
   })
-  it('every line of the log is one object of JSON', async () => {
+  it('writes valid JSON log lines when a request contains newlines', async () => {
     await send('GET', `/api/v2/experiments/${encodeURIComponent('x\r\n{"level":"error"}')}`, bearer())
     await send(
       'POST',
@@ -180,7 +188,7 @@ describe('attack: line ends in what reaches headers, logs and the audit', () => 
   })
 })
 
-describe('attack: a way out of a folder in an address', () => {
+describe('attack: path traversal and open redirects', () => {
   const paths = [
     '../../etc/passwd',
     '..%2f..%2fetc%2fpasswd',
@@ -194,15 +202,15 @@ describe('attack: a way out of a folder in an address', () => {
     'a%00b',
   ]
 
-  it.each(paths)('%s is no artifact', async (path) => {
+  it.each(paths)('rejects the artifact path %s', async (path) => {
     const { status } = await send('GET', `/api/v2/experiments/e/tasks/t/artifacts/${path}`, bearer())
     expect([400, 404]).toContain(status)
   })
-  it.each(paths)('%s is no page', async (path) => {
+  it.each(paths)('serves no host file for the asset path %s', async (path) => {
     const { text } = await send('GET', `/assets/${path}`)
     expect(text).not.toContain('root:')
   })
-  it('a sign-in ends at our own page, wherever the address would lead', async () => {
+  it('never redirects a login to another site', async () => {
     for (const query of [
       '?return_to=https://evil.example',
       '?next=//evil.example',

@@ -31,7 +31,7 @@ const json = { 'content-type': 'application/json' }
 const post = (path: string, headers: Record<string, string>, body?: unknown) =>
   served.fetch(path, { method: 'POST', headers, ...(body ? { body: JSON.stringify(body) } : {}) })
 
-/** As `submarine cluster token` has it made. */
+/** Creates a join token through the API, as the CLI does, and returns its secret. */
 async function secret(): Promise<string> {
   const answer = await post('/api/v2/join-tokens', { authorization: `Bearer ${served.world.logIn()}` })
   return parseJoinToken(JoinToken.parse(await answer.json()).token).secret
@@ -47,8 +47,8 @@ const codeOf = async (answer: Response) => [answer.status, ((await answer.json()
 const nodes = () => [...served.world.log.state.nodes.values()].map(({ name }) => name)
 const refused = [401, 'bad_credentials']
 
-describe('attack: a join token that is used again', () => {
-  it('by whoever heard the request of the host that joined: with its request, or one of their own', async () => {
+describe('attack: reuse of a join token', () => {
+  it('rejects a used join token, in a replayed or a new request', async () => {
     const first = await host(await secret(), 'host-2')
     const answer = await join(first)
     expect(answer.status).toBe(201)
@@ -58,7 +58,7 @@ describe('attack: a join token that is used again', () => {
     expect(nodes()).toEqual(['host-1', 'host-2'])
   })
 
-  it('by many at the same moment: one of them joins', async () => {
+  it('admits only one of five hosts that use a join token concurrently', async () => {
     const token = await secret()
     const requests = await Promise.all([2, 3, 4, 5, 6].map((at) => host(token, `host-${at}`)))
     const statuses = await Promise.all(requests.map(async (request) => (await join(request)).status))
@@ -66,13 +66,13 @@ describe('attack: a join token that is used again', () => {
     expect(nodes()).toHaveLength(2)
   })
 
-  it('after it has expired, a day after it was made', async () => {
+  it('expires a join token after one day', async () => {
     const token = await secret()
-    const [made] = served.world.log.state.joinTokens.values()
-    expect(Date.parse(made?.expires_at ?? '') - served.world.now).toBe(24 * 3_600_000)
+    const [stored] = served.world.log.state.joinTokens.values()
+    expect(Date.parse(stored?.expires_at ?? '') - served.world.now).toBe(24 * 3_600_000)
     const { log } = served.world
     const [sha256] = log.state.joinTokens.keys()
-    // As if the day were over.
+    // Move the expiry into the past.
     log.state = {
       ...log.state,
       joinTokens: log.state.joinTokens.set(sha256 ?? '', {
@@ -83,17 +83,17 @@ describe('attack: a join token that is used again', () => {
     expect(await codeOf(await join(await host(token, 'host-2')))).toEqual(refused)
   })
 
-  it('a guessed one, and one cut short, are no token', async () => {
+  it('rejects a guessed, truncated or padded join token', async () => {
     const token = await secret()
     for (const guess of ['x'.repeat(43), token.slice(0, -1), `${token}=`])
       expect(await codeOf(await join(await host(guess, 'host-2')))).toEqual(refused)
     expect((await join(await host(token, 'host-2'))).status).toBe(201)
   })
 
-  it('is not spent by a request that nobody could sign', async () => {
+  it('does not consume a join token when the signing request is invalid', async () => {
     const token = await secret()
-    const unsound = { ...(await host(token, 'host-2')), request: 'PEM' }
-    expect((await join(unsound)).status).toBe(400)
-    expect((await join({ ...unsound, request: (await createKeyAndRequest()).request })).status).toBe(201)
+    const invalid = { ...(await host(token, 'host-2')), request: 'PEM' }
+    expect((await join(invalid)).status).toBe(400)
+    expect((await join({ ...invalid, request: (await createKeyAndRequest()).request })).status).toBe(201)
   })
 })

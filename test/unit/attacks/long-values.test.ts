@@ -7,7 +7,7 @@ import { routes } from '../../../contract/index.ts'
 
 type Schemas = { readonly access: string } & Partial<Record<'body' | 'query' | 'schema', z.ZodType>>
 
-it('runs no pattern on a string that is too long, in any route', () => {
+it("checks a string's length before its pattern in every route", () => {
   const late: string[] = []
   for (const [name, { body, query, schema }] of Object.entries<Schemas>({
     ...routes,

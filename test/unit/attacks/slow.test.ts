@@ -5,19 +5,19 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { serve, type Served } from '../../../agent/http/testing/served.ts'
 import { httpServers } from '../../../agent/http/listeners.ts'
 
-const ends: (() => unknown)[] = []
+const cleanups: (() => unknown)[] = []
 afterEach(async () => {
-  for (const end of ends.splice(0)) await end()
+  for (const end of cleanups.splice(0)) await end()
 })
 
 async function open(port: number): Promise<Socket> {
   const socket = connect(port, '127.0.0.1').on('error', () => undefined)
-  ends.push(() => socket.destroy())
+  cleanups.push(() => socket.destroy())
   await once(socket, 'connect')
   return socket
 }
 
-/** Sends a byte now and then for as long as anybody listens; answers what came back. */
+/** Sends a byte every 10 ms until the socket closes, and returns the response. */
 async function drip(socket: Socket, byte: string): Promise<string> {
   let text = ''
   socket.on('data', (part: Buffer) => (text += part.toString()))
@@ -27,11 +27,11 @@ async function drip(socket: Socket, byte: string): Promise<string> {
   return text
 }
 
-describe('attack: requests that never end', () => {
+describe('attack: slow requests', () => {
   async function listening(): Promise<{ port1: number; port2: number }> {
     const http = httpServers({ head: 100, idle: 100, check: 20 })
     http.handle((_request, response) => void response.end('ok'))
-    ends.push(() => http.close())
+    cleanups.push(() => http.close())
     const port = async (server: Server) => {
       await once(server.listen(0, '127.0.0.1'), 'listening')
       return (server.address() as AddressInfo).port
@@ -39,57 +39,57 @@ describe('attack: requests that never end', () => {
     return { port1: await port(http.http1), port2: await port(http.http2) }
   }
 
-  it('a head that comes byte by byte is not waited for', async () => {
+  it('returns 408 when request headers arrive too slowly', async () => {
     const { port1 } = await listening()
     const socket = await open(port1)
     socket.write('GET / HTTP/1.1\r\nhost: x\r\nx: ')
     expect(await drip(socket, 'a')).toMatch(/^HTTP\/1.1 408/)
   })
 
-  it('a connection of HTTP/2 on which nothing is asked ends; one that is used does not', async () => {
+  it('closes an idle HTTP/2 connection', async () => {
     const { port2 } = await listening()
     const session = connectHttp2(`http://127.0.0.1:${port2}`)
-    ends.push(() => session.destroy())
+    cleanups.push(() => session.destroy())
     const answer = session.request({ ':path': '/' })
     answer.resume()
     await once(answer, 'end')
     await once(session, 'close')
   })
 
-  it('an upload has no end by the clock', () => {
+  it('sets no total request timeout, so that long uploads can finish', () => {
     expect(httpServers().http1.requestTimeout).toBe(0)
   })
 
-  async function served(): Promise<Served> {
-    const made = await serve({ http: { bodyMs: 150 } })
-    ends.push(() => made.close())
-    return made
+  async function startServer(): Promise<Served> {
+    const server = await serve({ http: { bodyMs: 150 } })
+    cleanups.push(() => server.close())
+    return server
   }
   const head = (host: string, path: string, type: string, more = '') =>
     `POST /api/v2/${path} HTTP/1.1\r\nhost: ${host}\r\ncontent-type: ${type}\r\ncontent-length: 100000\r\n${more}\r\n`
 
-  it('a body of JSON that comes byte by byte is refused, from whoever it is', async () => {
-    const made = await served()
-    const { host, origin } = made
+  it('returns 408 when a JSON body arrives too slowly', async () => {
+    const server = await startServer()
+    const { host, origin } = server
     const sockets = await Promise.all(Array.from({ length: 50 }, () => open(Number(new URL(origin).port))))
     const all = sockets.map((socket) => {
       socket.write(head(host, 'session', 'application/json'))
       return drip(socket, ' ')
     })
-    // Others are answered meanwhile.
-    expect((await made.fetch('/api/v2/version')).status).toBe(200)
+    // Other clients are still served.
+    expect((await server.fetch('/api/v2/version')).status).toBe(200)
     for (const text of await Promise.all(all)) {
       expect(text).toMatch(/^HTTP\/1.1 408/)
       expect(text).toContain('"code":"too_slow"')
     }
   })
 
-  it('a file is read only of somebody who may send it, and then at their pace', async () => {
-    const { host, origin, world } = await served()
+  it('accepts a slow upload only from an authenticated user', async () => {
+    const { host, origin, world } = await startServer()
     const port = Number(new URL(origin).port)
-    const stranger = await open(port)
-    stranger.write(head(host, 'blobs', 'application/octet-stream'))
-    expect(await drip(stranger, 'a')).toMatch(/^HTTP\/1.1 401/)
+    const anonymous = await open(port)
+    anonymous.write(head(host, 'blobs', 'application/octet-stream'))
+    expect(await drip(anonymous, 'a')).toMatch(/^HTTP\/1.1 401/)
     const slow = await open(port)
     const answer = once(slow, 'data')
     const sent = head(host, 'blobs', 'application/octet-stream', `authorization: Bearer ${world.logIn()}\r\n`)

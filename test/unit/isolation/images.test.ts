@@ -22,7 +22,7 @@ test.each([
   ['registry.lab/mallory/tool:1', 'mallory/tool:1'],
   ['mallory:1', 'mallory/mallory:1'],
   ['submarine-idle:1', 'mallory/submarine-idle:1'],
-])('a member cannot import %s, and is told to use %s', async (name, proposed) => {
+])("rejects a member's image import as %s and suggests %s", async (name, proposed) => {
   await expect(send(lab.mallory, name, own)).rejects.toMatchObject({
     status: 403,
     hint: `Use --name ${proposed}.`,
@@ -30,15 +30,15 @@ test.each([
   await send(lab.mallory, proposed, own)
 })
 
-test('an index with the real manifest does not take the name of an image that a node has', async () => {
+test("rejects a member's import under a shared name, even with the original manifest", async () => {
   await expect(send(lab.mallory, 'lab/vision:12', own, real)).rejects.toMatchObject({ status: 403 })
 })
 
-test('not even an admin imports under a name of the system', async () => {
+test('rejects an image import under a system name, even by an admin', async () => {
   await expect(send(lab.admin, 'submarine-demo:python', own)).rejects.toMatchObject({ status: 403 })
 })
 
-test('an index with two manifests for one platform is refused', async () => {
+test('rejects an image index with two manifests for one platform', async () => {
   const twice = send(lab.mallory, 'mallory/x:1', own, { ...real, variant: 'v1' })
   await expect(twice).rejects.toMatchObject({
     status: 400,
@@ -46,7 +46,7 @@ test('an index with two manifests for one platform is refused', async () => {
   })
 })
 
-test('a digest pins that manifest, not the index that a member put it in', async () => {
+test("pins a digest to its manifest, not to a member's index that contains it", async () => {
   const arm = { ...real, architecture: 'arm64' }
   await send(lab.mallory, 'mallory/x:1', own, arm)
   lab.served.world.report('node-2', { arch: 'arm64' })
@@ -57,7 +57,7 @@ test('a digest pins that manifest, not the index that a member put it in', async
   expect(spec.roles['worker']).toMatchObject({ image_digest: manifestDigest(arm), image_arch: ['arm64'] })
 })
 
-test("a team's prefix is open to its members, and only a team admin replaces another member's image", async () => {
+test("lets team members import team images, but only team admins replace another's", async () => {
   const { world } = lab.served
   const [lead, guest] = [memberOf(lab.served, 'lead'), memberOf(lab.served, 'guest')]
   world.addTeam('vision', { ana: 'member', mallory: 'member', lead: 'admin', guest: 'viewer' })
@@ -76,7 +76,7 @@ test("importing an image first gives no control over a teammate's name for it", 
   await send(lab.ana, 'vision/base:1', own)
 })
 
-test('a manifest with a key that engines would read in place of "layers" is refused', async () => {
+test('rejects an image manifest with a case variant of the "layers" key', async () => {
   const twoFaced = send(lab.mallory, 'mallory/x:1', { ...real, manifest: { Layers: [] } })
   await expect(twoFaced).rejects.toMatchObject({ status: 400 })
 })
@@ -86,7 +86,7 @@ test.each([
   ['library', 'library/python:3.12'],
   ['localhost', 'localhost/tool:1'],
   ['vision', 'vision/tool:1'],
-])('a user named %s does not own %s', async (user, name) => {
+])('does not let a user named %s import the image %s', async (user, name) => {
   lab.served.world.addTeam('vision')
   await expect(send(memberOf(lab.served, user), name, own)).rejects.toMatchObject({ status: 403 })
 })
@@ -114,7 +114,7 @@ test('the error for an image in use does not name a private experiment', async (
   )
 })
 
-test('a member has a limited number of pulls in progress', async () => {
+test('limits the concurrent image pulls of a member', async () => {
   const pull = (at: number) => lab.mallory.call('images.pull', { body: { image: `nothing:${at}` } })
   for (let at = 0; at < 32; at++) await pull(at)
   await expect(pull(32)).rejects.toMatchObject({ status: 429 })

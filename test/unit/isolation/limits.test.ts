@@ -16,16 +16,16 @@ const variables = (count: number) => numbered(count, 'V', 'x'.repeat(32_000))
 const submit = (by: Client, more: Partial<ExperimentInput>, query: { dry_run?: '1' } = {}) =>
   by.call('experiments.create', { query, body: { name: 'x', command: 'true', ...more } })
 
-/** Submits until the agent refuses, at most `most` times. */
-async function submitUntilRefused(most: number, more: Partial<ExperimentInput>) {
-  for (let accepted = 0; accepted < most; accepted++) {
+/** Submits until the agent refuses, at most `limit` times. */
+async function submitUntilRefused(limit: number, more: Partial<ExperimentInput>) {
+  for (let accepted = 0; accepted < limit; accepted++) {
     const refusal = await submit(lab.mallory, more).then(
       () => undefined,
       (error: unknown) => error,
     )
     if (refusal) return { accepted, refusal }
   }
-  return { accepted: most }
+  return { accepted: limit }
 }
 
 test.each([
@@ -43,7 +43,7 @@ test.each([
 test.each<[string, Partial<ExperimentInput>, number]>([
   ['large specs', { env: variables(8) }, 65],
   ['large arrays', { array: '0-1023' }, 10],
-])('%s stop at the limit of one user, and lists stay small', async (_, spec, limit) => {
+])('limits %s per user and keeps list responses small', async (_, spec, limit) => {
   expect(await submitUntilRefused(100, spec)).toMatchObject({ accepted: limit, refusal: { status: 429 } })
   await submit(lab.ana, {})
   const { items } = await lab.admin.call('experiments.list', {})
@@ -55,7 +55,7 @@ test.each<[string, Partial<ExperimentInput>, number]>([
   await submit(lab.mallory, spec)
 })
 
-test('a page of experiments with large tags ends early, and the next page goes on', async () => {
+test('splits a list of experiments with large tags into smaller pages', async () => {
   for (let at = 0; at < 30; at++) {
     const { id } = await submit(lab.mallory, {})
     await lab.mallory.call('experiments.edit', {
@@ -71,7 +71,7 @@ test('a page of experiments with large tags ends early, and the next page goes o
   expect(new Set([...first.items, ...second.items].map(({ id }) => id)).size).toBe(30)
 })
 
-test('watch streams are limited per user, and carry summaries', async () => {
+test('limits watch streams per user and sends only summaries', async () => {
   const end = new AbortController()
   const watch = (token: string) =>
     lab.served.fetch('/api/v2/watch?kinds=experiment', {
@@ -114,7 +114,7 @@ test.each([
   await vi.waitFor(() => submit(lab.mallory, {}), 10_000)
 })
 
-test('a connection with thousands of unread requests is closed, and others from its address are served', async () => {
+test('closes a connection with thousands of unread responses and still serves other clients', async () => {
   const socket = connect(Number(new URL(lab.served.origin).port), '127.0.0.1').on('error', () => undefined)
   const closed = new Promise((resolve) => socket.once('close', resolve))
   const flood = `GET /api/v2/openapi.json HTTP/1.1\r\nHost: ${lab.served.host}\r\n\r\n`.repeat(3000)
@@ -127,7 +127,7 @@ test('a connection with thousands of unread requests is closed, and others from 
   await submit(lab.ana, {})
 })
 
-test('a body with very many wrong fields gets a short answer', async () => {
+test('limits the error response for a body with thousands of unknown fields', async () => {
   await expect(submit(lab.mallory, numbered(5000, 'wrong', 0))).rejects.toMatchObject({
     errors: { length: 50 },
   })

@@ -32,7 +32,7 @@ describe('an uploaded tree', () => {
     }
   }
 
-  test('gives nothing to a user who knows its digests and its manifest', async () => {
+  test('denies a tree to another user who knows its digests and manifest', async () => {
     const { blobs } = served.services
     const { blob, manifest, tree } = await upload()
     expect([await blobs.missing(ana, [blob]), await blobs.missing(mallory, [blob])]).toEqual([[], [blob]])
@@ -43,7 +43,7 @@ describe('an uploaded tree', () => {
     await submit(ana, { code: { upload: tree } })
   })
 
-  test('retains its blobs', async () => {
+  test('retains the blobs of an uploaded tree', async () => {
     const { tree } = await upload()
     expect(unusedUploads(served.world.log.state, '9999')).toEqual([tree])
   })
@@ -66,7 +66,7 @@ describe('outputs', () => {
     return outputs.sha256
   }
 
-  test('are an input only for users who may read them, and only if the path exists', async () => {
+  test('accepts an output as an input only if it exists and the user may read it', async () => {
     sync({ 'ckpt/model': 'weights' })
     const refusal = (message: RegExp) => ({
       errors: [{ pointer: '/inputs/0', message: expect.stringMatching(message) }],
@@ -81,14 +81,14 @@ describe('outputs', () => {
     expect(spec.inputs).toEqual([{ experiment: 'exp-a', path: 'ckpt', target: '/in' }])
   })
 
-  test('are found by name although a later evaluation has the same name', async () => {
+  test('finds outputs by experiment name even if a later job has the same name', async () => {
     sync({ model: 'weights' })
     const evaluation = { name: 'trained', inputs: ['trained/model:model'] }
     for (const _ of [1, 2, 3])
       expect((await submit(ana, evaluation)).spec.inputs?.[0]?.experiment).toBe('exp-a')
   })
 
-  test('of the previous sync stay readable, and older ones are a conflict', async () => {
+  test('serves the outputs of the previous sync and reports a conflict for older ones', async () => {
     const { artifacts } = served.services
     sync({ model: 'one' })
     const [{ sha256 } = {}] = (await artifacts.list(ana, 'exp-a', { page_size: 10 })).items
@@ -100,7 +100,7 @@ describe('outputs', () => {
     })
   })
 
-  test('are not replaced by a delayed sync or by another attempt', () => {
+  test('rejects an output sync that is delayed or from another attempt or node', () => {
     const current = sync({ model: 'new' })
     for (const stale of [{ replaces: null }, { attempt: 0 }, { node: 'node-2' }])
       expect(() => sync({ model: 'old' }, stale)).toThrow()
@@ -110,7 +110,7 @@ describe('outputs', () => {
   test.each([
     [['node-1'], true],
     [['node-1', 'node-2'], false],
-  ])('that end on the nodes %j retain the last sync: %s', (holders, isRetained) => {
+  ])('retains the last sync only for unreplicated final outputs (nodes %j: %s)', (holders, isRetained) => {
     const last = sync({ model: 'synced' })
     served.world.finish(task, { artifacts: { ...served.world.keep({ model: 'final' }), holders } })
     expect(served.world.log.state.tasks.get(task)?.artifacts?.previous?.sha256 === last).toBe(isRetained)

@@ -54,13 +54,16 @@ async function uploaded(): Promise<string[]> {
   return names
 }
 
-test.each(['.', '..', '/'])('`run` refuses to upload %s, seen from the home directory', async (cwd) => {
-  const { code, stderr } = await run(cwd)
-  expect([code, await uploaded()]).toEqual([2, []])
-  expect(stderr).toContain('--force-upload')
-})
+test.each(['.', '..', '/'])(
+  '`run` refuses to upload the home directory or its ancestors (%s)',
+  async (cwd) => {
+    const { code, stderr } = await run(cwd)
+    expect([code, await uploaded()]).toEqual([2, []])
+    expect(stderr).toContain('--force-upload')
+  },
+)
 
-test('keys, logins and .env files stay behind, even with --force-upload', async () => {
+test('does not upload keys, login tokens or .env files, even with --force-upload', async () => {
   await create({
     '.ssh/id_ed25519': key,
     '.env': 'TOKEN=1',
@@ -75,7 +78,7 @@ test('keys, logins and .env files stay behind, even with --force-upload', async 
   expect(stderr).toContain('Not uploaded (may hold credentials): .env.')
 })
 
-test('.gitignore applies from the repository down, and .submarineignore brings files back', async () => {
+test('applies every .gitignore in the repository, and lets .submarineignore override them', async () => {
   await create({
     'repo/.git/HEAD': '',
     'repo/.gitignore': '*.log\n/app/data/\nconfigs/',
@@ -112,24 +115,20 @@ test('.gitignore applies from the repository down, and .submarineignore brings f
   expect(stderr).toContain('Not uploaded (ignored): data/ (3 MiB).')
 })
 
-test(
-  'a file that git tracks is uploaded although it is ignored, unless it may hold credentials',
-  needs.git,
-  async () => {
-    await create({
-      'repo/.gitignore': 'lib/\n.env',
-      'repo/.submarineignore': '!data/**',
-      ...Object.fromEntries(
-        ['.env', 'data/.env', 'lib/built.py', 'lib/util.py'].map((name) => [`repo/${name}`, name]),
-      ),
-    })
-    execFileSync('sh', ['-c', 'git init -q && git add -f lib/util.py .env'], { cwd: path.join(home, 'repo') })
-    await run('repo')
-    expect(await uploaded()).toEqual(['.gitignore', '.submarineignore', 'lib/util.py'])
-  },
-)
+test('uploads an ignored file that git tracks, unless it may hold credentials', needs.git, async () => {
+  await create({
+    'repo/.gitignore': 'lib/\n.env',
+    'repo/.submarineignore': '!data/**',
+    ...Object.fromEntries(
+      ['.env', 'data/.env', 'lib/built.py', 'lib/util.py'].map((name) => [`repo/${name}`, name]),
+    ),
+  })
+  execFileSync('sh', ['-c', 'git init -q && git add -f lib/util.py .env'], { cwd: path.join(home, 'repo') })
+  await run('repo')
+  expect(await uploaded()).toEqual(['.gitignore', '.submarineignore', 'lib/util.py'])
+})
 
-test('permission to read an experiment does not give its code; permission to run it does', async () => {
+test("requires run access, not read access, to reuse an experiment's code", async () => {
   await create({ 'project/train.py': 'print()' })
   const experiment = (await run('project')).stdout.trim()
   const share = (level: 'read' | 'run') =>
