@@ -40,8 +40,8 @@ import type { Stores } from './stores.ts'
 import { openUpgrade } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 import { OutputMover } from '../store/upkeep/output-mover.ts'
-import { notificationController } from '../kinds/notification/delivery-controller.ts'
-import { scheduleController } from '../kinds/schedule/submission-controller.ts'
+import { notificationController } from '../kinds/notification/controller.ts'
+import { scheduleController } from '../kinds/schedule/controller.ts'
 import { resetRequestedPassword } from './password-reset.ts'
 
 /** Starts the background work, after all parts have been created. */

@@ -1,5 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts'
-import { callsKey, plusCalls } from '../state/rules/calls.ts'
+import { callsKey, plusCalls } from '../kinds/endpoint/rules/calls.ts'
 import type { Calls } from '../state/state.ts'
 
 const batchRows = 500

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
 import { type AuditRecord, type auditRoutes, type ProblemError, LoginRequest } from '../../contract/index.ts'
 import type { Services } from '../api/index.ts'
-import type { Handlers } from './call.ts'
+import type { Handlers } from '../api/handlers.ts'
 
 export function auditHandlers({ audit }: Services): Pick<Handlers, keyof typeof auditRoutes> {
   return {

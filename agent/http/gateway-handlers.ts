@@ -1,7 +1,7 @@
 import type { gatewayRoutes } from '../../contract/api/routes/gateway.ts'
 import type { Services } from '../api/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
-import type { Handlers } from './call.ts'
+import type { Handlers } from '../api/handlers.ts'
 import { entryOf } from './guard.ts'
 import { gatewayPath } from './gateway-path.ts'
 

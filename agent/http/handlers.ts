@@ -7,7 +7,7 @@ import type { Services } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { attachment, type FileReply, inert } from './files.ts'
 import { entryOf } from './guard.ts'
-import { notebookHandlers } from './notebook-handlers.ts'
+import { notebookHandlers } from '../kinds/notebook/handlers.ts'
 import { resourceHandlers } from './resource-handlers.ts'
 import { auditHandlers } from './audit.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
@@ -16,7 +16,7 @@ import { identityHandlers } from './identity-handlers.ts'
 import { ifMatch, lastEventId } from './headers.ts'
 import { originOf, userHandlers } from './user-handlers.ts'
 import { endedCookie, loginCookie } from './login-cookie.ts'
-import type { Handlers } from './call.ts'
+import type { Handlers } from '../api/handlers.ts'
 
 /** Returns a handler for every route. Each one calls a service. */
 export function createHandlers(services: Services, gateway: GatewayListener): Handlers {

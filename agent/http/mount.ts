@@ -17,7 +17,7 @@ import { checkScope } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { type EventReply, sendEvents } from './events.ts'
 import { type FileReply, sendFile } from './files.ts'
-import type { Call, Handlers } from './call.ts'
+import type { Call, Handlers } from '../api/handlers.ts'
 import { idempotencyKey } from './headers.ts'
 import { type Credential, credentialOf } from './login-cookie.ts'
 

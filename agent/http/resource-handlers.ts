@@ -4,7 +4,7 @@ import { type InputOf, type KindName, kinds } from '../../contract/kinds/index.t
 import type { ReadQuery } from '../api/context.ts'
 import type { Services } from '../api/index.ts'
 import type { PageQuery } from '../api/paging.ts'
-import type { Handlers } from './call.ts'
+import type { Handlers } from '../api/handlers.ts'
 import { ifMatch } from './headers.ts'
 
 interface Call<Body = undefined> {

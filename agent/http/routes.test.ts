@@ -247,7 +247,7 @@ describe('every route of the table', () => {
       return
     }
     if (route.access === 'workspace:sync') {
-      // Only a session may call these. See agent/api/sessions/sessions.test.ts.
+      // Only a session may call these. See agent/kinds/notebook/sessions.test.ts.
       expect(await codeOf(response)).toBe('forbidden')
       return
     }
@@ -268,7 +268,7 @@ describe('every route of the table', () => {
       return
     }
     if (id === 'experiments.retry' || id === 'sweeps.sample') {
-      // These need a pipeline or a sweep. See agent/api/flows/ and test/interop/sweeps/.
+      // These need a pipeline or a sweep. See agent/kinds/flow/ and test/interop/sweeps/.
       expect(await codeOf(response)).toBe(id === 'sweeps.sample' ? 'forbidden' : 'conflict')
       return
     }

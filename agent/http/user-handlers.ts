@@ -3,7 +3,7 @@ import type { userRoutes } from '../../contract/index.ts'
 import type { Services } from '../api/index.ts'
 import type { Origin } from '../api/users/login.ts'
 import type { UserSlots } from '../api/access/user-slots.ts'
-import type { Handlers } from './call.ts'
+import type { Handlers } from '../api/handlers.ts'
 import { ifMatch } from './headers.ts'
 
 type UserRoute = keyof typeof userRoutes

@@ -1,4 +1,4 @@
-"""Keeps the notebook files of a session and the cluster's notebooks the same (agent/api/sessions/workspace.ts)."""
+"""Keeps the notebook files of a session and the cluster's notebooks the same (agent/kinds/notebook/workspace.ts)."""
 
 import hashlib
 import json

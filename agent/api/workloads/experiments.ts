@@ -24,7 +24,7 @@ import type { Page, PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { experimentView } from '../views.ts'
 import { formOf } from '../../../contract/flows/document.ts'
-import { submitDocument } from '../flows/submit.ts'
+import { submitDocument } from '../../kinds/flow/submit.ts'
 import { create, readSpec, viewOf } from './submit.ts'
 
 export interface ExperimentFilter {

@@ -6,7 +6,7 @@ import { type Caller, callerOf } from '../../api/tracking/caller.ts'
 import type { RunFiles } from '../../api/tracking/files.ts'
 import type { RunQueries } from '../../api/tracking/queries.ts'
 import type { RunService } from '../../api/tracking/runs.ts'
-import type { ModelService } from '../../kinds/model/api.ts'
+import type { ModelService } from '../../kinds/model/service.ts'
 
 /** The services that MLflow's requests are translated to. */
 export interface MlflowServices {

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { type Action, type Actor, failedWith, limits, line, ProblemError } from '../../../contract/index.ts'
 import { type InputOf, type KindName, kinds } from '../../../contract/kinds/index.ts'
 import type { Services } from '../../api/index.ts'
-import { userOf } from '../../api/sessions/sessions.ts'
+import { userOf } from '../../kinds/notebook/sessions.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { parse } from '../mlflow/route.ts'
 

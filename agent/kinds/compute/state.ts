@@ -2,7 +2,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import { localClusterNames } from '../../../contract/kinds/compute.ts'
 import { activeOn, computeName, type ComputeRow, computesOf } from '../../state/computes.ts'
 import type { ResourceRow, State } from '../../state/state.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 import { allEndpoints, mainRevision } from '../../state/endpoints.ts'
 
 /** After a change of one of these settings, a submitter would no longer find its jobs. */

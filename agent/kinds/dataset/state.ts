@@ -1,5 +1,5 @@
 import { cacheKeyOf, hasCached } from '../../state/datasets.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export const datasetTable: KindTable<'dataset'> = {
   // The storage is not a reference, or any user could keep its owner from deleting it.

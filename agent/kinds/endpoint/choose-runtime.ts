@@ -2,7 +2,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import type { ResolvedModel } from '../../state/models.ts'
-import { servingRuntimeOf, servingRuntimes } from '../../state/serving-runtimes.ts'
+import { servingRuntimeOf, servingRuntimes } from './rules/runtime-catalog.ts'
 import type { State } from '../../state/state.ts'
 
 export const refusal = (pointer: string, message: string, hint: string) =>

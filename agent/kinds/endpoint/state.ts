@@ -15,9 +15,9 @@ import {
   whyUnavailable,
 } from '../../state/endpoints.ts'
 import { requestStop } from '../../state/rules/status.ts'
-import { deploy, type Release } from '../../state/rules/revisions.ts'
+import { deploy, type Release } from './rules/revisions.ts'
 import type { EndpointStatus, Revision, State } from '../../state/state.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export const endpointTable: KindTable<'endpoint'> = {
   refs: ({ code }) => (code ? [`blob:${code.upload}`] : []),

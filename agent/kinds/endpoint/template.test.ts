@@ -7,7 +7,7 @@ import { createServices, type Services } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import type { EndpointRow } from '../../state/endpoints.ts'
 import type { ResolvedModel } from '../../state/models.ts'
-import { replicaSpec } from '../../state/replica-spec.ts'
+import { replicaSpec } from './rules/replica-spec.ts'
 import type { Revision, Template } from '../../state/state.ts'
 import { templateOf } from './template.ts'
 

@@ -16,7 +16,7 @@ import { allBuilds, type BuildRow, environmentSettingsOf, kernelTreeOf } from '.
 import { buildsOf } from '../../state/references.ts'
 import { policyOf } from '../../state/rules/policy.ts'
 import type { State } from '../../state/state.ts'
-import { withEnvironments } from './api.ts'
+import { withEnvironments } from './service.ts'
 import { withKernels } from './kernels.ts'
 
 /** Lists and starts kernel builds, and manages the settings that they use. */

@@ -6,7 +6,7 @@ import { createServices, type Services } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import { allBuilds } from '../../state/kernels.ts'
 import { buildsOf } from '../../state/references.ts'
-import { withEnvironments } from './api.ts'
+import { withEnvironments } from './service.ts'
 import { buildController } from './controller.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }

@@ -6,7 +6,7 @@ import { allBuilds, buildSharing, environmentSettingsOf } from '../../state/kern
 import { resourceKey } from '../../state/references.ts'
 import { theCluster } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 /** The settings that name an environment for all users. */
 const programs = [

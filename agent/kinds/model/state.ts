@@ -4,7 +4,7 @@ import { mayReadModel, type ModelRow, type ModelStatus, versionView } from '../.
 import { resourceKey, workloadRefs } from '../../state/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export const modelTable: KindTable<'model'> = {
   refs: () => [],

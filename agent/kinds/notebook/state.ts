@@ -1,6 +1,6 @@
 import { limits } from '../../../contract/index.ts'
 import type { NotebookRow, NotebookStatus } from '../../state/sessions.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export const notebookTable: KindTable<'notebook'> = {
   refs: ({ content }) => (content ? [`blob:${content}`] : []),

@@ -6,11 +6,11 @@ import { newSigningKey, notificationEvents } from '../../../contract/kinds/notif
 import { message } from '../../../contract/messages/cluster.ts'
 import { World } from '../../api/testing/world.ts'
 import { idle } from '../../state/rules/idle.ts'
-import { notificationsOf, statusOf } from '../../state/rules/notifications.ts'
+import { notificationsOf, statusOf } from '../../state/rules/notify.ts'
 import { workloadEvent } from '../../state/rules/status.ts'
 import { Transaction } from '../../state/transaction.ts'
-import { NotificationService } from './api.ts'
-import { notificationController } from './delivery-controller.ts'
+import { NotificationService } from './service.ts'
+import { notificationController } from './controller.ts'
 import { checkHost } from './send.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const

@@ -1,8 +1,8 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { NotificationStatus } from '../../state/rows/notifications.ts'
-import { notificationsOf, statusOf } from '../../state/rules/notifications.ts'
-import type { KindTable } from '../table.ts'
+import { notificationsOf, statusOf } from '../../state/rules/notify.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export const notificationTable: KindTable<'notification'> = {
   refs: () => [],

@@ -1,6 +1,6 @@
 import { ProblemError } from '../../../contract/index.ts'
 import type { ProjectRow } from '../../state/projects.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export const projectTable: KindTable<'project'> = {
   refs: () => [],

@@ -3,9 +3,9 @@ import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { scheduleKind } from '../../../contract/kinds/schedule.ts'
 import { World } from '../../api/testing/world.ts'
 import { createExperiments, type ExperimentService } from '../../api/workloads/experiments.ts'
-import { ScheduleService } from './api.ts'
-import { scheduleController } from './submission-controller.ts'
-import { nextRun } from './cron.ts'
+import { ScheduleService } from './service.ts'
+import { scheduleController } from './controller.ts'
+import { nextRun } from '../../controllers/cron.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const admin = { kind: 'user', name: 'admin', role: 'admin' } as const

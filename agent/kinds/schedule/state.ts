@@ -1,10 +1,10 @@
 import { uploadsIn } from '../../../contract/flows/document.ts'
 import { type ScheduledRun, scheduleLimits } from '../../../contract/kinds/schedule.ts'
-import type { RecordTick } from '../../state/commands/schedules.ts'
+import type { RecordTick } from './commands.ts'
 import { resourceKey, resourceOf } from '../../state/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export interface ScheduleStatus {
   next_run: string | null

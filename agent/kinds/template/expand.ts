@@ -8,7 +8,7 @@ import { fill, type Written } from '../../../contract/flows/placeholders.ts'
 import { SweepFields } from '../../../contract/flows/sweep.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { spellingOf } from '../../../contract/grammar/spelling.ts'
-import type { FoundTemplate } from './api.ts'
+import type { FoundTemplate } from './service.ts'
 
 /** Whether the user has a resource of this name. That tells NAME/PATH from OWNER/NAME. */
 type Exists = (kind: 'dataset' | 'model', name: string) => boolean

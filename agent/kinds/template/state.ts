@@ -4,7 +4,7 @@ import { readValue } from '../../../contract/flows/parameters.ts'
 import { fill } from '../../../contract/flows/placeholders.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { builtinOwner } from '../../../contract/kinds/template.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 
 export const templateTable: KindTable<'template'> = {
   refs: ({ experiment }) => uploadsIn(experiment).map((sha256) => `blob:${sha256}` as const),

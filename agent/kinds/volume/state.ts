@@ -5,7 +5,7 @@ import { reasonView } from '../../../contract/messages/cluster.ts'
 import { resourceKey, workloadRefs } from '../../state/references.ts'
 import { type State, theCluster, type VolumeStatus } from '../../state/state.ts'
 import { isDirty, needsNode, sharedPathOf, type VolumeRow } from '../../state/volumes.ts'
-import type { KindTable } from '../table.ts'
+import type { KindTable } from '../../state/kind-table.ts'
 import { replicaCount } from '../../state/replication.ts'
 
 export const volumeTable: KindTable<'volume'> = {

@@ -7,7 +7,7 @@ import type { PastAttempt, StoredOutput, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { volumeOf } from '../volumes.ts'
 import { rewriteArchived } from './archive.ts'
-import { setHolders } from './models.ts'
+import { setHolders } from '../../kinds/model/rules.ts'
 import { withoutPrevious } from './outputs.ts'
 
 /** Records new holders. Items that were deleted or changed in the meantime are skipped. */

@@ -6,7 +6,7 @@ import type { Transaction } from '../transaction.ts'
 import { evictGang } from './eviction.ts'
 import { peersOf, workloadFor } from './gangs.ts'
 import { failGang, tasksOf } from './status.ts'
-import { notify } from './notifications.ts'
+import { notify } from './notify.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 
 /** Records that a task is idle or busy again, and stops its gang if the spec has an idle limit. */

@@ -11,7 +11,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { WorkloadRow, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
-import { notify } from './notifications.ts'
+import { notify } from './notify.ts'
 
 /**
  * Stops the rest of a gang if one of its tasks has failed, and updates the workload's status. Tasks of an array are

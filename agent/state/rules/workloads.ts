@@ -20,7 +20,7 @@ import { waits, workloadFor } from './gangs.ts'
 import { replayOf } from './idempotency.ts'
 import { awaitKernels, useKernels } from './kernel-use.ts'
 import { bytesOfRow, checkActive, sizeOfSpec } from './limits.ts'
-import { checkModels } from './models.ts'
+import { checkModels } from '../../kinds/model/rules.ts'
 import { checkQueue } from './admission.ts'
 import { checkSecrets } from '../secret-access.ts'
 import { defaultQueue, queueOf } from '../workloads.ts'
@@ -32,7 +32,7 @@ import { checkVersion } from './versions.ts'
 import { checkVolumes, ensureHome } from './volume-use.ts'
 import { dataUploadsOf } from '../datasets.ts'
 import { wholeFamily } from '../flows.ts'
-import { addChild } from './flows.ts'
+import { addChild } from '../../kinds/flow/rules.ts'
 
 export function create(
   tx: Transaction,

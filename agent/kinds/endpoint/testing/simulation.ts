@@ -10,7 +10,7 @@ import { findYield } from '../../../scheduler/yielding.ts'
 import type { Command } from '../../../state/commands.ts'
 import { endpointOf, type EndpointRow, routingOf } from '../../../state/endpoints.ts'
 import type { TaskRow } from '../../../state/state.ts'
-import { EndpointService } from '../api.ts'
+import { EndpointService } from '../service.ts'
 import { endpointController } from '../controller.ts'
 import { LoadTable } from '../load-table.ts'
 

@@ -1,0 +1,25 @@
+import type { StoredReason } from '../../../contract/index.ts'
+import type { EndpointPatch } from '../../../contract/kinds/endpoint.ts'
+import type { Nomination } from '../../state/rows/workloads.ts'
+
+/** `id` is the endpoint's `OWNER/NAME`. */
+export type EndpointCommand =
+  | { type: 'endpoint.edit'; id: string; patch: EndpointPatch }
+  | { type: 'endpoint.rollback'; id: string; revision?: number | undefined }
+  | { type: 'endpoint.restart'; id: string }
+  /** Deploys the model version that the endpoint's alias now points to. */
+  | { type: 'endpoint.follow'; id: string }
+  | { type: 'endpoint.scale'; id: string; size: number }
+  /** `created` is the endpoint's count of replicas before this one, so a repeated command is refused. */
+  | { type: 'endpoint.add_replica'; id: string; revision: number; created: number }
+  /** A replica has failed, or could not be created. */
+  | { type: 'endpoint.failed'; id: string; revision: number; reason: StoredReason; replica?: string }
+  /** A revision has recovered from its failure, or has completed its rollout. */
+  | { type: 'endpoint.ready'; id: string; revision: number }
+  /** Drains replicas, and holds their capacity for the pending workload `waiter`. */
+  | {
+      type: 'endpoints.yield'
+      waiter: string
+      places: Nomination['places']
+      replicas: readonly { readonly id: string; readonly scales_down: boolean }[]
+    }

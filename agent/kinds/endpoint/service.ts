@@ -1,0 +1,94 @@
+import { type Actor, formatBytes, jsonBytes, permits, ProblemError } from '../../../contract/index.ts'
+import {
+  defaultSettings,
+  Deployment,
+  deploymentBytes,
+  type Endpoint,
+  type EndpointInput,
+  EndpointPatch,
+  type EndpointSettings,
+} from '../../../contract/kinds/endpoint.ts'
+import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { findResource, type PutRequest, ResourceService } from '../../api/resources.ts'
+import type { EndpointCommand } from './commands.ts'
+import { type ResolvedModel, readableVersion, resolveModel } from '../../state/models.ts'
+import { missingData } from '../../../contract/cluster/backup.ts'
+import { resourceTarget } from '../../state/references.ts'
+import { checkDelegated, type Release } from './rules/revisions.ts'
+import type { State } from '../../state/state.ts'
+import { userActorOf } from '../../state/user-ids.ts'
+import { templateOf } from './template.ts'
+
+/** A command that a user sends, without the endpoint's ID. */
+type Change<C = EndpointCommand> = C extends { type: `endpoint.${'edit' | 'rollback' | 'restart'}` }
+  ? Omit<C, 'id'>
+  : never
+
+/** Reads and writes endpoints. A PUT also resolves the model, runtime and image, and starts a rollout. */
+export class EndpointService extends ResourceService<'endpoint'> {
+  readonly #deps: ServiceDeps
+
+  constructor(deps: ServiceDeps) {
+    super(deps, 'endpoint')
+    this.#deps = deps
+  }
+
+  async change(actor: Actor, ref: string, change: Change): Promise<Endpoint> {
+    const { id } = await this.authorized(actor, ref, 'edit')
+    await this.#deps.cluster.propose({ ...change, id }, actor)
+    return this.written(actor, id)
+  }
+
+  protected override async prepare(actor: Actor, { id, team, fields, before }: PutRequest<'endpoint'>) {
+    const [owner = '', name = ''] = id.split('/')
+    const asked = Deployment.parse(fields)
+    if (jsonBytes(asked) > deploymentBytes)
+      throw new ProblemError(
+        'too_large',
+        `An endpoint's spec is limited to ${formatBytes(deploymentBytes)}.`,
+        {
+          hint: 'Put large values in a file, and upload it with the code.',
+        },
+      )
+    // The replicas run as the owner, and a token for endpoints alone must not be a way to run code.
+    authorize(actor, 'experiment:create')
+    if (before && !(actor.kind === 'user' && actor.name === owner)) checkDelegated(asked, before.spec, owner)
+    const model =
+      asked.model === undefined ? undefined : findModel(actor, this.#deps.cluster.state(), owner, asked.model)
+    const source = { ...asked, ...(model && { model: `${model.id}@${selectorOf(asked, model)}` }) }
+    const template = await templateOf(this.#deps, actor, { name, owner, team, source, model })
+    const data: Release = {
+      template,
+      model: model ? { id: model.id, version: model.version, file: model.file } : null,
+    }
+    return { spec: { ...template.source, ...settingsOf(fields, before?.spec) }, data }
+  }
+}
+
+const selectorOf = (asked: Deployment, { version }: ResolvedModel) => asked.model?.split('@')[1] ?? version
+
+/** Returns a model version that both the actor and the endpoint's owner may read. */
+function findModel(actor: Actor, state: State, owner: string, ref: string): ResolvedModel {
+  const [name = '', selector] = ref.split('@')
+  authorizeOwn(actor, 'model:read')
+  const row = findResource(actor, state, 'model', name)
+  const user = userActorOf(state, owner)
+  if (!user || !permits(user, 'model:read', resourceTarget(row)))
+    throw new ProblemError('forbidden', `Model ${row.id} is not shared with the endpoint's owner, ${owner}.`)
+  const found = resolveModel(state, ref.replace(name, row.id))
+  if (readableVersion(state, owner, ref.replace(name, row.id))?.tree.holders.length === 0)
+    throw missingData(`Model ${ref}`, 'Register its files again.')
+  if (found) return found
+  throw new ProblemError(
+    'not_found',
+    selector ? `Model ${row.id} has no version or alias ${selector}.` : `Model ${row.id} has no versions.`,
+    { hint: `Run \`submarine model versions ${row.id}\` to see its versions and aliases.` },
+  )
+}
+
+function settingsOf(fields: EndpointInput, before: EndpointSettings = defaultSettings): EndpointSettings {
+  const from = (values: object) => EndpointPatch.strip().parse(values) as Partial<EndpointSettings>
+  const all = { ...defaultSettings, ...from(before), stopped: false, canary_percent: 100, ...from(fields) }
+  return { ...all, max_replicas: Math.max(all.max_replicas, all.min_replicas) }
+}

@@ -1,0 +1,95 @@
+import { isFinal, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { CommandOf } from '../../state/commands.ts'
+import { childrenOf, childState, type FlowRow, isFlow, wholeFamily } from '../../state/flows.ts'
+import { workloadRefs } from '../../state/references.ts'
+import type { ChildOf, Ending, WorkloadRow } from '../../state/state.ts'
+import type { Transaction } from '../../state/transaction.ts'
+import { checkActive } from '../../state/rules/limits.ts'
+import { checkNotExpired } from '../../state/rules/retention.ts'
+import { stateEvent, workloadEvent } from '../../state/rules/status.ts'
+import { checkVersion } from '../../state/rules/versions.ts'
+
+function activeFlow(tx: Transaction, id: string): FlowRow {
+  const row = tx.get('workloads', id)
+  if (isFlow(row) && !isFinal(row.state)) return row
+  throw new ProblemError('conflict', `${id} is not a running pipeline or sweep.`)
+}
+
+/** Counts a new child, and returns the fields of its row. This check makes every step and trial run only once. */
+export function addChild(tx: Transaction, parent: string, child: ChildOf, team: string | undefined) {
+  const row = activeFlow(tx, parent)
+  if (workloadRefs.has(tx.state.workloads, `child:${parent}/${child.name}`))
+    throw new ProblemError('already_exists', `${row.name} already has the child ${child.name}.`)
+  tx.put('workloads', parent, {
+    ...row,
+    reason: null,
+    flow: { ...row.flow, children: row.flow.children + 1 },
+  })
+  return { parent, child, ...(row.sharing && team === row.spec.team && { sharing: row.sharing }) }
+}
+
+export function record(tx: Transaction, { id, parent, child, spec, end }: CommandOf<'flow.record'>): void {
+  const { owner, stop_requested } = activeFlow(tx, parent)
+  if (stop_requested && end.state === 'Failed') return
+  // Refused children take memory too.
+  if (end.state === 'Failed') checkActive(tx.state, owner, { workloads: 0, tasks: 0, bytes: 0 })
+  const times = { created_at: tx.at, started_at: tx.at, finished_at: tx.at }
+  const row = { id, name: spec.name, owner, spec, stop_requested: false, tasks: [], ...times, ...end }
+  finish(tx, { kind: 'experiment', ...row, ...addChild(tx, parent, child, spec.team) }, end)
+}
+
+function finish(tx: Transaction, row: Omit<WorkloadRow, 'resource_version'>, end: Ending): void {
+  const ended = { ...row, ...end, finished_at: tx.at }
+  tx.put('workloads', row.id, ended)
+  stateEvent(tx, ended, end.state)
+}
+
+export function update(tx: Transaction, command: CommandOf<'flow.update'>): void {
+  const row = activeFlow(tx, command.id)
+  const { id, if_version, progress = row.flow.progress, reason = row.reason, changes = [], end } = command
+  checkVersion(id, row.resource_version, if_version)
+  for (const { id: childId, ...change } of changes) {
+    const one = tx.getOrThrow('workloads', childId, 'workload')
+    if (one.child) tx.put('workloads', childId, { ...one, child: { ...one.child, ...change } })
+  }
+  const next = { ...row, reason, flow: { ...row.flow, progress } }
+  if (!end) return tx.put('workloads', id, next)
+  if (childrenOf(tx.state, id).some(({ state }) => !isFinal(state)))
+    throw new ProblemError('conflict', `${row.name} still has active children.`)
+  finish(tx, next, end)
+}
+
+export function suggest(tx: Transaction, { id, suggestion }: CommandOf<'flow.suggest'>): void {
+  const row = activeFlow(tx, id)
+  if (suggestion.number > (row.flow.suggestion?.number ?? -1))
+    tx.put('workloads', id, { ...row, flow: { ...row.flow, suggestion } })
+}
+
+/** Reopens a pipeline. Only a workload without tasks can leave a final state, so no late report can interfere. */
+export function retry(tx: Transaction, { id, flow, code }: CommandOf<'workload.retry'>): void {
+  const row = tx.getOrThrow('workloads', id, 'experiment')
+  if (!isFlow(row) || (row.state !== 'Failed' && row.state !== 'Stopped'))
+    throw new ProblemError('conflict', `Cannot retry ${row.name}: its state is ${row.state}.`, {
+      hint: 'Only a failed or stopped pipeline can be retried. To run all steps again, use `submarine experiment rerun`.',
+    })
+  const { children } = row.flow
+  if (children + flow.progress.total > limits.children)
+    throw new ProblemError('conflict', `${row.name} has been retried too often.`, {
+      hint: 'Use `submarine experiment rerun`.',
+    })
+  for (const one of wholeFamily(tx.state, row))
+    if (one.state === 'Succeeded') checkNotExpired(tx.state, one, 'outputs')
+  checkActive(tx.state, row.owner, { workloads: 1, tasks: 0, bytes: jsonBytes(flow) })
+  for (const one of childrenOf(tx.state, id))
+    if (childState(one) !== 'Succeeded')
+      tx.put('workloads', one.id, { ...one, child: { ...one.child, replaced: true } })
+  const reopened = { state: 'Running', reason: null, stop_requested: false, finished_at: null } as const
+  tx.put('workloads', id, {
+    ...row,
+    ...reopened,
+    spec: { ...row.spec, ...(code && { code }) },
+    flow: { ...flow, children },
+  })
+  workloadEvent(tx, row, 'retried', message('flow.retried', { who: tx.who, name: row.name }))
+}

@@ -1,0 +1,176 @@
+import { type Actor, type Experiment, limits, ProblemError } from '../../../contract/index.ts'
+import { type Child, samplerName, type SamplerState } from '../../../contract/flows/children.ts'
+import { type Document, formOf } from '../../../contract/flows/document.ts'
+import { reasonView } from '../../../contract/messages/cluster.ts'
+import { specToInput } from '../../../contract/workload/spec-to-input.ts'
+import { recallChildren } from '../../cluster/recall.ts'
+import { findTemplate } from '../template/service.ts'
+import { invalidSpec } from '../template/expand.ts'
+import { type ChildRow, childrenOf, childState, isCurrentChild } from '../../state/flows.ts'
+import { workloadRefs } from '../../state/references.ts'
+import type { FlowOf } from '../../state/state.ts'
+import { authorize, experimentFor, findExperiment } from '../../api/access/authorize.ts'
+import { UserSlots } from '../../api/access/user-slots.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { userOf } from '../../api/data/sandboxes.ts'
+import { viewOf } from '../../api/workloads/submit.ts'
+import { stepsOf } from './documents.ts'
+import { Preparation } from './prepare.ts'
+import { isInSpace } from './search.ts'
+import { flowOf, prepare } from './submit.ts'
+import { freeSlots, hasResult, trialsOf } from './sweep.ts'
+
+/** The requests about pipelines and sweeps, other than those for every experiment. */
+export class FlowService {
+  readonly #deps: ServiceDeps
+  readonly #costly = new UserSlots(1, 'large requests in progress on one agent', limits.requestsPerUser)
+
+  constructor(deps: ServiceDeps) {
+    this.#deps = deps
+  }
+
+  async children(actor: Actor, ref: string, consistency: Consistency): Promise<{ items: Child[] }> {
+    const { cluster } = this.#deps
+    const { id, flow, spec } = await this.#read(actor, ref, consistency)
+    if (!flow) return { items: [] }
+    const live = workloadRefs.find(cluster.state().workloads, `workload:${id}`)
+    const archived =
+      live.length < flow.children
+        ? await this.#costly.run(actor, () => cluster.archive().find('parent', id, limits.children))
+        : []
+    const rows = [
+      ...new Map([...archived.map(({ workload }) => workload), ...live].map((row) => [row.id, row])).values(),
+    ]
+    const children = rows.filter(isCurrentChild)
+    if (spec.sweep)
+      return {
+        items: [...trialsOf({ children }), ...children.filter(({ child }) => !child.parameters)].map(
+          childView,
+        ),
+      }
+    const byName = Map.groupBy(rows, ({ child }) => child?.name)
+    const items = stepsOf(flow.document).map((step) => {
+      const all = byName.get(step.name) ?? []
+      const [current, earlier] = [
+        all.find(isCurrentChild),
+        all
+          .filter(({ child }) => child?.replaced)
+          .map((row) => row.id)
+          .sort(),
+      ]
+      const type = formOf(step) === 'spec' ? ((step.type as string | undefined) ?? 'script') : formOf(step)
+      return {
+        ...(current ? childView(current) : notSubmitted),
+        name: step.name,
+        type,
+        needs: step.needs,
+        earlier,
+      }
+    })
+    return { items }
+  }
+
+  async document(actor: Actor, ref: string, consistency: Consistency): Promise<Document> {
+    const { name, flow, spec, tasks, parent } = await this.#read(actor, ref, consistency)
+    if (flow ?? tasks.length) return flow?.document ?? specToInput(spec)
+    throw new ProblemError('conflict', `${name} has no spec of its own.`, {
+      hint: `See the spec of ${parent}.`,
+    })
+  }
+
+  async expand(actor: Actor, template: string, call: Document): Promise<Document> {
+    authorize(actor, 'experiment:create')
+    await this.#deps.cluster.barrier()
+    findTemplate(actor, this.#deps.cluster.state(), template)
+    return this.#costly.run(actor, () => new Preparation(this.#deps, actor).expand({ ...call, template }))
+  }
+
+  async retry(actor: Actor, ref: string, corrected: Document | undefined): Promise<Experiment> {
+    const { cluster } = this.#deps
+    authorize(actor, 'experiment:create')
+    await cluster.barrier()
+    const {
+      id,
+      name,
+      owner,
+      parent,
+      spec,
+      flow: before,
+    } = await experimentFor(cluster, actor, 'experiment:read', ref)
+    const hint = `Use \`submarine experiment ${parent ? `retry ${parent}` : `rerun ${id}`}\`.`
+    if (owner !== userOf(actor))
+      throw new ProblemError(
+        'forbidden',
+        `Permission denied: only ${owner} can retry ${name}, because its steps run as that user.`,
+        { hint },
+      )
+    if (!before || spec.sweep || parent)
+      throw new ProblemError('conflict', `Cannot retry ${name}: it is not a top-level pipeline.`, { hint })
+    const document = corrected
+      ? await this.#costly.run(actor, () => prepare(this.#deps, actor, corrected))
+      : before.document
+    if (formOf(document) !== 'pipeline')
+      throw invalidSpec([{ pointer: '/steps', message: 'expected a pipeline' }])
+    const {
+      flow,
+      spec: { code },
+    } = flowOf(actor, document)
+    await recallChildren(cluster, id)
+    await cluster.propose({ type: 'workload.retry', id, flow, code }, actor)
+    return viewOf(cluster.state(), id)
+  }
+
+  /** Serves resources/tools/sweep_sampler.py. A repeated suggestion has no effect. */
+  async sample(actor: Actor, suggestion: FlowOf['suggestion']): Promise<SamplerState> {
+    const { cluster } = this.#deps
+    if (actor.kind === 'task') await cluster.barrier()
+    const state = cluster.state()
+    const sampler = actor.kind === 'task' ? state.workloads.get(actor.workload) : undefined
+    const row = sampler?.child?.name === samplerName ? state.workloads.get(sampler.parent ?? '') : undefined
+    const sweep = row?.spec.sweep
+    if (!row || !sweep)
+      throw new ProblemError('forbidden', "Permission denied: only a sweep's sampler can suggest trials.")
+    const trials = trialsOf({ children: childrenOf(state, row.id) })
+    const wanted = freeSlots(sweep, trials) > 0 && row.flow?.suggestion?.number !== trials.length
+    if (suggestion && !isInSpace(sweep, suggestion.parameters))
+      throw new ProblemError('invalid_request', 'The parameters are outside the search space.')
+    if (wanted && suggestion?.number === trials.length)
+      await cluster.propose({ type: 'flow.suggest', id: row.id, suggestion }, { kind: 'system' })
+    if (!wanted || suggestion) return { wanted: false, trials: [] }
+    return {
+      wanted,
+      trials: trials.map((trial) => {
+        const { parameters = {}, value = null, rungs = [], checked, pruned } = trial.child
+        const ended = hasResult(sweep, trial) ? 'COMPLETE' : pruned ? 'PRUNED' : 'FAIL'
+        return { parameters, value, rungs: [...rungs], state: checked ? ended : 'RUNNING' }
+      }),
+    }
+  }
+
+  async #read(actor: Actor, ref: string, consistency: Consistency) {
+    await awaitConsistency(this.#deps.cluster, consistency)
+    return (await findExperiment(this.#deps.cluster, actor, 'experiment:read', ref, consistency)).row
+  }
+}
+
+const notSubmitted = { id: null, state: null, reason: null, started_at: null, finished_at: null }
+
+function childView(row: ChildRow): Child {
+  const { id, started_at, finished_at, child } = row
+  const { name, parameters, value, run } = child
+  const [state, reason] = [childState(row), reasonView(child.failure ?? row.reason)]
+  const pruned = child.pruned && state !== 'Succeeded'
+  return {
+    name,
+    id,
+    type: row.spec.type,
+    state,
+    reason,
+    started_at,
+    finished_at,
+    parameters,
+    value,
+    run,
+    pruned,
+  }
+}

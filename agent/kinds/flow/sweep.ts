@@ -1,0 +1,173 @@
+import { holdsResources, isFinal, type StoredReason } from '../../../contract/index.ts'
+import { samplerName } from '../../../contract/flows/children.ts'
+import { type Sweep, usesOptuna } from '../../../contract/flows/sweep.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { ChildChange } from './commands.ts'
+import type { ChildRow } from '../../state/flows.ts'
+import { gpusOf } from '../../state/rules/billing.ts'
+import type { ChildOf, Ending } from '../../state/state.ts'
+import { tasksOf } from '../../api/access/authorize.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { samplerDocument, trialDocument } from './documents.ts'
+import type { Decision, Driver, Flow } from './driver.ts'
+import { isBetter, passesRung, rungSteps, valuesOf } from './search.ts'
+
+/** A sweep starts no more trials while this many have ended and none has a result, because the command is probably wrong. */
+const patience = 10
+
+const sweepOf = ({ row }: Flow) => row.spec.sweep as Sweep
+
+export const trialsOf = ({ children }: Pick<Flow, 'children'>): ChildRow[] =>
+  children.filter(({ child }) => child.parameters).sort((a, b) => Number(a.child.name) - Number(b.child.name))
+
+export const hasResult = ({ objective }: Sweep, { state, child }: ChildRow): boolean =>
+  state === 'Succeeded' && (!objective || child.value !== undefined)
+
+/** Returns how many more trials may start now. */
+export function freeSlots(sweep: Sweep, trials: readonly ChildRow[]): number {
+  const ended = trials.filter(({ child }) => child.checked)
+  if (
+    ended.length >= patience &&
+    !ended.some((row) => hasResult(sweep, row) || (row.child.pruned && row.child.value !== undefined))
+  )
+    return 0
+  return Math.min(sweep.trials, ended.length + sweep.parallel) - trials.length
+}
+
+export const sweepDriver = (deps: ServiceDeps): Driver => ({
+  observe: (flow) => observe(deps, flow),
+  decide,
+  start: ({ state, row: { flow } }, { parameters }) =>
+    parameters
+      ? trialDocument(flow.document, parameters)
+      : { document: samplerDocument(state, flow.document) },
+})
+
+async function observe({ tracking }: ServiceDeps, flow: Flow): Promise<ChildChange[]> {
+  const [sweep, trials] = [sweepOf(flow), trialsOf(flow)]
+  const rungsById = new Map(trials.map(({ id, child }) => [id, child.rungs ?? []]))
+  const found = []
+  for (const { id, state, child } of trials) {
+    if (child.checked ?? !(isFinal(state) || (sweep.early_stopping && state === 'Running' && !child.pruned)))
+      continue
+    const known = child.rungs ?? []
+    const steps = child.pruned ? [] : rungSteps(sweep).slice(known.length)
+    const read =
+      sweep.objective && tracking.isUsed
+        ? await tracking.read('objective', id, sweep.objective.metric, steps)
+        : undefined
+    const rungs = [...known, ...(read?.at ?? []).map((value) => (Number.isFinite(value) ? value : null))]
+    rungsById.set(id, rungs)
+    if (isFinal(state) || rungs.length > known.length)
+      found.push({ id, state, rungs, from: known.length, value: read?.last ?? NaN, run: read?.run })
+  }
+  const allAt = (rung: number) => [...rungsById.values()].flatMap((rungs) => rungs.slice(rung, rung + 1))
+  return found.map(({ id, state, rungs, from, value, run }) => {
+    if (isFinal(state))
+      return { id, rungs, checked: true, ...(run && Number.isFinite(value) && { value, run }) }
+    const lost = rungs.findIndex((one, rung) => rung >= from && !passesRung(sweep, one, allAt(rung)))
+    return lost < 0 ? { id, rungs } : { id, rungs: rungs.slice(0, lost + 1), pruned: true }
+  })
+}
+
+function decide(flow: Flow, now: number): Decision {
+  const [sweep, trials] = [sweepOf(flow), trialsOf(flow)]
+  const progress = bestOf(sweep, trials)
+  const active = flow.children.filter(({ state, stop_requested }) => !isFinal(state) && !stop_requested)
+  const finish = (end: Ending, reason: StoredReason) => ({
+    progress,
+    end,
+    stop: active.map(({ id }) => ({ id, reason })),
+  })
+  const { max_gpu_hours: hours } = sweep
+  if (hours && gpuHoursOf(flow, now) >= hours) {
+    const reason = { code: 'gpu_hours', text: message('sweep.budget', { hours }) }
+    return finish(
+      { state: trials.some((row) => hasResult(sweep, row)) ? 'Succeeded' : 'Stopped', reason },
+      reason,
+    )
+  }
+  const slots = freeSlots(sweep, trials)
+  if (!slots && trials.every(({ child }) => child.checked))
+    return finish(endOf(sweep, trials), { code: 'completed', text: message('sweep.complete') })
+  const stop = active
+    .filter(({ child }) => child.pruned)
+    .map(({ id, child: { rungs = [] } }) => ({
+      id,
+      reason: {
+        code: 'pruned',
+        text: message('sweep.pruned', { step: rungSteps(sweep)[rungs.length - 1] ?? 0 }),
+      },
+    }))
+  if (!slots) return { progress, stop }
+  return {
+    progress,
+    stop,
+    ...(usesOptuna(sweep) ? fromSampler(flow, trials.length) : { start: nextTrials(sweep, trials, slots) }),
+  }
+}
+
+/** A leader may have failed between two submissions, so the numbers can have gaps. */
+function nextTrials(sweep: Sweep, trials: readonly ChildRow[], count: number): ChildOf[] {
+  const taken = new Set(trials.map(({ child }) => Number(child.name)))
+  const numbers = Array(sweep.trials)
+    .keys()
+    .filter((number) => !taken.has(number))
+    .take(count)
+  return Array.from(numbers, (number) => ({ name: String(number), parameters: valuesOf(sweep, number) }))
+}
+
+function fromSampler(
+  {
+    row: {
+      flow: { suggestion },
+    },
+    children,
+  }: Flow,
+  next: number,
+): Omit<Decision, 'progress'> {
+  if (suggestion?.number === next)
+    return { start: [{ name: String(next), parameters: suggestion.parameters }] }
+  const sampler = children.find(({ child }) => child.name === samplerName)
+  if (!sampler) return { start: [{ name: samplerName }] }
+  if (!isFinal(sampler.state)) return {}
+  const text = message('sweep.sampler_failed', {
+    id: sampler.id,
+    cause: sampler.reason?.text ?? message('flow.no_cause'),
+  })
+  return { end: { state: 'Failed', reason: { code: 'sampler_failed', text } } }
+}
+
+function bestOf(sweep: Sweep, trials: readonly ChildRow[]): Decision['progress'] {
+  let best: Decision['progress'] = {}
+  for (const {
+    id,
+    state,
+    child: { value },
+  } of trials)
+    if (
+      state === 'Succeeded' &&
+      value !== undefined &&
+      (best.value === undefined || isBetter(sweep, value, best.value))
+    )
+      best = { result: id, value }
+  return best
+}
+
+function endOf(sweep: Sweep, trials: readonly ChildRow[]): Ending {
+  if (trials.some((row) => hasResult(sweep, row))) return { state: 'Succeeded', reason: null }
+  const text =
+    sweep.objective && trials.some(({ state }) => state === 'Succeeded')
+      ? message('sweep.no_metric', { metric: sweep.objective.metric })
+      : message('sweep.all_failed', { cause: trials[0]?.reason?.text ?? message('flow.no_cause') })
+  return { state: 'Failed', reason: { code: 'no_result', text } }
+}
+
+function gpuHoursOf({ state, children }: Flow, now: number): number {
+  let ms = 0
+  for (const task of children.flatMap((row) => tasksOf(state, row)))
+    for (const { started_at, finished_at } of [task, ...(task.past ?? [])])
+      if (started_at && (finished_at ?? holdsResources(task.state)))
+        ms += gpusOf(task) * ((finished_at ? Date.parse(finished_at) : now) - Date.parse(started_at))
+  return ms / 3_600_000
+}

@@ -1,0 +1,23 @@
+import type { ModelVersionFields, ModelVersionPatch } from '../../../contract/kinds/model.ts'
+import type { StoredVersion } from '../../state/models.ts'
+import type { Idempotency } from '../../state/commands/resources.ts'
+
+/** `id` is the model's `OWNER/NAME`. */
+export type ModelCommand =
+  | {
+      type: 'model.register'
+      id: string
+      content: Pick<StoredVersion, 'tree' | 'digest' | 'format' | 'file' | 'source'>
+      fields: ModelVersionFields
+      /** Becomes the card of a model that has none. */
+      readme?: string | undefined
+      /** The task outputs that the content is part of. They keep it from being collected until the version exists. */
+      outputs?: { readonly task: string; readonly sha256: string } | undefined
+      idempotency?: Idempotency | undefined
+    }
+  | { type: 'model.edit_version'; id: string; version: number; patch: ModelVersionPatch }
+  | { type: 'model.delete_version'; id: string; version: number; with_aliases?: boolean }
+  /** `to` is the new ID, with the same owner. */
+  | { type: 'model.rename'; id: string; to: string; title?: string | undefined }
+  /** A version of null removes the alias. */
+  | { type: 'model.alias'; id: string; alias: string; version: number | null }

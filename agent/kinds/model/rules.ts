@@ -1,0 +1,223 @@
+import {
+  formatBytes,
+  invalidField,
+  limits,
+  ProblemError,
+  type WorkloadSpec,
+} from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { jsonBytes } from '../../../contract/workload/spec.ts'
+import { checkUnused } from './state.ts'
+import type { CommandOf } from '../../state/commands.ts'
+import {
+  aliasesOf,
+  modelOf,
+  type ModelRow,
+  modelsOwnedBy,
+  type ModelStatus,
+  readableVersion,
+  selectVersion,
+  type StoredVersion,
+} from '../../state/models.ts'
+import { resourceKey, resourceTarget } from '../../state/references.ts'
+import type { State, StoredTree } from '../../state/state.ts'
+import type { Transaction } from '../../state/transaction.ts'
+import { withFiles } from '../../state/rules/attempts.ts'
+import { replayOf } from '../../state/rules/idempotency.ts'
+import { put, remove } from '../../state/rules/resources.ts'
+import { recheckAccess } from '../../state/rules/sharing.ts'
+import { checkAddedStorage, checkTeamStorage } from '../../state/rules/storage.ts'
+
+/** Throws ProblemError `invalid_spec` if a spec mounts a model that its owner cannot read. */
+export function checkModels(state: State, { models = [] }: WorkloadSpec, owner: string): void {
+  for (const [at, { model }] of models.entries())
+    if (!readableVersion(state, owner, model))
+      throw new ProblemError('invalid_spec', `Model ${model} does not exist, or ${owner} cannot read it.`, {
+        errors: [{ pointer: `/models/${at}`, message: `model ${model} not found` }],
+      })
+}
+
+/** Adds a version, unless it would repeat the latest one, and applies the fields to it. */
+export function register(tx: Transaction, command: CommandOf<'model.register'>): { version: number } {
+  const { id, content, fields } = command
+  const { versions = [], last_version = 0 } = modelOf(tx.state, id)?.status ?? {}
+  const latest = versions.slice(-1).find((last) => repeats(tx.state, last, content))?.version
+  const version = latest ?? last_version + 1
+  const earlier = replayOf(tx, command.idempotency, String(version))
+  if (earlier !== undefined) return { version: Number(earlier) }
+  const row = ensureModel(tx, command)
+  const { description, tags, stage, aliases = [] } = fields
+  if (latest === undefined) addVersion(tx, row, command)
+  else editVersion(tx, { type: 'model.edit_version', id, version, patch: { description, tags, stage } })
+  for (const name of aliases) alias(tx, { type: 'model.alias', id, alias: name, version })
+  return { version }
+}
+
+/** An upload has no lineage of its own, so equal files make it a repeat, unless the earlier ones were lost with their nodes. */
+const repeats = (
+  { nodes }: State,
+  last: StoredVersion,
+  { digest, source }: CommandOf<'model.register'>['content'],
+) =>
+  // MLflow's clients expect a new version every time.
+  !('uri' in source) &&
+  last.digest === digest &&
+  last.tree.holders.some((node) => nodes.has(node)) &&
+  (source.kind === 'upload' || JSON.stringify(source) === JSON.stringify(last.source))
+
+function ensureModel(tx: Transaction, { id, fields, readme = '' }: CommandOf<'model.register'>): ModelRow {
+  const before = modelOf(tx.state, id)
+  if (!before && !id.startsWith(`${tx.who}/`)) throw new ProblemError('not_found', `Model ${id} not found.`)
+  const spec = {
+    ...before?.spec,
+    card: fields.card ?? (before?.spec.card || readme),
+    tags: before?.spec.tags ?? {},
+  }
+  const { version = 0, description = '' } = before ?? {}
+  const team = fields.team ?? null
+  put(tx, { type: 'resource.put', kind: 'model', id, version: version + 1, team, description, spec })
+  return writable(tx, id)
+}
+
+function addVersion(
+  tx: Transaction,
+  row: ModelRow,
+  { content, fields, outputs }: CommandOf<'model.register'>,
+): void {
+  const { versions, last_version } = row.status
+  if (versions.length >= limits.modelVersions)
+    throw new ProblemError('limit_exceeded', `A model can have at most ${limits.modelVersions} versions.`, {
+      hint: `Delete some with \`submarine model delete ${row.id}@VERSION\`.`,
+    })
+  const task = outputs && tx.get('tasks', outputs.task)
+  const saved = task && withFiles(task).artifacts
+  if (outputs && saved?.sha256 !== outputs.sha256 && saved?.previous?.sha256 !== outputs.sha256)
+    throw new ProblemError('conflict', "The experiment's outputs have just been replaced or deleted.", {
+      hint: 'Try again.',
+    })
+  const { description = '', tags = {}, stage = 'None' } = fields
+  const version = last_version + 1
+  const added = { version, ...content, description, tags, stage, created_at: tx.at, created_by: tx.who }
+  const before = tx.state
+  save(tx, row, { versions: [...versions, added], last_version: version })
+  checkAddedStorage(before, tx.state, row.owner)
+  checkTeamStorage(before, row.team)
+  tx.record('model.version_added', subjectOf(row), about(tx, row, version))
+}
+
+export function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'model.edit_version'>): void {
+  const row = writable(tx, id)
+  const before = existing(row, version)
+  const { description = before.description, stage = before.stage } = patch
+  const tags = Object.entries({ ...before.tags, ...patch.tags }).filter(
+    (tag): tag is [string, string] => tag[1] !== null,
+  )
+  if (tags.length > limits.modelTags)
+    throw invalidField('/tags', `expected at most ${limits.modelTags} tags in total`)
+  const after = { ...before, description, stage, tags: Object.fromEntries(tags) }
+  if (JSON.stringify(after) === JSON.stringify(before)) return
+  save(tx, row, { versions: row.status.versions.map((one) => (one === before ? after : one)) })
+  tx.record('model.version_updated', subjectOf(row), { ...about(tx, row, version), stage })
+}
+
+export function deleteVersion(
+  tx: Transaction,
+  { id, version, with_aliases }: CommandOf<'model.delete_version'>,
+): void {
+  const row = writable(tx, id, 'model:delete')
+  const deleted = existing(row, version)
+  const [name] = aliasesOf(row, version).sort()
+  if (name !== undefined && !with_aliases)
+    throw new ProblemError('conflict', `Version ${version} of model ${id} has the alias ${name}.`, {
+      hint: `Move the alias, or remove it with \`submarine model alias ${id} ${name} --remove\`.`,
+    })
+  checkUnused(tx, row, version)
+  const aliases = Object.fromEntries(Object.entries(row.status.aliases).filter(([, to]) => to !== version))
+  save(tx, row, { aliases, versions: row.status.versions.filter((one) => one !== deleted) })
+  tx.record('model.version_deleted', subjectOf(row), about(tx, row, version))
+}
+
+export function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>): void {
+  const row = writable(tx, id)
+  const aliases = new Map(Object.entries(row.status.aliases))
+  if (aliases.get(alias) === version) return
+  if (version !== null) aliases.set(alias, existing(row, version).version)
+  else if (!aliases.delete(alias)) throw new ProblemError('not_found', `Model ${id} has no alias ${alias}.`)
+  if (aliases.size > limits.modelAliases)
+    throw new ProblemError('limit_exceeded', `A model can have at most ${limits.modelAliases} aliases.`, {
+      hint: `Remove one with \`submarine model alias ${id} ALIAS --remove\`.`,
+    })
+  save(tx, row, { aliases: Object.fromEntries(aliases) })
+  const args = { who: tx.who, name: id, alias }
+  if (version === null) tx.record('model.alias_removed', subjectOf(row), args)
+  else tx.record('model.alias_set', subjectOf(row), { ...args, version })
+}
+
+/** Throws ProblemError `already_exists`, or `conflict` while the model is in use under its old name. */
+export function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): void {
+  const before = writable(tx, id, 'model:delete')
+  if (to !== id && modelOf(tx.state, to))
+    throw new ProblemError('already_exists', `Model ${to} already exists.`)
+  remove(tx, { type: 'resource.delete', kind: 'model', id })
+  const { title: _, ...spec } = before.spec
+  const row = { ...before, id: to, spec: { ...spec, ...(title && { title }) } }
+  save(tx, row, {})
+  tx.event(
+    'model.created',
+    subjectOf(row),
+    message('resource.created', { who: tx.who, kind: 'model', id: to }),
+  )
+}
+
+/** Replaces the replica nodes of every version. */
+export function setHolders(tx: Transaction, row: ModelRow, of: (tree: StoredTree) => string[]): void {
+  const versions = row.status.versions.map((one) => ({
+    ...one,
+    tree: { ...one.tree, holders: of(one.tree) },
+  }))
+  tx.put('resources', resourceKey(row), { ...row, status: { ...row.status, versions } })
+}
+
+function writable(
+  tx: Transaction,
+  id: string,
+  action: 'model:edit' | 'model:delete' = 'model:edit',
+): ModelRow {
+  const row = modelOf(tx.state, id)
+  if (!row) throw new ProblemError('not_found', `Model ${id} not found.`)
+  recheckAccess(tx, action, resourceTarget(row))
+  return row
+}
+
+/** Returns a version by its number, an alias or `latest`. Throws ProblemError `not_found`. */
+export function existing(row: ModelRow, selector: number | string): StoredVersion {
+  const found = selectVersion(row, String(selector))
+  if (found) return found
+  if (!row.status.versions.length)
+    throw new ProblemError('not_found', `Model ${row.id} has no versions.`, {
+      hint: `Add one with \`submarine model register ${row.id} --from SOURCE\`.`,
+    })
+  throw new ProblemError(
+    'not_found',
+    `Model ${row.id} has no version or alias ${String(selector).slice(0, 63)}.`,
+    {
+      hint: `Run \`submarine model versions ${row.id}\` to see its versions and aliases.`,
+    },
+  )
+}
+
+function save(tx: Transaction, row: ModelRow, change: Partial<ModelStatus>): void {
+  const status = { ...row.status, ...change }
+  tx.put('resources', resourceKey(row), { ...row, status, updated_at: tx.at, updated_by: tx.actor })
+  if (jsonBytes(status.versions) <= jsonBytes(row.status.versions)) return
+  const all = modelsOwnedBy(tx.state, row.owner).map((one) => one.status.versions)
+  if (jsonBytes(all) > limits.modelMetadataBytes)
+    throw new ProblemError(
+      'limit_exceeded',
+      `The descriptions, tags and lineage of a user's model versions can take at most ${formatBytes(limits.modelMetadataBytes)}.`,
+      { hint: 'Delete old versions with `submarine model delete NAME@VERSION`.' },
+    )
+}
+
+const subjectOf = ({ id }: ModelRow) => ({ kind: 'model', id }) as const
+const about = ({ who }: Transaction, { id }: ModelRow, version: number) => ({ who, name: id, version })

@@ -1,0 +1,105 @@
+import type { Readable } from 'node:stream'
+import { type Actor, ProblemError } from '../../../contract/index.ts'
+import type { EventFile, EventFileQuery } from '../../../contract/tracking/tensorboard.ts'
+import { eventFilesPerTask, isEventFile } from '../../node/tfevents/files.ts'
+import { withFiles } from '../../state/rules/attempts.ts'
+import type { TaskRow } from '../../state/state.ts'
+import { userActorOf } from '../../state/user-ids.ts'
+import { readManifest, type TreeRef } from '../../store/trees/manifest.ts'
+import { TreeView } from '../../store/trees/view.ts'
+import { authorizeOwn, findExperiment, taskOf, tasksOf } from '../../api/access/authorize.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { started } from '../../api/tree-files.ts'
+
+type Sizes = [path: string, bytes: number][]
+
+const mostTasks = 1000
+const mostFiles = 5000
+const mostCached = 50_000
+
+/** The API for resources/tools/submarine_tensorboard.py. Each request checks the access of the session's owner again. */
+export class EventFileService {
+  readonly #deps: ServiceDeps
+  /** The event files in saved outputs, by the digest of the tree. */
+  readonly #saved = new Map<string, Sizes>()
+  #cached = 0
+
+  constructor(deps: ServiceDeps) {
+    this.#deps = deps
+  }
+
+  /** Leaves out the experiments and tasks that cannot be read now. */
+  async list(actor: Actor): Promise<{ items: EventFile[] }> {
+    const { experiments, find } = this.#callerOf(actor)
+    const found = await Promise.all(experiments.map((id) => find(id).catch(() => undefined)))
+    const tasks = found.flatMap((one) =>
+      one ? tasksOf(one.state, one.row).map((task) => ({ ...one, task })) : [],
+    )
+    const items: EventFile[] = []
+    for (const { row, task } of tasks.slice(0, mostTasks)) {
+      if (items.length >= mostFiles) break
+      const top = `${row.name}-${row.id.slice(-6)}${row.tasks.length > 1 ? `/${task.role}-${task.index}` : ''}`
+      for (const [path, bytes] of await this.#sizesOf(task).catch(() => []))
+        items.push({
+          experiment: row.id,
+          task: task.id,
+          path,
+          bytes,
+          name: `${top}/${path.replace(/^code\//, '')}`,
+        })
+    }
+    return { items: items.slice(0, mostFiles) }
+  }
+
+  /** Returns a file from `offset` on. Throws ProblemError `not_found` or `node_unreachable`. */
+  async read(actor: Actor, { experiment, task: id, path, offset }: EventFileQuery): Promise<Readable> {
+    const { experiments, find } = this.#callerOf(actor)
+    const notFound = () => new ProblemError('not_found', `Event file ${path} not found in ${id}.`)
+    if (!experiments.includes(experiment)) throw notFound()
+    const { row, state } = await find(experiment)
+    const task = taskOf(state, row, id)
+    const live = this.#liveFor(task)
+    if (live) return started(live.read(task, path, offset))
+    const tree = withFiles(task).artifacts
+    const isListed = (await this.#sizesOf(task)).some(([one, bytes]) => one === path && offset < bytes)
+    const view = tree && isListed ? await TreeView.open(this.#deps.blobs, tree) : undefined
+    const entry = await view?.find(path)
+    if (!view || !entry) throw notFound()
+    return started(view.content.read(entry, { start: offset, end: entry.bytes - 1 }))
+  }
+
+  #callerOf(actor: Actor) {
+    const { cluster } = this.#deps
+    authorizeOwn(actor, 'workspace:sync')
+    const row = actor.kind === 'task' ? cluster.state().workloads.get(actor.workload) : undefined
+    const [experiments, owner] = [row?.session?.tensorboard, row && userActorOf(cluster.state(), row.owner)]
+    if (!experiments || !owner)
+      throw new ProblemError('forbidden', 'Only a TensorBoard session can use this route.')
+    return { experiments, find: (id: string) => findExperiment(cluster, owner, 'artifact:read', id, 'local') }
+  }
+
+  #liveFor({ state, node }: TaskRow) {
+    const { cluster, liveEventFiles } = this.#deps
+    const isLive = state === 'Running' && !cluster.state().nodes.get(node ?? '')?.unreachable_since
+    return isLive ? liveEventFiles : undefined
+  }
+
+  async #sizesOf(task: TaskRow): Promise<Sizes> {
+    const [live, tree] = [this.#liveFor(task), withFiles(task).artifacts]
+    if (live) return live.list(task)
+    return tree ? (this.#saved.get(tree.sha256) ?? this.#search(tree)) : []
+  }
+
+  async #search(tree: TreeRef): Promise<Sizes> {
+    const sizes: Sizes = []
+    for await (const entry of readManifest(this.#deps.blobs, tree))
+      if (isEventFile(entry) && sizes.push([entry.path, entry.bytes]) >= eventFilesPerTask) break
+    if (this.#cached > mostCached) {
+      this.#saved.clear()
+      this.#cached = 0
+    }
+    this.#cached += sizes.length + 1
+    this.#saved.set(tree.sha256, sizes)
+    return sizes
+  }
+}

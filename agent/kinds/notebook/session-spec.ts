@@ -1,0 +1,80 @@
+import { type Actor, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
+import { type SessionInput, sessionSizes } from '../../../contract/notebooks/session.ts'
+import { labProgram } from '../../../contract/workload/notebook-job.ts'
+import { withKernels } from '../environment/kernels.ts'
+import { resourceOf } from '../../state/references.ts'
+import { checkQueue } from '../../state/rules/admission.ts'
+import { checkContainer } from '../../state/rules/policy.ts'
+import type { State } from '../../state/state.ts'
+import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { present } from '../../api/present.ts'
+import { readSpec, resolveSpec } from '../../api/workloads/submit.ts'
+import { withDownloads } from '../../api/data/downloads.ts'
+import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
+
+/** Returns the workload of a session, and starts the builds that it needs. Throws what a submission throws. */
+export async function sessionSpec(
+  deps: ServiceDeps,
+  actor: Actor,
+  { id, owner }: { id: string; owner: string },
+  { size, shared, idle_seconds, ...input }: SessionInput,
+): Promise<WorkloadSpec> {
+  await deps.cluster.barrier()
+  // Volumes are on our own nodes, so a remote session works in /code.
+  const remote = chooseCluster(deps.cluster.state(), actor, input)
+  const fields = {
+    ...input,
+    cluster: remote ?? 'local',
+    resources: { ...sessionSizes[size], ...input.resources },
+    command: [
+      labProgram,
+      '{host}',
+      '{port}',
+      String(idle_seconds),
+      shared ? 'shared' : (input.code ?? remote) ? 'code' : 'home',
+    ],
+    home: !shared && !remote,
+    sync_interval: 60,
+    grace: 30,
+  }
+  return serverSpec(deps, actor, { id, owner, shared, role: 'lab' }, fields)
+}
+
+/** Like `sessionSpec`, for any program that answers at /sessions/ID/api. `input` has the fields of an experiment. */
+export async function serverSpec(
+  deps: ServiceDeps,
+  actor: Actor,
+  { id, owner, shared, role }: { id: string; owner: string; shared: boolean; role: string },
+  input: Record<string, unknown> & Pick<SessionInput, 'queue'>,
+): Promise<WorkloadSpec> {
+  const { cluster } = deps
+  const asked = present({
+    ...input,
+    entrypoint: [],
+    workdir: '/code',
+    timeout: queueOf(cluster.state(), input.queue ?? defaultQueue).max_runtime_seconds ?? undefined,
+  })
+  const resolved = await resolveSpec(deps, actor, await readSpec(cluster, actor, asked))
+  if (shared) checkShareable(cluster.state(), resolved, owner)
+  checkQueue(cluster.state(), resolved)
+  checkContainer(cluster.state(), resolved, owner)
+  checkRunnable(cluster.state(), resolved, owner, 'server')
+  const server = { health_path: `/sessions/${id}/api`, start_seconds: 600, drain_seconds: 0 }
+  const roles = { [role]: { ...(resolved.roles['worker'] as RoleSpec), server } }
+  const fetched = await withDownloads(deps, actor, resolved)
+  return withKernels(deps, actor, { ...fetched, roles, loss_policy: { kind: 'lease', seconds: 120 } }, owner)
+}
+
+/** Every user of a shared session has a shell in it, under the owner's UID. */
+function checkShareable(state: State, { secrets = [], volumes = [] }: WorkloadSpec, owner: string): void {
+  const personal = secrets.find(({ name }) => !resourceOf(state, 'secret', resourceId(owner, name))?.team)
+  const what = personal
+    ? `the personal secret ${personal.name}`
+    : volumes.some(({ name }) => name === 'home') && 'your home volume'
+  if (what)
+    throw new ProblemError('invalid_spec', `A shared session cannot have ${what}.`, {
+      hint: "Use a team's secret or a named volume, or start a private session.",
+    })
+}

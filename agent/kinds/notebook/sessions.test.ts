@@ -1,0 +1,128 @@
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type Actor, limits } from '../../../contract/index.ts'
+import { kinds } from '../../../contract/kinds/index.ts'
+import { SessionInput } from '../../../contract/notebooks/session.ts'
+import { createServices, type Services } from '../../api/index.ts'
+import { World } from '../../api/testing/world.ts'
+
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+const ben: Actor = { kind: 'user', name: 'ben', role: 'member' }
+let world: World
+let services: Services
+beforeEach(async () => {
+  world = await World.create(2)
+  for (const name of ['ana', 'ben']) world.addUser(name)
+  services = createServices(world.deps())
+})
+afterEach(async () => {
+  await services.close()
+  await world.close()
+})
+
+const query = { consistency: 'strong' } as const
+const lab = { kind: 'task', task: 'ses-lab-lab-0', workload: 'ses-lab', attempt: 1 } as const
+const start = (actor: Actor, fields: object = {}) =>
+  services.sessions.create(actor, SessionInput.parse({ environment: { image: 'python:3.12' }, ...fields }))
+const save = (path: string, content: string, from: Actor = lab) =>
+  services.workspace.save(from, path, Readable.from([Buffer.from(content)]))
+const read = async (ref: string) => text(await (await services.notebooks.content(ana, ref)).open())
+function runLab(): void {
+  world.addSession('ana', 'lab')
+  world.run('ses-lab')
+}
+
+test('gives each user and each shared session a separate browser origin', async () => {
+  const origins = []
+  for (const [actor, name, shared] of [
+    [ana, 'a', false],
+    [ben, 'a', false],
+    [ana, 'b', false],
+    [ana, 'a', true],
+    [ana, 'b', true],
+  ] as const) {
+    const { id } = await start(actor, { name, shared })
+    origins.push(world.log.state.workloads.get(id)?.session?.origin)
+    await services.experiments.stop(actor, id)
+  }
+  expect(origins).toEqual([0, 1, 0, 2, 3])
+})
+
+test('only a shared session can be joined, and only with write access to the session itself', async () => {
+  const sharing = (level: 'read' | 'write') => ({
+    visibility: 'private' as const,
+    shares: [{ with: 'user:ben', level }],
+  })
+  await expect(
+    services.sharing.shareExperiment(ana, (await start(ana)).id, sharing('write')),
+  ).rejects.toThrow('cannot be shared')
+  await services.notebooks.put(ana, 'pair', {})
+  await services.notebooks.share(ana, 'pair', sharing('write'))
+  const { id } = await start(ana, { name: 'pair', shared: true })
+  await expect(services.sessions.open(ben, id)).rejects.toMatchObject({ code: 'not_found' })
+  await services.sharing.shareExperiment(ana, id, sharing('read'))
+  await expect(services.sessions.open(ben, id)).rejects.toMatchObject({ code: 'forbidden' })
+  await services.sharing.shareExperiment(ana, id, sharing('write'))
+  expect((await services.sessions.open(ben, id)).page).toBe('lab')
+  await services.sessions.open(ana, id, 'pair')
+  expect((await services.sessions.open(ben, 'ana/pair')).page).toBe('lab/tree/pair.ipynb')
+  await expect(services.sessions.open(ben, id, 'other')).rejects.toMatchObject({ code: 'forbidden' })
+})
+
+test("a shared session gets no home volume, personal secrets or the owner's other notebooks", async () => {
+  runLab()
+  await save('private.ipynb', '{}')
+  await services.resources('secret').put(ana, 'key', kinds.secret.input.parse(kinds.secret.examples[0]))
+  for (const fields of [{ secrets: ['key'] }, { volumes: ['home:/data'] }])
+    await expect(start(ana, { shared: true, ...fields })).rejects.toThrow('A shared session cannot have')
+  const { id } = await start(ana, { shared: true })
+  expect(await services.workspace.list({ ...lab, workload: id })).toEqual({ items: [] })
+})
+
+test("a guest cannot claim the names of the owner's future notebooks", async () => {
+  world.addSession('ana', 'lab', true)
+  world.run('ses-lab')
+  await save('train.ipynb', 'planted')
+  await services.workspace.move(lab, { from: 'train.ipynb', to: 'notebook.ipynb' })
+  expect([...world.log.state.resources.keys()]).toEqual(['notebook:ana/shared.lab.notebook'])
+})
+
+test('JupyterLab that was built in one image is not used in another', async () => {
+  const sessions = [await start(ana), await start(ana, { name: 'b', environment: { image: 'ben/image:1' } })]
+  const labs = sessions.map(
+    ({ id }) => world.log.state.workloads.get(id)?.spec.roles['lab']?.kernels?.at(-1)?.build,
+  )
+  expect(new Set(labs).size).toBe(2)
+})
+
+test('tracks a notebook when its file moves, and retains it when the file is deleted', async () => {
+  runLab()
+  await save('a/Untitled.ipynb', 'one')
+  await save('b/Untitled.ipynb', 'other')
+  await services.workspace.move(lab, { from: 'a/Untitled.ipynb', to: 'a/My plot.ipynb' })
+  await services.workspace.move(lab, { from: 'a', to: 'c' })
+  await save('c/My plot.ipynb', 'two')
+  await services.workspace.move(lab, { from: 'c', to: null })
+  expect(await Promise.all(['My-plot@1', 'My-plot', 'Untitled-2'].map(read))).toEqual(['one', 'two', 'other'])
+  expect((await services.workspace.list(lab)).items).toMatchObject([{ path: 'b/Untitled.ipynb' }])
+  await expect(save('b/Untitled.ipynb', 'late', { ...lab, attempt: 0 })).rejects.toMatchObject({
+    code: 'stale_attempt',
+  })
+})
+
+test('retains the first and the newest versions of a notebook after many saves', async () => {
+  runLab()
+  for (let version = 1; version <= 150; version++) await save('a.ipynb', String(version))
+  const versions = (await services.notebooks.versions(ana, 'a', query)).items.map(({ version }) => version)
+  expect([versions.length, versions[49], versions.at(-1)]).toEqual([limits.notebookVersions, 101, 1])
+})
+
+test("knowing a digest or a name gives no access to another user's notebook", async () => {
+  runLab()
+  await save('a.ipynb', 'private')
+  const { content } = await services.notebooks.get(ana, 'a', query)
+  await expect(services.notebooks.put(ben, 'copy', { content })).rejects.toMatchObject({ code: 'not_found' })
+  const job = { name: 'x', type: 'notebook', notebook: 'ana/a' }
+  await expect(services.experiments.create(ben, job, { dryRun: true })).rejects.toThrow('not found')
+})

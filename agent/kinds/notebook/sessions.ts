@@ -1,0 +1,141 @@
+import { type Actor, isFinal, permits, ProblemError, type RoleSpec } from '../../../contract/index.ts'
+import { resourceId } from '../../../contract/kinds/define.ts'
+import { message, reasonView } from '../../../contract/messages/cluster.ts'
+import type { Session, SessionInput } from '../../../contract/notebooks/session.ts'
+import { notebooksIn, type SessionRow, sessionsOf } from '../../state/sessions.ts'
+import type { State, TaskRow } from '../../state/state.ts'
+import { sharingOf } from '../../state/visibility.ts'
+import { authorize, authorizeOwn, mayRead, workloadTarget } from '../../api/access/authorize.ts'
+import type { AuditService } from '../../api/cluster/audit.ts'
+import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
+import { findResource } from '../../api/resources.ts'
+import { newId } from '../../api/workloads/submit.ts'
+import { sessionSpec } from './session-spec.ts'
+
+export const userOf = (actor: Actor) => (actor.kind === 'user' ? actor.name : actor.kind)
+
+/** A private session opens only for its owner, also if the actor is an admin. */
+export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
+  (row.session.shared || row.owner === userOf(actor)) &&
+  permits(actor, 'experiment:exec', workloadTarget(row))
+
+/** Starts, lists and opens sessions. The experiment routes stop and share them. */
+export class SessionService {
+  readonly #deps: ServiceDeps
+  readonly #audit: AuditService
+
+  constructor(deps: ServiceDeps, audit: AuditService) {
+    this.#deps = deps
+    this.#audit = audit
+  }
+
+  async create(actor: Actor, input: SessionInput): Promise<Session> {
+    const { cluster, now = Date.now } = this.#deps
+    authorize(actor, 'experiment:create')
+    authorizeOwn(actor, 'notebook:edit')
+    await cluster.barrier()
+    const named = { id: newId(now(), 'ses'), owner: userOf(actor) }
+    const spec = await sessionSpec(this.#deps, actor, named, input)
+    await cluster.propose({ type: 'session.create', ...named, spec, shared: input.shared }, actor)
+    return sessionView(cluster.state(), cluster.state().workloads.get(named.id) as SessionRow)
+  }
+
+  async list(actor: Actor, consistency: Consistency): Promise<{ items: Session[] }> {
+    const rows = await this.#visible(actor, consistency)
+    const shown = rows.slice(0, rows.filter(({ state }) => !isFinal(state)).length + 20)
+    return { items: shown.map((row) => sessionView(this.#deps.cluster.state(), row)) }
+  }
+
+  async get(actor: Actor, ref: string, consistency: Consistency): Promise<Session> {
+    const row = await this.#find(actor, ref, consistency)
+    return sessionView(this.#deps.cluster.state(), row)
+  }
+
+  /** Authorizes a visit. Returns the session, and the path of the page to show first. */
+  async open(actor: Actor, ref: string, notebook?: string): Promise<{ row: SessionRow; page: string }> {
+    const { cluster } = this.#deps
+    const row = await this.#find(actor, ref, 'strong')
+    const { id, owner, name } = row
+    if (!mayOpen(actor, row) || (notebook && owner !== userOf(actor)))
+      throw new ProblemError(
+        'forbidden',
+        `Permission denied: ${owner} has not let you into session ${name}.`,
+        {
+          hint: 'The owner can let you into a shared session with `submarine notebook invite`.',
+        },
+      )
+    if (row.stop_requested || isFinal(row.state))
+      throw new ProblemError('conflict', `Session ${name} is not running.`, {
+        hint: 'Start it with `submarine notebook start`.',
+      })
+    if (notebook && !row.session.tensorboard) {
+      authorizeOwn(actor, 'notebook:edit')
+      findResource(actor, cluster.state(), 'notebook', notebook)
+      await cluster.propose({ type: 'session.attach', id, notebook }, actor)
+    }
+    const text = message('audit.session_link', { name })
+    await this.#audit.note(actor, { action: 'session.open', object: { kind: 'session', id }, text })
+    if (row.session.tensorboard) return { row, page: '' }
+    const [path] =
+      [...notebooksIn(cluster.state(), row)].find(([, one]) => one.id === `${owner}/${notebook ?? name}`) ??
+      []
+    return {
+      row,
+      page: path ? `lab/tree/${path.toWellFormed().split('/').map(encodeURIComponent).join('/')}` : 'lab',
+    }
+  }
+
+  /** Active sessions come first, and then the newest. */
+  async #visible(actor: Actor, consistency: Consistency): Promise<SessionRow[]> {
+    const { cluster } = this.#deps
+    authorizeOwn(actor, 'experiment:read')
+    await awaitConsistency(cluster, consistency)
+    const all = [...sessionsOf(cluster.state(), 'ended'), ...sessionsOf(cluster.state(), 'active')]
+    return all.reverse().filter((row) => mayRead(actor, row))
+  }
+
+  async #find(actor: Actor, ref: string, consistency: Consistency): Promise<SessionRow> {
+    const rows = await this.#visible(actor, consistency)
+    const row = rows.find(
+      ({ id, owner, name }) => id === ref || `${owner}/${name}` === resourceId(userOf(actor), ref),
+    )
+    if (row) return row
+    throw new ProblemError('not_found', `Session ${ref.slice(0, 130)} not found.`, {
+      hint: "See `submarine notebook sessions`. Write another user's session as OWNER/NAME.",
+    })
+  }
+}
+
+export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
+  const { id, name, owner, created_at, session } = row
+  const task = tasks.get(row.tasks[0] ?? '') as TaskRow
+  const { environment, image = null, resources } = row.spec.roles[task.role] as RoleSpec
+  const node = nodes.get(task.node ?? '')
+  const isLost = !!node?.unreachable_since && !isFinal(row.state)
+  const state = stateOf(row, task.server?.ready === true && !isLost)
+  const reason = session.was_idle
+    ? { code: 'idle', text: message('end.session_idle') }
+    : isLost
+      ? { code: 'node_unreachable', text: message('session.node_lost', { node: node.name }) }
+      : task.reason
+  return {
+    ...{ id, name, owner, state, resources, created_at },
+    shared: session.shared,
+    workspace: session.workspace,
+    ...(session.tensorboard && { tensorboard: [...session.tensorboard] }),
+    sharing: sharingOf(row),
+    reason: reasonView(reason),
+    node: node?.name ?? null,
+    ...(row.spec.cluster && { cluster: row.spec.cluster }),
+    environment: environment ?? image,
+    stops_at:
+      state === 'ready' && session.warning?.attempt === task.attempt ? session.warning.stops_at : null,
+  }
+}
+
+function stateOf({ state, stop_requested }: SessionRow, isReady: boolean): Session['state'] {
+  if (isFinal(state)) return state === 'Failed' ? 'failed' : 'stopped'
+  if (stop_requested) return 'stopping'
+  if (state === 'Accepted' || state === 'Queued') return 'pending'
+  return isReady ? 'ready' : 'starting'
+}

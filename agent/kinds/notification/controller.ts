@@ -1,0 +1,20 @@
+import type { Controller } from '../../controllers/controller.ts'
+import { forKind } from '../../controllers/for-kind.ts'
+import { resourceOf } from '../../state/references.ts'
+import { statusOf } from '../../state/rules/notify.ts'
+import type { NotificationService } from './service.ts'
+
+/** Delivers queued notices in order. A notice is sent again if the leader fails before it has recorded the delivery. */
+export const notificationController = (notifications: NotificationService): Controller => ({
+  ...forKind('notification'),
+  reconcile(state, id, now) {
+    const row = resourceOf(state, 'notification', id)
+    const notice = row && statusOf(row).queue[0]
+    if (!notice) return {}
+    const { last_delivery, failures } = statusOf(row)
+    // Without failures this is one message per second, which is Slack's rate limit.
+    const runAt = last_delivery ? Date.parse(last_delivery.at) + 1000 * 4 ** failures : now
+    if (now < runAt) return { runAt }
+    return { effect: async () => void (await notifications.deliver({ kind: 'system' }, row, notice)) }
+  },
+})

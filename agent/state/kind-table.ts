@@ -1,0 +1,33 @@
+import type { MetadataInput, ResourceMetadata } from '../../contract/kinds/define.ts'
+import type { InputOf, KindName, ResourceOf, SpecOf } from '../../contract/kinds/index.ts'
+import type { Ref, ResourceRow, ResourceVersion, State } from './state.ts'
+import type { Transaction } from './transaction.ts'
+
+/** The agent's part of a kind of resource. Every function must be pure. */
+export interface KindTable<K extends KindName> {
+  /** Returns the blobs and resources that a spec depends on. They must exist, and are then protected from deletion. */
+  refs(spec: SpecOf<K>): readonly Ref[]
+  /**
+   * Converts the body of a PUT to the stored spec. `seal` is confidential text, which is encrypted before it enters the
+   * log. By default the body is stored as it is. Throws ProblemError `invalid_request`.
+   */
+  fromInput?(
+    input: Omit<InputOf<K>, keyof MetadataInput>,
+    before: SpecOf<K> | undefined,
+  ): { spec: SpecOf<K>; seal?: string }
+  /** Chooses the earlier versions to retain, newest first. By default, the oldest are dropped. */
+  retain?(past: ResourceVersion[]): ResourceVersion[]
+  /** Updates the status after a PUT, even one that left the spec as it was. `data` comes from the kind's service. */
+  afterPut?(tx: Transaction, row: ResourceRow, data: object): void
+  /** Throws ProblemError to refuse a change of an existing resource. `after` is undefined for a deletion. */
+  checkChange?(tx: Transaction, before: ResourceRow, after: Pick<ResourceRow, 'sharing'> | undefined): void
+  /** Throws ProblemError to refuse a new spec for an existing resource. */
+  checkSpec?(tx: Transaction, before: ResourceRow, spec: SpecOf<K>): void
+  /** Throws ProblemError to refuse a request to delete a resource. Deleting its owner deletes it in any case. */
+  checkDelete?(tx: Transaction, row: ResourceRow): void
+  /** For a kind with `status` fields: the stored status of a new resource, and the fields that the API shows. */
+  readonly status?: {
+    initial(state: State, logIndex: number): object
+    view(state: State, row: ResourceRow): Omit<ResourceOf<K>, keyof ResourceMetadata | keyof SpecOf<K>>
+  }
+}
