@@ -1,3 +1,4 @@
+import { retryDelay } from '../../contract/api/retry-delay.ts'
 import { ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Log } from '../daemon/log.ts'
@@ -10,7 +11,6 @@ export interface RunnerOptions {
   readonly log: Log
 }
 
-const firstRetryMs = 250
 /** Bounds the back-off, and also every wait for `runAt`, because the wall clock can jump. */
 const longestWaitMs = 10_000
 
@@ -129,7 +129,7 @@ export class ControllerRunner {
   }
 
   #retry(work: Work): void {
-    this.#addLater({ ...work, failures: work.failures + 1 }, firstRetryMs * 2 ** work.failures)
+    this.#addLater({ ...work, failures: work.failures + 1 }, retryDelay(work.failures, { first: 250 }))
   }
 
   /** Throws the first error after every command has been tried. */

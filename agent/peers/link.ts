@@ -1,4 +1,5 @@
 import type { TLSSocket } from 'node:tls'
+import { retryDelay } from '../../contract/api/retry-delay.ts'
 import { type Message, PeerStream } from '../../raft/index.ts'
 import { every } from '../time/every.ts'
 
@@ -32,7 +33,7 @@ const defaultLimits: LinkLimits = {
 
 /** Returns an exponential back-off with jitter, so that agents that lost the same leader do not reconnect in step. */
 export function backoffMs(failures: number, random: () => number): number {
-  const ceiling = Math.min(2_000, 50 * 2 ** Math.min(failures, 16))
+  const ceiling = retryDelay(failures, { first: 50, longest: 2000 })
   return Math.round(ceiling * (0.5 + random() / 2))
 }
 

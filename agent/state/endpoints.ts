@@ -1,3 +1,4 @@
+import { retryDelay } from '../../contract/api/retry-delay.ts'
 import { isFinal, type Sharing, type StoredReason } from '../../contract/index.ts'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
@@ -125,7 +126,7 @@ export function routingOf(state: Rows, row: EndpointRow): { weight: number; back
 
 /** Returns when a revision may be started again after a failure, in ms. The first retry is immediate. */
 export const retryAt = ({ at, count }: Failure): number =>
-  Date.parse(at) + (count < 2 ? 0 : Math.min(5 * 2 ** (count - 2), 300) * 1000)
+  Date.parse(at) + (count < 2 ? 0 : retryDelay(count - 2, { first: 5000, longest: 300_000 }))
 
 /**
  * Returns the failure that keeps an endpoint from starting, if there is one. Before its `retryAt`, and when a newer one

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { CallInput, Client } from '../../contract/api/client.ts'
 import type { Experiment, LogLine } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { retryDelay } from '../../contract/api/retry-delay.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 
 export interface LogQuery {
@@ -52,7 +53,7 @@ export async function* readLogs(
     }
     // The state was final before the stream began, so the stream held the last line.
     if (whole && overBefore) return
-    await sleep(Math.min(100 * 2 ** pauses++, 1000), undefined, abort)
+    await sleep(retryDelay(pauses++, { first: 100, longest: 1000 }), undefined, abort)
     if (query.follow) now = await client.call('experiments.get', { params, ...abort })
     // An idle log is not a failure while its task is running.
     if (!isOver(now, query.task)) pauses = Math.min(pauses, 4)

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from '../../contract/api/client.ts'
 import type { Event, Experiment } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { retryDelay } from '../../contract/api/retry-delay.ts'
 import { isFinal } from '../../contract/workload/states.ts'
 
 /**
@@ -30,7 +31,7 @@ export async function* watchEvents(client: Client, from: number, seen: Set<strin
         }
       } else if (error instanceof ProblemError) throw error
     }
-    await sleep(Math.min(100 * 2 ** pauses++, 2000))
+    await sleep(retryDelay(pauses++, { first: 100, longest: 2000 }))
   }
 }
 
@@ -42,10 +43,10 @@ export async function pollExperiment(
   signal: AbortSignal,
   isDone: (experiment: Experiment) => boolean = () => false,
 ): Promise<Experiment> {
-  for (let pause = 200; ; pause = Math.min(pause * 1.5, 1000)) {
+  for (let polls = 0; ; polls++) {
     const now = await client.call('experiments.get', { params: { experiment: id }, signal })
     onPoll(now)
     if (isFinal(now.state) || isDone(now)) return now
-    await sleep(pause, undefined, { signal })
+    await sleep(retryDelay(polls, { first: 200, longest: 1000, factor: 1.5 }), undefined, { signal })
   }
 }

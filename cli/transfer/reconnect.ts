@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { retryDelay } from '../../contract/api/retry-delay.ts'
 
 const mostFailures = 8
 
@@ -38,6 +39,6 @@ export async function untilComplete(
       throw new ProblemError('node_unreachable', 'The download stalled: no more data was received.', {
         hint: 'Run the same command to resume.',
       })
-    if (failures) await sleep(Math.min(100 * 2 ** failures, 2000), undefined, { signal })
+    if (failures) await sleep(retryDelay(failures - 1, { first: 200, longest: 2000 }), undefined, { signal })
   }
 }

@@ -3,6 +3,7 @@ import pMap from 'p-map'
 import type { Client } from '../api/client.ts'
 import { limits } from '../api/limits.ts'
 import { failedWith, type ProblemCode, ProblemError } from '../api/problem.ts'
+import { retryDelay } from '../api/retry-delay.ts'
 import { formatBytes } from '../grammar/bytes.ts'
 import type { Tree, TreeEntry } from './entry.ts'
 import { type BlobContent, type ContentSource, Packer, smallestBlob } from './packer.ts'
@@ -133,7 +134,7 @@ async function retrying<T>(
     } catch (error) {
       if (!(error instanceof ProblemError && passingProblems.includes(error.code)) || tries === 5) throw error
       onRetry?.(error)
-      await new Promise((resolve) => setTimeout(resolve, 250 * 2 ** tries))
+      await new Promise((resolve) => setTimeout(resolve, retryDelay(tries - 1, { first: 500 })))
       signal?.throwIfAborted()
     }
   }

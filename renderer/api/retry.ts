@@ -1,4 +1,5 @@
 import { passesByItself, ProblemError } from '../../contract/api/problem.ts'
+import { retryDelay } from '../../contract/api/retry-delay.ts'
 
 export type Sleep = (ms: number, signal?: AbortSignal) => Promise<void>
 
@@ -16,7 +17,7 @@ export const sleep: Sleep = (ms, signal) =>
   })
 
 /** Returns the retry delay in ms: 400, 800, 1600 and so on, up to 8000. */
-export const backOff = (failures: number): number => Math.min(8000, 400 * 2 ** Math.min(failures, 10))
+export const backOff = (failures: number): number => retryDelay(failures, { first: 400, longest: 8000 })
 
 /** The agent that serves the console did not respond. */
 export class NoResponseError extends ProblemError {

@@ -1,3 +1,4 @@
+import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { ProblemError } from '../../../contract/index.ts'
 
 /** A `rate_limited` problem with the number of seconds to wait before retrying. */
@@ -82,7 +83,7 @@ export class BackOff {
   #count(key: string, now: number, { free, longest }: Patience): void {
     const known = this.#failures.get(key)
     const count = known && known.forgetAt > now ? known.count + 1 : 1
-    const delay = count < free ? 0 : Math.min(1000 * 2 ** (count - free), longest)
+    const delay = count < free ? 0 : retryDelay(count - free, { first: 1000, longest })
     this.#failures.delete(key)
     this.#failures.set(key, { count, until: now + delay, forgetAt: now + keepMs })
   }

@@ -1,3 +1,4 @@
+import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import type { Controller } from '../../controllers/controller.ts'
 import { forKind } from '../../controllers/for-kind.ts'
 import { resourceOf } from '../../state/references.ts'
@@ -13,7 +14,8 @@ export const notificationController = (notifications: NotificationService): Cont
     if (!notice) return {}
     const { last_delivery, failures } = statusOf(row)
     // Without failures this is one message per second, which is Slack's rate limit.
-    const runAt = last_delivery ? Date.parse(last_delivery.at) + 1000 * 4 ** failures : now
+    const waitMs = retryDelay(failures, { first: 1000, factor: 4 })
+    const runAt = last_delivery ? Date.parse(last_delivery.at) + waitMs : now
     if (now < runAt) return { runAt }
     return { effect: async () => void (await notifications.deliver({ kind: 'system' }, row, notice)) }
   },

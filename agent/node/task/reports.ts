@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Logger } from 'pino'
+import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskReport } from '../../state/commands.ts'
@@ -40,7 +41,7 @@ export class Reports {
 
   /** Retries until the report is applied or refused. Reports are idempotent. */
   async send(report: TaskReport, signal: AbortSignal): Promise<Reported> {
-    for (let pause = this.#pause.first; ; pause = Math.min(pause * 2, this.#pause.longest)) {
+    for (let retries = 0; ; retries++) {
       signal.throwIfAborted()
       try {
         // The node ID may have changed in a cluster recovery since the report was written.
@@ -54,7 +55,7 @@ export class Reports {
         if (!(error instanceof ProblemError) || error.code === 'internal')
           this.#log.warn({ err: error, task: report.task }, 'failed to send a task report; retrying')
       }
-      await this.#leaderOr(pause, signal)
+      await this.#leaderOr(retryDelay(retries, this.#pause), signal)
     }
   }
 

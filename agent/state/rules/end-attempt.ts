@@ -1,3 +1,4 @@
+import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { TaskReport } from '../commands.ts'
@@ -106,9 +107,8 @@ function nextTry(tx: Transaction, task: TaskRow, workload: Workload) {
 
 /** Returns the retry delay in seconds after `before` failures. */
 function pauseAfter({ retries: { backoff_seconds, max_backoff_seconds } }: Workload, before: number): number {
-  // Cap the exponent: 0 * Infinity is NaN, and an invalid date would crash every agent that applies the entry.
-  const doubled = backoff_seconds * 2 ** Math.min(before, 30)
-  return Math.min(doubled, Math.max(backoff_seconds, max_backoff_seconds))
+  const longest = Math.max(backoff_seconds, max_backoff_seconds)
+  return retryDelay(before, { first: backoff_seconds, longest })
 }
 
 /** Limits a retry delay, which was computed on the reporting node's clock, to its maximum on the leader's clock. */

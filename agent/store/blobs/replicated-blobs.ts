@@ -1,10 +1,11 @@
 import { Readable } from 'node:stream'
 import pLimit from 'p-limit'
 import type { Logger } from 'pino'
+import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { blobHandler } from './blob-handler.ts'
 import { Damaged } from './block-sums.ts'
-import { Repairs } from './repairs.ts'
+import { Repairs } from '../damage-repairs.ts'
 import { type LocalBlobs, proven, type Range } from './local-blobs.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
 import type { Blobs } from '../store.ts'
@@ -104,11 +105,12 @@ export class ReplicatedBlobs implements Blobs {
     const here = this.local.touch(sha256)
     if (here === undefined) throw new ProblemError('not_found', `File ${sha256} not found on this agent.`)
     const until = this.#until(signal)
-    for (let wait = this.#retryMs; ; wait = Math.min(wait * 2, 5_000)) {
+    for (let retries = 0; ; retries++) {
       if (othersOf(this.#group).length === 0) return [this.#group.self]
       const give = () => this.#giveOne(together, sha256, here, until)
       const node = await (here > smallFile ? give() : this.#inTurn(give))
       if (node) return [this.#group.self, node]
+      const wait = retryDelay(retries, { first: this.#retryMs, longest: 5000 })
       if (!(await pause(wait, until))) return [this.#group.self]
     }
   }

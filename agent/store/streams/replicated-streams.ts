@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import type { Group } from '../peer-io.ts'
-import { Repairs } from '../blobs/repairs.ts'
+import { Repairs } from '../damage-repairs.ts'
 import { fetchStream, type Wanted } from './stream-fetch.ts'
 import { streamHandler } from './stream-handler.ts'
 import { StreamReader } from './stream-reader.ts'

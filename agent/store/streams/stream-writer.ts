@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import { z } from 'zod'
+import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { Lane } from '../disk.ts'
 import { discard, type Group, othersOf, pause, placesFor, readJson, send, unlessAborted } from '../peer-io.ts'
@@ -126,12 +127,14 @@ export class StreamWriter {
 
   async #copyLoop(): Promise<void> {
     const { signal } = this.#closed
-    let wait = this.#timing.delayMs
+    const { delayMs, retryMs } = this.#timing
+    let [wait, failures] = [delayMs, 0]
     while (this.#lag() > 0 && othersOf(this.#group).length > 0 && (await pause(wait, signal))) {
       this.#pushing = this.#remote.run(() => this.#push({ sync: false }))
       const done = (await this.#pushing) !== undefined
       this.#pushing = undefined
-      wait = done ? this.#timing.delayMs : Math.min(Math.max(wait, this.#timing.retryMs) * 2, 5_000)
+      failures = done ? 0 : failures + 1
+      wait = done ? delayMs : retryDelay(failures, { first: Math.max(delayMs, retryMs), longest: 5000 })
     }
   }
 
@@ -252,13 +255,14 @@ export class StreamWriter {
     if (!sealed) throw new ProblemError('internal', 'The stream could not be sealed.')
     const until = signal ? AbortSignal.any([signal, this.#closed.signal]) : this.#closed.signal
     const alone = { ...sealed, holders: [this.#group.self] }
-    for (let wait = this.#timing.retryMs; ; wait = Math.min(wait * 2, 5_000)) {
+    for (let retries = 0; ; retries++) {
       if (othersOf(this.#group).length === 0) return alone
       for (const node of this.#candidates()) {
         if (until.aborted) return alone
         const work = this.#remote.run(() => this.#attempt(node, () => this.#sealOn(node, sealed)))
         if (await unlessAborted(work, until)) return { ...sealed, holders: [this.#group.self, node] }
       }
+      const wait = retryDelay(retries, { first: this.#timing.retryMs, longest: 5000 })
       if (!(await pause(wait, until))) return alone
     }
   }

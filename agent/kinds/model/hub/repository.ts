@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Dispatcher, fetch, type Response } from 'undici'
 import { z } from 'zod'
+import { retryDelay } from '../../../../contract/api/retry-delay.ts'
 import { ProblemError } from '../../../../contract/index.ts'
 import { line, Sha256 } from '../../../../contract/grammar/text.ts'
 import { parseUntrustedJson } from '../../../net/untrusted-json.ts'
@@ -97,7 +98,7 @@ export class HubRepository {
       if (at >= file.size) break
       if (at > before) failures = 0
       if (problem.code !== 'hub_failed' || failures === mostFailures) throw problem
-      await delay(this.#hub.retryMs * 2 ** failures, undefined, { signal: this.#signal })
+      await delay(retryDelay(failures, { first: this.#hub.retryMs }), undefined, { signal: this.#signal })
     }
     if (at !== file.size || hash.digest('hex') !== (file.lfs?.oid ?? file.oid))
       throw failed(`${file.path} does not have the size and checksum that the hub lists for it.`)
