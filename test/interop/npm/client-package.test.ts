@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { libraries } from '../../../resources/npm-package/libraries.ts'
-import { packageLibrary } from '../../../resources/npm-package/package.ts'
+import { packageClient } from '../../../resources/client-package/package.ts'
 import { Lab } from '../../cluster/lab.ts'
 import { install, typeCheck } from './project.ts'
 
@@ -13,7 +12,7 @@ let cwd: string
 let readme: string
 beforeAll(async () => {
   cwd = await mkdtemp(path.join(tmpdir(), 'submarine-client-'))
-  await install(cwd, await packageLibrary(libraries.client, cwd))
+  await install(cwd, await packageClient(cwd))
   readme = await readFile(path.join(cwd, 'node_modules/submarine-client/README.md'), 'utf8')
   await writeFile(path.join(cwd, 'example.ts'), /```ts\n([^]*?)```/.exec(readme)![1]!)
 }, 180_000)

@@ -2,9 +2,11 @@ import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { create } from 'tar'
 import ts from 'typescript'
-import { libraries, type Library } from './libraries.ts'
 
 const root = path.resolve(import.meta.dirname, '../..')
+const name = 'submarine-client'
+const entry = 'sdk/typescript/index'
+const node = '>=22'
 
 interface RootManifest {
   readonly version: string
@@ -29,30 +31,28 @@ const COMPILER: ts.CompilerOptions = {
 }
 
 /**
- * Builds `NAME-VERSION.tgz` in `outDir` and returns its path. It includes only the modules that the entry point
+ * Builds `submarine-client-VERSION.tgz` in `outDir` and returns its path. It includes only the modules that the entry point
  * imports, so no tests or test support. The build is reproducible.
  */
-export async function packageLibrary(library: Library, outDir: string): Promise<string> {
+export async function packageClient(outDir: string): Promise<string> {
   const { version, license, dependencies } = JSON.parse(
     await readFile(path.join(root, 'package.json'), 'utf8'),
   ) as RootManifest
-  const { name, description, keywords, node } = library
-  const entry = `./lib/${path.posix.relative(library.sources, library.entry).replace(/\.ts$/, '')}`
   const manifest = {
     name,
     version,
-    description,
+    description: 'A typed client for the API of a Submarine cluster.',
     license,
-    keywords,
+    keywords: ['submarine', 'machine-learning', 'experiment-tracking'],
     type: 'module',
     sideEffects: false,
     exports: {
-      '.': { types: `${entry}.d.ts`, default: `${entry}.js` },
+      '.': { types: `./lib/${entry}.d.ts`, default: `./lib/${entry}.js` },
       './package.json': './package.json',
     },
-    types: `${entry}.d.ts`,
+    types: `./lib/${entry}.d.ts`,
     engines: { node },
-    dependencies: Object.fromEntries(library.dependencies.map((one) => [one, dependencies[one]])),
+    dependencies: Object.fromEntries(['eventsource-parser', 'zod'].map((one) => [one, dependencies[one]])),
     // The type declarations use Node's Buffer and streams. JavaScript users do not need these types.
     peerDependencies: { '@types/node': node },
     peerDependenciesMeta: { '@types/node': { optional: true } },
@@ -60,9 +60,9 @@ export async function packageLibrary(library: Library, outDir: string): Promise<
   const staging = path.join(outDir, name)
   await rm(staging, { recursive: true, force: true })
   await mkdir(path.join(staging, 'package'), { recursive: true })
-  compile(library, path.join(staging, 'package/lib'))
+  compile(path.join(staging, 'package/lib'))
   await writeFile(path.join(staging, 'package/package.json'), JSON.stringify(manifest, null, 2) + '\n')
-  await cp(path.join(root, library.readme), path.join(staging, 'package/README.md'))
+  await cp(path.join(root, 'docs/guide/typescript-client.md'), path.join(staging, 'package/README.md'))
   await cp(path.join(root, 'LICENSE'), path.join(staging, 'package/LICENSE'))
   const file = path.join(outDir, `${name}-${version}.tgz`)
   await pack(staging, file)
@@ -71,10 +71,10 @@ export async function packageLibrary(library: Library, outDir: string): Promise<
 }
 
 /** Compiles with TypeScript, which only removes types and rewrites import extensions to `.js`. */
-function compile({ name, entry, sources }: Library, outDir: string): void {
-  const program = ts.createProgram([path.join(root, entry)], {
+function compile(outDir: string): void {
+  const program = ts.createProgram([path.join(root, `${entry}.ts`)], {
     ...COMPILER,
-    rootDir: path.join(root, sources),
+    rootDir: root,
     outDir,
   })
   const { diagnostics, emitSkipped } = program.emit()
@@ -108,9 +108,6 @@ async function pack(staging: string, file: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  const file = await packageLibrary(
-    libraries[process.argv[2] as keyof typeof libraries],
-    path.join(root, 'dist'),
-  )
+  const file = await packageClient(path.join(root, 'dist'))
   console.log(path.relative(process.cwd(), file))
 }
