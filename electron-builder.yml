@@ -27,10 +27,6 @@ extraResources:
     to: agent
   - from: dist/desktop-agents
     to: agents
-# submarine://CLUSTER/PAGE opens the app.
-protocols:
-  - name: Submarine
-    schemes: [submarine]
 # The binary loads only this app, and cannot be used as Node.js.
 electronFuses:
   runAsNode: false

@@ -3,27 +3,21 @@ import path from 'node:path'
 import { type Handlers, serveBridge } from './bridge/serve.ts'
 import { createApiProxy } from './desktop/api-proxy.ts'
 import { hideOnClose } from './desktop/closing.ts'
-import { createConnections, learnMembers, createSwitcher } from './desktop/connections.ts'
+import { createConnections, learnMembers } from './desktop/connections.ts'
 import { createConsoleHandler } from './desktop/console-handler.ts'
 import { CurrentCluster } from './desktop/current-cluster.ts'
 import { hostHandlers } from './desktop/hosts/handlers.ts'
 import { openHosts } from './desktop/hosts/open.ts'
-import { followLink, holdLinks, linkIn, linkScheme } from './desktop/deep-links.ts'
 import { diagnostics } from './desktop/diagnostics.ts'
 import { Journal } from './desktop/journal.ts'
 import { LocalCluster, localHandlers } from './desktop/local-cluster.ts'
 import { gatewayHandlers } from './desktop/local-gateway.ts'
 import { menuTemplate } from './desktop/menu.ts'
-import {
-  watchNotifications,
-  type DesktopNotification,
-  type NotificationPorts,
-} from './desktop/notifications.ts'
+import { watchNotifications, type NotificationPorts } from './desktop/notifications.ts'
 import { ProfileStore } from './desktop/profiles.ts'
 import { sessionHandlers } from './desktop/session-windows.ts'
-import { shippedWith } from './desktop/shipped.ts'
+import { shippedAgent } from './desktop/shipped.ts'
 import { trayNotice, hasTray, trayOf } from './desktop/tray.ts'
-import { createUpdateCheck, updateHandlers } from './desktop/update.ts'
 import { uploadHandlers } from './desktop/uploads.ts'
 import { Vault, vaultHandlers } from './desktop/vault.ts'
 import {
@@ -48,23 +42,18 @@ const consoleFolder = path.join(here, '../../renderer/dist')
 /** The directories with agent packages: in an installed app, and in a checkout. */
 const agents = [path.join(here, '../../../agents'), path.join(here, '../../dist')]
 
-/** Must run before any await: macOS delivers the launching link before the app is ready. */
-const takeLinks = holdLinks(app.onLink)
-
 async function start(): Promise<void> {
   await app.whenReady()
   // The same as appId in electron-builder.yml.
   if (process.platform === 'win32') app.setAppId('io.github.submarine-docker-cluster.console')
   const parts = await openParts()
-  const { store, vault, cluster, local, installed, journal } = parts
+  const { store, vault, cluster, local, journal } = parts
   const hosts = openHosts(app.dataFolder(), agents, store, cluster)
-  const switchCluster = createSwitcher(store, cluster, local)
   const bridge: Handlers = {
-    ...createConnections(store, cluster, dialogs, switchCluster),
+    ...createConnections(store, cluster, dialogs, local),
     ...vaultHandlers(vault),
     ...uploadHandlers(process.env),
     ...localHandlers(local),
-    ...updateHandlers(cluster, installed, app.downloadsFolder()),
     ...hostHandlers(hosts),
     ...gatewayHandlers(cluster),
     ...sessionHandlers(cluster, { ...dialogs, openWindow, isolatePartition }),
@@ -95,16 +84,9 @@ async function start(): Promise<void> {
   )
   app.onQuit(() => Promise.allSettled([vault.saved(), local.stop()]))
   setUpMenu(parts, window, go)
-  watchNotifications(cluster, notificationPorts(parts, bridge, window, go))
+  watchNotifications(cluster, notificationPorts(parts, window, go))
+  app.onSecondStart(window.toFront)
 
-  const open = (link: string) => void followLink(link, store.all, { switchCluster, go }).catch(journal.write)
-  app.onSecondStart((argv) => {
-    window.toFront()
-    const link = linkIn(argv)
-    if (link) open(link)
-  })
-  const link = takeLinks(open) ?? linkIn(process.argv)
-  if (link) return open(link)
   const starts = await local.startIfSelected()
   if (hosts.isCreating) return go('/create')
   go(starts || !cluster.profile || vault.protection === 'locked' ? '/connect' : '/')
@@ -130,7 +112,7 @@ async function openParts() {
   const cluster = new CurrentCluster(vault, journal.write)
   await cluster.select(store.current)
   const resources = app.isDevelopment() ? undefined : app.resources()
-  const { program, installed } = shippedWith(resources, app.version(), path.join(here, '../..'))
+  const program = shippedAgent(resources, path.join(here, '../..'))
   const local = new LocalCluster({
     program,
     folder: file('this-computer'),
@@ -138,10 +120,9 @@ async function openParts() {
     cluster,
     note: journal.write,
   })
-  return { journal, store, vault, cluster, local, installed }
+  return { journal, store, vault, cluster, local }
 }
 
-/** Sets the application menu and registers the link scheme. */
 function setUpMenu(parts: Parts, window: AppWindow, go: (page: string) => void): void {
   const versions = { app: app.version(), ...process.versions }
   const saveDiagnostics = async () => {
@@ -154,31 +135,22 @@ function setUpMenu(parts: Parts, window: AppWindow, go: (page: string) => void):
     saveDiagnostics: () => void saveDiagnostics().catch(parts.journal.write),
   }
   app.setMenu(menuTemplate(actions, app.isDevelopment()))
-  if (!app.isDevelopment()) app.openLinksOf(linkScheme)
 }
 
 /** Shows the connection status in the tray, and notifications while the window does not have focus. */
-function notificationPorts(
-  parts: Parts,
-  bridge: Handlers,
-  window: AppWindow,
-  go: (page: string) => void,
-): NotificationPorts {
+function notificationPorts(parts: Parts, window: AppWindow, go: (page: string) => void): NotificationPorts {
   const { cluster, journal } = parts
   const actions = { open: window.toFront, connections: () => go('/connect'), quit: app.quit }
   const tray = openTray(path.join(here, 'tray.png'), window.toFront)
-  const show = (notification: DesktopNotification) => notify(notification, () => go(notification.page))
-  const checkForUpdate = createUpdateCheck(bridge, show)
   return {
     notify: (notification) => {
-      if (!window.isFocused()) show(notification)
+      if (!window.isFocused()) notify(notification, () => go(notification.page))
     },
     setStatus: (status) => {
       const name = cluster.profile?.name
       journal.write(`${name ?? 'no cluster'}: ${status}`)
       const { tooltip, menu } = trayOf(status, name, actions)
       tray.show(tooltip, menu)
-      if (status === 'connected') void checkForUpdate().catch(journal.write)
     },
   }
 }

@@ -76,17 +76,6 @@ export const channels = {
   'local.state': { in: nothing, out: LocalState },
   'local.start': { in: nothing, out: LocalState },
   'local.stop': { in: nothing, out: LocalState },
-  'update.check': {
-    in: nothing,
-    out: z.strictObject({
-      version: z.string(),
-      offered: z.strictObject({ version: z.string(), name: z.string(), bytes: z.int() }).nullable(),
-    }),
-  },
-  'update.get': {
-    in: nothing,
-    out: z.strictObject({ file: z.string(), command: z.string().nullable(), isInPlace: z.boolean() }),
-  },
 } as const satisfies Record<ChannelName, Channel>
 
 export type In<K extends ChannelName> = z.output<(typeof channels)[K]['in']>

@@ -30,7 +30,5 @@ export const channelNames = [
   'local.state',
   'local.start',
   'local.stop',
-  'update.check',
-  'update.get',
 ] as const
 export type ChannelName = (typeof channelNames)[number]

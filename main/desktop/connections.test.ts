@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { makeAuthority } from '../../cli/testing/certificates.ts'
 import { DoubleAgent, DoubleCluster } from '../../cli/testing/double-agent.ts'
 import { clientOf } from './client.ts'
-import { createConnections, learnMembers, createSwitcher } from './connections.ts'
+import { createConnections, learnMembers } from './connections.ts'
 import { CurrentCluster } from './current-cluster.ts'
 import { type Profile, ProfileStore } from './profiles.ts'
 
@@ -36,7 +36,7 @@ beforeEach(async () => {
     openLink: (url: string) => Promise.resolve(void links.push(url)),
   }
   const startIfSelected = async () => store.current?.name === 'this-computer'
-  bridge = createConnections(store, cluster, opener, createSwitcher(store, cluster, { startIfSelected }))
+  bridge = createConnections(store, cluster, opener, { startIfSelected })
 })
 afterEach(async () => {
   await cluster.select(undefined)

@@ -18,27 +18,12 @@ export interface LinkOpener {
   openLink(url: string): Promise<void>
 }
 
-/** Switches to another saved cluster. `starts` is true if it is the local cluster and is still starting. */
-export type SwitchCluster = (id: string) => Promise<{ starts: boolean }>
-
-export const createSwitcher =
-  (
-    store: ProfileStore,
-    cluster: CurrentCluster,
-    local: { startIfSelected(): Promise<boolean> },
-  ): SwitchCluster =>
-  async (id) => {
-    if (!(await store.use(id))) throw new ProblemError('not_found', 'Connection not found.')
-    if (cluster.profile?.id !== id) await cluster.select(store.current)
-    return { starts: await local.startIfSelected() }
-  }
-
 /** Returns the bridge handlers that inspect, add, switch and remove connections, and that open links. */
 export function createConnections(
   store: ProfileStore,
   cluster: CurrentCluster,
   links: LinkOpener,
-  switchCluster: SwitchCluster,
+  local: { startIfSelected(): Promise<boolean> },
 ): HandlersOf<'connections' | 'links'> {
   const listed = () => ({ connections: store.all.map((p) => toConnection(p, store.current)) })
   return {
@@ -66,7 +51,11 @@ export function createConnections(
       await cluster.select(store.current)
       return listed()
     },
-    'connections.use': ({ id }) => switchCluster(id),
+    'connections.use': async ({ id }) => {
+      if (!(await store.use(id))) throw new ProblemError('not_found', 'Connection not found.')
+      if (cluster.profile?.id !== id) await cluster.select(store.current)
+      return { starts: await local.startIfSelected() }
+    },
     'connections.remove': async ({ id }) => {
       const wasCurrent = store.current?.id === id
       await store.remove(id)

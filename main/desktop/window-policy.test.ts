@@ -92,7 +92,7 @@ describe('app://console', () => {
   it('answers every page with the console, and the API by the proxy', async () => {
     expect(await text('app://console/experiments/exp-1')).toBe('page of console')
     expect(await text('app://console/api/v2/nodes')).toBe('api')
-    expect(await text('app://console/connect?unknown=lab')).toBe('page of console')
+    expect(await text('app://console/experiments?owner=ana')).toBe('page of console')
   })
 
   it.each([

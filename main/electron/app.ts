@@ -23,17 +23,11 @@ export const quit = (): void => app.quit()
 export const resources = (): string => process.resourcesPath
 export const isDevelopment = (): boolean => !app.isPackaged
 export const dataFolder = (): string => app.getPath('userData')
-export const downloadsFolder = (): string => app.getPath('downloads')
 
 export const version = (): string => app.getVersion()
 
-/** Calls the listener with the arguments of a second instance. */
-export const onSecondStart = (listener: (argv: string[]) => void): void =>
-  void app.on('second-instance', (_event, argv) => listener(argv))
-/** Calls the listener with a link (macOS only; other systems pass links as arguments). */
-export const onLink = (listener: (url: string) => void): void =>
-  void app.on('open-url', (_event, url) => listener(url))
-export const openLinksOf = (scheme: string): boolean => app.setAsDefaultProtocolClient(scheme)
+/** Calls the listener when the app is started a second time. */
+export const onSecondStart = (listener: () => void): void => void app.on('second-instance', listener)
 /** Calls the listener when the user or the system quits the app. */
 export const onQuitting = (listener: () => void): void => void app.on('before-quit', listener)
 /** Calls the listener when the Dock icon is clicked (macOS). */

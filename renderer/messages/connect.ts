@@ -7,11 +7,6 @@ export const t = texts({
     'This app manages a cluster of your own GPU servers. It does not connect to any other service.',
     '本应用用于管理由您自己的 GPU 服务器组成的集群，不会连接任何其他服务。',
   ],
-  unknown: [
-    (cluster: string) =>
-      `The link points to cluster “${cluster}”, which is not in your list. Connect to that cluster, then open the link again.`,
-    (cluster) => `该链接指向的集群“${cluster}”不在您的列表中。请先连接该集群，然后重新打开链接。`,
-  ],
 
   savedClusters: ['Your clusters', '您的集群'],
   open: ['Open', '打开'],
@@ -88,16 +83,4 @@ export const t = texts({
   unlock: ['Unlock', '解锁'],
   saveLogins: ['Save logins', '保存登录信息'],
   forgetAll: ['Delete saved logins', '删除已保存的登录信息'],
-
-  version: [(version: string) => `App version ${version}.`, (version) => `应用版本 ${version}。`],
-  newer: [
-    (version: string, size: string) =>
-      `The cluster runs version ${version} and provides an installer (${size}).`,
-    (version, size) => `集群运行的版本为 ${version}，并提供其安装程序（${size}）。`,
-  ],
-  download: ['Download installer', '下载安装程序'],
-  inPlace: ['Update installed. Restart the app to use it.', '更新已安装，重启应用后生效。'],
-  saved: [(file: string) => `Verified and saved as ${file}.`, (file) => `已校验并保存为 ${file}。`],
-  install: ['Install it with:', '安装命令：'],
-  openIt: ['Open the file to install it.', '打开该文件即可安装。'],
 })

@@ -9,9 +9,6 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type Client, createClient, type Upgrade } from '../../contract/index.ts'
-import { clientOf as desktopClient } from '../../main/desktop/client.ts'
-import { fetchOffer, findOffer } from '../../main/desktop/installer.ts'
-import { Upstream } from '../../main/desktop/upstream.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
 import { packageRelease, upgradesFrom } from '../../resources/agent-package/release.ts'
 import { endTasksIn, eventually, freePorts, password } from '../cluster/lab.ts'
@@ -269,18 +266,9 @@ describe('a rolling upgrade', needs.faketime, () => {
 
   it('still has that data after the upgrade', verifyEachHost)
 
-  it('has the installer of the desktop app, which an older app is offered, and believes', async () => {
-    const releaseKey = await readFile(path.join(folder, 'new/submarine-release.pub'), 'utf8')
-    const app = { version: upgradesFrom, platform: 'linux-x64', appImage: undefined, releaseKey }
-    const upstream = new Upstream({ addresses: hosts.map(({ url }) => url) })
-    const desktop = desktopClient(upstream, frozen.token)
-    const offer = await findOffer(desktop, app)
-    expect(offer).toMatchObject({ version: newer, file: { name: installer } })
-    if (!offer) return
-    const downloads = path.join(folder, 'downloads')
-    const { file } = await fetchOffer(desktop, offer, app, downloads, AbortSignal.timeout(30_000))
-    expect(await readFile(file, 'utf8')).toBe('a stand-in for the desktop app')
-    await upstream.close()
+  it("serves the desktop app's installer", async () => {
+    const response = await client.raw('releases.file', { params: { release: newer, file: installer } })
+    expect(await response.text()).toBe('a stand-in for the desktop app')
   })
 
   it('is rolled back as a whole when an admin asks for it', async () => {

@@ -10,13 +10,11 @@
   import NewConnection from './NewConnection.svelte'
   import SavedLogins from './SavedLogins.svelte'
   import ThisComputer from './ThisComputer.svelte'
-  import Version from './Version.svelte'
   import ConnectOption from './ConnectOption.svelte'
 
   // This page renders outside the console shell, because there is no selected cluster or login yet.
   const preferences = new Preferences()
   preferences.apply()
-  const unknown = new URLSearchParams(location.search).get('unknown')
   let connections = $state.raw<readonly Connection[]>([])
   void askDesktop('connections.list', {}).then((found) => (connections = found.connections))
 </script>
@@ -32,7 +30,6 @@
     </div>
     <LanguageChoice {preferences} />
   </header>
-  {#if unknown}<p class="unknown" role="alert">{t.unknown(unknown)}</p>{/if}
   {#if connections.length}<SavedClusters bind:connections />{/if}
   <div class="ways">
     <ConnectOption title={t.connect} why={t.connectWhy}><NewConnection /></ConnectOption>
@@ -41,10 +38,7 @@
     >
     <ThisComputer />
   </div>
-  <footer>
-    {#if connections.length}<SavedLogins />{/if}
-    <Version />
-  </footer>
+  {#if connections.length}<footer><SavedLogins /></footer>{/if}
 </main>
 
 <style>
@@ -63,11 +57,6 @@
   }
   header p {
     color: var(--text-2);
-  }
-  .unknown {
-    padding: 0.7rem 0.875rem;
-    border-radius: var(--radius);
-    background: var(--warn-soft);
   }
   .ways {
     display: grid;

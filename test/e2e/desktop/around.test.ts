@@ -74,16 +74,11 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     await new Shell(app.page).settled('short')
   })
 
-  it('opens the page of a link that a second start hands over', async () => {
+  it('shows its window when it is started a second time', async () => {
     await signedIn()
-    app.person('second-instance', ['/opt/submarine-console', 'submarine://lab/nodes'])
-    await app.page.waitForURL('**/nodes')
-    app.person('second-instance', ['/opt/submarine-console', 'submarine://other/nodes'])
-    await app.page.getByText('cluster “other”, which is not in your list').waitFor()
-    // On macOS the link that starts the app comes before it is ready.
-    await app.stop()
-    app = await DesktopApp.start({ home, env: { DOUBLE_OPEN_URL: 'submarine://lab/experiments' } })
-    await app.page.waitForURL('**/experiments')
+    const shown = app.told('shown')
+    app.person('second-instance')
+    await shown
   })
 
   it('goes on in the tray when its window is closed, until it is told to quit; without a tray it ends', async () => {

@@ -109,7 +109,6 @@ describe('packages of the desktop app', () => {
     expect(await text(`${app}/resources/agent/bin/submarine`)).toBe('#!/bin/sh\n')
     await access(path.join(root, app, 'resources/agents/submarine-agent-0.1.0-linux-x64.tar.gz'))
     const entry = await text('usr/share/applications/submarine-console.desktop')
-    expect(entry).toMatch(/^MimeType=x-scheme-handler\/submarine;$/m)
     expect(entry).toMatch(/^Exec="\/opt\/Submarine Console\/submarine-console" %U$/m)
     await exec('md5sum', ['--quiet', '-c', 'DEBIAN/md5sums'], { cwd: root })
   })

@@ -18,11 +18,7 @@ export const app = Object.assign(new EventEmitter(), {
   getVersion: () => '0.1.0',
   enableSandbox: () => undefined,
   requestSingleInstanceLock: () => true,
-  /** electron.d.ts, open-url: "If you register the listener in response to a `ready` event, you'll miss URLs". */
-  whenReady: async () => {
-    const link = process.env['DOUBLE_OPEN_URL']
-    if (link) app.emit('open-url', {}, link)
-  },
+  whenReady: () => Promise.resolve(),
   getPath: (name: string) => (name === 'userData' ? home : path.join(home, name)),
   /** electron.d.ts, quit: "Try to close all windows. […] If all windows are successfully closed, the `will-quit` event will be emitted". */
   quit: async (): Promise<void> => {

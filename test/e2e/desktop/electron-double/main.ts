@@ -10,7 +10,7 @@ export { app, BrowserWindow }
 
 trackWindows(() => BrowserWindow.getAllWindows())
 process.once('SIGTERM', () => void app.quit())
-person.on('second-instance', (argv: string[]) => app.emit('second-instance', {}, argv))
+person.on('second-instance', () => app.emit('second-instance'))
 
 interface Item {
   readonly label?: string
