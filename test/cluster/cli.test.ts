@@ -14,15 +14,15 @@ const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 describe('the submarine command on a real cluster', () => {
   let lab: Lab
-  let folder: string
+  let directory: string
   beforeAll(async () => {
     lab = await Lab.start()
-    folder = join(lab.folder, 'project')
-    await mkdir(join(folder, 'data'), { recursive: true })
-    await writeFile(join(folder, 'main.sh'), 'cat data/words.txt\ncat secret.txt\n')
-    await writeFile(join(folder, 'data', 'words.txt'), 'from a subfolder\n')
-    await writeFile(join(folder, 'secret.txt'), 'not for the cluster\n')
-    await writeFile(join(folder, '.submarineignore'), 'secret.txt\n')
+    directory = join(lab.folder, 'project')
+    await mkdir(join(directory, 'data'), { recursive: true })
+    await writeFile(join(directory, 'main.sh'), 'cat data/words.txt\ncat secret.txt\n')
+    await writeFile(join(directory, 'data', 'words.txt'), 'from a subfolder\n')
+    await writeFile(join(directory, 'secret.txt'), 'not for the cluster\n')
+    await writeFile(join(directory, '.submarineignore'), 'secret.txt\n')
   })
   afterAll(() => lab.stop())
 
@@ -33,7 +33,7 @@ describe('the submarine command on a real cluster', () => {
       XDG_CACHE_HOME: lab.folder,
       NO_COLOR: '1',
     }
-    return spawn(findNode(), [entry, ...args], { cwd: folder, env, stdio: ['pipe', 'pipe', 'pipe'] })
+    return spawn(findNode(), [entry, ...args], { cwd: directory, env, stdio: ['pipe', 'pipe', 'pipe'] })
   }
 
   async function run(...args: string[]): Promise<{ code: number | null; out: string; err: string }> {
@@ -52,16 +52,16 @@ describe('the submarine command on a real cluster', () => {
     expect(code, err).toBe(0)
   }
 
-  it('uploads the folder without what is ignored, prints its log, and exits as the task did', async () => {
+  it('uploads the directory without ignored files, prints the log and returns the exit code', async () => {
     await login(await lab.leader())
     const { code, out } = await run('run', '--cpu', '0.5', '--memory', '64Mi', '--', 'sh', 'main.sh')
     expect(out).toBe('from a subfolder\n')
     expect(code).toBe(1)
   })
 
-  it('sends the folder along with a spec file, and names the log of what failed', async () => {
+  it('uploads --code with a spec file, and prints the logs command when the job fails', async () => {
     await writeFile(
-      join(folder, 'filed.yaml'),
+      join(directory, 'filed.yaml'),
       'name: filed\ncommand: sh main.sh\nresources: cpu=0.5, memory=64Mi\n',
     )
     const { code, err } = await run('experiment', 'submit', '-f', 'filed.yaml', '--code', '.', '--wait')
@@ -73,10 +73,11 @@ describe('the submarine command on a real cluster', () => {
     expect(missing.err).toMatch(/Directory .*nowhere not found/)
   })
 
-  it('goes on through another agent when the leader it talks to is killed, and loses no line', async () => {
+  it('keeps following a log through another agent without a gap when the leader is killed', async () => {
     const leader = await lab.leader()
     await login(leader)
-    // The first host with room gets the task: not the leader's, whose death would hold up the log.
+    // The first node with free capacity gets the task. Keep it off the leader, or the kill would stall the
+    // log.
     if (leader === lab.agents[0]) {
       const filler = await lab.submit({
         name: 'filler',
@@ -149,7 +150,7 @@ describe('the submarine command on a real cluster', () => {
     },
   )
 
-  it('brings the files back as they were', async () => {
+  it('downloads an output file whose name contains spaces and a percent sign', async () => {
     const { id } = await lab.submit({
       name: 'files',
       command: 'mkdir -p $SUBMARINE_OUTPUT/a; echo one > "$SUBMARINE_OUTPUT/a/with space %41.txt"',
@@ -158,8 +159,8 @@ describe('the submarine command on a real cluster', () => {
     await lab.ended(id)
     const { code, err } = await run('experiment', 'download', id, '--to', 'results')
     expect(code, err).toBe(0)
-    const found = await readFile(join(folder, 'results', 'a', 'with space %41.txt'), 'utf8')
+    const found = await readFile(join(directory, 'results', 'a', 'with space %41.txt'), 'utf8')
     expect(found).toBe('one\n')
-    await rm(join(folder, 'results'), { recursive: true })
+    await rm(join(directory, 'results'), { recursive: true })
   })
 })

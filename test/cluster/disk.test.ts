@@ -8,37 +8,38 @@ import { eventually, Lab } from './lab.ts'
 
 const mebi = 1024 ** 2
 
-describe('a disk that fills up', needs.root, () => {
-  it('stops new work long before it is full, loses nothing, and takes work again when there is room', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'submarine-disk-'))
-    // The floor is 1 GiB: two agents with their reserve leave well above it, the filler takes them below.
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1500m', 'tmpfs', folder])
+describe('low disk space', needs.root, () => {
+  it('rejects new jobs while disk space is low, and accepts them again once space is freed', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'submarine-disk-'))
+    // The threshold is 1 GiB. Two agents and their reserves leave more than that free, until the filler is
+    // written.
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1500m', 'tmpfs', directory])
     let lab: Lab | undefined
     try {
-      const here = (lab = await Lab.start({ agents: 2, folder: join(folder, 'lab') }))
+      const testLab = (lab = await Lab.start({ agents: 2, folder: join(directory, 'lab') }))
       const script = { name: 'before', command: 'echo kept', resources: 'cpu=0.5, memory=64Mi' }
-      const { id } = await here.submit(script)
-      await here.ended(id)
-      const filler = join(folder, 'filler')
+      const { id } = await testLab.submit(script)
+      await testLab.ended(id)
+      const filler = join(directory, 'filler')
       await writeFile(filler, Buffer.alloc(420 * mebi))
-      await eventually('the nodes say so', async () => {
-        const { items } = await here.client().call('nodes.list', {})
+      await eventually('the nodes report low disk space', async () => {
+        const { items } = await testLab.client().call('nodes.list', {})
         return items.every((node) => node.usage?.disk_low)
       })
-      const refused = here.submit({ ...script, name: 'refused' })
+      const refused = testLab.submit({ ...script, name: 'refused' })
       await expect(refused).rejects.toMatchObject({ code: 'disk_low', status: 507 })
-      await expect(here.client().raw('blobs.create', {}, Buffer.from('code'))).rejects.toMatchObject({
+      await expect(testLab.client().raw('blobs.create', {}, Buffer.from('code'))).rejects.toMatchObject({
         code: 'disk_low',
       })
-      expect(await here.logOf(id)).toEqual(['kept'])
+      expect(await testLab.logOf(id)).toEqual(['kept'])
       await rm(filler)
-      await eventually('there is room', async () =>
-        here.submit({ ...script, name: 'after' }).catch(() => false),
+      await eventually('jobs are accepted again', async () =>
+        testLab.submit({ ...script, name: 'after' }).catch(() => false),
       )
     } finally {
       await lab?.stop()
-      execFileSync('umount', ['-l', folder])
-      await rm(folder, { recursive: true, force: true, maxRetries: 10 })
+      execFileSync('umount', ['-l', directory])
+      await rm(directory, { recursive: true, force: true, maxRetries: 10 })
     }
   })
 })

@@ -79,7 +79,7 @@ async function restore(backup: string): Promise<unknown> {
   return restored.missing
 }
 
-it('all hosts are destroyed, and a full backup restores all of it on new ones', async () => {
+it('restores all data from a full backup after all hosts are destroyed', async () => {
   await writeFile(join(lab.folder, 'passphrase'), 'a long enough passphrase\n', { mode: 0o600 })
   for (const args of [['state.backup'], ['full', '--full']]) {
     const { code, stderr } = await cli('cluster', 'backup', ...args, ...passphrase)
@@ -95,7 +95,7 @@ it('all hosts are destroyed, and a full backup restores all of it on new ones', 
   await verifyData(lab.client(), seeded)
 })
 
-it('marks the data that a backup of the state alone lacks, until it is imported again', async () => {
+it('marks data as missing after a state-only restore, until it is imported again', async () => {
   const { length } = seeded
   expect(await restore('state.backup')).toMatchObject({
     images: length,

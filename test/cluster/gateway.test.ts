@@ -39,7 +39,7 @@ afterAll(async () => {
   await lab.stop()
 })
 
-test('every node serves the endpoint with a valid certificate, on loopback, and through the API', async () => {
+test('serves an endpoint over TLS on every node, on loopback and through the API', async () => {
   const { url, urls } = await lab.client().call('gateway.get', {})
   expect([url, ...urls].map((one) => new URL(one).protocol)).toEqual(['http:', 'https:', 'https:', 'https:'])
   for (const gateway of [url, ...urls]) expect(await (await call(gateway)).body.text()).toBe('admin')
@@ -50,7 +50,7 @@ test('every node serves the endpoint with a valid certificate, on loopback, and 
   ])
 })
 
-test('when the node of a replica freezes, its stream fails and new requests go to the other replica', async () => {
+test('aborts the stream of a frozen replica and routes new requests to the other replica', async () => {
   const nodes = (await replicas()).map(({ node }) => node)
   const entry = lab.agents.find(({ name }) => !nodes.includes(name)) as Agent
   const frozen = lab.agents.findLast(({ name }) => nodes.includes(name)) as Agent
@@ -65,7 +65,7 @@ test('when the node of a replica freezes, its stream fails and new requests go t
   }
 })
 
-test('an agent whose gateway port is taken stays up, says so, and opens the port once it is free', async () => {
+test('warns when the gateway port is in use, and opens the port once it is free', async () => {
   const agent = lab.agents[2] as Agent
   const [port = 0] = await freePorts(1)
   const other = createServer().listen(port, '127.0.0.1')

@@ -14,7 +14,7 @@ const script = (command: string, name = 'script') => ({ name, command, resources
 const keysOf = async ({ data }: Agent) =>
   (await readFile(join(data, 'cluster.key'), 'utf8')).trim().split('\n')
 
-/** What a task finds in the secret s3. */
+/** Returns the value of the secret s3 as a task on this node reads it. */
 async function readOn({ name }: Agent): Promise<string[]> {
   const { id } = await lab.submit({
     ...script('cat "$SUBMARINE_SECRETS/s3"', `reads-on-${name}`),
@@ -25,8 +25,8 @@ async function readOn({ name }: Agent): Promise<string[]> {
   return lab.logOf(id)
 }
 
-describe('three agents', () => {
-  it('are one group with three voters, whichever is asked', async () => {
+describe('a cluster of three agents', () => {
+  it('reports the same three voters through every agent', async () => {
     for (const agent of lab.agents) {
       const cluster = await lab.client(agent).call('cluster.get', {})
       expect(cluster).toMatchObject({ name: 'lab', voters: 3, may_fail: 1 })
@@ -38,11 +38,11 @@ describe('three agents', () => {
     }
   })
 
-  it('made nobody a voter before it answered', async () => {
+  it('forms a cluster without a failed membership change', async () => {
     for (const agent of lab.agents) expect(await agent.log()).not.toContain('membership change failed')
   })
 
-  it('read what was just written, whichever is asked', async () => {
+  it('makes a write visible through every agent immediately', async () => {
     const [one, two, three] = lab.agents
     const { id } = await lab.client(one).call('experiments.create', { body: script('true') })
     for (const agent of [two, three])
@@ -50,7 +50,7 @@ describe('three agents', () => {
     await lab.ended(id)
   })
 
-  it('run a script and keep its log, its points and its files on two nodes', async () => {
+  it('runs a script, stores its metrics, and replicates its log and files to two nodes', async () => {
     const python = [
       'import json, os, urllib.request',
       'print("hello from", os.environ["SUBMARINE_TASK"])',
@@ -99,7 +99,7 @@ describe('three agents', () => {
     }
   })
 
-  it('end what runs past its timeout, and stop what is asked to stop', async () => {
+  it('fails a job that exceeds its timeout, and stops a job on request', async () => {
     const late = await lab.submit({ ...script('sleep 600', 'late'), timeout: '2s' })
     const stopped = await lab.submit(script('sleep 600', 'stopped'))
     await lab.until(stopped.id, ({ state }) => state === 'Running')
@@ -108,22 +108,22 @@ describe('three agents', () => {
     expect(await lab.ended(late.id)).toMatchObject({ state: 'Failed', reason: { code: 'timeout' } })
   })
 
-  it('queue what does not fit now, say why, and run it when there is room', async () => {
+  it('queues a job with a pending reason, and runs it when capacity is free', async () => {
     const whole = { command: 'sleep 600', resources: 'cpu=2, memory=64Mi' }
-    const holders = []
-    for (const n of [1, 2, 3]) holders.push((await lab.submit({ ...whole, name: `holder-${n}` })).id)
-    for (const id of holders) await lab.until(id, ({ state }) => state === 'Running')
+    const occupants = []
+    for (const n of [1, 2, 3]) occupants.push((await lab.submit({ ...whole, name: `holder-${n}` })).id)
+    for (const id of occupants) await lab.until(id, ({ state }) => state === 'Running')
     const waiting = await lab.submit({ ...whole, name: 'waiting', command: 'true' })
     const queued = await lab.until(waiting.id, ({ state }) => state === 'Queued')
     expect(queued.reason?.message).toMatch(/host-1: 2 CPUs requested, 0 CPUs free/)
-    await lab.client().call('experiments.stop', { params: { experiment: holders[1] ?? '' } })
+    await lab.client().call('experiments.stop', { params: { experiment: occupants[1] ?? '' } })
     expect((await lab.ended(waiting.id)).tasks[0]?.node).toBe('node-2')
-    for (const id of [holders[0], holders[2]])
+    for (const id of [occupants[0], occupants[2]])
       await lab.client().call('experiments.stop', { params: { experiment: id ?? '' } })
-    for (const id of holders) await lab.ended(id)
+    for (const id of occupants) await lab.ended(id)
   })
 
-  it('place a gang whole', async () => {
+  it('schedules all tasks of a gang across three nodes', async () => {
     const { id } = await lab.submit({
       name: 'gang',
       command: 'echo $SUBMARINE_ROLE $SUBMARINE_INDEX',
@@ -135,7 +135,7 @@ describe('three agents', () => {
     expect((await lab.logOf(id)).toSorted()).toEqual(['worker 0', 'worker 1', 'worker 2'])
   })
 
-  it('refuse a foreign Host and a foreign Origin', async () => {
+  it('rejects a request with an unknown Host or Origin header', async () => {
     const [agent] = lab.agents
     const { request } = await import('node:http')
     const status = (headers: Record<string, string>, method = 'GET') =>
@@ -151,27 +151,27 @@ describe('three agents', () => {
     expect(await status({ origin: 'http://evil.example' }, 'POST')).toBe(403)
   })
 
-  it('replace the cluster key although the leader dies halfway: every secret opens, and it is done again', async () => {
+  it('keeps secrets readable and allows a retry when the leader dies during a key rotation', async () => {
     const client = lab.client()
     const value = { value: 'under the doormat', encoding: 'text' } as const
     await client.call('secrets.put', { params: { secret: 's3' }, body: value })
     const leader = await lab.leader()
     const [old] = await keysOf(leader)
-    // One voter takes no new key, so that the leader has it on its disk and waits.
-    const silent = lab.agents.find((agent) => agent !== leader) as Agent
-    silent.process?.kill('SIGSTOP')
+    // Freeze one voter, so that the rotation stalls after the leader has stored the new key.
+    const frozen = lab.agents.find((agent) => agent !== leader) as Agent
+    frozen.process?.kill('SIGSTOP')
     const first = lab.client(leader).call('cluster.rotate_key', {})
     const broken = expect(first).rejects.toThrow()
-    await eventually('the new key is on its way', async () => (await keysOf(leader)).length === 2)
+    await eventually('the leader has stored the new key', async () => (await keysOf(leader)).length === 2)
     await leader.kill()
-    silent.process?.kill('SIGCONT')
+    frozen.process?.kill('SIGCONT')
     await broken
 
-    expect(await readOn(silent)).toEqual(['under the doormat'])
+    expect(await readOn(frozen)).toEqual(['under the doormat'])
     await leader.start()
     await lab.ready()
     await client.call('cluster.rotate_key', {})
-    await eventually('all disks have one new key, the same', async () => {
+    await eventually('all nodes have only the same new key', async () => {
       const keys = (await Promise.all(lab.agents.map(keysOf))).flat()
       return keys.length === 3 && new Set(keys).size === 1 && keys[0] !== old
     })

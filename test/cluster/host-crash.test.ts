@@ -50,7 +50,7 @@ it.each([
   ['the last sync after a crash while the agent was stopped', 'SIGTERM', 'running', reset],
   ['the newest files after a clean reboot', 'SIGTERM', 'stopping', ['ckpt-2 0', 'ckpt-2 0']],
   ['the newest files after the agent was killed', 'SIGKILL', null, ['ckpt-2 0', 'ckpt-2 0']],
-] as const)('gives a retry %s, in its outputs and its volume', async (_, signal, host, expected) => {
+] as const)("restores a retried task's outputs and volume from %s", async (_, signal, host, expected) => {
   await writeFile(join(tools, 'systemctl'), `#!/bin/sh\necho ${host}; [ ${host} = running ]`, { mode: 0o755 })
   const { id } = await lab.submit({
     name: 'train',

@@ -62,9 +62,9 @@ export class Agent {
   readonly #args: readonly string[]
   readonly #env: NodeJS.ProcessEnv
 
-  constructor(name: string, folder: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  constructor(name: string, directory: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     this.name = name
-    this.data = join(folder, name)
+    this.data = join(directory, name)
     this.#args = args
     this.#env = env
   }
@@ -144,10 +144,10 @@ export async function endTasksIn(data: string): Promise<void> {
 }
 
 async function processesIn(data: string): Promise<NonNullable<Running['leader']>[]> {
-  const folder = join(data, 'processes')
+  const directory = join(data, 'processes')
   const found: NonNullable<Running['leader']>[] = []
-  for (const attempt of await readdir(folder).catch(() => [])) {
-    const files = filesIn(join(folder, attempt))
+  for (const attempt of await readdir(directory).catch(() => [])) {
+    const files = filesIn(join(directory, attempt))
     const running = await readFile(files.running, 'utf8').catch(() => '{}')
     const { leader } = JSON.parse(running) as Partial<Running>
     if (leader) found.push(leader)
@@ -165,15 +165,15 @@ export class Lab {
   readonly agents: readonly Agent[]
   #token = ''
 
-  private constructor(folder: string, agents: readonly Agent[]) {
-    this.folder = folder
+  private constructor(directory: string, agents: readonly Agent[]) {
+    this.folder = directory
     this.agents = agents
   }
 
   /** Starts a cluster and waits until all nodes are ready and the voters are chosen. */
   static async start(options: LabOptions = {}): Promise<Lab> {
-    const folder = options.folder ?? (await mkdtemp(join(tmpdir(), 'submarine-lab-')))
-    await mkdir(folder, { recursive: true })
+    const directory = options.folder ?? (await mkdtemp(join(tmpdir(), 'submarine-lab-')))
+    await mkdir(directory, { recursive: true })
     const { docker, cpu = 2, memory = 1024 ** 3, demoFile } = options
     const args = ['--share-cpu', String(cpu), '--share-memory', String(memory), ...(options.args ?? [])]
     const engines = docker === undefined ? [] : 'socket' in docker ? [docker] : docker
@@ -182,12 +182,12 @@ export class Lab {
       (_, at) =>
         new Agent(
           `host-${at + 1}`,
-          folder,
+          directory,
           [...args, ...engineArgs(engines[at % engines.length])],
           options.env,
         ),
     )
-    const lab = new Lab(folder, agents)
+    const lab = new Lab(directory, agents)
     try {
       await lab.newPorts()
       for (const agent of agents) agent.advertised = await options.link?.(agent)

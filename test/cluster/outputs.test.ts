@@ -43,10 +43,10 @@ async function run(lab: Lab, files: Record<string, string>): Promise<string> {
   return ended.stdout.trim()
 }
 
-describe('the outputs of a task', () => {
+describe('task outputs', () => {
   const cluster = sharedLab()
 
-  it('include what it creates or changes in its code directory, without caches and credentials', async () => {
+  it('saves new and changed files in the code directory, except caches and credentials', async () => {
     const lab = await cluster()
     const script = `echo weights > model.pt; echo more >> config.yaml; echo score > $SUBMARINE_OUTPUT/result.txt
       mkdir -p src/__pycache__ env/lib .cache; touch src/__pycache__/a.pyc env/pyvenv.cfg env/lib/b.py .cache/c
@@ -68,7 +68,7 @@ describe('the outputs of a task', () => {
     ])
   })
 
-  it('are restored exactly for a retry', async () => {
+  it('restores outputs with their modes, times and symlinks for a retry', async () => {
     const lab = await cluster()
     const script = `list() { find . $SUBMARINE_OUTPUT -mindepth 1 -printf '%P %y %m %.17T@ %l\\n' | sort; }
       if [ $SUBMARINE_ATTEMPT = 1 ]; then
@@ -88,7 +88,7 @@ describe('the outputs of a task', () => {
     expect(await read(lab, id, 'latest')).toBe('1100\n')
   })
 
-  it('can be read while it runs, without waiting for the interval', async () => {
+  it('serves the outputs of a running task without waiting for the sync interval', async () => {
     const lab = await cluster()
     const { id } = await lab.submit(
       job('live', 'echo early > early.txt; exec sleep 600', { sync_interval: '10m' }),
@@ -98,7 +98,7 @@ describe('the outputs of a task', () => {
     expect((await lab.get(id)).tasks[0]).toMatchObject({ state: 'Running', artifacts: { copies: 2 } })
   })
 
-  it('are named in the log if they change too often for a sync, also with a short interval', async () => {
+  it('logs a warning for an output file that changes too often to be synced', async () => {
     const lab = await cluster()
     const script = 'while :; do echo step >> train.log; sleep 0.02; done'
     const { id } = await lab.submit(job('busy', script, { sync_interval: 1 }))
@@ -111,7 +111,7 @@ describe('the outputs of a task', () => {
       .toEqual(['[submarine] /code/train.log changes constantly, so it is saved only when the task ends'])
   })
 
-  it('survive the loss of its node as they were at the last sync, and serve as an input', async () => {
+  it('resumes from the last synced outputs after a node is lost, and reuses them as an input', async () => {
     const lab = await cluster()
     const leader = await lab.leader()
     const doomed = lab.agents.findLast((agent) => agent !== leader)
@@ -137,7 +137,7 @@ describe('the outputs of a task', () => {
     expect([await lab.logOf(reader.id), await filesOf(lab, reader.id)]).toEqual([['41', '3000000'], []])
   })
 
-  it('are saved up to twice the storage quota, and the rest is named', async () => {
+  it('saves outputs up to twice the storage quota, and logs the skipped files', async () => {
     const lab = await cluster()
     const params = { subject: 'user:admin' }
     await lab.client().call('quotas.put', { params, body: { limits: { storage: '20Mi' } } })

@@ -66,7 +66,7 @@ describe('the Python SDK', needs.python, () => {
     ])
   })
 
-  test('a bad item causes one warning, and the rest is stored', async () => {
+  test('warns once for each invalid metric, parameter or file, and stores the valid ones', async () => {
     const { stderr } = await python(String.raw`
       submarine.start_run(project="bad")
       submarine.log_param("lr", 1)
@@ -89,7 +89,7 @@ describe('the Python SDK', needs.python, () => {
     ])
   })
 
-  test('uploads files as they were at the call, and deletes its copies', async () => {
+  test('uploads a snapshot of each logged file, and deletes the temporary copies', async () => {
     await mkdir(path.join(lab.folder, 'staging'))
     await python(
       `
@@ -107,30 +107,36 @@ describe('the Python SDK', needs.python, () => {
     )
   })
 
-  test.each(['fork', 'spawn'])('the workers of a %s pool log to the same run', async (method) => {
-    await python(`
+  test.each(['fork', 'spawn'])(
+    'logs to the same run from all workers of a multiprocessing pool (%s)',
+    async (method) => {
+      await python(`
       import multiprocessing
       with submarine.start_run(project="${method}") as run:
         run.log_metric("parent", 1)
         with multiprocessing.get_context("${method}").Pool(2) as pool:
           pool.starmap(run.log_metric, [("child", 1, step) for step in range(20)])`)
-    expect(await runsOf(method)).toMatchObject([
-      { status: 'FINISHED', metrics: { parent: { count: 1 }, child: { count: 20 } } },
-    ])
-  })
+      expect(await runsOf(method)).toMatchObject([
+        { status: 'FINISHED', metrics: { parent: { count: 1 }, child: { count: 20 } } },
+      ])
+    },
+  )
 
   const terminate = 'os.kill(os.getpid(), 15)'
   test.each([
     ['exception', '1 / 0', 1, 'FAILED'],
     ['sigterm', terminate, 'SIGTERM', 'KILLED'],
     ['chained-handler', `old = signal.signal(15, lambda *args: old(*args)); ${terminate}`, 0, 'FINISHED'],
-  ])('the last point and the exit status survive: %s', async (project, end, exit, status) => {
-    const script = start(`submarine.start_run(project="${project}"); submarine.log_metric("m", 1); ${end}`)
-    expect(await script.ended).toBe(exit)
-    expect(await runsOf(project)).toMatchObject([{ status, metrics: { m: { last: 1 } } }])
-  })
+  ])(
+    'sends the last metric and preserves the exit status when a script ends: %s',
+    async (project, end, exit, status) => {
+      const script = start(`submarine.start_run(project="${project}"); submarine.log_metric("m", 1); ${end}`)
+      expect(await script.ended).toBe(exit)
+      expect(await runsOf(project)).toMatchObject([{ status, metrics: { m: { last: 1 } } }])
+    },
+  )
 
-  test('training runs without a cluster, and warns once', async () => {
+  test('lets a training script run without a cluster, and warns once', async () => {
     const { stderr } = await python(
       `
       submarine.log_metric("m", 1)
@@ -140,7 +146,7 @@ describe('the Python SDK', needs.python, () => {
     expect(stderr).toMatch(/^submarine: .*not logged in.*\n$/)
   })
 
-  test('a lasting outage neither fills the memory nor prevents the exit', async () => {
+  test('limits the metric buffer and lets the script exit during a long outage', async () => {
     const { stderr } = await python(
       `
       for step in range(202_000): submarine.log_metric("m", step)
@@ -151,7 +157,7 @@ describe('the Python SDK', needs.python, () => {
     expect(stderr).toContain('Cannot log the remaining metric points')
   })
 
-  test('has a typed attribute for every kind', async () => {
+  test('exposes a typed client attribute for every resource kind', async () => {
     const { stdout } = await python(`
       for name, value in vars(submarine.Client()).copy().items():
         if isinstance(value, submarine.Resources) and isinstance(value.list(), list): print(name)`)

@@ -18,14 +18,14 @@ afterEach(async () => {
   lab = undefined
 })
 
-interface Said {
+interface CliResult {
   readonly code: number
   readonly out: string
   readonly err: string
 }
 
-/** The command line, signed in at an agent. */
-function submarine(at: { url: string; token: string } | undefined, ...args: string[]): Promise<Said> {
+/** Runs the CLI, logged in to the given agent if there is one. */
+function submarine(at: { url: string; token: string } | undefined, ...args: string[]): Promise<CliResult> {
   const env = at ? { ...process.env, SUBMARINE_ADDRESS: at.url, SUBMARINE_TOKEN: at.token } : process.env
   return new Promise((resolve) => {
     execFile(findNode(), ['cli/index.ts', ...args], { cwd: root, env }, (error, out, err) =>
@@ -49,11 +49,11 @@ const shareArgs = [
   '--process-runtime',
 ]
 
-/** An agent beside the lab's, with ports of its own. */
-async function another(of: Lab, name: string, folder: string): Promise<Agent> {
-  await mkdir(join(of.folder, folder), { recursive: true })
-  const agent = new Agent(name, join(of.folder, folder), shareArgs)
-  await of.newPorts([agent])
+/** Creates an agent outside the lab's cluster, with its own ports. */
+async function extraAgent(cluster: Lab, name: string, directory: string): Promise<Agent> {
+  await mkdir(join(cluster.folder, directory), { recursive: true })
+  const agent = new Agent(name, join(cluster.folder, directory), shareArgs)
+  await cluster.newPorts([agent])
   others.push(agent)
   return agent
 }
@@ -83,7 +83,7 @@ async function signIn(agent: Agent): Promise<{ client: Client; token: string }> 
   return { client: clientOf(agent, token), token }
 }
 
-async function runs(client: Client, name: string): Promise<void> {
+async function expectJobSucceeds(client: Client, name: string): Promise<void> {
   const { id } = await client.call('experiments.create', { body: counting(2, name) })
   await eventually(`${name} ends`, async () => {
     const { state } = await client.call('experiments.get', { params: { experiment: id } })
@@ -106,30 +106,30 @@ async function joinAll(client: Client, agents: readonly Agent[], voters: number)
   })
 }
 
-describe('a backup', () => {
-  it('taken under load is restored into a new cluster, which others join', async () => {
-    const here = (lab = await Lab.start())
-    const [one, two] = here.agents
+describe('backup and restore', () => {
+  it('restores a backup taken under load into a new cluster that other nodes can join', async () => {
+    const testLab = (lab = await Lab.start())
+    const [one, two] = testLab.agents
     if (!one || !two) throw new Error('expected agents')
-    const passphraseFile = join(here.folder, 'passphrase')
+    const passphraseFile = join(testLab.folder, 'passphrase')
     await writeFile(passphraseFile, 'a long enough passphrase\n', { mode: 0o600 })
     const pass = ['--passphrase-file', passphraseFile]
-    const done = await here.ended((await here.submit(counting(2, 'done'))).id)
-    const running = await here.submit(counting(3000, 'running'))
-    await here.until(running.id, ({ state }) => state === 'Running')
+    const done = await testLab.ended((await testLab.submit(counting(2, 'done'))).id)
+    const running = await testLab.submit(counting(3000, 'running'))
+    await testLab.until(running.id, ({ state }) => state === 'Running')
 
     const acknowledged: string[] = []
     let loaded = true
     const load = (async () => {
       while (loaded) {
-        const { id } = await here.submit({ ...counting(1, 'waits'), resources: 'cpu=2, memory=64Mi' })
+        const { id } = await testLab.submit({ ...counting(1, 'waits'), resources: 'cpu=2, memory=64Mi' })
         acknowledged.push(id)
       }
     })()
     await eventually('some load', () => acknowledged.length > 5)
-    const file = join(here.folder, 'lab.backup')
+    const file = join(testLab.folder, 'lab.backup')
     const before = [...acknowledged]
-    const at = { url: two.url, token: here.token }
+    const at = { url: two.url, token: testLab.token }
     const taken = await submarine(at, 'cluster', 'backup', file, ...pass, '-o', 'json')
     loaded = false
     await load
@@ -141,7 +141,7 @@ describe('a backup', () => {
       contents: { users: 1, nodes: 3 },
     })
     expect((await stat(file)).mode & 0o077).toBe(0)
-    expect((await readdir(here.folder)).filter((name) => name.endsWith('.tmp'))).toEqual([])
+    expect((await readdir(testLab.folder)).filter((name) => name.endsWith('.tmp'))).toEqual([])
     expect((await submarine(undefined, 'cluster', 'backup', 'verify', file)).out).toContain(
       'checksum verified',
     )
@@ -149,8 +149,8 @@ describe('a backup', () => {
       /1 user, 3 nodes/,
     )
 
-    await Promise.all(here.agents.map((agent) => agent.kill()))
-    const first = await another(here, 'host-1', 'restored')
+    await Promise.all(testLab.agents.map((agent) => agent.kill()))
+    const first = await extraAgent(testLab, 'host-1', 'restored')
     const restore = [
       'cluster',
       'restore',
@@ -175,8 +175,8 @@ describe('a backup', () => {
 
     await first.start()
     const { client } = await signIn(first)
-    // Who was signed in still is.
-    expect(await clientOf(first, here.token).call('me.get', {})).toMatchObject({ name: 'admin' })
+    // Existing login tokens stay valid.
+    expect(await clientOf(first, testLab.token).call('me.get', {})).toMatchObject({ name: 'admin' })
     const again = await client.call('experiments.get', { params: { experiment: done.id } })
     expect(again).toMatchObject({
       state: 'Succeeded',
@@ -189,24 +189,24 @@ describe('a backup', () => {
       tasks: [{ state: 'Failed' }],
     })
     for (const experiment of before) await client.call('experiments.get', { params: { experiment } })
-    // By name: under load there are thousands.
+    // Search by code, because the load created thousands of events.
     for (const code of ['cluster.created', 'cluster.restored', 'node.lost', 'task.failed']) {
       const { items } = await client.call('events.list', { query: { search: code, page_size: 1000 } })
       expect(items.map((event) => event.code)).toContain(code)
     }
     expect((await client.call('nodes.list', {})).items.map(({ id }) => id)).toEqual(['node-4'])
-    // More were taken while the backup was made: they are in it, or unknown.
+    // Jobs submitted during the backup may be missing from it.
     for (const experiment of acknowledged)
       await client.call('experiments.stop', { params: { experiment } }).catch(() => undefined)
 
     await joinAll(
       client,
-      [await another(here, 'host-2', 'restored'), await another(here, 'host-3', 'restored')],
+      [await extraAgent(testLab, 'host-2', 'restored'), await extraAgent(testLab, 'host-3', 'restored')],
       3,
     )
-    await runs(client, 'after')
+    await expectJobSucceeds(client, 'after')
 
-    // A member of the old cluster finds the new one, and is not let in.
+    // The new cluster rejects a member of the old one.
     await submarine(undefined, 'agent', 'set-peer', '--data', two.data, `node-1=127.0.0.1:${first.tls}`)
     await two.start()
     await eventually('the old member is refused', async () =>
@@ -219,18 +219,18 @@ describe('a backup', () => {
     ])
   }, 240_000)
 
-  it('that is damaged, cut off, something else or sealed by another passphrase is refused in words', async () => {
-    const here = (lab = await Lab.start({ agents: 1 }))
-    const [agent] = here.agents
+  it('rejects a corrupt, truncated or invalid backup and a wrong passphrase with clear errors', async () => {
+    const testLab = (lab = await Lab.start({ agents: 1 }))
+    const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')
-    const at = { url: agent.url, token: here.token }
-    const file = join(here.folder, 'a.backup')
-    const [right, wrong] = [join(here.folder, 'right'), join(here.folder, 'wrong')]
+    const at = { url: agent.url, token: testLab.token }
+    const file = join(testLab.folder, 'a.backup')
+    const [right, wrong] = [join(testLab.folder, 'right'), join(testLab.folder, 'wrong')]
     await writeFile(right, 'the right passphrase\n', { mode: 0o600 })
     await writeFile(wrong, 'another passphrase\n', { mode: 0o600 })
-    const asked = await submarine(at, 'cluster', 'backup', file)
-    expect(asked).toMatchObject({ code: 2 })
-    expect(asked.err).toContain('--passphrase-file')
+    const withoutPassphrase = await submarine(at, 'cluster', 'backup', file)
+    expect(withoutPassphrase).toMatchObject({ code: 2 })
+    expect(withoutPassphrase.err).toContain('--passphrase-file')
     expect(
       (await submarine({ ...at, token: 'sdc_nobody' }, 'cluster', 'backup', file, '--passphrase-file', right))
         .code,
@@ -238,24 +238,24 @@ describe('a backup', () => {
     expect((await submarine(at, 'cluster', 'backup', file, '--passphrase-file', right)).code).toBe(0)
     const again = await submarine(at, 'cluster', 'backup', file, '--passphrase-file', right)
     expect(again).toMatchObject({ code: 2, err: expect.stringContaining('already exists') as string })
-    const open = join(here.folder, 'open')
+    const open = join(testLab.folder, 'open')
     await writeFile(open, 'the right passphrase\n', { mode: 0o644 })
-    const seen = await submarine(at, 'cluster', 'backup', 'verify', file, '--passphrase-file', open)
-    expect(seen).toMatchObject({
+    const insecure = await submarine(at, 'cluster', 'backup', 'verify', file, '--passphrase-file', open)
+    expect(insecure).toMatchObject({
       code: 2,
       err: expect.stringContaining('is accessible to other users') as string,
     })
     const bytes = await readFile(file)
     expect(bytes.includes('admin')).toBe(false)
 
-    const data = join(here.folder, 'new')
+    const data = join(testLab.folder, 'new')
     const restore = async (
       name: string,
       content: Uint8Array | undefined,
       pass = right,
       ...more: string[]
     ) => {
-      const path = join(here.folder, name)
+      const path = join(testLab.folder, name)
       if (content) await writeFile(path, content)
       const options = ['--data', data, '--passphrase-file', pass, ...more]
       return submarine(undefined, 'cluster', 'restore', path, ...options)
@@ -281,21 +281,21 @@ describe('a backup', () => {
 })
 
 describe('recovery from one host', () => {
-  it('when two of three voters are gone for good: its tasks go on, the others join anew', async () => {
-    const here = (lab = await Lab.start())
-    const done = await here.ended((await here.submit(counting(2, 'done'))).id)
-    const running = await here.submit(counting(150, 'running'))
-    const placed = await here.until(running.id, ({ state }) => state === 'Running')
-    const survivor = here.agentOf(placed.tasks[0]?.node ?? null)
+  it('recovers a cluster from its last voter, keeps its tasks running and lets nodes rejoin', async () => {
+    const testLab = (lab = await Lab.start())
+    const done = await testLab.ended((await testLab.submit(counting(2, 'done'))).id)
+    const running = await testLab.submit(counting(150, 'running'))
+    const placed = await testLab.until(running.id, ({ state }) => state === 'Running')
+    const survivor = testLab.agentOf(placed.tasks[0]?.node ?? null)
     const recover = ['cluster', 'recover', '--from-data', survivor.data, '--yes']
     expect((await submarine(undefined, ...recover)).err).toMatch(/in use|runs/)
-    for (const agent of here.agents) {
+    for (const agent of testLab.agents) {
       await agent.kill()
       if (agent !== survivor) await rm(agent.data, { recursive: true })
     }
 
-    const undecided = await submarine(undefined, ...recover.slice(0, -1))
-    expect(undecided).toMatchObject({ code: 2 })
+    const unconfirmed = await submarine(undefined, ...recover.slice(0, -1))
+    expect(unconfirmed).toMatchObject({ code: 2 })
     const recovered = await submarine(undefined, ...recover)
     expect(recovered.code).toBe(0)
     expect(recovered.err).toContain('Possible data loss')
@@ -309,7 +309,7 @@ describe('recovery from one host', () => {
     expect(await client.call('experiments.get', { params: { experiment: done.id } })).toMatchObject({
       state: 'Succeeded',
     })
-    await eventually('what ran here has ended', async () => {
+    await eventually('the surviving task has ended', async () => {
       const { state } = await client.call('experiments.get', { params: { experiment: running.id } })
       if (isFinal(state)) expect(state).toBe('Succeeded')
       return isFinal(state)
@@ -319,9 +319,9 @@ describe('recovery from one host', () => {
       lines.push(data.text)
     expect(lines).toEqual(numbers(150))
 
-    const gone = here.agents.filter((agent) => agent !== survivor)
+    const gone = testLab.agents.filter((agent) => agent !== survivor)
     await joinAll(client, gone, 3)
-    await runs(client, 'after')
+    await expectJobSucceeds(client, 'after')
     await survivor.kill()
     const { client: other } = await signIn(gone[0] ?? survivor)
     expect(await other.call('experiments.get', { params: { experiment: done.id } })).toMatchObject({
@@ -329,23 +329,29 @@ describe('recovery from one host', () => {
     })
   }, 240_000)
 
-  it('also from a learner, which has no key: the cluster gets a new authority', async () => {
-    const here = (lab = await Lab.start({ agents: 2 }))
-    const [voter, learner] = here.agents
+  it('recovers a cluster from a learner, and creates a new CA', async () => {
+    const testLab = (lab = await Lab.start({ agents: 2 }))
+    const [voter, learner] = testLab.agents
     if (!voter || !learner) throw new Error('expected two agents')
-    const { ca_sha256 } = await here.client().call('version.get', {})
+    const { ca_sha256 } = await testLab.client().call('version.get', {})
     const key = { params: { secret: 's3' }, body: { value: 'doormat', encoding: 'text' } } as const
-    await here.client().call('secrets.put', key)
-    const done = await here.ended((await here.submit(counting(2, 'done'))).id)
+    await testLab.client().call('secrets.put', key)
+    const done = await testLab.ended((await testLab.submit(counting(2, 'done'))).id)
     await eventually('the learner has it too', async () => {
       const path = `/api/v2/experiments/${done.id}?consistency=local`
-      const copy = await fetch(learner.url + path, { headers: { authorization: `Bearer ${here.token}` } })
+      const copy = await fetch(learner.url + path, { headers: { authorization: `Bearer ${testLab.token}` } })
       return copy.ok && isFinal(((await copy.json()) as { state: typeof done.state }).state)
     })
-    const passphrase = join(here.folder, 'passphrase')
+    const passphrase = join(testLab.folder, 'passphrase')
     await writeFile(passphrase, 'a long enough passphrase', { mode: 0o600 })
-    const backup = ['cluster', 'backup', join(here.folder, 'learner.backup'), '--passphrase-file', passphrase]
-    expect(await submarine({ url: learner.url, token: here.token }, ...backup)).toMatchObject({ code: 0 })
+    const backup = [
+      'cluster',
+      'backup',
+      join(testLab.folder, 'learner.backup'),
+      '--passphrase-file',
+      passphrase,
+    ]
+    expect(await submarine({ url: learner.url, token: testLab.token }, ...backup)).toMatchObject({ code: 0 })
     await Promise.all([voter.kill(), learner.kill()])
     await rm(voter.data, { recursive: true })
     const recovered = await submarine(undefined, 'cluster', 'recover', '--from-data', learner.data, '--yes')
@@ -357,6 +363,6 @@ describe('recovery from one host', () => {
     await client.call('secrets.put', key)
     expect((await client.call('version.get', {})).ca_sha256).not.toBe(ca_sha256)
     await joinAll(client, [voter], 1)
-    await runs(client, 'after')
+    await expectJobSucceeds(client, 'after')
   }, 240_000)
 })

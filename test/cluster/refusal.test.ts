@@ -11,8 +11,8 @@ afterEach(async () => {
   lab = undefined
 })
 
-/** Start an agent that must refuse: its exit code and what it said. */
-async function refusal(agent: Agent, how: string[] = []): Promise<{ code: number; said: string }> {
+/** Starts an agent that is expected to fail. Returns its exit code and output. */
+async function failedStart(agent: Agent, how: string[] = []): Promise<{ code: number; said: string }> {
   const child = agent.spawn(how)
   let said = ''
   child.stderr?.on('data', (chunk: Buffer) => (said += chunk.toString()))
@@ -21,31 +21,31 @@ async function refusal(agent: Agent, how: string[] = []): Promise<{ code: number
   return { code, said }
 }
 
-describe('an agent refuses to start', () => {
-  it('without a cluster to be in, on a damaged log, a lost CURRENT, and the data of another cluster', async () => {
-    const one = (lab = await Lab.start({ agents: 1 }))
-    const [agent] = one.agents
+describe('agent startup checks', () => {
+  it("refuses to start with a corrupt or incomplete Raft log, or another cluster's log", async () => {
+    const testLab = (lab = await Lab.start({ agents: 1 }))
+    const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')
     await agent.kill('SIGTERM')
-    expect((await refusal(agent, ['--create'])).said).toContain('already belongs to a cluster')
+    expect((await failedStart(agent, ['--create'])).said).toContain('already belongs to a cluster')
 
-    const whole = `${agent.data}.whole`
-    await cp(agent.data, whole, { recursive: true })
+    const intact = `${agent.data}.whole`
+    await cp(agent.data, intact, { recursive: true })
     const restore = async () => {
       await rm(agent.data, { recursive: true })
-      await cp(whole, agent.data, { recursive: true })
+      await cp(intact, agent.data, { recursive: true })
     }
     const log = join(agent.data, 'log', 'log')
 
     await rm(join(log, 'CURRENT'))
-    const lost = await refusal(agent)
+    const lost = await failedStart(agent)
     expect(lost.code).not.toBe(0)
     expect(lost.said).toMatch(/CURRENT|missing|damaged/i)
 
     await restore()
     for (const name of await readdir(log))
       if (/\.(log|ldb)$/.test(name)) await writeFile(join(log, name), 'garbage')
-    const damaged = await refusal(agent)
+    const damaged = await failedStart(agent)
     expect(damaged.code).not.toBe(0)
     expect(damaged.said).toMatch(/cannot be opened|damaged|gap/)
     expect(damaged.said).toContain('hint: Move the data directory away and join again')
@@ -54,31 +54,31 @@ describe('an agent refuses to start', () => {
     await rm(join(agent.data, 'log'), { recursive: true })
     const other = await Lab.start({ agents: 1 })
     try {
-      const [stranger] = other.agents
-      await stranger?.kill('SIGTERM')
-      await cp(join(stranger?.data ?? '', 'log'), join(agent.data, 'log'), { recursive: true })
+      const [otherAgent] = other.agents
+      await otherAgent?.kill('SIGTERM')
+      await cp(join(otherAgent?.data ?? '', 'log'), join(agent.data, 'log'), { recursive: true })
     } finally {
       await other.stop()
     }
-    const foreign = await refusal(agent)
+    const foreign = await failedStart(agent)
     expect(foreign.code).not.toBe(0)
     expect(foreign.said).toMatch(/another|foreign|belongs/i)
 
     await restore()
     await agent.start()
-    expect((await one.client().call('nodes.list', {})).items).toHaveLength(1)
+    expect((await testLab.client().call('nodes.list', {})).items).toHaveLength(1)
   })
 
-  it('where its port is taken, and with a file for a data folder, in plain sentences', async () => {
-    const one = (lab = await Lab.start({ agents: 1 }))
-    const [agent] = one.agents
+  it('explains a failed start when the port is in use or the data directory is a file', async () => {
+    const testLab = (lab = await Lab.start({ agents: 1 }))
+    const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')
     await agent.kill('SIGTERM')
     const taken = createServer().listen(agent.tls, '127.0.0.1')
     await once(taken, 'listening')
     try {
-      const { code, said } = await refusal(agent)
-      // Not one after which the service would leave it down: the port may be free in a moment.
+      const { code, said } = await failedStart(agent)
+      // The service restarts after exit code 1, which helps because the port may soon be free.
       expect(code).toBe(1)
       expect(said).toContain(`error: Address 127.0.0.1:${agent.tls} is already in use.\nhint: Stop the agent`)
     } finally {
@@ -86,34 +86,34 @@ describe('an agent refuses to start', () => {
     }
     await rename(agent.data, `${agent.data}.away`)
     await writeFile(agent.data, 'not a folder')
-    const { code, said } = await refusal(agent)
+    const { code, said } = await failedStart(agent)
     expect(code).toBe(5)
     expect(said).toContain(
       `error: Cannot use ${agent.data} as the data directory: not a directory.\nhint: Set --data to a directory`,
     )
   })
 
-  it('no more when only the state database is gone: it is made again from the log', async () => {
-    const one = (lab = await Lab.start({ agents: 1 }))
-    const [agent] = one.agents
+  it('rebuilds a deleted state database from the Raft log', async () => {
+    const testLab = (lab = await Lab.start({ agents: 1 }))
+    const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')
-    const { id } = await one.submit({ name: 'kept', command: 'true', resources: 'cpu=0.5, memory=64Mi' })
-    const before = await one.ended(id)
+    const { id } = await testLab.submit({ name: 'kept', command: 'true', resources: 'cpu=0.5, memory=64Mi' })
+    const before = await testLab.ended(id)
     await agent.kill()
     await rm(join(agent.data, 'state'), { recursive: true })
     await agent.start()
-    expect(await one.get(id)).toEqual(before)
+    expect(await testLab.get(id)).toEqual(before)
   })
 
-  it('with a join token that was used, and says how to get another', async () => {
-    const one = (lab = await Lab.start({ agents: 2 }))
-    const [first, second] = one.agents
+  it('refuses to join with a duplicate node name or a malformed join token', async () => {
+    const testLab = (lab = await Lab.start({ agents: 2 }))
+    const [first, second] = testLab.agents
     if (!first || !second) throw new Error('expected two agents')
-    const { token } = await one.client().call('joinTokens.create', {})
+    const { token } = await testLab.client().call('joinTokens.create', {})
     await second.kill('SIGTERM')
     await rm(second.data, { recursive: true })
-    const taken = await refusal(second, ['--join', token])
+    const taken = await failedStart(second, ['--join', token])
     expect(taken.said).toContain('host-2')
-    expect((await refusal(second, ['--join', 'nonsense'])).said).toContain('sdcj1')
+    expect((await failedStart(second, ['--join', 'nonsense'])).said).toContain('sdcj1')
   })
 })

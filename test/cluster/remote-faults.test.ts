@@ -30,7 +30,7 @@ beforeAll(async () => {
 })
 afterAll(() => lab.stop())
 
-test('a learner supervises a job, and leaves nothing when it deletes the compute cluster', async () => {
+test('supervises a remote job from a learner, and cleans up when its cluster is deleted', async () => {
   const id = await submitTo('big', 60)
   expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ node: learner().node }] })
   expect(await lab.logOf(id)).toContain('done')
@@ -39,7 +39,7 @@ test('a learner supervises a job, and leaves nothing when it deletes the compute
   expect(await readdir(at('big'))).toEqual([])
 })
 
-test('a helper that stalls the copy cannot keep its container', async () => {
+test('deletes a remote job at its start deadline when its helper stalls the file copy', async () => {
   await writeFile(at('held.hold'), '')
   const id = await submitTo('held', 10)
   const find = async () =>
@@ -68,7 +68,7 @@ test('a helper that stalls the copy cannot keep its container', async () => {
   await rm(at('held.hold'))
 })
 
-test('an adopted job that cannot start is submitted once more', async () => {
+test('resubmits a pending remote job once after its supervisor dies', async () => {
   const id = await submitTo('full', 8, { full: 'no GPUs' })
   await eventually('the job is submitted', async () => (await readdir(at('full'))).length)
   await learner().kill()

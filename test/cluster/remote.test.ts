@@ -51,7 +51,7 @@ afterAll(async () => {
   await lab.stop()
 })
 
-test('a job returns its log and outputs, and the next one gets them with its secrets and the API', async () => {
+test("saves a remote job's log and outputs, and gives the next job inputs, secrets and the API", async () => {
   const id = await run(
     `echo out; printf '1%%\\r100%%\\n' >/dev/stderr; echo weights >模型.pt; head -c 30000000 /dev/zero >$SUBMARINE_OUTPUT/large`,
   )
@@ -70,7 +70,7 @@ test('a job returns its log and outputs, and the next one gets them with its sec
   expect(await filesOf(next)).not.toContain('in/large')
 })
 
-test('a retry starts with the checkpoint, and ranks learn where their peers are', async () => {
+test('restores the checkpoint of a retried remote job, and sets RANK and MASTER_ADDR', async () => {
   const retried = await submit('[ -e /output/step ] && exit 4; touch /output/step; exit 3', { retries: 1 })
   const { id: gang } = await lab.submit({
     name: 'gang',
@@ -83,17 +83,19 @@ test('a retry starts with the checkpoint, and ranks learn where their peers are'
   expect((await linesOf(gang)).sort()).toEqual(['0 127.0.0.1', '1 127.0.0.1'])
 })
 
-test('a stopped job gets its grace period, and one that ignores its time limit is killed', async () => {
-  const deaf = await submit(`trap '' TERM; sleep 600`, { timeout: 1, grace: 1 })
+test('gives a stopped remote job its grace period, and kills one that exceeds its timeout', async () => {
+  const ignoresSigterm = await submit(`trap '' TERM; sleep 600`, { timeout: 1, grace: 1 })
   const id = await submit(`trap 'touch last; exit' TERM; echo ready; sleep 600 & wait`)
   await logged(id, 'ready')
   await lab.client().call('experiments.stop', { params: { experiment: id } })
   expect(await lab.ended(id)).toMatchObject({ state: 'Stopped' })
   expect(await filesOf(id)).toEqual(['last'])
-  expect((await lab.ended(deaf)).tasks).toMatchObject([{ reason: { code: 'timeout' }, exit_code: 137 }])
+  expect((await lab.ended(ignoresSigterm)).tasks).toMatchObject([
+    { reason: { code: 'timeout' }, exit_code: 137 },
+  ])
 })
 
-test('a job that cannot start says why', async () => {
+test('reports why a remote job cannot start', async () => {
   const cases = [
     [await submit('true', { cluster: 'full' }), /start deadline.*Unschedulable.*no GPUs/],
     [await submit('true', { cluster: 'far' }), /has not reached an agent.*ECONNREFUSED/],
@@ -103,7 +105,7 @@ test('a job that cannot start says why', async () => {
   for (const [id, why] of cases) expect((await lab.ended(id)).tasks[0]?.reason?.message).toMatch(why)
 })
 
-test('a job that is deleted on the engine fails, and retains its last sync', async () => {
+test('fails a remote job that is deleted externally, and retains its last synced outputs', async () => {
   const id = await submit('echo 1 >/output/step; sleep 600')
   await eventually('the checkpoint is synced', async () => (await filesOf(id)).length)
   await deleteJobs('big')
@@ -111,7 +113,7 @@ test('a job that is deleted on the engine fails, and retains its last sync', asy
   expect(await filesOf(id)).toEqual(['step'])
 })
 
-test('every gateway reaches a remote replica', async () => {
+test('routes requests from every gateway to a remote replica', async () => {
   const params = { endpoint: 'echo' }
   const server = `require('http').createServer((a, b) => a.pipe(b)).listen(process.env.PORT, '{host}')`
   const body = { cluster: 'big', command: [process.execPath, '-e', server], min_replicas: 1 }
@@ -126,7 +128,7 @@ test('every gateway reaches a remote replica', async () => {
   await lab.client().call('endpoints.delete', { params })
 })
 
-test('a job that is adopted before it starts gets its token', async () => {
+test('gives a remote job its token when its supervisor changes before it starts', async () => {
   await writeFile(at('big.hold'), '')
   const id = await submit('echo ${SUBMARINE_TOKEN%%-*}')
   const {
@@ -142,7 +144,7 @@ test('a job that is adopted before it starts gets its token', async () => {
   expect(await linesOf(id)).toEqual(['task'])
 })
 
-test('a job runs once and loses nothing when its supervisor restarts, and then dies', async () => {
+test('runs a remote job once without data loss when its supervisor restarts and then dies', async () => {
   const gate = (name: string) => `until [ -e ${at(name)} ]; do sleep 0.1; done`
   const id = await run(
     `echo run >>${at('runs')}; touch early; seq 1 500; ${gate('a')}; seq 501 1000; ${gate('b')}; seq 1001 1500; touch late`,

@@ -68,52 +68,56 @@ it(
   },
 )
 
-it('fires once per tick, and loses no message, when leaders are killed', { timeout: 300_000 }, async () => {
-  const [port] = await freePorts(1)
-  const posts: [body: string, headers: Record<string, string>][] = []
-  const receiver = createServer((request, response) => {
-    // The first request gets no response, so that its sender can be killed during the delivery.
-    void text(request).then(
-      (body) => posts.push([body, request.headers as Record<string, string>]) > 1 && response.end(),
-    )
-  })
-  await once(receiver.listen(port, '127.0.0.1'), 'listening')
-  onTestFinished(() => void receiver.close())
-  await cli(`notification settings --allow-host 127.0.0.1:${port}`)
-  const [key = ''] =
-    /whsec_\S+/.exec(await cli(`notification set chat --webhook http://127.0.0.1:${port}/hook`)) ?? []
-  await mkdir(`${lab.folder}/code`)
-  await writeFile(`${lab.folder}/code/run.sh`, 'true')
-  const spec = 'name: tick\ncommand: sh run.sh\nresources: cpu=0.1, memory=64Mi'
-  await cli('schedule set often --cron *_*_*_*_* --overlap allow -f - --code code', spec)
-  const schedule = () => lab.client().call('schedules.get', { params: { schedule: 'often' } })
-  const killLeaderWhen = async (what: string, condition: () => unknown) => {
-    const leader = await lab.leader()
-    await eventually(what, condition, 90)
-    await leader.kill()
-    await leader.start()
-  }
-
-  await killLeaderWhen('the first message is in flight', () => posts.length)
-  await eventually('the next leader sends it again', () => posts[1])
-  expect(posts[1]?.[1]['webhook-id']).toBe(posts[0]?.[1]['webhook-id'])
-  const due = (await schedule()).next_run ?? ''
-  await killLeaderWhen('the next tick is due', () => Date.now() >= Date.parse(due))
-  await eventually('the tick is recorded', async () => (await schedule()).next_run !== due)
-  await cli('schedule pause often')
-
-  const { last_runs } = await schedule()
-  const { items } = await lab.client().call('experiments.list', { query: { name: 'tick' } })
-  expect(last_runs.filter(({ due_at }) => due_at === due)).toHaveLength(1)
-  expect(items.map(({ id }) => id).sort()).toEqual(last_runs.map(({ experiment }) => experiment).sort())
-  await eventually('every end is reported', () =>
-    items.every(({ id }) => posts.slice(1).some(([body]) => body.includes(id))),
-  )
-  for (const post of posts)
-    expect(new Webhook(key).verify(...post)).toMatchObject({
-      type: 'end',
-      text: 'tick succeeded',
-      data: { state: 'Succeeded' },
+it(
+  'runs a schedule once per tick and delivers every webhook when leaders are killed',
+  { timeout: 300_000 },
+  async () => {
+    const [port] = await freePorts(1)
+    const posts: [body: string, headers: Record<string, string>][] = []
+    const receiver = createServer((request, response) => {
+      // The first request gets no response, so that its sender can be killed during the delivery.
+      void text(request).then(
+        (body) => posts.push([body, request.headers as Record<string, string>]) > 1 && response.end(),
+      )
     })
-  await cli('notification test chat')
-})
+    await once(receiver.listen(port, '127.0.0.1'), 'listening')
+    onTestFinished(() => void receiver.close())
+    await cli(`notification settings --allow-host 127.0.0.1:${port}`)
+    const [key = ''] =
+      /whsec_\S+/.exec(await cli(`notification set chat --webhook http://127.0.0.1:${port}/hook`)) ?? []
+    await mkdir(`${lab.folder}/code`)
+    await writeFile(`${lab.folder}/code/run.sh`, 'true')
+    const spec = 'name: tick\ncommand: sh run.sh\nresources: cpu=0.1, memory=64Mi'
+    await cli('schedule set often --cron *_*_*_*_* --overlap allow -f - --code code', spec)
+    const schedule = () => lab.client().call('schedules.get', { params: { schedule: 'often' } })
+    const killLeaderWhen = async (what: string, condition: () => unknown) => {
+      const leader = await lab.leader()
+      await eventually(what, condition, 90)
+      await leader.kill()
+      await leader.start()
+    }
+
+    await killLeaderWhen('the first message is in flight', () => posts.length)
+    await eventually('the next leader sends it again', () => posts[1])
+    expect(posts[1]?.[1]['webhook-id']).toBe(posts[0]?.[1]['webhook-id'])
+    const due = (await schedule()).next_run ?? ''
+    await killLeaderWhen('the next tick is due', () => Date.now() >= Date.parse(due))
+    await eventually('the tick is recorded', async () => (await schedule()).next_run !== due)
+    await cli('schedule pause often')
+
+    const { last_runs } = await schedule()
+    const { items } = await lab.client().call('experiments.list', { query: { name: 'tick' } })
+    expect(last_runs.filter(({ due_at }) => due_at === due)).toHaveLength(1)
+    expect(items.map(({ id }) => id).sort()).toEqual(last_runs.map(({ experiment }) => experiment).sort())
+    await eventually('every end is reported', () =>
+      items.every(({ id }) => posts.slice(1).some(([body]) => body.includes(id))),
+    )
+    for (const post of posts)
+      expect(new Webhook(key).verify(...post)).toMatchObject({
+        type: 'end',
+        text: 'tick succeeded',
+        data: { state: 'Succeeded' },
+      })
+    await cli('notification test chat')
+  },
+)

@@ -81,7 +81,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     expect((await cli('ps')).stderr).toContain('Your active endpoints: linear.')
   })
 
-  it('changes nothing when run again, and does not upload the model as code', async () => {
+  it('keeps the revision when `serve` is repeated, and does not upload the model as code', async () => {
     const before = await get()
     await ok(serve)
     expect(await get()).toMatchObject({ revision: 1, replicas: before.replicas })
@@ -156,7 +156,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     await ok('stop --force job')
   })
 
-  it('stops only the waiting on Ctrl-C', async () => {
+  it('exits `serve` on Ctrl-C without stopping the endpoint', async () => {
     const waiting = startCli('serve --name slow --cpu 0.1 -- sleep 1000'.split(' '), at)
     await waiting.saw('starting')
     waiting.interrupt()
@@ -175,7 +175,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     ['serve linear@9', 'has no version or alias 9'],
     ['serve linear --health-path health', '--health-path: expected a path'],
     ['serve linear --start-timeout 2d', '--start-timeout:'],
-  ])('refuses `%s`', async (line, message) => {
+  ])('rejects the invalid command `%s`', async (line, message) => {
     const done = await cli(line)
     expect(done.stderr).toContain(message)
     expect(done.code).toBeGreaterThan(1)

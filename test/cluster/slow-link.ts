@@ -3,11 +3,11 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { pipeline, Transform } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** A host's network link: what goes through it, to and from a port of this machine, is counted and held to a rate. */
+/** A TCP proxy to a local port that counts bytes and limits the bandwidth. */
 export class SlowLink {
-  /** Bytes a second, each way. */
+  /** Bytes per second in each direction. */
   rate: number
-  /** Bytes so far from the host, and to it. */
+  /** Total bytes that the host has sent and received. */
   sent = 0
   received = 0
   readonly #server: Server
@@ -56,7 +56,7 @@ export class SlowLink {
   }
 }
 
-/** Lets chunks of any number of connections through one after the other, as fast as the rate allows. */
+/** Applies one shared bandwidth limit to any number of connections. */
 class Turnstile {
   readonly #rate: () => number
   #free = performance.now()

@@ -41,7 +41,7 @@ async function cli(...args: string[]): Promise<string> {
   return stdout
 }
 
-it('loses and doubles no point when the leader is killed, and the old leader catches up', async () => {
+it('stores each metric point exactly once on all nodes when the leader is killed', async () => {
   const leader = await lab.leader()
   const logging = logBatches(60)
   await eventually('points are being logged', () => steps > 5000)
@@ -51,7 +51,7 @@ it('loses and doubles no point when the leader is killed, and the old leader cat
   for (const agent of lab.agents) await expectAllPoints(agent)
 })
 
-it('replaces a damaged database with the copy of another node', async () => {
+it('replaces a corrupt tracking database with a copy from another node', async () => {
   const agent = await lab.leader()
   await agent.kill('SIGTERM')
   await writeFile(join(agent.data, 'tracking/runs.db'), Buffer.alloc(8192, 7))
@@ -87,7 +87,7 @@ it('lists, exports, downloads, deletes and restores runs in the CLI', async () =
   )
 })
 
-it('restores runs from a backup, and gives them to a node that joins', async () => {
+it('restores runs from a backup, and replicates them to a new node', async () => {
   const [first, second] = lab.agents as [Agent, Agent]
   await writeFile(join(lab.folder, 'passphrase'), 'a long enough passphrase\n', { mode: 0o600 })
   const files = [join(lab.folder, 'lab.backup'), '--passphrase-file', join(lab.folder, 'passphrase')]

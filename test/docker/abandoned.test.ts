@@ -13,7 +13,7 @@ import { submarine } from './secrets.ts'
 const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 it(
-  'stops an interactive experiment whose client hangs, and not one whose client is only quiet',
+  'stops an interactive experiment when its client hangs, but not when it is idle',
   needs.engine,
   async () => {
     const root = await mkdtemp('/tmp/e-')
@@ -45,7 +45,7 @@ it(
     const get = (experiment: string) => lab.client().call('experiments.get', { params: { experiment } })
 
     await attach('quiet')
-    // Like a laptop that sleeps, it leaves its connections open.
+    // Like a sleeping laptop, the stopped client leaves its connections open.
     ;(await attach('hung')).kill('SIGSTOP')
 
     await eventually('it is stopped', async () => (await get('hung')).state === 'Stopped', 120)

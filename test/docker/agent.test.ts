@@ -30,7 +30,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
   const containersOf = (task: string) =>
     engine.docker.listContainers({ all: true, filters: { label: [`submarine.task=${task}`] } })
 
-  it('killed with -9 while a container runs: the same container goes on, the log has no gap, the end is told once', async () => {
+  it('keeps a container running, with no gap in its log, when its agent is killed', async () => {
     const command =
       'i=1; while [ $i -le 60 ]; do echo $i; i=$((i+1)); sleep 0.1; done; echo done > /output/end.txt; exit 7'
     const { id } = await lab.submit({ name: 'survivor', command, resources: 'cpu=0.5, memory=64Mi' })
@@ -60,7 +60,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     )
   })
 
-  it('killed with -9 and started after the container has ended: the exit code is told once', async () => {
+  it('reports the exit code of a container that ended while its agent was down', async () => {
     const { id } = await lab.submit({
       name: 'ended-alone',
       command: 'echo alone; sleep 2; exit 5',
@@ -76,7 +76,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.logOf(id)).toEqual(['alone'])
   })
 
-  it('when their engine is restarted: a task that saved its work and ended with 0 goes on from there', async () => {
+  it('retries a task from its checkpoint after a Docker restart, even if it exited with 0', async () => {
     const command =
       'cat /output/step && exit; trap "echo 7 > /output/step; exit 0" TERM; echo up; while :; do sleep 0.1; done'
     const { id } = await lab.submit({ name: 'saves', command, resources: 'cpu=0.5, memory=64Mi', retries: 1 })
@@ -90,7 +90,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.logOf(id)).toEqual(['7'])
   })
 
-  it('say when memory ran out, and when an image is missing', async () => {
+  it('reports an OOM kill and a missing image as failure reasons', async () => {
     const eater = 'a=x; while true; do a=$a$a; done'
     const hungry = await lab.submit({ name: 'hungry', command: eater, resources: 'cpu=0.5, memory=32Mi' })
     const nowhere = await lab.submit({
@@ -103,7 +103,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.ended(nowhere.id)).toMatchObject({ state: 'Failed', reason: { code: 'image_missing' } })
   })
 
-  it('report the OOM kill of a child process while the task runs, and after it has succeeded', async () => {
+  it('reports the OOM kill of a child process for a running task and a succeeded task', async () => {
     const eat = 'python3 -c "x=bytearray(600*2**20)" 2>&1 || true'
     const resources = 'cpu=0.5, memory=128Mi'
     const done = await lab.submit({ name: 'done', command: eat, resources })
@@ -125,7 +125,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(log.filter((line) => warning.test(line))).toHaveLength(1)
   })
 
-  it('stop a container that ignores SIGTERM, after the grace', async () => {
+  it('kills a container that ignores SIGTERM after the grace period', async () => {
     const { id } = await lab.submit({
       name: 'stubborn',
       command: "trap '' TERM; echo up; while true; do sleep 0.1; done",
@@ -137,7 +137,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     expect(await lab.ended(id)).toMatchObject({ state: 'Stopped' })
   })
 
-  it('let the code of a folder report to its agent from inside its container', async () => {
+  it('lets uploaded code log metrics from inside its container', async () => {
     const { demoSpec } = await import('../../resources/demo/experiment.ts')
     const { language } = await loadBaseImage(engine.docker)
     const spec = await demoSpec(lab.client(), {
@@ -157,18 +157,18 @@ describe('agents on a Docker Engine', needs.engine, () => {
     ])
   })
 
-  it('give a secret to its task and keep it from all else: answers, logs, disks; the key that protects it is replaced', async () => {
+  it('gives a task its secrets after a key rotation, and leaks none to the API, logs or disk', async () => {
     const config = path.join(root, 'config.json')
     const cli = (args: string[], input?: string) => submarine(config, args, input)
-    const [first, file, variable, seen] = Array.from({ length: 4 }, () =>
+    const [first, file, variable, description] = Array.from({ length: 4 }, () =>
       randomBytes(18).toString('hex'),
     ) as [string, string, string, string]
     const [agent] = lab.agents
     await cli(['login', agent?.url ?? '', '--user', 'admin', '--password-stdin'], password)
     const tokens = (await readFile(config, 'utf8')).match(/sdc_[\w-]+/g) ?? []
-    const said = [
-      await cli(['secret', 'set', 's3', '--value-stdin', '--description', seen], first),
-      await cli(['secret', 'set', 's3', '--value-stdin', '--description', seen], file),
+    const outputs = [
+      await cli(['secret', 'set', 's3', '--value-stdin', '--description', description], first),
+      await cli(['secret', 'set', 's3', '--value-stdin', '--description', description], file),
       await cli(['secret', 'set', 'wandb', '--value-stdin'], variable),
       await cli(['cluster', 'rotate-key']),
       await cli(['secret', 'list', '--output', 'json']),
@@ -187,7 +187,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     ]
     const spec = { command, resources: 'cpu=0.5, memory=64Mi' }
     const both = await lab.submit({ ...spec, name: 'both', secrets: ['s3', { name: 'wandb', env: 'WANDB' }] })
-    await eventually('it has told what it was given', async () => (await lab.logOf(both.id)).length >= 2)
+    await eventually('the task has printed both hashes', async () => (await lab.logOf(both.id)).length >= 2)
     expect(await lab.logOf(both.id)).toEqual([hash('sha256', file), hash('sha256', variable)])
     const [container] = await containersOf(`${both.id}-worker-0`)
     const inspected = JSON.stringify(await engine.docker.getContainer(container?.Id ?? '').inspect())
@@ -199,54 +199,50 @@ describe('agents on a Docker Engine', needs.engine, () => {
     await cli(['experiment', 'stop', both.id])
     await lab.ended(both.id)
 
-    said.push(
+    outputs.push(
       await cli(['experiment', 'get', both.id, '--output', 'json']),
       await cli(['event', 'list', '--output', 'json', '--limit', '1000']),
       await cli(['audit', 'list', '--output', 'json']),
       await cli(['secret', 'delete', 's3']),
     )
-    expect(said.join()).toContain('cluster.key_rotated')
+    expect(outputs.join()).toContain('cluster.key_rotated')
     expect(tokens.length).toBeGreaterThan(0)
     for (const hidden of [first, file, variable, password, lab.token, ...tokens]) {
-      expect(said.join().includes(hidden), 'told by the API').toBe(false)
-      // Data folders and what the agents wrote of themselves, one beside the other.
+      expect(outputs.join().includes(hidden), 'leaked by the API').toBe(false)
+      // The lab directory holds both the data directories and the agent logs.
       expect(await filesWith(lab.folder, hidden)).toEqual([])
     }
-    // What may be found is found: the search would see the others.
-    expect((await filesWith(lab.folder, seen)).length).toBeGreaterThan(2)
+    // As a control, check that the search finds the description, which is not secret.
+    expect((await filesWith(lab.folder, description)).length).toBeGreaterThan(2)
   })
 
-  it(
-    'give a task a Kerberos ticket, its user’s alone, and new ones in its place while it runs',
-    needs.kerberos,
-    async () => {
-      const realm = await TestRealm.start()
-      try {
-        realm.admin('addprinc -randkey +requires_preauth -maxlife "6 seconds" ana')
-        const body = { realms: [{ realm: realm.realm, kdcs: [realm.kdc] }] }
-        await lab.client().call('kerberos.set', { body })
-        const value = (await realm.keytab('ana')).toString('base64')
-        const keytab = { value, encoding: 'base64', kind: 'keytab', principal: `ana@${realm.realm}` } as const
-        await lab.client().call('secrets.put', { params: { secret: 'hdfs' }, body: keytab })
-        const command = ['python3', '-uc', looksAtTicket]
-        const { id } = await lab.submit({
-          name: 'ticket',
-          command,
-          resources: 'cpu=0.5, memory=64Mi',
-          secrets: ['hdfs'],
-        })
-        const done = await lab.ended(id)
-        const seen = `mine 0o600 ana ${realm.realm} ['krb5.conf', 'krb5cc'] read-only`
-        expect(await lab.logOf(id), JSON.stringify(done)).toEqual([seen, seen])
-      } finally {
-        await realm.stop()
-      }
-    },
-  )
+  it('gives a task a private Kerberos ticket and renews it while the task runs', needs.kerberos, async () => {
+    const realm = await TestRealm.start()
+    try {
+      realm.admin('addprinc -randkey +requires_preauth -maxlife "6 seconds" ana')
+      const body = { realms: [{ realm: realm.realm, kdcs: [realm.kdc] }] }
+      await lab.client().call('kerberos.set', { body })
+      const value = (await realm.keytab('ana')).toString('base64')
+      const keytab = { value, encoding: 'base64', kind: 'keytab', principal: `ana@${realm.realm}` } as const
+      await lab.client().call('secrets.put', { params: { secret: 'hdfs' }, body: keytab })
+      const command = ['python3', '-uc', ticketWatcher]
+      const { id } = await lab.submit({
+        name: 'ticket',
+        command,
+        resources: 'cpu=0.5, memory=64Mi',
+        secrets: ['hdfs'],
+      })
+      const done = await lab.ended(id)
+      const seen = `mine 0o600 ana ${realm.realm} ['krb5.conf', 'krb5cc'] read-only`
+      expect(await lab.logOf(id), JSON.stringify(done)).toEqual([seen, seen])
+    } finally {
+      await realm.stop()
+    }
+  })
 })
 
-/** What it is now, and, once another lies there, what that is. */
-const looksAtTicket = `
+/** Prints the properties of the ticket cache, and prints them again after a renewal. */
+const ticketWatcher = `
 import os, stat, time
 path = os.environ['KRB5CCNAME'].removeprefix('FILE:')
 def look():

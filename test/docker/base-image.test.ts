@@ -8,7 +8,7 @@ import { baseImageTag, buildBaseImage, loadBaseImage } from '../../agent/api/ima
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 
-describe('a base image', needs.engine, () => {
+describe('the base image', needs.engine, () => {
   let root: string
   let engine: Engine
   beforeAll(async () => {
@@ -29,7 +29,7 @@ describe('a base image', needs.engine, () => {
     return { status: status.StatusCode, output: (await text(output)).replaceAll('\r', '') }
   }
 
-  test('for a host without Python has Node, and is taken as it is from then on', async () => {
+  test('builds a base image with Node for a host without Python, and reuses it', async () => {
     const image = await buildBaseImage({ out: path.join(root, 'image.tar'), language: 'node' })
     expect(image).toMatchObject({ tag: baseImageTag, language: 'node' })
     expect((await stat(image.path)).size).toBeLessThan(160 << 20)
@@ -43,7 +43,7 @@ describe('a base image', needs.engine, () => {
     })
   })
 
-  test('is the same from the same files, wherever and whenever it is made', async () => {
+  test('gets the same image ID when the base image is rebuilt', async () => {
     const loaded = async () => {
       await engine.docker.getImage(baseImageTag).remove({ force: true })
       return (await loadBaseImage(engine.docker)).id
@@ -51,7 +51,7 @@ describe('a base image', needs.engine, () => {
     expect(await loaded()).toBe(await loaded())
   })
 
-  test('runs as any user', async () => {
+  test('runs the base image as a non-root user', async () => {
     const Cmd = [
       'sh',
       '-c',

@@ -24,7 +24,7 @@ afterAll(async () => {
   for (const root of roots) await rm(root, { recursive: true, force: true, maxRetries: 10 })
 })
 
-/** Runs a command in a new container and hands back what it printed and how it ended. */
+/** Runs a command in a new container. Returns its output and the result of `docker inspect`. */
 async function run(docker: Docker, Cmd: string[], options: Docker.ContainerCreateOptions = {}) {
   const container = await docker.createContainer({ Image: baseImageTag, Cmd, ...options })
   const stream = await container.attach({ stream: true, stdout: true, stderr: true })
@@ -37,7 +37,7 @@ async function run(docker: Docker, Cmd: string[], options: Docker.ContainerCreat
   return { stdout: printed[0], stderr: printed[1], inspect: await container.inspect() }
 }
 
-/** Processes, mounts, links and cgroups of this machine that speak of a name. */
+/** Returns the processes, mounts and cgroups of this machine that mention a name. */
 async function tracesOf(name: string) {
   const found: string[] = []
   for (const pid of (await readdir('/proc')).filter((one) => /^\d+$/.test(one))) {
@@ -53,7 +53,7 @@ async function tracesOf(name: string) {
 const links = () =>
   readdir('/sys/class/net').then((names) => names.filter((one) => one.startsWith('subm')).sort())
 
-describe('an engine on this machine', needs.engine, () => {
+describe('the test Docker Engine', needs.engine, () => {
   let engine: Engine
   let image: Awaited<ReturnType<typeof loadBaseImage>>
   beforeAll(async () => {
@@ -62,11 +62,11 @@ describe('an engine on this machine', needs.engine, () => {
   })
   afterAll(() => engine.stop())
 
-  test('loading the base image again finds it there', async () => {
+  test('reuses a base image that is already loaded', async () => {
     expect(await loadBaseImage(engine.docker)).toEqual(image)
   })
 
-  test('the base image has a shell, the small commands and its language', async () => {
+  test('provides a shell, basic commands and an interpreter in the base image', async () => {
     const shell = await run(engine.docker, [
       'sh',
       '-c',
@@ -86,7 +86,7 @@ describe('an engine on this machine', needs.engine, () => {
     expect(await run(engine.docker, hello)).toMatchObject({ stdout: '42\n', stderr: '' })
   })
 
-  test('limits are set, shown by inspect, and kept', async () => {
+  test('applies resource limits to a container and shows them in `docker inspect`', async () => {
     const read =
       'cat /sys/fs/cgroup/memory/memory.limit_in_bytes /sys/fs/cgroup/memory.max; df -k /dev/shm | tail -n 1'
     const HostConfig = {
@@ -102,14 +102,14 @@ describe('an engine on this machine', needs.engine, () => {
     expect(stdout).toMatch(/^shm +32768 /m)
   })
 
-  test('a container that takes more memory than it has is killed, and it shows', async () => {
+  test('kills a container that exceeds its memory limit and reports OOMKilled', async () => {
     const { inspect } = await run(engine.docker, ['sh', '-c', 'tail /dev/zero'], {
       HostConfig: { Memory: 32 << 20, MemorySwap: 32 << 20 },
     })
     expect(inspect.State).toMatchObject({ OOMKilled: true, ExitCode: 137 })
   })
 
-  test('with no network there is the loopback alone, with the host network what the machine has', async () => {
+  test('gives a container only loopback with network none, and all interfaces with network host', async () => {
     const list = ['cat', '/proc/net/dev']
     const count = (table: string) => table.trim().split('\n').length - 2
     const none = await run(engine.docker, list, { HostConfig: { NetworkMode: 'none' } })
@@ -118,7 +118,7 @@ describe('an engine on this machine', needs.engine, () => {
     for (const link of await readdir('/sys/class/net')) expect(shared.stdout).toContain(`${link}:`)
   })
 
-  test('a container on the default network reaches this machine at the gateway, and its port is published', async () => {
+  test('lets a container on the default network reach the host and publish a port', async () => {
     const server = http.createServer((_, reply) => reply.end('from the machine'))
     server.listen(0, engine.gateway)
     await once(server, 'listening')
@@ -157,7 +157,7 @@ describe('an engine on this machine', needs.engine, () => {
   })
 })
 
-test('engines run side by side and leave nothing behind', needs.engine, async () => {
+test('runs two Docker engines at once and cleans up after both', needs.engine, async () => {
   const before = await links()
   const both = [await newRoot(), await newRoot()]
   const engines = await Promise.all(both.map((root) => startEngine({ root })))
@@ -175,7 +175,7 @@ test('engines run side by side and leave nothing behind', needs.engine, async ()
   expect(await links()).toEqual(before)
 })
 
-test('containers of a killed engine go when it is stopped', needs.engine, async () => {
+test('cleans up the containers of a killed Docker engine', needs.engine, async () => {
   const root = await newRoot()
   const engine = await startEngine({ root })
   await loadBaseImage(engine.docker)
@@ -188,35 +188,39 @@ test('containers of a killed engine go when it is stopped', needs.engine, async 
 
   await engine.stop()
   expect(await tracesOf(root.replace('/tmp/', ''))).toEqual([])
-  // A dead process may still await its burial by init; it has no command line any more.
+  // The process may still be a zombie, which has an empty command line.
   expect(await readFile(`/proc/${Pid}/cmdline`, 'utf8').catch(() => '')).toBe('')
 })
 
-test('what a killed test left of its network goes when the next begins', needs.namespaces, async () => {
-  const script = `import('${path.join(import.meta.dirname, 'lan.ts')}')
+test(
+  'removes the leftover network of a killed test when the next test starts',
+  needs.namespaces,
+  async () => {
+    const script = `import('${path.join(import.meta.dirname, 'lan.ts')}')
     .then(({ startLan }) => startLan(1))
     .then((lan) => (console.log(lan.hosts[0].name), process.kill(process.pid, 'SIGKILL')))`
-  const killed = (
-    await text(spawn(findNode(), ['-e', script], { stdio: ['ignore', 'pipe', 'inherit'] }).stdout)
-  ).trim()
-  expect(await readdir('/run/netns')).toContain(killed)
-  const lan = await startLan(0)
-  try {
-    expect(await readdir('/run/netns')).not.toContain(killed)
-    expect((await links()).filter((name) => name.startsWith(`${killed.split('-')[0]}h`))).toEqual([])
-  } finally {
-    await lan.stop()
-  }
-})
+    const killed = (
+      await text(spawn(findNode(), ['-e', script], { stdio: ['ignore', 'pipe', 'inherit'] }).stdout)
+    ).trim()
+    expect(await readdir('/run/netns')).toContain(killed)
+    const lan = await startLan(0)
+    try {
+      expect(await readdir('/run/netns')).not.toContain(killed)
+      expect((await links()).filter((name) => name.startsWith(`${killed.split('-')[0]}h`))).toEqual([])
+    } finally {
+      await lan.stop()
+    }
+  },
+)
 
-describe('hosts on a network of our own', needs.engine, () => {
+describe('the simulated LAN', needs.engine, () => {
   let lan: Lan
   beforeAll(async () => {
     lan = await startLan(2)
   })
   afterAll(() => lan.stop())
 
-  /** Serves its host's name on a host, and ends with the test. */
+  /** Starts an HTTP server on a host that responds with the host's name. */
   async function serveName(index: number) {
     const host = lan.hosts[index]!
     const script = `require("http").createServer((_, r) => r.end(${JSON.stringify(host.name)})).listen(80, () => console.log("up"))`
@@ -226,14 +230,14 @@ describe('hosts on a network of our own', needs.engine, () => {
     return server
   }
 
-  /** What a host gets from an address, or the reason why nothing. */
+  /** Fetches an address from a host. Returns the body, or the name of the error. */
   async function fetchFrom(index: number, address: string) {
     const script = `fetch("http://${address}", { signal: AbortSignal.timeout(2000) }).then((r) => r.text()).catch((e) => e.name).then((t) => (console.log(t), process.exit()))`
     const [command = '', ...rest] = lan.hosts[index]!.command([findNode(), '-e', script])
     return (await text(spawn(command, rest).stdout)).trim()
   }
 
-  test('they reach each other, keep their cables apart, and take new addresses', async () => {
+  test('connects simulated hosts, unplugs them and changes their addresses', async () => {
     const [first, second] = lan.hosts
     const server = await serveName(0)
     try {
@@ -255,7 +259,7 @@ describe('hosts on a network of our own', needs.engine, () => {
     }
   })
 
-  test('an engine on a host publishes ports there, and its containers reach the other host', async () => {
+  test('lets a container on one simulated host reach another host', async () => {
     const [first] = lan.hosts
     const server = await serveName(1)
     const root = await newRoot()

@@ -1,4 +1,4 @@
-// A private Docker Engine for tests: its own containerd, data, socket and network, whatever the machine runs.
+// A private Docker Engine for tests, with its own containerd, data, socket and network.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
@@ -12,19 +12,19 @@ import { type Bridge, claimBridge, type Host } from './lan.ts'
 const exec = promisify(execFile)
 
 export interface Engine {
-  /** Path of the Unix socket that the engine answers on. */
+  /** Path of the engine's Unix socket. */
   socket: string
   docker: Docker
-  /** The address at which its containers, on their default network, reach this machine or its host. */
+  /** The address at which containers on the default network reach their host. */
   gateway: string
   readonly pid: number
-  /** kill -9 of dockerd; containers go on. */
+  /** Kills dockerd with SIGKILL. Containers keep running. */
   crash(): Promise<void>
-  /** Starts dockerd again on what it left. */
+  /** Starts dockerd again with its existing data. */
   revive(): Promise<void>
-  /** As `systemctl restart docker` does it: containers are stopped with dockerd. */
+  /** Restarts dockerd like `systemctl restart docker`, which stops the containers. */
   restart(): Promise<void>
-  /** Removes the containers, ends the engine and takes back all that it left on the machine. */
+  /** Removes the containers, stops the engine and cleans up after it. */
   stop(): Promise<void>
 }
 
@@ -42,7 +42,7 @@ export async function startEngine(options: {
   const at = (name: string) => path.join(root, name)
   const socket = at('docker.sock')
   const containerdSocket = at('exec/containerd.sock')
-  // The kernel takes no longer path for a Unix socket; containerd appends ".ttrpc".
+  // The kernel limits the length of a socket path, and containerd appends ".ttrpc".
   if (containerdSocket.length > 100) throw new Error(`${root} is too long a path for an engine's sockets.`)
 
   await mkdir(at('exec'), { recursive: true })
@@ -61,7 +61,7 @@ export async function startEngine(options: {
   const docker = new Docker({ socketPath: socket })
 
   const stop = async () => {
-    // What cannot be removed in good order goes with the engine.
+    // If the removal fails, the steps below clean up anyway.
     await removeContainers(docker).catch(() => undefined)
     await removeNetworks(docker).catch(() => undefined)
     await end(dockerd)
@@ -76,7 +76,7 @@ export async function startEngine(options: {
     await rm(socket, { force: true })
   }
   try {
-    await untilAnswering(docker, [containerd, dockerd])
+    await waitUntilReady(docker, [containerd, dockerd])
   } catch (error) {
     const log = await readFile(at('dockerd.log'), 'utf8').catch(() => '')
     await stop()
@@ -92,7 +92,7 @@ export async function startEngine(options: {
   const revive = async () => {
     await rm(at('docker.pid'), { force: true })
     dockerd = startDockerd()
-    await untilAnswering(docker, [containerd, dockerd])
+    await waitUntilReady(docker, [containerd, dockerd])
   }
   const restart = async () => {
     await ended('SIGTERM')
@@ -128,16 +128,16 @@ function dockerConfig(options: {
     hosts: [`unix://${options.socket}`],
     // Otherwise dockerd would use the machine's containerd where one runs, and share its containers.
     containerd: options.containerdSocket,
-    // One cgroup above all its containers, so that none can outlive the engine unseen.
+    // All containers share a parent cgroup, so that the cleanup finds every one.
     'cgroup-parent': `/${options.cgroup}`,
     // systemd, the default on cgroup v2, would not let the engine choose that cgroup.
     'exec-opts': ['native.cgroupdriver=cgroupfs'],
     ...(options.bridge && {
       // docker0 belongs to the machine's own Docker.
       bridge: options.bridge.name,
-      // The machine's firewall and forwarding are shared with its own Docker and with other engines. Containers
-      // still reach the machine and each other, and ports are published by docker-proxy; only the world is out of
-      // reach. On a host of its own the engine sets all of this up as usual.
+      // The machine's firewall and forwarding rules are shared with other engines. Without them, containers
+      // still reach the machine and each other, and docker-proxy publishes ports. Only external networks are
+      // unreachable. On a simulated host, the engine sets up its rules as usual.
       iptables: false,
       ip6tables: false,
       'ip-forward': false,
@@ -159,7 +159,7 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.snapshotter.v1.d
 `
 }
 
-/** Starts a daemon that ends when this process does, however that comes. */
+/** Starts a daemon that exits with this process, even if this process is killed. */
 function start(
   name: string,
   args: string[],
@@ -178,16 +178,16 @@ function start(
   return child
 }
 
-async function untilAnswering(docker: Docker, daemons: ChildProcess[]) {
+async function waitUntilReady(docker: Docker, daemons: ChildProcess[]) {
   const deadline = Date.now() + 60_000
   for (;;) {
-    const refusal = await docker.ping().then(
+    const pingError = await docker.ping().then(
       () => undefined,
       (error: Error) => error,
     )
-    if (!refusal) return
+    if (!pingError) return
     if (!daemons.every(isRunning)) throw new Error('a daemon ended')
-    if (Date.now() > deadline) throw refusal
+    if (Date.now() > deadline) throw pingError
     await delay(100)
   }
 }
@@ -200,11 +200,11 @@ async function bridgeGateway(docker: Docker) {
 async function removeContainers(docker: Docker) {
   const containers = await docker.listContainers({ all: true })
   const remove = ({ Id }: { Id: string }) => docker.getContainer(Id).remove({ force: true, v: true })
-  // Some may be going by themselves already.
+  // Some containers may already be in removal.
   await Promise.allSettled(containers.map(remove))
 }
 
-/** A bridge outlives its engine. */
+/** Removes custom networks, whose bridges would outlive the engine. */
 async function removeNetworks(docker: Docker) {
   const networks = await docker.listNetworks({ filters: { type: ['custom'] } })
   await Promise.allSettled(networks.map(({ Id }) => docker.getNetwork(Id).remove()))
@@ -218,31 +218,31 @@ async function end(child: ChildProcess) {
   if (!isRunning(child)) return
   const exited = once(child, 'exit')
   child.kill('SIGTERM')
-  const late = setTimeout(() => child.kill('SIGKILL'), 30_000)
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), 30_000)
   await exited
-  clearTimeout(late)
+  clearTimeout(killTimer)
 }
 
-/** Where a cgroup lies: once on cgroup v2, once for each controller on v1. */
-async function cgroupFolders(name: string) {
-  const folders = [path.join('/sys/fs/cgroup', name)]
+/** Returns the possible directories of a cgroup: one on cgroup v2, one per controller on v1. */
+async function cgroupDirectories(name: string) {
+  const directories = [path.join('/sys/fs/cgroup', name)]
   for (const controller of await readdir('/sys/fs/cgroup'))
-    folders.push(path.join('/sys/fs/cgroup', controller, name))
-  return folders
+    directories.push(path.join('/sys/fs/cgroup', controller, name))
+  return directories
 }
 
 /** Ends containers that a killed engine left running. */
 async function killCgroup(name: string) {
-  for (const folder of await cgroupFolders(name)) {
-    const names = await readdir(folder, { recursive: true }).catch(() => [])
+  for (const directory of await cgroupDirectories(name)) {
+    const names = await readdir(directory, { recursive: true }).catch(() => [])
     for (const file of names.filter((one) => path.basename(one) === 'cgroup.procs')) {
-      const pids = await readFile(path.join(folder, file), 'utf8').catch(() => '')
+      const pids = await readFile(path.join(directory, file), 'utf8').catch(() => '')
       for (const pid of pids.split('\n').filter(Boolean)) kill(Number(pid))
     }
   }
 }
 
-/** Ends what watched over those containers; each names its containerd on its command line. */
+/** Kills the containerd shims, which have the containerd socket on their command line. */
 async function killShims(containerdSocket: string) {
   const lineOf = (pid: string) => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')
   for (const pid of await readdir('/proc')) {
@@ -262,7 +262,7 @@ function kill(pid: number) {
   }
 }
 
-/** Docker leaves its network namespaces mounted, and a killed one its containers' file systems. */
+/** Unmounts the network namespaces and container file systems that Docker leaves behind. */
 async function unmountBelow(root: string) {
   const mounts = await readFile('/proc/self/mounts', 'utf8')
   const points = mounts.split('\n').map((line) => line.split(' ')[1] ?? '')
@@ -270,22 +270,24 @@ async function unmountBelow(root: string) {
     await exec('umount', ['-l', point])
 }
 
-/** Ends whatever is still in it. It stays busy until the kernel has buried the last, which may leave a further folder. */
+/** Kills the processes in a cgroup and removes it. Retries while it is busy with exiting processes. */
 export async function removeCgroup(name: string) {
   const deadline = Date.now() + 30_000
-  for (const folder of await cgroupFolders(name))
-    while (!(await removeFolders(folder))) {
-      if (Date.now() > deadline) throw new Error(`${folder} is still in use`)
+  for (const directory of await cgroupDirectories(name))
+    while (!(await removeDirectories(directory))) {
+      if (Date.now() > deadline) throw new Error(`${directory} is still in use`)
       await killCgroup(name)
       await delay(50)
     }
 }
 
-async function removeFolders(folder: string): Promise<boolean> {
-  const inside = await readdir(folder, { withFileTypes: true, recursive: true }).catch(() => [])
-  const folders = inside.filter((one) => one.isDirectory()).map((one) => path.join(one.parentPath, one.name))
+async function removeDirectories(directory: string): Promise<boolean> {
+  const inside = await readdir(directory, { withFileTypes: true, recursive: true }).catch(() => [])
+  const directories = inside
+    .filter((one) => one.isDirectory())
+    .map((one) => path.join(one.parentPath, one.name))
   let gone = true
-  for (const each of [...folders.sort().reverse(), folder]) {
+  for (const each of [...directories.sort().reverse(), directory]) {
     const error = await rmdir(each).catch((cause: NodeJS.ErrnoException) => cause)
     if (error?.code === 'EBUSY') gone = false
     else if (error && !['ENOENT', 'ENOTDIR'].includes(error.code ?? '')) throw error
