@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { Freshness } from './freshness.ts'
 
-it('a copy is as new as the asking for the last read that a leader confirmed', async () => {
+it('measures replica age from the start of the newest confirmed read', async () => {
   let now = 100
   const freshness = new Freshness(
     () => now,
@@ -16,13 +16,13 @@ it('a copy is as new as the asking for the last read that a leader confirmed', a
   await freshness.confirm(() => Promise.resolve())
   now = 170
   expect(freshness.age()).toBe(20)
-  // Asked earlier, answered later: it says less than is known.
+  // This read started earlier, so its late response must not increase the age.
   answer()
   await slow
   expect(freshness.age()).toBe(20)
 })
 
-it('what a leader tells counts once this copy has it, as of when that leader was confirmed', () => {
+it("uses the age that the leader reports only after applying the leader's index", () => {
   let [now, applied] = [1_000, 7]
   const freshness = new Freshness(
     () => now,

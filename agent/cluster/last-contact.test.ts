@@ -2,15 +2,15 @@ import { expect, it } from 'vitest'
 import { LastContact } from './last-contact.ts'
 
 const active = { recentActive: true }
-const silent = { recentActive: false }
+const inactive = { recentActive: false }
 
-it('silence is added up over looks, ends with a word, and begins anew with each leadership', () => {
+it('marks an inactive member as lost, and resets on contact or a leader change', () => {
   let now = 0
-  const silence = new LastContact(() => now, { lostMs: 2000, lookEveryMs: 500 })
-  const look = (two: typeof active, times = 1) => {
+  const contact = new LastContact(() => now, { lostMs: 2000, lookEveryMs: 500 })
+  const poll = (two: typeof active, times = 1) => {
     for (let n = 0; n < times; n++) {
       now += 500
-      silence.look(
+      contact.look(
         new Map([
           [2, two],
           [3, active],
@@ -18,25 +18,25 @@ it('silence is added up over looks, ends with a word, and begins anew with each 
       )
     }
   }
-  look(silent, 4)
-  expect(silence.isLost(2)).toBe(false)
-  look(silent)
-  expect([2, 3].map((member) => silence.isLost(member))).toEqual([true, false])
-  look(active)
-  look(silent, 3)
-  expect(silence.isLost(2)).toBe(false)
-  look(silent)
-  expect(silence.isLost(2)).toBe(true)
-  silence.forget()
-  look(silent)
-  expect(silence.isLost(2)).toBe(false)
+  poll(inactive, 4)
+  expect(contact.isLost(2)).toBe(false)
+  poll(inactive)
+  expect([2, 3].map((member) => contact.isLost(member))).toEqual([true, false])
+  poll(active)
+  poll(inactive, 3)
+  expect(contact.isLost(2)).toBe(false)
+  poll(inactive)
+  expect(contact.isLost(2)).toBe(true)
+  contact.forget()
+  poll(inactive)
+  expect(contact.isLost(2)).toBe(false)
 })
 
-it('a leader that stood still blames nobody', () => {
+it('does not mark members as lost after the leader itself was paused', () => {
   let now = 0
-  const silence = new LastContact(() => now, { lostMs: 10_000, lookEveryMs: 500 })
-  silence.look(new Map([[2, active]]))
+  const contact = new LastContact(() => now, { lostMs: 10_000, lookEveryMs: 500 })
+  contact.look(new Map([[2, active]]))
   now += 3_600_000
-  silence.look(new Map([[2, silent]]))
-  expect(silence.isLost(2)).toBe(false)
+  contact.look(new Map([[2, inactive]]))
+  expect(contact.isLost(2)).toBe(false)
 })

@@ -16,54 +16,54 @@ afterEach(async () => {
   await world.close()
 })
 
-const judged = (node: string, liveness: 'ready' | 'suspect' | 'unreachable', silent_ms = 0) =>
+const setLiveness = (node: string, liveness: 'ready' | 'suspect' | 'unreachable', silent_ms = 0) =>
   world.log.liveness.set(node, { liveness, silent_ms, usage: null })
 async function after(ms: number): Promise<void> {
   now += ms
   await log.reconcile()
 }
-const told = () =>
+const messages = () =>
   world.log.events
     .filter(({ code }) => /leader_changed|unreachable|returned/.test(code))
     .map(({ text }) => render(text))
 const since = (node: string) => world.cluster.state().nodes.get(node)?.unreachable_since
 
-it('a node that falls silent and returns is told of once each, a flapping one at most once a minute', async () => {
+it('logs each node outage and recovery once, and a flapping node once a minute', async () => {
   await after(0)
-  judged('node-2', 'suspect', 5_000)
+  setLiveness('node-2', 'suspect', 5_000)
   await after(1_000)
-  expect(told()).toEqual([])
-  judged('node-2', 'unreachable', 8_000)
+  expect(messages()).toEqual([])
+  setLiveness('node-2', 'unreachable', 8_000)
   for (let n = 0; n < 5; n++) await after(1_000)
-  expect(told()).toEqual([expect.stringMatching(/^host-2 has been unreachable since 2026-03-01T08:/)])
+  expect(messages()).toEqual([expect.stringMatching(/^host-2 has been unreachable since 2026-03-01T08:/)])
   expect(since('node-2')).toMatch(/^2026-/)
-  judged('node-2', 'ready')
+  setLiveness('node-2', 'ready')
   for (let n = 0; n < 5; n++) await after(1_000)
-  expect(told()[1]).toMatch(/^host-2 is reachable again after \d+s$/)
+  expect(messages()[1]).toMatch(/^host-2 is reachable again after \d+s$/)
   expect(since('node-2')).toBeNull()
-  judged('node-2', 'unreachable', 8_000)
+  setLiveness('node-2', 'unreachable', 8_000)
   await after(30_000)
-  expect(told()).toHaveLength(2)
+  expect(messages()).toHaveLength(2)
   await after(30_000)
-  expect(told()).toHaveLength(3)
+  expect(messages()).toHaveLength(3)
 })
 
-it('a new leader takes nobody for returned before it could have missed him', async () => {
+it('waits a full timeout after an election before logging a node as reachable again', async () => {
   await after(0)
-  judged('node-3', 'unreachable', 9_000)
+  setLiveness('node-3', 'unreachable', 9_000)
   await after(1_000)
   world.log.setLeader('node-2')
   await after(1_000)
   world.log.setLeader('node-1')
-  judged('node-3', 'ready')
+  setLiveness('node-3', 'ready')
   await after(0)
   await after(8_000)
-  expect(told()).toHaveLength(1)
+  expect(messages()).toHaveLength(1)
   await after(2_000)
-  expect(told()).toHaveLength(2)
+  expect(messages()).toHaveLength(2)
 })
 
-it('a leader is told of when it lasts, and when it is another than before', async () => {
+it('logs a leader change once, after the new leader has been stable for 2 s', async () => {
   await after(0)
   await after(2_000)
   expect(world.cluster.state().cluster.get('self')?.leader).toBe('node-1')
@@ -74,11 +74,11 @@ it('a leader is told of when it lasts, and when it is another than before', asyn
   await other.reconcile()
   now += 1_999
   await other.reconcile()
-  expect(told()).toEqual([])
+  expect(messages()).toEqual([])
   for (let n = 0; n < 3; n++) {
     now += 1_000
     await other.reconcile()
   }
-  expect(told()).toEqual(['host-2 is the new leader (previously host-1)'])
+  expect(messages()).toEqual(['host-2 is the new leader (previously host-1)'])
   other.stop()
 })

@@ -4,51 +4,57 @@ import type { Peers } from './cluster.ts'
 import { Member } from './member.ts'
 import type { ClusterStateMachine } from './state-machine.ts'
 
-/** A member whose raft never answers; `lead` says who leads, `asked` what it was asked for. */
+/** Creates a member whose Raft never responds. `lead` sets the leader; `timeouts` records each call's timeout. */
 function member() {
   let now = 0
-  let tell: (status: Status) => void = () => {}
-  const asked: (number | undefined)[] = []
+  let notify: (status: Status) => void = () => {}
+  const timeouts: (number | undefined)[] = []
   const status = (leader: number) =>
     ({ role: 'follower', leader, conf: { voters: [1, 2, 3] } }) as unknown as Status
   let last = status(0)
   const wait = (timeoutMs: number | undefined) => {
-    asked.push(timeoutMs)
+    timeouts.push(timeoutMs)
     return new Promise(() => {})
   }
   const raft = {
     status: () => last,
-    onChange: (f: typeof tell) => (tell = f),
+    onChange: (f: typeof notify) => (notify = f),
     propose: (_data: Uint8Array, o?: { timeoutMs?: number }) => wait(o?.timeoutMs),
     barrier: (o?: { timeoutMs?: number }) => wait(o?.timeoutMs),
   }
-  const made = new Member(1, raft as unknown as RaftDriver, {} as ClusterStateMachine, {} as Peers, () => now)
-  const lead = (leader: number) => tell((last = status(leader)))
-  return { made, asked, lead, pass: (ms: number) => (now += ms) }
+  const follower = new Member(
+    1,
+    raft as unknown as RaftDriver,
+    {} as ClusterStateMachine,
+    {} as Peers,
+    () => now,
+  )
+  const lead = (leader: number) => notify((last = status(leader)))
+  return { follower, timeouts, lead, pass: (ms: number) => (now += ms) }
 }
 
 const command = { type: 'token.delete', sha256: 's' } as const
 const system = { kind: 'system' } as const
 
-it('waits out an election, and answers no_leader at once when there is none for long', async () => {
-  const { made, asked, lead, pass } = member()
-  void made.propose(command, system)
-  void made.barrier()
-  expect(asked).toEqual([5_000, 3_000])
+it('waits during an election, but fails fast with no_leader after a long outage', async () => {
+  const { follower, timeouts, lead, pass } = member()
+  void follower.propose(command, system)
+  void follower.barrier()
+  expect(timeouts).toEqual([5_000, 3_000])
   lead(2)
   pass(60_000)
-  void made.propose(command, system)
-  void made.barrier()
-  expect(asked.slice(2)).toEqual([10_000, 5_000])
+  void follower.propose(command, system)
+  void follower.barrier()
+  expect(timeouts.slice(2)).toEqual([10_000, 5_000])
   lead(0)
   pass(12_000)
-  for (const refused of [made.propose(command, system), made.barrier()])
+  for (const refused of [follower.propose(command, system), follower.barrier()])
     await expect(refused).rejects.toMatchObject({
       code: 'no_leader',
       message: 'The cluster has had no leader for 12s: 2 of the 3 voters must be able to reach each other.',
     })
-  expect(asked).toHaveLength(4)
-  // Who chose how long to wait, waits.
-  void made.propose(command, system, { timeoutMs: 60_000 })
-  expect(asked.at(-1)).toBe(60_000)
+  expect(timeouts).toHaveLength(4)
+  // A call with an explicit timeout still waits.
+  void follower.propose(command, system, { timeoutMs: 60_000 })
+  expect(timeouts.at(-1)).toBe(60_000)
 })

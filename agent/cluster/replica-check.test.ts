@@ -5,8 +5,8 @@ import { ReplicaCheck, verdictOf } from './replica-check.ts'
 
 const of = (digests: Record<string, number>) => new Map(Object.entries(digests))
 
-describe('replicas at the same entry', () => {
-  it('that differ from most are wrong, also the one that asks', () => {
+describe('the verdict on replica digests', () => {
+  it('marks a replica that differs from the majority as wrong, even the local one', () => {
     expect(verdictOf(of({ a: 1, b: 1, c: 1 }), 'a')).toEqual({
       right: ['a', 'b', 'c'],
       wrong: [],
@@ -24,20 +24,20 @@ describe('replicas at the same entry', () => {
     })
   })
 
-  it('of which no majority agrees are all left as they are', () => {
+  it('is undecided when no majority of replicas has the same digest', () => {
     expect(verdictOf(of({ a: 1, b: 2 }), 'a')).toEqual({ right: ['a'], wrong: ['b'], undecided: true })
     expect(verdictOf(of({ a: 1, b: 2, c: 3 }), 'a')).toMatchObject({ undecided: true })
     expect(verdictOf(of({ a: 1, b: 1, c: 2, d: 2 }), 'a')).toMatchObject({ undecided: true })
   })
 
-  it('alone, or unheard, are right', () => {
+  it('accepts a single replica, and is undecided without any digests', () => {
     expect(verdictOf(of({ a: 1 }), 'a')).toEqual({ right: ['a'], wrong: [], undecided: false })
     expect(verdictOf(of({}), 'a')).toEqual({ right: [], wrong: [], undecided: true })
   })
 })
 
-describe('the digests of the last entries', () => {
-  it('are found at their entry and between two, as long as they are kept', () => {
+describe('the digest history', () => {
+  it('looks up the digest at any retained log index', () => {
     const history = new DigestHistory(10, 100)
     history.push(12, 120)
     expect([9, 10, 11, 12, 99].map((index) => history.at(index))).toEqual([undefined, 100, 100, 120, 120])
@@ -47,22 +47,22 @@ describe('the digests of the last entries', () => {
   })
 })
 
-describe('the leader compares', () => {
-  const silent = { info: () => undefined, warn: () => undefined, error: () => undefined }
+describe("the leader's replica check", () => {
+  const noLog = { info: () => undefined, warn: () => undefined, error: () => undefined }
 
-  /** Three agents with these digests; what each was asked to do. */
+  /** Starts three agents with these digests, and records the repair actions. */
   async function three(digests: [number, number, number], voters = true) {
     const world = await World.create(3)
-    const asked: string[] = []
+    const actions: string[] = []
     const current = [...digests]
     const checks = world.agents.map(
       (cluster, at) =>
         new ReplicaCheck({
           cluster,
           digestAt: () => current[at],
-          handOver: async (nodes) => (asked.push(`hand over to ${nodes.join()}`), voters),
-          rebuild: async (right) => void asked.push(`${cluster.self.node} from ${right.join()}`),
-          log: silent,
+          handOver: async (nodes) => (actions.push(`hand over to ${nodes.join()}`), voters),
+          rebuild: async (right) => void actions.push(`${cluster.self.node} from ${right.join()}`),
+          log: noLog,
           everyMs: 1_000_000,
         }),
     )
@@ -75,7 +75,7 @@ describe('the leader compares', () => {
       await world.close()
     }
     return {
-      asked,
+      actions,
       codes,
       flags,
       current,
@@ -85,21 +85,21 @@ describe('the leader compares', () => {
     }
   }
 
-  it('and does nothing where all are the same, nor where it does not lead', async () => {
-    const { asked, codes, leader, other, close } = await three([1, 1, 1])
+  it('does nothing when all replica digests match', async () => {
+    const { actions, codes, leader, other, close } = await three([1, 1, 1])
     await leader.check()
     await other.check()
-    expect([asked, codes()]).toEqual([[], []])
+    expect([actions, codes()]).toEqual([[], []])
     await close()
   })
 
-  it('and names a follower that differs once, has it made anew, and says when it is right again', async () => {
-    const { asked, codes, flags, current, leader, close } = await three([1, 1, 2])
+  it('reports a diverged follower once, rebuilds it and reports its recovery', async () => {
+    const { actions, codes, flags, current, leader, close } = await three([1, 1, 2])
     await leader.check()
-    await vi.waitFor(() => expect(asked).toEqual(['node-3 from node-1,node-2']))
+    await vi.waitFor(() => expect(actions).toEqual(['node-3 from node-1,node-2']))
     expect(flags()).toEqual(['node-3'])
     await leader.check()
-    await vi.waitFor(() => expect(asked).toHaveLength(2))
+    await vi.waitFor(() => expect(actions).toHaveLength(2))
     expect(codes()).toEqual(['node.state_differs'])
     current[2] = 1
     await leader.check()
@@ -108,21 +108,21 @@ describe('the leader compares', () => {
     await close()
   })
 
-  it('and hands over first when it is itself that differs; as the only voter it is made anew at once', async () => {
+  it('transfers leadership from a diverged leader, or rebuilds it if it is the only voter', async () => {
     const one = await three([2, 1, 1])
     await one.leader.check()
-    expect([one.asked, one.flags()]).toEqual([['hand over to node-2,node-3'], ['node-1']])
+    expect([one.actions, one.flags()]).toEqual([['hand over to node-2,node-3'], ['node-1']])
     await one.close()
     const two = await three([2, 1, 1], false)
     await two.leader.check()
-    expect(two.asked).toEqual(['hand over to node-2,node-3', 'node-1 from node-2,node-3'])
+    expect(two.actions).toEqual(['hand over to node-2,node-3', 'node-1 from node-2,node-3'])
     await two.close()
   })
 
-  it('and rebuilds nobody while no majority says who is right', async () => {
-    const { asked, flags, leader, close } = await three([1, 2, 3])
+  it('rebuilds no replica when no majority has the same digest', async () => {
+    const { actions, flags, leader, close } = await three([1, 2, 3])
     await leader.check()
-    expect([asked, flags()]).toEqual([[], ['node-2', 'node-3']])
+    expect([actions, flags()]).toEqual([[], ['node-2', 'node-3']])
     await close()
   })
 })

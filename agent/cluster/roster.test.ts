@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { World } from '../api/testing/world.ts'
 import { Roster } from './roster.ts'
 
-it('admits nodes, members of raft, and ids not handed out yet, and tells of who is gone once', async () => {
+it('admits current and future member IDs, and reports a removed member once', async () => {
   const world = await World.create(3)
   const roster = new Roster(world.cluster)
   const gone: number[] = []
@@ -13,13 +13,13 @@ it('admits nodes, members of raft, and ids not handed out yet, and tells of who 
   world.log.setLeader('node-2')
   expect([1, 2, 3, 4, 5].map((member) => roster.admits(member))).toEqual([true, true, false, true, true])
   expect(gone).toEqual([3])
-  // Late listeners hear of it too: an agent may be gone before it looks.
+  // Late listeners are notified too, because a member may be removed before they subscribe.
   roster.onGone((member) => gone.push(member))
   expect(gone).toEqual([3, 3])
   await world.close()
 })
 
-it('goes on to admit a removed member while raft still counts it', async () => {
+it('admits a removed member while it is still in the Raft configuration', async () => {
   const world = await World.create(3)
   const usual = world.cluster.status()
   const roster = new Roster(world.cluster)

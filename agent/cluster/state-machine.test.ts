@@ -22,9 +22,9 @@ afterEach(async () => {
 })
 
 async function machine(name = 'a'): Promise<ClusterStateMachine> {
-  const made = await ClusterStateMachine.open(await StateDb.open(join(folder, name)))
-  open.push(made)
-  return made
+  const opened = await ClusterStateMachine.open(await StateDb.open(join(folder, name)))
+  open.push(opened)
+  return opened
 }
 
 async function close(which: ClusterStateMachine): Promise<void> {
@@ -32,7 +32,7 @@ async function close(which: ClusterStateMachine): Promise<void> {
   await which.close()
 }
 
-const found: Command = {
+const createCluster: Command = {
   type: 'cluster.create',
   id: 'c1',
   name: 'lab',
@@ -72,28 +72,28 @@ const codes = async (of: ClusterStateMachine, subject?: string) =>
   (await of.events({ limit: 100, newest: false, ...(subject ? { subject } : {}) })).map((event) => event.code)
 
 describe('the state machine on LevelDB', () => {
-  it('lets go of its database when a snapshot is not read to its end', async () => {
+  it('closes database iterators when a snapshot is only partly read', async () => {
     const db = await StateDb.open(join(folder, 'a'))
     const newestFirst = db.archive.newestFirst.bind(db.archive)
-    let held = 0
+    let openIterators = 0
     db.archive.newestFirst = (before) => {
       const rows = newestFirst(before)
-      held++
+      openIterators++
       return {
         [Symbol.asyncIterator]: () => rows[Symbol.asyncIterator](),
-        close: () => (held--, rows.close()),
+        close: () => (openIterators--, rows.close()),
       }
     }
     const a = await ClusterStateMachine.open(db)
     open.push(a)
-    run(a, found, ...Array.from({ length: 200 }, (_, n) => submit(`exp-${n}`)))
+    run(a, createCluster, ...Array.from({ length: 200 }, (_, n) => submit(`exp-${n}`)))
     for await (const piece of a.snapshot().data) if (piece.length) break
-    expect(held).toBe(0)
+    expect(openIterators).toBe(0)
   })
 
-  it('comes back as it was flushed, sessions included', async () => {
+  it('loads the flushed state and client sessions after a restart', async () => {
     const first = await machine()
-    run(first, found, submit('e1'))
+    run(first, createCluster, submit('e1'))
     await first.flush(first.applied, [{ key: 'client', value: Buffer.from([1, 2, 3]) }], false)
     run(first, submit('never-flushed'))
     await close(first)
@@ -104,17 +104,17 @@ describe('the state machine on LevelDB', () => {
     expect(await second.sessions()).toEqual([{ key: 'client', value: Buffer.from([1, 2, 3]) }])
   })
 
-  it('answers a refusal as the problem it is, and changes nothing', async () => {
+  it('returns the error of a rejected command and leaves the state unchanged', async () => {
     const one = await machine()
-    run(one, found)
+    run(one, createCluster)
     const before = one.state
     expect(() => run(one, { type: 'workload.stop', id: 'nobody' })).toThrow('Workload nobody not found.')
     expect(one.state).toBe(before)
   })
 
-  it('shows events that are not in LevelDB yet, once, in both orders and by subject', async () => {
+  it('lists flushed and unflushed events without duplicates, in either order or by subject', async () => {
     const one = await machine()
-    run(one, found)
+    run(one, createCluster)
     await one.flush(one.applied, [], false)
     run(one, submit('e1'), submit('e2'), { type: 'workload.stop', id: 'e1' })
     const expected = [
@@ -132,15 +132,15 @@ describe('the state machine on LevelDB', () => {
     expect(next.map((event) => event.code)).toEqual(['experiment.stop_requested'])
   })
 
-  it('is the same after a snapshot is restored elsewhere', async () => {
+  it('restores the same state from a snapshot on another replica', async () => {
     const one = await machine('a')
-    run(one, found, submit('e1'))
+    run(one, createCluster, submit('e1'))
     await one.flush(one.applied, [], false)
     run(one, submit('e2'))
     const { index, data } = one.snapshot()
     run(one, submit('after-the-snapshot'))
     const other = await machine('b')
-    run(other, found, submit('of-another-life'))
+    run(other, createCluster, submit('of-another-life'))
     await other.flush(other.applied, [], false)
     await other.restore(index, [{ key: 'c', value: Buffer.from('s') }], data)
     expect(other.applied).toBe(3)
@@ -152,9 +152,9 @@ describe('the state machine on LevelDB', () => {
     expect(await codes(again, 'e2')).toEqual(['experiment.accepted'])
   })
 
-  it('is the same after a snapshot of many rows came in pieces of any size', async () => {
+  it('restores a large snapshot from chunks of any size', async () => {
     const one = await machine('a')
-    run(one, found, ...Array.from({ length: 500 }, (_, i) => submit(`grün-${i}`)))
+    run(one, createCluster, ...Array.from({ length: 500 }, (_, i) => submit(`grün-${i}`)))
     const { index, data } = one.snapshot()
     const image: Uint8Array[] = []
     for await (const piece of data) {
@@ -173,13 +173,13 @@ describe('the state machine on LevelDB', () => {
     }
   })
 
-  it('tells its watchers what changed, and that everything did after a restore', async () => {
+  it('notifies listeners of changed tables and of a snapshot restore', async () => {
     const one = await machine('a')
     const seen: unknown[] = []
     one.onApplied(({ index, changed, restored }) =>
       seen.push([index, [...changed.keys()], restored ?? false]),
     )
-    run(one, found, submit('e1'))
+    run(one, createCluster, submit('e1'))
     const other = await machine('b')
     other.onApplied(({ index, restored }) => seen.push([index, 'restored', restored]))
     const { index, data } = one.snapshot()
@@ -203,9 +203,9 @@ describe('the archive', () => {
     if (record) run(on, { type: 'workload.recall', record, read_at })
   }
 
-  it('takes only what is over, with its tasks, and gives it back as it was', async () => {
+  it('archives only finished workloads with their tasks, and restores them unchanged', async () => {
     const one = await machine()
-    run(one, found, submit('e1'), submit('e2'), stop('e1'))
+    run(one, createCluster, submit('e1'), submit('e2'), stop('e1'))
     const before = one.state
     run(one, archive('e1', 'e2', 'nobody'))
     expect([...one.state.workloads.keys(), ...one.state.tasks.keys()]).toEqual(['e2', 'e2-worker-0'])
@@ -221,27 +221,32 @@ describe('the archive', () => {
     expect(one.state.archive.get('self')?.workloads).toBe(0)
   })
 
-  it('is found before and after it is written, in order, also when a part of it is on its way', async () => {
+  it('lists archived workloads in order before and after a flush', async () => {
     const one = await machine()
-    run(one, found, ...['a', 'b', 'c', 'd'].flatMap((id) => [submit(id), stop(id)]), archive('a', 'c'))
-    const look = async () => [await all(one), ids(await one.archive.find('name', 'c'))]
-    expect(await look()).toEqual([['c', 'a'], ['c']])
+    run(
+      one,
+      createCluster,
+      ...['a', 'b', 'c', 'd'].flatMap((id) => [submit(id), stop(id)]),
+      archive('a', 'c'),
+    )
+    const query = async () => [await all(one), ids(await one.archive.find('name', 'c'))]
+    expect(await query()).toEqual([['c', 'a'], ['c']])
     await one.flush(one.applied, [], false)
-    expect(await look()).toEqual([['c', 'a'], ['c']])
+    expect(await query()).toEqual([['c', 'a'], ['c']])
     run(one, archive('b', 'd'))
-    const asItIs = one.archive.newestFirst()
+    const earlierIterator = one.archive.newestFirst()
     await recall(one, 'c')
     expect(await all(one)).toEqual(['d', 'b', 'a'])
     await one.flush(one.applied, [], false)
     expect(await all(one)).toEqual(['d', 'b', 'a'])
     expect(await all(one, '2026-01-01T00:00:00.000Z b')).toEqual(['a'])
     expect(ids(await one.archive.find('name', 'c'))).toEqual([])
-    expect(ids(await Array.fromAsync(asItIs))).toEqual(['d', 'c', 'b', 'a'])
+    expect(ids(await Array.fromAsync(earlierIterator))).toEqual(['d', 'c', 'b', 'a'])
   })
 
-  it('writes no empty value, which the binding would never free; nor do events and the audit log', async () => {
+  it('writes no empty values, which leak memory in the LevelDB binding', async () => {
     const one = await machine()
-    run(one, found, submit('e1'), stop('e1'), archive('e1'))
+    run(one, createCluster, submit('e1'), stop('e1'), archive('e1'))
     const audited = {
       v: 1,
       at: '2026-01-01T00:00:00.000Z',
@@ -259,9 +264,9 @@ describe('the archive', () => {
     expect(rows.filter(([, value]) => !value)).toEqual([])
   })
 
-  it('gives nothing back that was read before somebody else took it out', async () => {
+  it('rejects restoring a workload from a stale archive record', async () => {
     const one = await machine()
-    run(one, found, submit('e1'), stop('e1'), archive('e1'))
+    run(one, createCluster, submit('e1'), stop('e1'), archive('e1'))
     const [record] = await one.archive.find('id', 'e1')
     const read_at = one.applied
     await recall(one, 'e1')
@@ -272,11 +277,11 @@ describe('the archive', () => {
     expect(one.state.workloads.size).toBe(0)
   })
 
-  it('outlives a restart and goes along with a snapshot', async () => {
+  it('preserves the archive across a restart and a snapshot restore', async () => {
     const one = await machine('a')
     run(
       one,
-      found,
+      createCluster,
       submit('e1'),
       submit('e2'),
       submit('e3'),
@@ -313,9 +318,9 @@ describe('a damaged state database', () => {
     ],
     ['a row was lost', 'rows are missing', () => undefined],
     ['a session was lost', 'rows are missing', () => undefined, 's!c'],
-  ])('is refused when %s', async (_case, says, change, key = 'r!workloads!e1') => {
+  ])('refuses to load the state database when %s', async (_case, message, change, key = 'r!workloads!e1') => {
     const one = await machine()
-    run(one, found, submit('e1'))
+    run(one, createCluster, submit('e1'))
     await one.flush(one.applied, [{ key: 'c', value: Buffer.from('answers') }], true)
     await close(one)
     const level = new Level<string, Buffer>(join(folder, 'a'), { valueEncoding: 'buffer' })
@@ -323,20 +328,24 @@ describe('a damaged state database', () => {
     await (value ? level.put(key, value) : level.del(key))
     await level.close()
     const db = await StateDb.open(join(folder, 'a'))
-    await expect(db.load()).rejects.toThrow(says)
+    await expect(db.load()).rejects.toThrow(message)
     await db.close()
   })
 
   it.each<[string, RegExp, (file: string) => Promise<void>]>([
-    ['a bit of its log', /\.log$/, (file) => flip(file, 100)],
-    ['the last bit of its log', /\.log$/, async (file) => flip(file, (await stat(file)).size - 1)],
-    ['a bit of its manifest', /^MANIFEST/, (file) => flip(file, 9)],
-    ['a bit of CURRENT', /^CURRENT/, (file) => flip(file, 12)],
-    ['its CURRENT', /^CURRENT/, (file) => rm(file)],
-    ['its log', /\.log$/, (file) => rm(file)],
-  ])('is refused without %s as it was, and nothing is deleted', async (_case, which, damage) => {
+    ['a flipped bit in the log', /\.log$/, (file) => flip(file, 100)],
+    [
+      'a flipped bit at the end of the log',
+      /\.log$/,
+      async (file) => flip(file, (await stat(file)).size - 1),
+    ],
+    ['a flipped bit in the manifest', /^MANIFEST/, (file) => flip(file, 9)],
+    ['a flipped bit in CURRENT', /^CURRENT/, (file) => flip(file, 12)],
+    ['no CURRENT file', /^CURRENT/, (file) => rm(file)],
+    ['no log file', /\.log$/, (file) => rm(file)],
+  ])('refuses to open a state database with %s, and deletes no files', async (_case, which, damage) => {
     const one = await machine()
-    run(one, found, submit('e1'))
+    run(one, createCluster, submit('e1'))
     await one.flush(one.applied, [], true)
     await close(one)
     const files = await readdir(join(folder, 'a'))
@@ -347,7 +356,7 @@ describe('a damaged state database', () => {
     expect(await readdir(join(folder, 'a'))).toEqual(before)
   })
 
-  it('is made anew when its creation was cut off', async () => {
+  it('recreates a state database whose creation was interrupted', async () => {
     await mkdir(join(folder, 'a'))
     await writeFile(join(folder, 'a', 'LOCK'), '')
     await writeFile(join(folder, 'a', 'MANIFEST-000001'), 'half')

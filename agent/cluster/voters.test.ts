@@ -9,7 +9,7 @@ const conf = (voters: number[], learners: number[] = [], votersOutgoing: number[
   learnersNext: [],
   autoLeave: false,
 })
-/** Nodes by member: `r` ready, `b` behind, `l` lost, `-` no such node (any more). */
+/** Builds one node per character: `r` ready, `b` behind, `l` lost, `-` removed. */
 const nodes = (text: string): Candidate[] =>
   [...text].flatMap((kind, at) =>
     kind === '-' ? [] : [{ member: at + 1, ready: kind === 'r', lost: kind === 'l' }],
@@ -24,68 +24,68 @@ const change = (text: string) => ({
 })
 
 describe('voters', () => {
-  it('are 1, 3 or 5', () => {
+  it('chooses 1, 3 or 5 voters depending on the cluster size', () => {
     expect([1, 2, 3, 4, 5, 20].map((nodes) => wantedVoters(nodes))).toEqual([1, 1, 3, 3, 5, 5])
   })
 
-  it('are 7 where an admin wants so many, and no more than wanted', () => {
+  it('follows a configured maximum of 7 or 3 voters', () => {
     expect([6, 7, 20].map((nodes) => wantedVoters(nodes, 7))).toEqual([5, 7, 7])
     expect(nextStep(nodes('rrrrrrr'), conf([1, 2, 3, 4, 5], [6, 7]), 1, 7)).toEqual(change('+6 +7'))
     expect(nextStep(nodes('rrrrr'), conf([1, 2, 3, 4, 5]), 1, 3)).toEqual(change('~4 ~5'))
   })
 
-  it('begin as learners', () => {
+  it('adds a new node as a learner', () => {
     expect(nextStep(nodes('rb'), conf([1]), 1)).toEqual(change('~2'))
     expect(nextStep(nodes('rr'), conf([1], [2]), 1)).toBeUndefined()
   })
 
-  it('go from one to three and from three to five in one step, when all learners needed are ready', () => {
+  it('promotes two learners in one step when both are ready', () => {
     expect(nextStep(nodes('rrb'), conf([1], [2, 3]), 1)).toBeUndefined()
     expect(nextStep(nodes('rrr'), conf([1], [2, 3]), 1)).toEqual(change('+2 +3'))
     expect(nextStep(nodes('rrrrb'), conf([1, 2, 3], [4, 5]), 1)).toBeUndefined()
     expect(nextStep(nodes('rrrrr'), conf([1, 2, 3], [4, 5]), 1)).toEqual(change('+4 +5'))
   })
 
-  it('never change twice at once, and never before the cluster has a record of its nodes', () => {
+  it('changes no voters during a joint configuration or before any node is registered', () => {
     expect(nextStep(nodes('rr--'), conf([1, 2], [], [1]), 1)).toBeUndefined()
     expect(nextStep([], conf([1]), 1)).toBeUndefined()
   })
 
-  it('never shrink by silence', () => {
+  it('does not reduce the number of voters when nodes are unreachable', () => {
     expect(nextStep(nodes('rll'), conf([1, 2, 3]), 1)).toBeUndefined()
     expect(nextStep(nodes('rrlb'), conf([1, 2, 3], [4]), 1)).toBeUndefined()
   })
 
-  it('are replaced when lost, each by a learner that is ready', () => {
+  it('replaces a lost voter with a ready learner', () => {
     expect(nextStep(nodes('rrlr'), conf([1, 2, 3], [4]), 1)).toEqual(change('+4 ~3'))
     expect(nextStep(nodes('rrrllr'), conf([1, 2, 3, 4, 5], [6]), 1)).toEqual(change('+6 ~4'))
-    // Behind, or away for a moment, is not lost.
+    // A voter that lags or is briefly unreachable is not lost.
     expect(nextStep(nodes('rrbr'), conf([1, 2, 3], [4]), 1)).toBeUndefined()
-    // The leader does not judge itself.
+    // The leader never treats itself as lost.
     expect(nextStep(nodes('lrrr'), conf([1, 2, 3], [4]), 1)).toBeUndefined()
   })
 
-  it('shrink with an admin’s remove: three hosts to two, five to four', () => {
+  it('reduces the number of voters when an admin removes one of three or five nodes', () => {
     expect(nextStep(nodes('rr-'), conf([1, 2, 3]), 1)).toEqual(change('~2 -3'))
     expect(nextStep(nodes('rr-'), conf([1, 2, 3]), 2)).toEqual(change('~1 -3'))
     expect(nextStep(nodes('rrrr-'), conf([1, 2, 3, 4, 5]), 2)).toEqual(change('~4 -5'))
-    // Who does not answer is let go before who does.
+    // An unreachable voter is demoted before a healthy one.
     expect(nextStep(nodes('rlrr-'), conf([1, 2, 3, 4, 5]), 1)).toEqual(change('~2 -5'))
   })
 
-  it('stay three when one of four hosts is removed: the learner takes its place in the same step', () => {
+  it('promotes the learner when a voter is removed from a four-node cluster', () => {
     expect(nextStep(nodes('rr-r'), conf([1, 2, 3], [4]), 1)).toEqual(change('+4 -3'))
-    // Not yet ready: it follows later.
+    // A learner that is not ready is promoted later.
     expect(nextStep(nodes('rr-b'), conf([1, 2, 3], [4]), 1)).toEqual(change('-3'))
     expect(nextStep(nodes('rr-r'), conf([1, 2], [4]), 1)).toEqual(change('+4'))
     expect(nextStep(nodes('rrr-'), conf([1, 2, 3], [4]), 1)).toEqual(change('-4'))
   })
 
-  it('wait where the set after the step could decide nothing', () => {
+  it('postpones a voter change that would lose quorum', () => {
     expect(nextStep(nodes('rbb-'), conf([1, 2, 3, 4]), 1)).toBeUndefined()
   })
 
-  it('hand over before a leader goes that was removed itself', () => {
+  it('transfers leadership before removing the leader', () => {
     expect(nextStep(nodes('-br'), conf([1, 2, 3]), 1)).toEqual({ handTo: 3 })
     expect(nextStep(nodes('-r'), conf([1], [2]), 1)).toEqual(change('+2'))
     expect(nextStep(nodes('-r'), conf([1, 2]), 1)).toEqual({ handTo: 2 })
@@ -93,17 +93,17 @@ describe('voters', () => {
     expect(nextStep(nodes('-b'), conf([1], [2]), 1)).toBeUndefined()
   })
 
-  it('leave a host that is to be switched off: it hands its leadership over, and a learner takes its vote', () => {
+  it('moves the leadership and the vote away from a node that is shutting down', () => {
     const leaving = (text: string, which: number) =>
       nodes(text).map((each) => (each.member === which ? { ...each, leaving: true } : each))
     expect(nextStep(leaving('rrrr', 1), conf([1, 2, 3], [4]), 1)).toEqual({ handTo: 2 })
     expect(nextStep(leaving('rrrr', 1), conf([1, 2, 3], [4]), 2)).toEqual(change('+4 ~1'))
     expect(nextStep(leaving('rrr', 1), conf([1, 2, 3]), 2)).toBeUndefined()
     expect(nextStep(leaving('rrrr', 4), conf([1, 2, 3], [4]), 1)).toBeUndefined()
-    // The only voter lets the other in first.
+    // The only voter promotes the learner first.
     expect(nextStep(leaving('rr', 1), conf([1], [2]), 1)).toEqual(change('+2'))
     expect(nextStep(leaving('rr', 1), conf([1, 2]), 2)).toEqual(change('~1'))
-    // With nobody to follow it, it leads on.
+    // Without a ready successor, the leader stays.
     expect(nextStep(leaving('rb', 1), conf([1], [2]), 1)).toBeUndefined()
   })
 })

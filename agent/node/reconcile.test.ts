@@ -42,7 +42,7 @@ afterEach(async () => {
   await rm(dataDir, { recursive: true })
 })
 
-/** An agent's start. What a killed one had in memory is not there: only the host, the store and the cluster are. */
+/** Starts an agent with empty memory. Only the host, the store and the cluster survive a restart. */
 async function agent(): Promise<NodeReconciler> {
   const reconciler = new NodeReconciler({
     cluster,
@@ -74,29 +74,29 @@ async function agent(): Promise<NodeReconciler> {
   return reconciler
 }
 
-/** The agent ends without a chance to do anything: nothing but `leave` reaches its runners. */
+/** Simulates a killed agent: its runners receive only `leave`. */
 async function kill(reconciler: NodeReconciler): Promise<void> {
   running.delete(reconciler)
   await reconciler.stop()
 }
 
 const isRunning = () => cluster.untilTask((row) => row.state === 'Running')
-const isOver = () => cluster.untilTask((row) => isFinal(row.state))
+const isFinished = () => cluster.untilTask((row) => isFinal(row.state))
 const finals = () => cluster.applied.filter((report) => isFinal(report.state))
 
-/** Polls what no event tells; the test's own time limit ends a wait in vain. */
+/** Polls a condition that has no event. The test timeout ends the wait if it is never met. */
 async function until(met: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await met())) await new Promise((resolve) => setTimeout(resolve, 5))
 }
 const taskDirectories = async () =>
   (await readdir(path.join(dataDir, 'tasks'))).filter((name) => name !== '.caches')
-const isTidy = () =>
+const isCleanedUp = () =>
   until(async () => {
-    const notes = (await readdir(path.join(dataDir, 'node'))).filter((name) => name.endsWith('.json'))
-    return notes.length === 0 && (await taskDirectories()).length === 0
+    const records = (await readdir(path.join(dataDir, 'node'))).filter((name) => name.endsWith('.json'))
+    return records.length === 0 && (await taskDirectories()).length === 0
   })
 
-test('a placed task is prepared, started, watched, kept and reported', async () => {
+test('runs a scheduled task, saves its log and outputs, and reports each state', async () => {
   await agent()
   await isRunning()
   const [launch] = runtime.started
@@ -120,7 +120,7 @@ test('a placed task is prepared, started, watched, kept and reported', async () 
   await writeFile(path.join(launch?.outputFolder ?? '', 'model.json'), '{}')
   runtime.get().print('one', 'two')
   runtime.get().end()
-  await isOver()
+  await isFinished()
   const row = cluster.task()
   expect(row).toMatchObject({ state: 'Succeeded', exit_code: 0, reason: null, metrics: null })
   expect(row?.artifacts).toMatchObject({ files: 1, bytes: 2, holders: ['node-1', 'node-2'] })
@@ -133,17 +133,17 @@ test('a placed task is prepared, started, watched, kept and reported', async () 
   expect(streams.lines()).toEqual(['one', 'two'])
   expect(row?.log).toMatchObject({ files: 1, holders: ['node-1', 'node-2'] })
   expect(cluster.applied.map(({ state }) => state)).toEqual(['Starting', 'Running', 'Succeeded'])
-  await isTidy()
+  await isCleanedUp()
   expect(runtime.removed).toEqual([`${task}/1`])
 })
 
-test('metrics that were logged are sealed with the end', async () => {
+test('seals the metrics stream when the task ends', async () => {
   await agent()
   await isRunning()
   const key = { task, attempt: 1, kind: 'metrics' } as const
   await streams.append(key, [{ k: 'loss', v: 1, n: 0, t: '2026-01-01T00:00:00Z' }])
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.metrics?.bytes).toBe(await streams.size(key))
 })
 
@@ -153,60 +153,60 @@ test.each([
   [{ exitCode: 127 }, 'exit_code', /not found/],
   [{ exitCode: 137, oomKilled: true }, 'oom_killed', /Out of memory .* limit of 1 GiB/],
   [{ exitCode: null, failure: because('container_lost', 'It vanished.') }, 'container_lost', /vanished/],
-])('the end %j is told as %s', async (exit, code, message) => {
+])('reports the task exit %j as %s', async (exit, code, message) => {
   await agent()
   await isRunning()
   runtime.get().end(exit)
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: exit.exitCode, reason: { code } })
   expect(reasonView(cluster.task()?.reason)?.message).toMatch(message)
 })
 
-test('an attempt that cannot start fails and says why', async () => {
+test('fails an attempt that cannot start, and gives the reason', async () => {
   runtime.startError = new StartFailure('image_missing', because('', 'No such image; load it.').text)
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({
     state: 'Failed',
     exit_code: null,
     reason: because('image_missing', 'No such image; load it.'),
   })
-  await isTidy()
+  await isCleanedUp()
 })
 
-test('a start that fails for the moment is tried again', async () => {
+test('retries starting a task after a transient error', async () => {
   runtime.startError = new Error('connect ECONNREFUSED')
   await agent()
   await isRunning()
   expect(runtime.started).toHaveLength(1)
 })
 
-test('a task for a runtime that this agent does not have fails and says so', async () => {
+test('fails a task with runtime_missing when the node lacks its runtime', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ runtime: 'docker' }))
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.reason).toMatchObject({ code: 'runtime_missing' })
 })
 
-test('nothing is started on a disk that is nearly full', async () => {
+test('does not start a task when the disk is nearly full', async () => {
   space.full = true
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.reason?.code).toBe('disk_low')
   expect(runtime.started).toEqual([])
 })
 
-test('code that fills the disk while it is unpacked fails the task, and says so', async () => {
+test('fails a task with disk_low when unpacking its code fills the disk', async () => {
   const { sha256 } = await blobs.put(Readable.from(create({ cwd: import.meta.dirname }, ['runtime.ts'])))
   const experiment = workloadRow()
   cluster = new DoubleCluster({ ...experiment, spec: { ...experiment.spec, code: { upload: sha256 } } })
   const open = blobs.open.bind(blobs)
-  vi.spyOn(blobs, 'open').mockImplementation(async (...asked) => {
+  vi.spyOn(blobs, 'open').mockImplementation(async (...args) => {
     space.full = true
-    return open(...asked)
+    return open(...args)
   })
   await agent()
-  await isOver()
+  await isFinished()
   expect(reasonView(cluster.task()?.reason)).toMatchObject({
     code: 'disk_low',
     message: expect.stringContaining(
@@ -214,45 +214,45 @@ test('code that fills the disk while it is unpacked fails the task, and says so'
     ) as string,
   })
   expect(runtime.started).toEqual([])
-  await isTidy()
+  await isCleanedUp()
 })
 
-test('code that is not there any more fails the task', async () => {
+test('fails a task whose uploaded code is missing', async () => {
   const experiment = workloadRow()
   cluster = new DoubleCluster({
     ...experiment,
     spec: { ...experiment.spec, code: { upload: 'a'.repeat(64) } },
   })
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.reason?.code).toBe('code_missing')
 })
 
-test('code that is no archive fails the task', async () => {
+test('fails a task whose uploaded code is not an archive', async () => {
   const { sha256 } = await blobs.put(Readable.from(['not a tar file'.repeat(99)]))
   const experiment = workloadRow()
   cluster = new DoubleCluster({ ...experiment, spec: { ...experiment.spec, code: { upload: sha256 } } })
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.reason?.code).toBe('code_invalid')
 })
 
-test('an attempt goes on with what the last one that ran left, whatever became of those between', async () => {
+test('restores outputs from the latest attempt that ran and saved them', async () => {
   const file = await blobs.put(Readable.from(['step 900']))
   const manifest = await blobs.put(
     Readable.from([manifestOf(entriesOf({ 'last/model.pt': '' }, 'output/', () => file))]),
   )
-  const kept = { ...manifest, files: 1, holders: ['node-1'] }
+  const saved = { ...manifest, files: 1, holders: ['node-1'] }
   const part = { files: 1, bytes: 1, sha256: 'f'.repeat(64), holders: ['node-1'] }
   const past = (attempt: number, started_at: string | null, artifacts: StoredOutput | null): PastAttempt => ({
     ...{ attempt, started_at, artifacts, node: 'node-2', gpus: [], reason: null, exit_code: null },
     ...{ finished_at: '2026-01-03T00:00:00Z', log: null, metrics: null },
   })
-  const began = '2026-01-01T00:00:00Z'
-  // Preempted with its checkpoint; lost with its node; ended while its files were still brought.
+  const startedAt = '2026-01-01T00:00:00Z'
+  // Attempt 1 was preempted with a checkpoint, 2 was lost with its node, and 3 ended during the restore.
   cluster = new DoubleCluster(
     workloadRow(),
-    taskRow({ attempt: 4, past: [past(1, began, kept), past(2, began, null), past(3, null, part)] }),
+    taskRow({ attempt: 4, past: [past(1, startedAt, saved), past(2, startedAt, null), past(3, null, part)] }),
   )
   await agent()
   await isRunning()
@@ -260,7 +260,7 @@ test('an attempt goes on with what the last one that ran left, whatever became o
   expect(await readFile(path.join(outputFolder, 'last/model.pt'), 'utf8')).toBe('step 900')
 })
 
-test('an attempt starts from the previous sync if the newest outputs are lost, and says so', async () => {
+test('restores the previous sync when the newest outputs are lost, and logs it', async () => {
   const file = await blobs.put(Readable.from(['step 800']))
   const manifest = manifestOf(entriesOf({ 'model.pt': '' }, 'code/', () => file))
   const previous = { ...(await blobs.put(Readable.from([manifest]))), files: 1, holders: ['node-1'] }
@@ -283,59 +283,59 @@ test('an attempt starts from the previous sync if the newest outputs are lost, a
   expect(streams.lines(task, 2).at(-1)).toContain('Restored the sync of')
 })
 
-test('a request to stop ends the task with its grace, and what it left is kept', async () => {
+test('stops a task with its grace period and saves its outputs', async () => {
   await agent()
   await isRunning()
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'half.bin'), 'x')
   cluster.change({ workload: workloadRow({ stop_requested: true }) })
-  await isOver()
+  await isFinished()
   expect(runtime.stopped).toEqual([{ task, attempt: 1, grace: 3 }])
   expect(cluster.task()).toMatchObject({ state: 'Stopped', exit_code: 143, artifacts: { files: 1 } })
 })
 
-test('a task that is to stop before it starts never starts', async () => {
+test('does not start a task after a stop request', async () => {
   cluster = new DoubleCluster(workloadRow({ stop_requested: true }))
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Stopped', exit_code: null })
   expect(runtime.started).toEqual([])
 })
 
-test('a time limit ends the task, counted from its start and not from the restart of the agent', async () => {
+test("counts a time limit from the task's start, not from the agent's restart", async () => {
   cluster = new DoubleCluster(workloadRow({ timeout: 3600 }), taskRow({ state: 'Running' }))
   runtime.hold(task, 1, new Date(Date.now() - 3601_000).toISOString())
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'timeout' } })
   expect(reasonView(cluster.task()?.reason)?.message).toContain('1 hour')
 })
 
-test('a task that holds more disk than it asked for is stopped, and says so', async () => {
+test('stops a task that uses more disk space than it requested', async () => {
   const row = taskRow({ resources: { ...resources, disk: 1024 ** 2 } })
   cluster = new DoubleCluster(workloadRow(), row)
   await agent()
   await isRunning()
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'core'), Buffer.alloc(2 * 1024 ** 2, 1))
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'disk_exceeded' } })
   expect(reasonView(cluster.task()?.reason)?.message).toMatch(
     /^Stopped because the task used [12](\.\d)? MiB of disk, more than the 1 MiB that it requested/,
   )
 })
 
-test('a task that asked for no disk is stopped when it fills the host, and says so', async () => {
+test("stops a task without a disk request when it fills the node's disk", async () => {
   await agent()
   await isRunning()
   space.full = true
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'core'), Buffer.alloc(65 * 1024 ** 2, 1))
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'disk_exceeded' } })
   expect(reasonView(cluster.task()?.reason)?.message).toMatch(
     /^Stopped because the node's disk was nearly full .*--disk 50Gi/,
   )
 })
 
-test('with no leader nothing is started, and what runs goes on', async () => {
+test('starts no tasks without a leader, but lets running tasks finish', async () => {
   cluster.setLeader(false)
   await agent()
   await until(async () => (await taskDirectories()).length > 0)
@@ -347,7 +347,7 @@ test('with no leader nothing is started, and what runs goes on', async () => {
   await until(async () => (await notes())[0]?.phase === 'collected')
   expect(cluster.task()?.state).toBe('Running')
   cluster.setLeader(true)
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 4 })
   expect(finals()).toHaveLength(1)
 })
@@ -358,7 +358,7 @@ async function notes(): Promise<{ phase: string }[]> {
   return Promise.all(names.map(async (name) => JSON.parse(await read(name)) as { phase: string }))
 }
 
-test('an end found without a leader is reported once by the next agent', async () => {
+test('reports a task that ended without a leader once, after an agent restart', async () => {
   const first = await agent()
   await isRunning()
   cluster.setLeader(false)
@@ -367,23 +367,23 @@ test('an end found without a leader is reported once by the next agent', async (
   await kill(first)
   await agent()
   cluster.setLeader(true)
-  await isOver()
+  await isFinished()
   expect(finals()).toMatchObject([{ state: 'Failed', exit_code: 5 }])
-  await isTidy()
+  await isCleanedUp()
 })
 
-test('a report whose outcome is not known is sent again and counts once', async () => {
+test('resends a task report with an unknown outcome, and applies it once', async () => {
   cluster.forget = 2
   await agent()
   await isRunning()
   cluster.forget = 3
   runtime.get().end()
-  await isOver()
-  await isTidy()
+  await isFinished()
+  await isCleanedUp()
   expect(finals()).toHaveLength(1)
 })
 
-test('an agent that was killed takes its running task over: no second start, one log, one report', async () => {
+test('reattaches to a task after an agent crash, with no duplicate start, log line or report', async () => {
   const first = await agent()
   await isRunning()
   runtime.get().print('before')
@@ -396,32 +396,32 @@ test('an agent that was killed takes its running task over: no second start, one
   await kill(second)
   runtime.get().end({ exitCode: 7 })
   await agent()
-  await isOver()
+  await isFinished()
   expect(streams.lines()).toEqual(['before', 'between', 'after'])
   expect(runtime.started).toHaveLength(1)
   expect(finals()).toMatchObject([{ state: 'Failed', exit_code: 7 }])
 })
 
-test('a container that was created but not started is started by the next agent', async () => {
+test('starts an already created container after an agent restart', async () => {
   runtime.hold(task, 1, null)
   runtime.started.length = 0
   await agent()
   await until(() => runtime.started.length === 1)
 })
 
-test('an agent without its notes still takes a running task over', async () => {
+test('reattaches to a running task after the local attempt records are lost', async () => {
   const first = await agent()
   await isRunning()
   await kill(first)
   await rm(path.join(dataDir, 'node'), { recursive: true })
   await agent()
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.state).toBe('Succeeded')
   expect(runtime.started).toHaveLength(1)
 })
 
-test('damaged notes are set aside', async () => {
+test('renames a corrupt attempt record to *.damaged', async () => {
   const first = await agent()
   await isRunning()
   await kill(first)
@@ -429,34 +429,34 @@ test('damaged notes are set aside', async () => {
   await writeFile(path.join(dataDir, 'node', name), '{"v":1,"ta')
   await agent()
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(await readdir(path.join(dataDir, 'node'))).toContain(`${name}.damaged`)
 })
 
-test('an attempt is never started again when the cluster knows another token of it', async () => {
+test('does not start an attempt that already has a different token in the cluster state', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ token_sha256: 'f'.repeat(64) }))
   await agent()
-  await isOver()
+  await isFinished()
   expect(runtime.started).toEqual([])
   expect(cluster.task()?.reason?.code).toBe('state_lost')
 })
 
-test('an attempt that became final while it was prepared is not started', async () => {
+test('does not start an attempt that was marked as failed during preparation', async () => {
   cluster.setLeader(false)
   await agent()
   await until(async () => (await taskDirectories()).length > 0)
-  // The cluster moves on before this node hears of it: its report comes late and changes nothing.
+  // The task fails in the cluster before this node knows, so the node's late report has no effect.
   const propose = cluster.propose.bind(cluster)
   cluster.propose = async (command) => {
     if (cluster.leader) cluster.change({ task: taskRow({ state: 'Failed' }) })
     return propose(command)
   }
   cluster.setLeader(true)
-  await isTidy()
+  await isCleanedUp()
   expect(runtime.started).toEqual([])
 })
 
-test('how a task ended while no agent was there is asked of its runtime', async () => {
+test('gets the exit reason from the runtime for a task that ended while the agent was down', async () => {
   const first = await agent()
   await isRunning()
   await kill(first)
@@ -464,7 +464,7 @@ test('how a task ended while no agent was there is asked of its runtime', async 
   const failure = because('engine_stopped', 'It was stopped.')
   vi.spyOn(runtime, 'wait').mockImplementation(async ({ exit }) => ({ ...(exit as Exit), failure }))
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: failure, exit_code: 0 })
 })
 
@@ -475,62 +475,65 @@ test.each([137, 0])(
     await isRunning()
     await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'checkpoint'), '7')
     await kill(first)
-    const note = path.join(
+    const recordFile = path.join(
       dataDir,
       'node',
       `${(await readdir(path.join(dataDir, 'node'))).find((name) => name.endsWith('.json'))}`,
     )
-    await writeFile(note, JSON.stringify({ ...JSON.parse(await readFile(note, 'utf8')), bootId: 'earlier' }))
+    await writeFile(
+      recordFile,
+      JSON.stringify({ ...JSON.parse(await readFile(recordFile, 'utf8')), bootId: 'earlier' }),
+    )
     runtime.get().end({ exitCode })
     await agent()
-    await isOver()
+    await isFinished()
     expect(cluster.task()).toMatchObject({ reason: { code: 'host_restarted' }, artifacts: { files: 2 } })
-    await isTidy()
+    await isCleanedUp()
   },
 )
 
 test.each(['Starting', 'Running'] as const)(
-  'of a task that was %s when its host was restarted an end is told without notes, and without its engine',
+  'fails a %s task after a reboot, even without local records or a working runtime',
   async (state) => {
     runtime.answers = false
     cluster = new DoubleCluster(workloadRow(), taskRow({ state, token_sha256: 't', boot_id: 'earlier' }))
     await agent()
-    await isOver()
+    await isFinished()
     expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'host_restarted' } })
     expect(runtime.started).toEqual([])
   },
 )
 
-test('a running task of which nothing is left has failed', async () => {
+test('fails a running task whose container has disappeared', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ state: 'Running' }))
   await agent()
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'container_lost' } })
 })
 
-test('a first attempt starts although the host is still asked what else it has', async () => {
-  const asked = Promise.withResolvers<never[]>()
-  runtime.list = () => asked.promise
+test('starts a first attempt without waiting for the list of existing containers', async () => {
+  const listing = Promise.withResolvers<never[]>()
+  runtime.list = () => listing.promise
   const ready = agent()
   await isRunning()
   expect(runtime.started).toHaveLength(1)
-  asked.resolve([])
+  listing.resolve([])
   await ready
 })
 
-test('what runs here by our own notes is looked for, also when the state of the cluster is older', async () => {
+test('reattaches to a locally recorded task even when the cluster state is stale', async () => {
   const first = await agent()
   await isRunning()
   await kill(first)
   cluster.change({ task: taskRow() })
   await agent()
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.state).toBe('Succeeded')
   expect(runtime.started).toHaveLength(1)
 })
 
-test('a runtime that does not answer is waited for: its tasks are neither lost nor swept away', async () => {
+test('waits for an unresponsive runtime instead of marking its tasks as lost', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ state: 'Running' }))
   runtime.hold(task, 1)
   runtime.hold('old-task', 1)
@@ -540,11 +543,11 @@ test('a runtime that does not answer is waited for: its tasks are neither lost n
   runtime.answers = true
   await until(() => runtime.removed.includes('old-task/1'))
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.state).toBe('Succeeded')
 })
 
-test('what the cluster does not want here is stopped and removed, but only while it can be asked', async () => {
+test('removes orphaned containers only while the cluster has a leader', async () => {
   runtime.hold('old-task', 1)
   runtime.hold('other-task', 7)
   cluster.setLeader(false)
@@ -558,46 +561,46 @@ test('what the cluster does not want here is stopped and removed, but only while
   await isRunning()
 })
 
-test('an attempt that was placed anew elsewhere is ended here and reports nothing', async () => {
+test('removes an attempt without a report when its task moves to another node', async () => {
   await agent()
   await isRunning()
   cluster.change({ task: taskRow({ attempt: 2, node: 'node-2', state: 'Starting' }) })
   await until(() => runtime.removed.length === 1)
-  await isTidy()
+  await isCleanedUp()
   expect(finals()).toEqual([])
 })
 
-test('of a task that is placed here again only the new attempt runs', async () => {
+test('runs only the new attempt when a task is rescheduled on the same node', async () => {
   await agent()
   await isRunning()
   cluster.change({ task: taskRow({ attempt: 2 }) })
   await until(() => runtime.has(task, 2) && !runtime.has(task, 1))
   runtime.get(task, 2).end()
-  await isOver()
+  await isFinished()
   expect(finals()).toMatchObject([{ attempt: 2, state: 'Succeeded' }])
 })
 
-test('an evicted task gets the grace it is given, and says that it was stopped', async () => {
+test("stops an evicted task with the eviction's grace period", async () => {
   await agent()
   await isRunning()
   const reason = because('preempted', 'a higher class needs it')
   const evict = { cause: 'preempted', reason, grace_seconds: 77, then: 'queue', at: '' } as const
   cluster.change({ task: taskRow({ ...cluster.task(), evict }) })
-  await isOver()
+  await isFinished()
   expect(runtime.stopped).toEqual([{ task, attempt: 1, grace: 77 }])
   expect(cluster.task()).toMatchObject({ state: 'Stopped', reason: { code: 'evicted' } })
 })
 
-test('a task whose peer failed says that it was stopped for that, not on request', async () => {
+test('reports peer_failed for a task that was stopped because its peer failed', async () => {
   await agent()
   await isRunning()
   const peer = taskRow({ id: 'exp-1-worker-1', node: 'node-2', state: 'Failed' })
   cluster.change({ task: peer, workload: workloadRow({ stop_requested: true, tasks: [task, peer.id] }) })
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Stopped', reason: { code: 'peer_failed' } })
 })
 
-test('an attempt waits until an earlier one of its task has ended on this host', async () => {
+test('starts an attempt only after the previous attempt on the same host has ended', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ attempt: 2 }))
   runtime.hold(task, 1)
   let release = () => {}
@@ -619,7 +622,7 @@ test('an attempt waits until an earlier one of its task has ended on this host',
   expect(cluster.applied[0]).toMatchObject({ attempt: 2, state: 'Starting', boot_id: expect.any(String) })
 })
 
-test('a task begins on a GPU only when one that was given up, but still runs on it, has ended', async () => {
+test('starts a task on a GPU only after an abandoned task on that GPU has ended', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ gpus: ['GPU-a', 'GPU-b'] }))
   await agent()
   await isRunning()
@@ -635,7 +638,7 @@ test('a task begins on a GPU only when one that was given up, but still runs on 
       workload: workloadRow({ id, tasks: [`${id}-worker-0`] }),
       task: taskRow({ id: `${id}-worker-0`, workload: id, gpus }),
     })
-  // Its host was silent, and is told of both at once.
+  // The node was unreachable, so it receives both changes together.
   cluster.change({ task: taskRow({ state: 'Queued', node: null }) })
   place('same', ['GPU-b'])
   await stopping.promise
@@ -649,24 +652,24 @@ test('a task begins on a GPU only when one that was given up, but still runs on 
   expect(tooEarly).toBe(false)
 })
 
-test('a deleted task is ended', async () => {
+test('removes the container of a deleted task', async () => {
   await agent()
   await isRunning()
   cluster.change({ deletedTask: task })
   await until(() => runtime.removed.length === 1)
-  await isTidy()
+  await isCleanedUp()
 })
 
-test('when no second node can be had the end is reported with the one copy there is', async () => {
+test('finishes a task with one output replica when no second node is available', async () => {
   blobs.second = false
   await agent()
   await isRunning()
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(cluster.task()?.artifacts?.holders).toEqual(['node-1'])
 })
 
-test('a log that cannot be written for a moment has no gap and no repeat', async () => {
+test('neither loses nor duplicates log lines after transient write errors', async () => {
   streams.fail = 3
   await agent()
   await isRunning()
@@ -675,7 +678,7 @@ test('a log that cannot be written for a moment has no gap and no repeat', async
   streams.fail = 2
   runtime.get().print('two', 'three')
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(streams.lines()).toEqual(['one', 'two', 'three'])
 })
 
@@ -685,7 +688,7 @@ test('outputs that cannot be saved stay on the node until the task is deleted', 
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'model.bin'), 'weights')
   blobs.putError = new Error('no space left on device')
   runtime.get().end()
-  await isOver()
+  await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 0, reason: { code: 'output_not_kept' } })
   const folder =
     /The files are in (\S+) on/.exec(reasonView(cluster.task()?.reason)?.message ?? '')?.[1] ?? ''
@@ -694,7 +697,7 @@ test('outputs that cannot be saved stay on the node until the task is deleted', 
   await until(async () => (await readdir(path.dirname(folder))).length === 0)
 })
 
-test('letting go of the tasks stops none of them', async () => {
+test('leaves tasks running when the reconciler stops', async () => {
   const reconciler = await agent()
   await isRunning()
   await kill(reconciler)

@@ -4,7 +4,7 @@ import { every } from './every.ts'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-test('what has one rhythm is done in one go, and each stops for itself', () => {
+test('shares one timer between callbacks with the same interval, and stops each separately', () => {
   const done: string[] = []
   const stopFirst = every(1000, () => done.push('first'))
   vi.advanceTimersByTime(600)

@@ -27,12 +27,12 @@ afterEach(async () => {
 })
 
 async function machine(name = 'a'): Promise<ClusterStateMachine> {
-  const made = await ClusterStateMachine.open(await StateDb.open(join(folder, name)))
-  open.push(made)
-  return made
+  const opened = await ClusterStateMachine.open(await StateDb.open(join(folder, name)))
+  open.push(opened)
+  return opened
 }
 
-const found: Command = {
+const createCluster: Command = {
   type: 'cluster.create',
   id: 'c1',
   name: 'lab',
@@ -74,15 +74,15 @@ function faultIn(records: readonly StoredAuditRecord[]): string | undefined {
 }
 
 describe('the audit log', () => {
-  it('says who did what to which object, from where, and what became of it', async () => {
+  it('records the actor, action, object, origin and outcome of each command', async () => {
     const log = await machine()
-    run(log, found, system)
+    run(log, createCluster, system)
     run(log, submit('e1'))
     run(log, { type: 'workload.stop', id: 'e1' })
     expect(() => run(log, { type: 'workload.stop', id: 'none' })).toThrow('none')
-    const [created, made, stopped, refused] = await all(log)
+    const [created, submitted, stopped, refused] = await all(log)
     expect(created).toMatchObject({ seq: 1, actor: 'system', action: 'cluster.create' })
-    expect(made).toMatchObject({
+    expect(submitted).toMatchObject({
       seq: 2,
       index: 2,
       actor: 'user:ana',
@@ -96,8 +96,8 @@ describe('the audit log', () => {
       before: null,
       count: 1,
     })
-    expect(stopped?.before).toBe(made?.after)
-    expect(stopped?.after).not.toBe(made?.after)
+    expect(stopped?.before).toBe(submitted?.after)
+    expect(stopped?.after).not.toBe(submitted?.after)
     expect(refused).toMatchObject({
       action: 'workload.stop',
       decision: 'refused',
@@ -108,16 +108,16 @@ describe('the audit log', () => {
     expect(faultIn(await all(log))).toBeUndefined()
   })
 
-  it('leaves out what the cluster does by itself, and entries of before there was one', async () => {
+  it('does not audit system commands or old entries that have no origin', async () => {
     const log = await machine()
-    run(log, found, system, null)
+    run(log, createCluster, system, null)
     run(log, submit('e1'), ana, null)
     run(log, { type: 'workload.wait', id: 'e1', reason: because('busy', 'busy') }, system, null)
     expect(await all(log)).toEqual([])
     expect(log.state.auditHead.size).toBe(0)
   })
 
-  it('keeps a refused call as it was told', async () => {
+  it('stores the audit note of a denied request unchanged', async () => {
     const log = await machine()
     const note: AuditNote = {
       at: '2026-01-01T00:00:01.000Z',
@@ -146,28 +146,28 @@ describe('the audit log', () => {
         records.with(1, { ...(records[1] as StoredAuditRecord), actor: 'user:eve' }),
       'record 2 was altered',
     ],
-    ['left out', (records: StoredAuditRecord[]) => records.toSpliced(1, 1), 'record 2 is missing'],
+    ['removed', (records: StoredAuditRecord[]) => records.toSpliced(1, 1), 'record 2 is missing'],
     [
-      'left out, the rest numbered anew',
+      'removed, with later records renumbered',
       (records: StoredAuditRecord[]) =>
         records.toSpliced(1, 1).map((record, at) => ({ ...record, seq: at + 1 })),
       'record 2 does not follow record 1',
     ],
     [
-      'replaced with a digest of its own',
+      'forged with a recomputed digest',
       (records: StoredAuditRecord[]) => records.with(1, forged(records[1] as StoredAuditRecord)),
       'record 3 does not follow record 2',
     ],
-  ] as const)('shows that a record was %s', async (_, change, fault) => {
+  ] as const)('detects an audit record that was %s', async (_, change, fault) => {
     const log = await machine()
-    run(log, found, system)
+    run(log, createCluster, system)
     for (const id of ['e1', 'e2', 'e3']) run(log, submit(id))
     expect(faultIn(change(await all(log)))).toContain(fault)
   })
 
-  it('is the same on a replica that got a snapshot, and goes on from it', async () => {
+  it('continues the same audit log on a replica restored from a snapshot', async () => {
     const [log, other] = [await machine('a'), await machine('b')]
-    run(log, found, system)
+    run(log, createCluster, system)
     run(log, submit('e1'))
     await log.flush(log.applied, [], false)
     run(log, submit('e2'))
@@ -180,9 +180,9 @@ describe('the audit log', () => {
     expect(other.digestAt(4)).toBe(log.digestAt(4))
   })
 
-  it('answers pages of what is asked for, written or not', async () => {
+  it('filters and paginates both flushed and unflushed audit records', async () => {
     const log = await machine()
-    run(log, found, system)
+    run(log, createCluster, system)
     for (const id of ['e1', 'e2']) run(log, submit(id))
     await log.flush(log.applied, [], false)
     run(log, submit('e3'))

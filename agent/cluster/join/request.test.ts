@@ -21,11 +21,11 @@ const secret = 'the one-use secret'
 
 interface Agent {
   readonly address: string
-  /** Bodies of the requests that came. */
-  readonly heard: string[]
+  /** The method, URL and body of each request received. */
+  readonly requests: string[]
 }
 
-/** An agent's port as a joiner sees it: its certificate with the CA behind it, and an answer. */
+/** Starts a fake agent that presents a certificate chain and responds with `answer`. */
 async function agent(
   ca: Pair,
   answer: (body: string) => Promise<[number, object]> | [number, object],
@@ -42,11 +42,11 @@ async function agent(
     hosts: [],
     ...(now ? { now } : {}),
   })
-  const heard: string[] = []
+  const requests: string[] = []
   const handler: RequestListener = (incoming, response) => {
     void (async () => {
       const body = await text(incoming)
-      heard.push(`${incoming.method} ${incoming.url} ${body}`)
+      requests.push(`${incoming.method} ${incoming.url} ${body}`)
       const [status, reply] = await answer(body)
       response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(reply))
     })()
@@ -55,12 +55,12 @@ async function agent(
   servers.push(server)
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
-  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, heard }
+  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, requests }
 }
 
 const problem = (error: ProblemError): [number, object] => [error.status, error.toProblem()]
 
-/** Admits by the rules: signs the request for member 5. */
+/** Returns a handler that accepts the join and signs a certificate for member 5. */
 const admitting =
   (ca: Pair, more: { member?: number; cluster?: string; signer?: Pair; ca?: string } = {}) =>
   async (body: string): Promise<[number, JoinReply]> => {
@@ -99,57 +99,57 @@ async function joiner() {
   return { name: 'host-5', address: '10.0.0.5:7460', request: (await createKeyAndRequest()).request }
 }
 
-const once1 = { rounds: 1 }
+const oneRound = { rounds: 1 }
 
-test('a host joins with its token: the secret goes with the request, the certificate comes back', async () => {
+test('sends the join secret and receives a node certificate', async () => {
   const ca = await createCa('lab')
   const one = await agent(ca, admitting(ca))
-  const reply = await requestJoin(tokenFor(ca, one), await joiner(), once1)
+  const reply = await requestJoin(tokenFor(ca, one), await joiner(), oneRound)
   expect([reply.member, reply.node, reply.ca]).toEqual([5, 'node-5', ca.cert])
-  expect(one.heard).toHaveLength(1)
-  expect(one.heard[0]).toMatch(/^POST \/api\/v2\/cluster\/join /)
-  expect(one.heard[0]).toContain(secret)
+  expect(one.requests).toHaveLength(1)
+  expect(one.requests[0]).toMatch(/^POST \/api\/v2\/cluster\/join /)
+  expect(one.requests[0]).toContain(secret)
 })
 
-test('another cluster at the address is refused before anything is sent', async () => {
+test('refuses to join a different cluster, and sends no request', async () => {
   const [ca, other] = [await createCa('lab'), await createCa('lab')]
   const impostor = await agent(other, admitting(other))
-  await expect(requestJoin(tokenFor(ca, impostor), await joiner(), once1)).rejects.toMatchObject({
+  await expect(requestJoin(tokenFor(ca, impostor), await joiner(), oneRound)).rejects.toMatchObject({
     code: 'bad_credentials',
   })
-  expect(impostor.heard).toEqual([])
+  expect(impostor.requests).toEqual([])
 })
 
-test('who shows the right CA, but a certificate that is not by it, hears nothing', async () => {
+test('sends no join request to a server whose certificate the CA did not sign', async () => {
   const [ca, other] = [await createCa('lab'), await createCa('lab')]
-  // The CA's certificate is public; anybody can put it behind his own.
+  // The CA certificate is public, so an attacker can append it to any chain.
   const impostor = await agent(other, admitting(other), { chain: `\n${other.cert}\n${ca.cert}` })
-  await expect(requestJoin(tokenFor(ca, impostor), await joiner(), once1)).rejects.toThrow()
-  expect(impostor.heard).toEqual([])
+  await expect(requestJoin(tokenFor(ca, impostor), await joiner(), oneRound)).rejects.toThrow()
+  expect(impostor.requests).toEqual([])
 })
 
-test('a clock that disagrees is named as the cause', async () => {
+test('reports "not yet valid" when a join fails because of clock skew', async () => {
   const ca = await createCa('lab')
   const later = new Date(Date.now() + 7 * 86_400_000)
   const one = await agent(ca, admitting(ca), { now: later })
-  await expect(requestJoin(tokenFor(ca, one), await joiner(), once1)).rejects.toThrow(/not yet valid/)
-  expect(one.heard).toEqual([])
+  await expect(requestJoin(tokenFor(ca, one), await joiner(), oneRound)).rejects.toThrow(/not yet valid/)
+  expect(one.requests).toEqual([])
 })
 
-test('the next address is asked when one is down or has no leader', async () => {
+test('tries the next join address when an agent is down or has no leader', async () => {
   const ca = await createCa('lab')
   const leaderless = await agent(ca, () => problem(new ProblemError('no_leader')))
   const good = await agent(ca, admitting(ca))
   const token = tokenFor(ca, '127.0.0.1:1', leaderless, good)
-  expect((await requestJoin(token, await joiner(), once1)).member).toBe(5)
-  expect([leaderless.heard.length, good.heard.length]).toEqual([1, 1])
+  expect((await requestJoin(token, await joiner(), oneRound)).member).toBe(5)
+  expect([leaderless.requests.length, good.requests.length]).toEqual([1, 1])
 })
 
-test('when no address answers, each is named with its reason', async () => {
+test('lists the error of each address when all join addresses fail', async () => {
   const ca = await createCa('lab')
   const leaderless = await agent(ca, () => problem(new ProblemError('no_leader', 'no leader now')))
   const token = tokenFor(ca, '127.0.0.1:1', leaderless)
-  await expect(requestJoin(token, await joiner(), once1)).rejects.toMatchObject({
+  await expect(requestJoin(token, await joiner(), oneRound)).rejects.toMatchObject({
     code: 'node_unreachable',
     message: expect.stringMatching(
       /127\.0\.0\.1:1: .*ECONNREFUSED.*; 127\.0\.0\.1:\d+: no leader now/,
@@ -157,16 +157,18 @@ test('when no address answers, each is named with its reason', async () => {
   })
 })
 
-test('all addresses are tried again, for a leader may be elected any moment', async () => {
+test('retries a join until a leader is elected', async () => {
   const ca = await createCa('lab')
-  let asked = 0
+  let attempts = 0
   const admit = admitting(ca)
-  const one = await agent(ca, (body) => (++asked < 3 ? problem(new ProblemError('no_leader')) : admit(body)))
+  const one = await agent(ca, (body) =>
+    ++attempts < 3 ? problem(new ProblemError('no_leader')) : admit(body),
+  )
   const reply = await requestJoin(tokenFor(ca, one), await joiner(), { rounds: 3, pauseMs: 1 })
-  expect([reply.member, asked]).toEqual([5, 3])
+  expect([reply.member, attempts]).toEqual([5, 3])
 })
 
-test('a refusal that no other agent would answer differently ends it', async () => {
+test('does not try other addresses after the join token is rejected', async () => {
   const ca = await createCa('lab')
   const used = new ProblemError('bad_credentials', 'the token was used', { hint: 'make a new one' })
   const [one, two] = [await agent(ca, () => problem(used)), await agent(ca, admitting(ca))]
@@ -175,18 +177,20 @@ test('a refusal that no other agent would answer differently ends it', async () 
     message: 'the token was used',
     hint: 'make a new one',
   })
-  expect([one.heard.length, two.heard.length]).toEqual([1, 0])
+  expect([one.requests.length, two.requests.length]).toEqual([1, 0])
 })
 
-test('a reply whose certificate is not what it says is not accepted', async () => {
+test('rejects a join reply whose certificate has the wrong member, cluster or CA', async () => {
   const [ca, other] = [await createCa('lab'), await createCa('lab')]
   for (const wrong of [{ member: 6 }, { cluster: 'c2' }, { signer: other }, { ca: other.cert }]) {
     const one = await agent(ca, admitting(ca, wrong))
-    await expect(requestJoin(tokenFor(ca, one), await joiner(), once1)).rejects.toThrow(/invalid certificate/)
+    await expect(requestJoin(tokenFor(ca, one), await joiner(), oneRound)).rejects.toThrow(
+      /invalid certificate/,
+    )
   }
 })
 
-test('an agent that does not answer is given up', async () => {
+test('times out a join when the agent does not respond', async () => {
   const ca = await createCa('lab')
   const one = await agent(ca, () => new Promise(() => undefined))
   await expect(
@@ -197,7 +201,7 @@ test('an agent that does not answer is given up', async () => {
 const ticket = { addresses: ['10.0.0.1:7460', '[2001:db8::1]:7460'], ca_sha256: 'a'.repeat(64), secret }
 const tokenOf = (value: unknown) => `sdcj1.${Buffer.from(JSON.stringify(value)).toString('base64url')}`
 
-test('a token is read as it was written, with the white space of a terminal around it', () => {
+test('parses a join token with surrounding whitespace', () => {
   const token = encodeJoinToken(ticket)
   expect(token).toMatch(/^sdcj1\.[A-Za-z0-9_-]+$/)
   expect(parseJoinToken(`  ${token}\n`)).toEqual(ticket)
@@ -216,6 +220,6 @@ test.each([
   [tokenOf({ ...ticket, ca_sha256: 'abc' }), /ca_sha256/],
   [tokenOf({ ...ticket, secret: 'short' }), /secret/],
   [`sdcj1.${'A'.repeat(20_000)}`, /invalid characters/],
-])('the token %j is refused with the reason', (token, reason) => {
+])('explains why the join token %j is invalid', (token, reason) => {
   expect(() => parseJoinToken(token)).toThrow(reason)
 })

@@ -20,7 +20,7 @@ import type { State } from '../../state/state.ts'
 import { cluster, later, startAgent, type TestAgent, theCa } from '../../peers/testing/agent.ts'
 import { dropDistrusted } from '../../peers/tls.ts'
 
-/** A member with its port and its certificate, as an agent puts them together, on a log without Raft. */
+/** A member with a listener and a certificate, wired as in an agent but on a fake log without Raft. */
 export interface Certified {
   readonly member: number
   readonly agent: TestAgent
@@ -64,9 +64,9 @@ export async function certified(members: number): Promise<{ log: LogDouble; ca: 
   const ports = new Map<number, string>()
   const all: Certified[] = []
   for (let member = 1; member <= members; member++) {
-    const made = await start(log, member, member < members ? clusterKey : undefined, ports)
-    ports.set(member, `127.0.0.1:${made.agent.port}`)
-    all.push(made)
+    const started = await start(log, member, member < members ? clusterKey : undefined, ports)
+    ports.set(member, `127.0.0.1:${started.agent.port}`)
+    all.push(started)
   }
   for (const one of all) await one.certificates.look()
   return { log, ca, all }
@@ -91,9 +91,9 @@ async function start(
 ): Promise<Certified> {
   const double = log.agent(nodeIdOf(member))
   const first = await forged(await theCa(), member)
-  const held = { disk: first, wire: first }
+  const current = { disk: first, wire: first }
   const dialled = new Set<TLSSocket>()
-  const own = () => made.behind ?? double.state()
+  const own = () => started.behind ?? double.state()
   const keys = new KeyRing(
     key ? [key] : [],
     () => undefined,
@@ -104,7 +104,7 @@ async function start(
   const agent = await startAgent(member, {
     state,
     credentials: first,
-    self: { credentials: () => held.wire, dialled, metNewer: () => gates.certificates?.metNewer() },
+    self: { credentials: () => current.wire, dialled, metNewer: () => gates.certificates?.metNewer() },
     listener: { renew: (socket) => gates.renew?.answer(socket) },
   })
   agent.peers.serve('/hello', async (from, _request, response) => void response.end(from))
@@ -116,13 +116,13 @@ async function start(
     voters: () => [...log.state.nodes.values()].map((row) => row.member),
     addresses: agent.book,
     signer,
-    keep: async (next) => void (held.disk = next),
+    keep: async (next) => void (current.disk = next),
     report: (mine) => double.propose({ type: 'node.certificate', node, ...mine }, { kind: 'node', node }),
     log: agent.lines.log,
   })
   later(() => certificates.stop())
   certificates.onRenewed((next, distrusts) => {
-    held.wire = next
+    current.wire = next
     agent.listener.reload(next)
     if (!distrusts) return
     agent.listener.distrust(next)
@@ -130,19 +130,19 @@ async function start(
   })
   gates.certificates = certificates
   gates.renew = new RenewalGate({ self: agent.self, state: own, signer, log: agent.lines.log })
-  const made: Certified = {
+  const started: Certified = {
     member,
     agent,
     certificates,
     cluster: double,
     behind: undefined,
     rotation: new CaRotation({ cluster: double, keys }),
-    disk: () => held.disk,
+    disk: () => current.disk,
   }
   double.onApplied(({ changed }) => {
-    if (changed.has('cluster') && !made.behind) void certificates.look()
+    if (changed.has('cluster') && !started.behind) void certificates.look()
   })
-  return made
+  return started
 }
 
 /** Whether one member can reach the other over a new connection. */

@@ -11,7 +11,7 @@ import { Caches, type CachesOptions } from './caches.ts'
 const MiB = 1024 ** 2
 const never = new AbortController().signal
 let tasks: string
-/** Free space in floors, given the users whose caches hold a model. */
+/** Returns the free space as a multiple of the minimum, given the users whose caches hold a model. */
 let floorsFree: (full: string[]) => number
 
 beforeEach(async () => {
@@ -30,13 +30,13 @@ const diskGuard = new DiskGuard(() => {
   return { files: level, layers: level, inodes: { ...level, free: Infinity } }
 }, 60_000)
 
-/** Fills the caches in the given order, and returns what an agent finds after a restart. */
+/** Fills the caches in the given order, and reloads them as after an agent restart. */
 async function filled(sizes: Record<string, number>, options: Partial<CachesOptions> = {}): Promise<Caches> {
   const all = { tasks, diskGuard, hasTasks: () => false, isDeleted: () => false, measureMs: 0, ...options }
   const before = new Caches(all)
   for (const [user, bytes] of Object.entries(sizes)) {
     await writeFile(path.join(await before.open(`${user}@1`, never), 'model'), randomBytes(bytes))
-    // The order of use is in milliseconds.
+    // Last-use times have millisecond resolution.
     await delay(5)
   }
   const caches = new Caches(all)
@@ -45,7 +45,7 @@ async function filled(sizes: Record<string, number>, options: Partial<CachesOpti
   return caches
 }
 
-test('a low disk evicts the least recently used cache that no task uses, and no more than needed', async () => {
+test('evicts only the least recently used idle cache when disk space is low', async () => {
   const caches = await filled({ ana: MiB, eve: MiB, ben: MiB }, { hasTasks: (user) => user === 'ana' })
   floorsFree = (full) => (full.length === 3 ? 1.2 : 2)
   await caches.reclaim()

@@ -51,21 +51,21 @@ const inventory = (change: Partial<Inventory> = {}): Inventory => ({
   ...change,
 })
 
-describe('what tasks may take', () => {
-  test('is what there is minus half a core and 5 % of the memory', () => {
+describe('allocatable resources', () => {
+  test('reserves half a core and 5 % of the memory for the host', () => {
     expect(allocatable(inventory())).toEqual({
       resources: { cpu: 15.5, memory: Math.floor(128 * 0.95 * GiB), gpu: 2, disk: 900 * GiB },
       gpus: ['GPU-aaaaaaaa-1', 'GPU-bbbbbbbb-2'],
     })
   })
-  test('leaves 2 GiB of a smaller host, and half of a very small one', () => {
+  test('reserves 2 GiB of memory on a small host, and half on a very small host', () => {
     expect(allocatable(inventory({ memory: 16 * GiB })).resources.memory).toBe(14 * GiB)
     expect(allocatable(inventory({ memory: GiB, cpu: { model: '', cores: 1 } })).resources).toMatchObject({
       memory: GiB / 2,
       cpu: 0.5,
     })
   })
-  test('is the explicit share, but never more than there is', () => {
+  test("uses configured resource limits, capped at the host's capacity", () => {
     const share = { cpu: 2, memory: 3 * GiB, gpus: ['GPU-bbbbbbbb-2'] }
     expect(allocatable(inventory(), share)).toMatchObject({
       resources: { cpu: 2, memory: 3 * GiB, gpu: 1 },
@@ -76,7 +76,7 @@ describe('what tasks may take', () => {
       memory: 128 * GiB,
     })
   })
-  test('names GPUs by UUID, its beginning or index', () => {
+  test('selects GPUs by UUID prefix or index', () => {
     const gpus = (...given: string[]) => allocatable(inventory(), { gpus: given }).gpus
     expect(gpus('1')).toEqual(['GPU-bbbbbbbb-2'])
     expect(gpus('GPU-aaaa')).toEqual(['GPU-aaaaaaaa-1'])
@@ -85,7 +85,7 @@ describe('what tasks may take', () => {
   })
 })
 
-test('this host is detected, as the contract wants it', async () => {
+test('detects an inventory of this host that matches the schema', async () => {
   const found = await detectInventory({
     dataDir: folder,
     engine: null,
@@ -107,7 +107,7 @@ test('this host is detected, as the contract wants it', async () => {
   expect(found.disk.total).toBeGreaterThan(found.disk.free)
 })
 
-describe('live figures', () => {
+describe('live resource usage', () => {
   const times = (busy: number, idle: number) => ({ idle, total: busy + idle })
   test.each([
     [times(0, 0), times(25, 75), 25],
@@ -115,17 +115,17 @@ describe('live figures', () => {
     [times(10, 10), times(10, 10), 0],
     // Idle time may run backwards on some kernels.
     [times(10, 50), times(30, 45), 100],
-  ])('cpu from %j to %j is %d %%', (before, after, expected) => {
+  ])('computes CPU usage between %j and %j as %d %%', (before, after, expected) => {
     expect(cpuPercent(before, after)).toBe(expected)
   })
-  test('cores wait for disks as well as for work, and what guests took is not counted twice', () => {
+  test('counts I/O wait as idle CPU time, and does not count guest time twice', () => {
     expect(parseCpu('cpu  10 20 30 400 50 6 7 8 9 9\ncpu0 1 1 1 1 1 1 1 1 1 1\n')).toEqual({
       idle: 450,
       total: 531,
     })
     expect(() => parseCpu('')).toThrow()
   })
-  test('memory counts what caches would give back', () => {
+  test('counts reclaimable caches as available memory', () => {
     expect(parseMeminfo('MemTotal:  1000 kB\nMemFree:  1 kB\nMemAvailable:   600 kB\n')).toEqual({
       total: 1000 * 1024,
       available: 600 * 1024,
@@ -133,7 +133,7 @@ describe('live figures', () => {
     expect(() => parseMeminfo('')).toThrow()
   })
 
-  test('are read at once, with the GPUs as last seen, and at most one reading of those at a time', async () => {
+  test('returns cached GPU usage immediately, and runs one GPU query at a time', async () => {
     const figures = {
       utilization_percent: 5,
       memory_used: 7,
@@ -151,9 +151,9 @@ describe('live figures', () => {
     const answer = Promise.withResolvers<GpuState>()
     const gpus = {
       state: stateOf(5),
-      asked: 0,
+      calls: 0,
       read() {
-        this.asked++
+        this.calls++
         return answer.promise.then((next) => (this.state = next))
       },
     }
@@ -168,7 +168,7 @@ describe('live figures', () => {
       warnings: [expect.stringContaining('hangs')],
     })
     reader.read()
-    expect(gpus.asked).toBe(1)
+    expect(gpus.calls).toBe(1)
     answer.resolve(stateOf(80))
     await reader.settled()
     expect(reader.read().gpus).toMatchObject([{ utilization_percent: 80 }])
@@ -176,7 +176,7 @@ describe('live figures', () => {
   })
 })
 
-describe('the report of what a node has', () => {
+describe('the node inventory report', () => {
   const start = async (
     cluster: DoubleCluster,
     detect: () => Promise<Inventory>,
@@ -187,7 +187,7 @@ describe('the report of what a node has', () => {
     return reporter
   }
 
-  test('is made at first and when something changed, and not for free space that comes and goes', async () => {
+  test('reports the inventory at startup and on changes, except small changes in free disk', async () => {
     const cluster = new DoubleCluster()
     let now = inventory()
     let address = 'a:7460'
@@ -211,7 +211,7 @@ describe('the report of what a node has', () => {
     await reporter.check()
     expect(cluster.proposed).toHaveLength(4)
     await reporter.stop()
-    // An agent that starts again has nothing new to say.
+    // A restarted agent does not repeat an unchanged report.
     await (
       await start(
         cluster,
@@ -222,7 +222,7 @@ describe('the report of what a node has', () => {
     expect(cluster.proposed).toHaveLength(4)
   })
 
-  test('is made later when there is no leader or nothing can be detected', async () => {
+  test('retries the inventory report when there is no leader or detection fails', async () => {
     const cluster = new DoubleCluster()
     cluster.setLeader(false)
     let broken = false

@@ -62,8 +62,8 @@ const faults = ({ gpus }: { gpus: readonly Gpu[] }) => gpus.map(({ fault }) => f
 const offered = (gpus: readonly Gpu[]) =>
   allocatable({ gpus, cpu: { cores: 4 }, memory: 1e10, disk: { total: 1e10 } } as unknown as Inventory).gpus
 
-describe('what is known of the devices', () => {
-  test('one that vanished stays known as lost and is not handed out; when it is back, it is well', async () => {
+describe('GPU health', () => {
+  test('marks a missing GPU as lost and not allocatable until it reappears', async () => {
     const [a, b] = [reading('a', 0), reading('b', 1)]
     let changes = 0
     const gpus = watch([found(a, b), found(a), found(a, b)], { onChange: () => changes++ })
@@ -76,32 +76,32 @@ describe('what is known of the devices', () => {
     expect(changes).toBe(2)
   })
 
-  test('one that the driver cannot reach is lost with the words of the driver', async () => {
+  test("includes the driver's message in the fault of a lost GPU", async () => {
     const a = reading('a', 0)
     const gpus = watch([found(a), { readings: [], lost: new Map([['0000:00:00', 'GPU is lost']]) }])
     await gpus.read()
     expect(reasonView((await gpus.read()).gpus[0]?.fault)?.message).toContain('GPU is lost')
   })
 
-  test('a driver that does not answer takes them out of use, and says why; nothing is lost by that', async () => {
+  test('disables GPUs with a warning while the driver is not responding', async () => {
     const gpus = watch([
       found(reading('a', 0)),
       new Error('nvidia-smi did not answer within 20 s'),
       undefined,
     ])
     await gpus.read()
-    const silent = await gpus.read()
-    expect(faults(silent)).toEqual(['driver_silent'])
-    expect(silent.warnings.map((text) => render(text))).toEqual([
+    const unresponsive = await gpus.read()
+    expect(faults(unresponsive)).toEqual(['driver_silent'])
+    expect(unresponsive.warnings.map((text) => render(text))).toEqual([
       'Failed to query the GPUs of this node: nvidia-smi did not answer within 20 s.',
     ])
-    expect(offered(silent.gpus)).toEqual([])
-    expect([...silent.usage.values()].map(({ processes }) => processes)).toEqual([undefined])
+    expect(offered(unresponsive.gpus)).toEqual([])
+    expect([...unresponsive.usage.values()].map(({ processes }) => processes)).toEqual([undefined])
     expect(faults(await gpus.read())).toEqual(['driver_silent'])
     expect(gpus.state.answered.size).toBe(0)
   })
 
-  test('a slice that an admin took away is gone, not lost', async () => {
+  test('drops a deleted MIG slice instead of marking it as lost', async () => {
     const whole = reading('a', 0, { mig_mode: true })
     const slice = reading('s', 0, { mig: { parent: 'a', profile: '1g.5gb' } })
     const gpus = watch([found(whole, slice), found(whole)])
@@ -114,13 +114,13 @@ describe('what is known of the devices', () => {
     [['1'], ['b']],
     [['GPU-'], []],
     [['a'], ['a']],
-  ])('an admin shares %j', async (shared, expected) => {
+  ])('marks the GPUs selected by %j as shared', async (shared, expected) => {
     const gpus = watch([found(reading('a', 0), reading('b', 1))], { shared })
     const { gpus: all } = await gpus.read()
     expect(all.filter((gpu) => gpu.shared).map(({ uuid }) => uuid)).toEqual(expected)
   })
 
-  test('a card that is shared by its index stays so when it moves up; an index that names none is told', async () => {
+  test('keeps a GPU shared when its index changes, and warns about an unknown index', async () => {
     const answers = [
       found(reading('a', 0), reading('b', 1), reading('c', 2)),
       found(reading('b', 0), reading('c', 1)),
@@ -134,7 +134,7 @@ describe('what is known of the devices', () => {
     ])
   })
 
-  test('the kernel tells of a failure that the driver does not', async () => {
+  test('detects a GPU failure from an Xid error in the kernel log', async () => {
     const log = path.join(folder, 'kmsg')
     const line = (text: string) => `6,1234,5678,-;NVRM: ${text}\n`
     const xid = (bus: string, number: number) => line(`Xid (PCI:${bus}): ${number}, pid=1, name=python`)
@@ -151,34 +151,34 @@ describe('what is known of the devices', () => {
   test.each([
     'NVRM: Xid (PCI:0000:01:00): 154, GPU recovery action changed from 0x1 (GPU Reset Required) to 0x0 (None)',
     'submarine: reset 0000:01:00',
-  ])('after a reset it is well again: %s', async (said) => {
+  ])('clears a GPU fault after the kernel logs: %s', async (line) => {
     const log = path.join(folder, 'kmsg')
     const failed = (bus: string) => `6,1,2,-;NVRM: Xid (PCI:${bus}): 119, pid=1, name=python\n`
-    const asked =
+    const resetRequired =
       '6,1,2,-;NVRM: Xid (PCI:0000:01:00): 154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)\n'
-    await writeFile(log, failed('0000:00:00') + failed('0000:01:00') + asked)
+    await writeFile(log, failed('0000:00:00') + failed('0000:01:00') + resetRequired)
     const kernel = new KernelLog(log)
     expect([...kernel.faults().keys()]).toEqual(['0000:00:00', '0000:01:00'])
-    await writeFile(log, `12,1,2,-;${said}\n`, { flag: 'a' })
+    await writeFile(log, `12,1,2,-;${line}\n`, { flag: 'a' })
     expect([...kernel.faults().keys()]).toEqual(['0000:00:00'])
     kernel.close()
   })
-  test('a kernel log that cannot be read tells nothing', () => {
+  test('reports no GPU faults when the kernel log is unreadable', () => {
     expect(new KernelLog(path.join(folder, 'none')).faults().size).toBe(0)
   })
 })
 
-describe('a task on a device that failed', () => {
-  const held = { ...taskRow({ gpus: ['a'], state: 'Running' }) }
-  const state = (task = held) => ({ tasks: emptyState.tasks.set(task.id, task) })
-  const sick = (code: string) => reading('a', 0, { fault: because(code, 'it broke') }).gpu
+describe('tasks on a failed GPU', () => {
+  const running = { ...taskRow({ gpus: ['a'], state: 'Running' }) }
+  const state = (task = running) => ({ tasks: emptyState.tasks.set(task.id, task) })
+  const faulty = (code: string) => reading('a', 0, { fault: because(code, 'it broke') }).gpu
 
-  test('leaves with the reason', () => {
+  test('evicts a task from a failed GPU and gives the reason', () => {
     expect(
       evictionsFor(
         state(),
         'node-1',
-        brokenDevices([sick('gpu_lost')], [], () => true),
+        brokenDevices([faulty('gpu_lost')], [], () => true),
       ),
     ).toEqual([
       {
@@ -196,7 +196,7 @@ describe('a task on a device that failed', () => {
       },
     ])
   })
-  test('leaves when it is gone since before the agent was started, but only if the driver says so', () => {
+  test('evicts a task whose GPU vanished during an agent restart only if the driver responds', () => {
     const before = [reading('a', 0).gpu]
     expect(
       evictionsFor(
@@ -207,28 +207,34 @@ describe('a task on a device that failed', () => {
     ).toHaveLength(1)
     expect(brokenDevices([], before, () => false)).toEqual([])
   })
-  test('stays where the device still works, or where it holds another one, or was told already', () => {
-    expect(brokenDevices([sick('driver_silent'), sick('gpu_repair_pending')], [], () => true)).toEqual([])
-    const broken = [sick('gpu_lost')]
-    expect(evictionsFor(state({ ...held, gpus: ['b'] }), 'node-1', broken)).toEqual([])
-    expect(evictionsFor(state({ ...held, node: 'node-2' }), 'node-1', broken)).toEqual([])
-    expect(evictionsFor(state({ ...held, state: 'Failed' }), 'node-1', broken)).toEqual([])
+  test('does not evict tasks that a GPU fault does not affect or that are already evicted', () => {
+    expect(brokenDevices([faulty('driver_silent'), faulty('gpu_repair_pending')], [], () => true)).toEqual([])
+    const broken = [faulty('gpu_lost')]
+    expect(evictionsFor(state({ ...running, gpus: ['b'] }), 'node-1', broken)).toEqual([])
+    expect(evictionsFor(state({ ...running, node: 'node-2' }), 'node-1', broken)).toEqual([])
+    expect(evictionsFor(state({ ...running, state: 'Failed' }), 'node-1', broken)).toEqual([])
     const evict = {
       cause: 'device_lost',
       then: 'fail',
       grace_seconds: 1,
       at: '',
-      reason: held.reason,
+      reason: running.reason,
     } as never
-    expect(evictionsFor(state({ ...held, evict }), 'node-1', broken)).toEqual([])
-    const another = { cause: 'retry', then: 'queue', grace_seconds: 1, at: '', reason: held.reason } as never
-    expect(evictionsFor(state({ ...held, evict: another }), 'node-1', broken)).toEqual([])
+    expect(evictionsFor(state({ ...running, evict }), 'node-1', broken)).toEqual([])
+    const another = {
+      cause: 'retry',
+      then: 'queue',
+      grace_seconds: 1,
+      at: '',
+      reason: running.reason,
+    } as never
+    expect(evictionsFor(state({ ...running, evict: another }), 'node-1', broken)).toEqual([])
   })
 })
 
-describe('processes on the devices', () => {
+describe('GPU processes', () => {
   const id = 'c'.repeat(64)
-  const nobody: Ours = { containers: new Map(), leaders: new Map() }
+  const noTasks: Ours = { containers: new Map(), leaders: new Map() }
 
   async function process(
     pid: number,
@@ -261,21 +267,21 @@ describe('processes on the devices', () => {
   const tasks = async (of: ProcessOwners, ...pids: number[]) =>
     (await of.of([pids.map((pid) => raw(pid))]))[0]?.map(({ task }) => task)
 
-  test('are ours by their container, in either cgroup version and driver', async () => {
+  test('maps a GPU process to its task by container ID, with cgroup v1 and v2', async () => {
     await process(11, { cgroup: `0::/system.slice/docker-${id}.scope` })
     await process(12, { cgroup: `12:devices:/docker/${id}\n11:cpu:/docker/${id}` })
     await process(13, { cgroup: `0::/system.slice/docker-${'d'.repeat(64)}.scope` })
-    const ours = { ...nobody, containers: new Map([[id, 'task-1']]) }
+    const ours = { ...noTasks, containers: new Map([[id, 'task-1']]) }
     expect(await tasks(owners(ours), 11, 12, 13)).toEqual(['task-1', 'task-1', null])
   })
 
-  test('are ours by the group, session or ancestors of a plain process', async () => {
+  test('maps a GPU process to its task by process group, session or ancestor', async () => {
     await process(21, { group: 20, session: 20 })
     await process(22, { session: 20 })
     await process(23, { parent: 20 })
     await process(24, { parent: 25 })
     await process(25, {})
-    const ours = { ...nobody, leaders: new Map([[20, 'task-2']]) }
+    const ours = { ...noTasks, leaders: new Map([[20, 'task-2']]) }
     await process(20, {})
     expect(await tasks(owners(ours), 20, 21, 22, 23, 24)).toEqual([
       'task-2',
@@ -286,22 +292,22 @@ describe('processes on the devices', () => {
     ])
   })
 
-  test('from outside block when they compute and are not tiny; others are only shown', async () => {
+  test('blocks a GPU only for external compute processes above the memory threshold', async () => {
     for (const pid of [31, 32, 33, 34]) await process(pid, {})
     const uid = process31Owner()
     await writeFile(path.join(folder, 'passwd'), `root:x:0:0::/root:/bin/sh\nana:x:${uid}:1::/:/bin/sh\n`)
-    const [list = []] = await owners(nobody).of([
+    const [list = []] = await owners(noTasks).of([
       [raw(31), raw(32, 299 * MiB), raw(33, 900 * MiB, 'graphics'), raw(34, null)],
     ])
     expect(list.map(({ blocking }) => blocking)).toEqual([true, false, false, true])
     expect(list[0]?.user).toBe(uid === 0 ? 'root' : 'ana')
-    const [tiny = []] = await owners(nobody, 100 * MiB).of([[raw(32, 299 * MiB)]])
+    const [tiny = []] = await owners(noTasks, 100 * MiB).of([[raw(32, 299 * MiB)]])
     expect(tiny[0]?.blocking).toBe(true)
   })
 
-  test('that are gone, or have no name, are still shown', async () => {
+  test('lists GPU processes that have exited or have no name', async () => {
     await process(41, {})
-    const [list] = await owners(nobody).of([
+    const [list] = await owners(noTasks).of([
       [
         { ...raw(41), name: '' },
         { ...raw(99), name: '' },
@@ -310,16 +316,16 @@ describe('processes on the devices', () => {
     expect(list).toMatchObject([{ name: 'trainer' }, { name: 'unknown', user: null }])
   })
 
-  test('are looked up once, and again after an engine did not answer', async () => {
+  test('caches the task of a GPU process, but retries a failed lookup', async () => {
     await process(globalThis.process.pid, { cgroup: `0::/docker/${id}` })
-    let asked = 0
-    let away = true
+    let lookups = 0
+    let engineDown = true
     const of = new ProcessOwners({
       ours: () => {
-        asked++
-        return away
+        lookups++
+        return engineDown
           ? Promise.reject(new Error('no engine'))
-          : Promise.resolve({ ...nobody, containers: new Map([[id, 't']]) })
+          : Promise.resolve({ ...noTasks, containers: new Map([[id, 't']]) })
       },
       threshold: MiB,
       proc: folder,
@@ -328,16 +334,16 @@ describe('processes on the devices', () => {
     const { pid } = globalThis.process
     expect(identify(pid)).toBeDefined()
     expect(await tasks(of, pid)).toEqual([null])
-    away = false
+    engineDown = false
     expect(await tasks(of, pid)).toEqual(['t'])
     expect(await tasks(of, pid)).toEqual(['t'])
-    expect(asked).toBe(2)
+    expect(lookups).toBe(2)
   })
 
   const process31Owner = () => globalThis.process.getuid?.() ?? 0
 })
 
-test('devices that are sick or used from outside are blocked, and why is said', () => {
+test('blocks faulty and externally used GPUs, and gives the reason', () => {
   const gpu = (uuid: string, rest: object) => ({
     uuid,
     utilization_percent: 0,
@@ -346,7 +352,7 @@ test('devices that are sick or used from outside are blocked, and why is said', 
     power_w: 0,
     ...rest,
   })
-  const theirs = {
+  const external = {
     pid: 7,
     user: 'eva',
     name: 'ollama',
@@ -357,9 +363,9 @@ test('devices that are sick or used from outside are blocked, and why is said', 
   }
   const usage = {
     gpus: [
-      gpu('a', { processes: [theirs] }),
+      gpu('a', { processes: [external] }),
       gpu('b', { fault: because('gpu_lost', 'gone') }),
-      gpu('c', { processes: [{ ...theirs, task: 't', blocking: false }] }),
+      gpu('c', { processes: [{ ...external, task: 't', blocking: false }] }),
     ],
   } as unknown as Usage
   expect([...blockedGpus(['a', 'b', 'c'], usage)]).toEqual([
@@ -374,7 +380,7 @@ test('devices that are sick or used from outside are blocked, and why is said', 
     ],
     ['b', because('gpu_lost', 'gone')],
   ])
-  // Its agent has just begun: nobody knows yet who uses what.
+  // The agent has just started, so GPU usage is not known yet.
   const unseen = { code: 'gpu_unseen', text: message('gpu.unseen') }
   expect([...blockedGpus(['a'], null)]).toEqual([['a', unseen]])
   expect([...blockedGpus(['a', 'd'], { ...usage, gpus: [] })].map(([, why]) => why.code)).toEqual([

@@ -23,7 +23,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(folder, { recursive: true }))
 
-/** A double of a vendor's program. */
+/** Writes a fake vendor tool. */
 async function program(name: string, script: string): Promise<string> {
   const file = path.join(folder, name)
   await writeFile(file, `#!/bin/sh\n${script}\n`)
@@ -32,7 +32,7 @@ async function program(name: string, script: string): Promise<string> {
 }
 
 describe('nvidia-smi', () => {
-  test('of driver 470 tells of what is there and how it does', async () => {
+  test('parses GPUs, usage and processes from NVIDIA driver 470', async () => {
     const { readings } = await parsed('rtx-3090')
     expect(readings[0]).toEqual({
       gpu: {
@@ -61,7 +61,7 @@ describe('nvidia-smi', () => {
     })
   })
 
-  test('of driver 550, alone in its host', async () => {
+  test('parses a single GPU from NVIDIA driver 550', async () => {
     expect((await parsed('h100')).readings).toMatchObject([
       {
         gpu: { model: 'NVIDIA H100 80GB HBM3', memory: 81559 * MiB, cuda: '12.4' },
@@ -71,7 +71,7 @@ describe('nvidia-smi', () => {
     ])
   })
 
-  test('tells graphics from computing, and what it does not measure is not 0', async () => {
+  test('distinguishes graphics from compute processes, and parses unknown memory as null', async () => {
     const { readings } = await parsed('rtx-3080')
     expect(readings[0]?.processes).toEqual([
       { pid: 1712, name: '/usr/lib/xorg/Xorg', memory: 612 * MiB, kind: 'graphics' },
@@ -80,19 +80,19 @@ describe('nvidia-smi', () => {
     expect(readings[0]).not.toHaveProperty('minor')
   })
 
-  test('writes other words in place of values it has given up', async () => {
+  test('ignores the placeholders of deprecated nvidia-smi fields', async () => {
     const { readings } = await parsed('a5000')
     expect(readings[0]?.usage).toMatchObject({ power_w: 6.52, memory_used: 22437 * MiB })
     expect(readings[0]?.gpu).not.toHaveProperty('fault')
   })
 
-  test('names a GPU that fell off its bus by that alone', async () => {
+  test('identifies a lost GPU by its bus ID', async () => {
     const { readings, lost } = await parsed('a100-mig-and-lost')
     expect(readings).toHaveLength(1)
     expect(lost).toEqual(new Map([['0000:41:00', 'GPU is lost']]))
   })
 
-  test('names slices only in its list: then they are devices in place of the whole', async () => {
+  test('parses MIG slices as devices, with UUIDs from nvidia-smi -L', async () => {
     const { readings } = parseNvidia(await fixture('a100-mig.xml'), await fixture('a100-mig.txt'))
     expect(readings.map(({ gpu }) => gpu)).toMatchObject([
       { uuid: 'GPU-3a71c0d2-5b16-9e44-a0c8-6d2f17b9e035', mig_mode: true, memory: 40960 * MiB },
@@ -107,7 +107,7 @@ describe('nvidia-smi', () => {
     for (const { gpu } of readings) expect(Gpu.parse(gpu)).toEqual(gpu)
   })
 
-  test('lists what a container sees: slices instead of what they are cut from', async () => {
+  test('lists the UUIDs of MIG slices instead of their parent GPU', async () => {
     expect(listedUuids(await fixture('a100-mig.txt'))).toEqual([
       'MIG-41f0c7d5-9a2e-5c13-8b67-0e9d3f21a4b6',
       'MIG-8e25b3a9-1c7f-5d40-92e1-7ac04f6d5382',
@@ -118,7 +118,7 @@ describe('nvidia-smi', () => {
     ])
   })
 
-  test('of unexpected output is an error', () => {
+  test('throws on unexpected nvidia-smi output', () => {
     expect(() => parseNvidia('NVIDIA-SMI has failed')).toThrow('unexpected output')
     expect(() => parseNvidia('<html><body/></html>')).toThrow('unexpected output')
     expect(parseNvidia('<nvidia_smi_log><attached_gpus>0</attached_gpus></nvidia_smi_log>').readings).toEqual(
@@ -127,11 +127,11 @@ describe('nvidia-smi', () => {
   })
 })
 
-describe('a device is sick', () => {
+describe('GPU faults', () => {
   const codes = async (name: string) =>
     (await parsed(name)).readings.map(({ gpu }) => gpu.fault?.code ?? 'well')
 
-  test('as its driver says in its way', async () => {
+  test('detects GPU faults in the output of different driver versions', async () => {
     expect(await codes('sick')).toEqual([
       'well',
       'gpu_needs_reset',
@@ -143,15 +143,15 @@ describe('a device is sick', () => {
     expect(await codes('k80')).toEqual(['well', 'gpu_memory_errors'])
     expect(await codes('rtx-3080')).toEqual(['well'])
   })
-  test('so that its task ends, or only so that it takes no further one', () => {
+  test('distinguishes GPU faults that end running tasks from those that only block new ones', () => {
     const ends = (code: string) => endsTasks(because(code, ''))
     expect(['gpu_lost', 'gpu_needs_reset', 'gpu_memory_errors', 'gpu_failed'].every(ends)).toBe(true)
     expect(['gpu_repair_pending', 'driver_silent', 'gpu_memory_broken'].some(ends)).toBe(false)
   })
 })
 
-describe('the way between devices', () => {
-  test('of eight with NVLink beside network cards', async () => {
+describe('GPU topology', () => {
+  test('parses the topology of eight NVLink GPUs and ignores network cards', async () => {
     const { links, numa } = parseTopology(await fixture('topo-a100.txt'))
     expect(links.size).toBe(8)
     expect(Object.fromEntries(links.get(2) ?? [])).toEqual({
@@ -165,7 +165,7 @@ describe('the way between devices', () => {
     })
     expect([numa.get(0), numa.get(7)]).toEqual([0, 1])
   })
-  test('aligned by spaces, with no NUMA node', async () => {
+  test('parses a space-aligned topology table without NUMA nodes', async () => {
     const { links, numa } = parseTopology(await fixture('topo-1080ti.txt'))
     expect([...links].map(([from, to]) => [from, ...to])).toEqual([
       [0, [1, 'PHB']],
@@ -173,12 +173,12 @@ describe('the way between devices', () => {
     ])
     expect(numa.size).toBe(0)
   })
-  test('of an older program without that column', async () => {
+  test('parses an older topology table without a NUMA column', async () => {
     const { links, numa } = parseTopology(await fixture('topo-k80.txt'))
     expect([links.get(0)?.get(1), links.get(0)?.get(2), links.get(0)?.get(7)]).toEqual(['PIX', 'PHB', 'SYS'])
     expect(numa.size).toBe(0)
   })
-  test('is unknown where nothing was told', () => {
+  test('returns no GPU links for empty output or an error message', () => {
     expect(parseTopology('').links.size).toBe(0)
     expect(parseTopology('Failed to initialize NVML: Driver/library version mismatch').links.size).toBe(0)
   })
@@ -192,7 +192,7 @@ describe('amd-smi', () => {
     return { list: list ?? '', static: fixed ?? '', metric: metric ?? '', ...Object.fromEntries(others) }
   }
 
-  test('tells of devices, their links and what runs on them', async () => {
+  test('parses GPUs, links and processes from amd-smi', async () => {
     const { readings } = parseAmd(await outputs('mi300x', 'topology', 'process'))
     expect(readings[0]).toEqual({
       gpu: {
@@ -219,7 +219,7 @@ describe('amd-smi', () => {
     for (const { gpu } of readings) expect(Gpu.parse(gpu)).toEqual(gpu)
   })
 
-  test('of version 26 puts it one level lower, and a card for screens has no serial', async () => {
+  test('parses the nested output of amd-smi 26, and a GPU without a serial number', async () => {
     const { readings } = parseAmd(await outputs('w7700'))
     expect(readings).toMatchObject([
       {
@@ -230,13 +230,13 @@ describe('amd-smi', () => {
     expect(readings[0]?.gpu).not.toHaveProperty('numa')
   })
 
-  test('of unexpected output is an error', () => {
+  test('throws on unexpected amd-smi output', () => {
     expect(() => parseAmd({ list: '{"error": 1}', static: '[]', metric: '[]' })).toThrow('unexpected output')
   })
 })
 
 describe('rocm-smi', () => {
-  test('tells of devices with the names of its version', async () => {
+  test('parses GPUs, links and usage from rocm-smi', async () => {
     const { readings } = parseRocm(`WARNING: a card is in low-power state\n${await fixture('mi100.json')}`)
     expect(readings.map(({ gpu }) => gpu)).toMatchObject([
       {
@@ -250,15 +250,15 @@ describe('rocm-smi', () => {
     ])
     expect(readings[1]?.usage).toMatchObject({ temperature_c: 55, power_w: 44, memory_used: 6750208 })
   })
-  test('knows a card without a number of its own by where it is plugged in', async () => {
+  test('identifies an AMD GPU without a unique ID by its PCI address', async () => {
     expect(parseRocm(await fixture('rx6700xt.json')).readings).toMatchObject([
       { gpu: { uuid: 'GPU-at-0000:07:00.0', model: 'AMD GPU', numa: 0 }, usage: { power_w: 6 } },
     ])
   })
 })
 
-describe('a host', () => {
-  test('is asked for slices and links, and the latter only when its devices change', async () => {
+describe('GPU detection on a host', () => {
+  test('queries MIG slices on every read, but caches the GPU topology', async () => {
     const smi = await standIn(path.join(folder, 'nvidia-smi'), [
       'a100-mig.xml',
       'a100-mig.txt',
@@ -274,7 +274,7 @@ describe('a host', () => {
     expect(await readFile(`${smi}.calls`, 'utf8')).toBe('-q -x\n-L\ntopo -m\n-q -x\n-L\n')
   })
 
-  test('without a driver has none; a driver that hangs or fails is an error', async () => {
+  test('finds no GPUs without a driver, and throws when the driver hangs or fails', async () => {
     expect(await nvidia({ nvidiaSmi: path.join(folder, 'absent') })()).toBeUndefined()
     expect(await amd({ amdSmi: path.join(folder, 'a'), rocmSmi: path.join(folder, 'b') })()).toBeUndefined()
     const hangs = await program('nvidia-smi', 'exec sleep 60')
@@ -285,12 +285,12 @@ describe('a host', () => {
     await expect(nvidia({ nvidiaSmi: fails })()).rejects.toThrow('exit code 18: Driver/library version')
   })
 
-  test('whose last device is gone says so by an error that is none', async () => {
+  test('treats "No devices were found" as an empty GPU list', async () => {
     const smi = await program('nvidia-smi', 'echo "No devices were found"; exit 6')
     expect(await nvidia({ nvidiaSmi: smi })()).toMatchObject({ readings: [] })
   })
 
-  test('with amd-smi is asked by it, and by rocm-smi where there is none', async () => {
+  test('prefers amd-smi and falls back to rocm-smi', async () => {
     const outputs = ['list', 'static', 'metric'].map((verb) => `mi300x-${verb}.json`)
     const amdSmi = await standIn(path.join(folder, 'amd-smi'), outputs)
     const rocmSmi = await standIn(path.join(folder, 'rocm-smi'), ['mi100.json'])
@@ -326,7 +326,7 @@ describe('a host', () => {
   })
 })
 
-test('a bus is known however it is spelled', () => {
+test('normalizes different formats of a PCI bus ID', () => {
   expect(new Set(['00000000:3B:00.0', '0000:3b:00.0', '0000:3b:00', '3B:00.0'].map(busKey))).toEqual(
     new Set(['0000:3b:00']),
   )

@@ -21,7 +21,7 @@ const usage = (seconds: number, cpu_percent: number, gpus: readonly (number | nu
   })),
 })
 
-test('each minute is the mean of what was measured in it, of all cards that say how busy they are', () => {
+test('averages the load per minute and skips GPUs with unknown utilization', () => {
   const history = new LoadHistory()
   expect(history.read('1h')).toEqual({ every_seconds: 60, points: [] })
   history.note(usage(0, 10, [100, 0, null]))
@@ -35,7 +35,7 @@ test('each minute is the mean of what was measured in it, of all cards that say 
   expect(history.read('7d')).toEqual({ every_seconds: 300, points: [[at, 40, 25, 75]] })
 })
 
-test('a day is kept by the minute, a week by five', () => {
+test('retains a day of load history at 1-minute resolution and a week at 5-minute', () => {
   const history = new LoadHistory()
   for (let minute = 0; minute < 8 * 24 * 60; minute++) history.note(usage(minute * 60, 1))
   const lengths = (['1h', '24h', '7d'] as const).map((span) => history.read(span).points.length)

@@ -42,7 +42,7 @@ async function plug(bus: string, vendor: string, kind = '0x030200', driver = 'an
   await symlink(`../${driver}`, `${device}/driver`)
 }
 
-test('a GB10 is usable, but its unknown memory satisfies no size', async () => {
+test('allows a GB10 with unknown memory only for tasks without a GPU memory requirement', async () => {
   await standIn(at('nvidia-smi'), ['gb10.xml'])
   const found = await node()()
   expect(found).toMatchObject({ gpus: [{ memory: null }], states: ['0 ok'], warnings: '' })
@@ -60,14 +60,14 @@ test.each([
   ['nvidia-smi', 'orin.xml', ['0 gpu_unsupported'], /^$/],
   ['etc/nv_tegra_release', 'orin.xml', [], /Jetson GPUs are not supported/],
   ['nvidia-smi', 'a100-mig-and-lost.xml', ['0 ok'], /1 of 2 .*0000:41:00: GPU is lost/],
-])('reads a host with %s and %s', async (tool, name, states, warning) => {
+])('detects GPUs on a host with %s and the output %s', async (tool, name, states, warning) => {
   await standIn(at(tool), [name])
   const found = await node()()
   expect(found.states).toEqual(states)
   expect(found.warnings).toMatch(warning)
 })
 
-test('an MI100 has its memory and topology', async () => {
+test('detects the memory and NUMA node of an MI100', async () => {
   await standIn(at('opt/rocm/bin/rocm-smi'), ['mi100.json'])
   expect((await node()()).gpus[0]).toMatchObject({ memory: 34342961152, numa: 1 })
 })
@@ -95,23 +95,27 @@ test.each([
   ['echo "<nvidia_smi_log><attached_gpus>2</attached_gpus>"', 'gpu_lost'],
   ['kill -9 $$', 'gpu_lost'],
   ['exec sleep 60', 'driver_silent'],
-])('the healthy NVIDIA GPU stays after: %s', { timeout: 20_000 }, async (failure, code) => {
-  for (const bus of ['0000:17:00.0', '0000:65:00.0']) await mkdir(at(`gpus/${bus}`), { recursive: true })
-  await standIn(at('nvidia-smi'), ['rtx-3090.xml'])
-  const read = node()
-  await read()
-  const second = (await fixture('rtx-3090.xml')).replace(/<gpu .*?<\/gpu>/s, '')
-  await standIn(at('nvidia-smi'), [], {
-    '-q -x': failure,
-    '-q -x -i 0000:17:00.0': failure,
-    '-q -x -i 0000:65:00.0': `${print(second)}exit 14`,
-  })
-  const { states, warnings } = await read()
-  expect(states).toEqual([`0 ${code}`, '1 ok'])
-  expect(warnings).toContain('1 of 2')
-})
+])(
+  'keeps the healthy GPU usable when nvidia-smi fails for another with: %s',
+  { timeout: 20_000 },
+  async (failure, code) => {
+    for (const bus of ['0000:17:00.0', '0000:65:00.0']) await mkdir(at(`gpus/${bus}`), { recursive: true })
+    await standIn(at('nvidia-smi'), ['rtx-3090.xml'])
+    const read = node()
+    await read()
+    const second = (await fixture('rtx-3090.xml')).replace(/<gpu .*?<\/gpu>/s, '')
+    await standIn(at('nvidia-smi'), [], {
+      '-q -x': failure,
+      '-q -x -i 0000:17:00.0': failure,
+      '-q -x -i 0000:65:00.0': `${print(second)}exit 14`,
+    })
+    const { states, warnings } = await read()
+    expect(states).toEqual([`0 ${code}`, '1 ok'])
+    expect(warnings).toContain('1 of 2')
+  },
+)
 
-test('MIG slices stay when the list of GPUs fails', async () => {
+test('retains known MIG slices when nvidia-smi -L fails', async () => {
   await standIn(at('nvidia-smi'), ['a100-mig.xml', 'a100-mig.txt'])
   const read = node()
   const before = await read()
@@ -119,15 +123,18 @@ test('MIG slices stay when the list of GPUs fails', async () => {
   expect(await read()).toEqual(before)
 })
 
-test.each(['amd-smi', 'rocm-smi'])('the healthy AMD GPU stays when %s fails for another', async (tool) => {
-  for (const bus of ['0000:07:00.0', '0000:08:00.0']) await plug(bus, '0x1002')
-  const answers: Record<string, string> = {
-    '--showallinfo --showmeminfo vram -d 0 --json': `${print(await fixture('rx6700xt.json'))}exit 2`,
-  }
-  for (const verb of ['list', 'static', 'metric'])
-    answers[`${verb} -g 0 --json`] = print(await fixture(`w7700-${verb}.json`))
-  await standIn(at(tool), [], answers)
-  const { states, warnings } = await node()()
-  expect(states).toEqual(['0 ok'])
-  expect(warnings).toContain('1 of 2 attached AMD GPUs')
-})
+test.each(['amd-smi', 'rocm-smi'])(
+  'keeps the healthy AMD GPU usable when %s fails for another',
+  async (tool) => {
+    for (const bus of ['0000:07:00.0', '0000:08:00.0']) await plug(bus, '0x1002')
+    const answers: Record<string, string> = {
+      '--showallinfo --showmeminfo vram -d 0 --json': `${print(await fixture('rx6700xt.json'))}exit 2`,
+    }
+    for (const verb of ['list', 'static', 'metric'])
+      answers[`${verb} -g 0 --json`] = print(await fixture(`w7700-${verb}.json`))
+    await standIn(at(tool), [], answers)
+    const { states, warnings } = await node()()
+    expect(states).toEqual(['0 ok'])
+    expect(warnings).toContain('1 of 2 attached AMD GPUs')
+  },
+)

@@ -53,7 +53,7 @@ function task(
   return usage
 }
 
-test('stops the task that grew, not the one that holds most or writes to another disk', async () => {
+test('stops the task that filled the disk, not the largest task or one on another disk', async () => {
   task('large', { files: 500 * GiB, baseline: 500 * GiB - 100 * MiB })
   task('elsewhere', { layers: 50 * GiB })
   task('writer', { files: 4 * GiB })
@@ -61,20 +61,20 @@ test('stops the task that grew, not the one that holds most or writes to another
   expect(evicted).toEqual(['writer, files deleted'])
 })
 
-test('stops as many small writers as it takes', async () => {
+test('stops small tasks until enough disk space is free', async () => {
   for (let at = 0; at < 100; at++) task('small', { files: 40 * MiB })
   await guard.check()
   expect(evicted).toHaveLength(13)
 })
 
-test('stops a task beyond its request before one within it', async () => {
+test('stops a task that exceeds its disk request before one that does not', async () => {
   task('within', { files: 3 * GiB, requested: 10 * GiB })
   task('beyond', { files: 2 * GiB, requested: GiB })
   await guard.check()
   expect(evicted).toEqual(['beyond, files deleted'])
 })
 
-test('on a disk that something else filled, stops only a task that goes on writing, and deletes nothing', async () => {
+test('stops only tasks that keep writing to an externally filled disk, and deletes nothing', async () => {
   free = 400 * MiB
   task('quiet', { files: 200 * MiB })
   const [first, second] = [task('first', {}), task('second', {})]
@@ -89,28 +89,28 @@ test('on a disk that something else filled, stops only a task that goes on writi
   expect(evicted).toEqual(['first', 'second'])
 })
 
-test('does not wait for a slow measurement when it has a clear suspect', async () => {
+test('stops the task that filled the disk without waiting for slow measurements', async () => {
   task('slow', { hangs: true })
   task('writer', { files: 4 * GiB })
   await guard.check()
   expect(evicted).toEqual(['writer, files deleted'])
 })
 
-test('blames the owner who wrote most, not the largest task', async () => {
+test('stops tasks of the user who wrote the most, not the largest task', async () => {
   task('bystander', { files: 400 * MiB })
   for (let at = 0; at < 8; at++) task('array', { files: 270 * MiB })
   await guard.check()
   expect(evicted).toEqual(['array, files deleted', 'array, files deleted'])
 })
 
-test('blames nobody when most of the lost space cannot be accounted for', async () => {
+test('stops no task when tasks did not cause most of the disk usage', async () => {
   free = 400 * MiB
   task('bystander', { files: 800 * MiB, wasFree: 3 * GiB })
   await guard.check()
   expect(evicted).toEqual([])
 })
 
-test('as a last resort, stops tasks that may hide files, then those that could have taken the reserve', async () => {
+test('stops tasks with unmeasurable disk usage, then large writers, as a last resort', async () => {
   task('writing', { files: 100 * MiB })
   task('hiding', { opaque: true })
   task('quiet', { files: MiB })

@@ -3,7 +3,7 @@ import { countersOf } from './counters.ts'
 
 type Stats = Parameters<typeof countersOf>[0]
 
-it('reads what engines tell with control groups of version 2 and 1', () => {
+it('reads container statistics for cgroup v1 and v2', () => {
   const two = {
     cpu_stats: { cpu_usage: { total_usage: 2_500_000_000 } },
     memory_stats: { usage: 900, stats: { inactive_file: 400 } },
@@ -30,7 +30,7 @@ it('reads what engines tell with control groups of version 2 and 1', () => {
   expect(countersOf(one)).toEqual({ cpuSeconds: 1, memory: 800, read: 7, written: 0 })
 })
 
-it('has nothing of a container that has ended', () => {
+it('returns no statistics for an exited container', () => {
   expect(
     countersOf({ cpu_stats: { cpu_usage: { total_usage: 0 } }, memory_stats: {} } as unknown as Stats),
   ).toBeUndefined()

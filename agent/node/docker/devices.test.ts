@@ -36,13 +36,13 @@ const host = {
   ]),
 }
 
-/** What the first process of the container could open. */
+/** Creates the device files that the container's first process can see. */
 async function files(...names: string[]) {
   await mkdir(path.join(proc, '7/root/dev/dri'), { recursive: true })
   for (const name of names) await writeFile(path.join(proc, '7/root/dev', name), '')
 }
 
-/** An engine's double with one container, pid 7; `inside` is what nvidia-smi -L writes there, none without one. */
+/** Fakes Docker with one container (PID 7). `inside` is the result of nvidia-smi -L, if the image has it. */
 function engine(
   inside?: { output: string; exitCode: number },
   running = true,
@@ -77,7 +77,7 @@ const list = (...uuids: string[]) => ({
 const mismatch = async (...args: Parameters<typeof checkDevices>) => (await checkDevices(...args)).mismatch
 const check = (docker: Docker, wanted: string[]) => mismatch(docker, 'id', wanted, host, proc)
 
-test('exactly its own, seen from inside, is right; more, less or others is not', async () => {
+test('reports a mismatch unless the container sees exactly its assigned GPUs', async () => {
   expect(await check(engine(list('GPU-a', 'GPU-b')), ['GPU-b', 'GPU-a'])).toBeUndefined()
   const more = await check(engine(list('GPU-a', 'GPU-b')), ['GPU-a'])
   expect(more).toMatchObject({ code: 'gpu_mismatch' })
@@ -87,7 +87,7 @@ test('exactly its own, seen from inside, is right; more, less or others is not',
   )
 })
 
-test('a slice is right by its own UUID', async () => {
+test('verifies a MIG slice by its own UUID', async () => {
   const output = 'GPU 0: NVIDIA A100 (UUID: GPU-a)\n  MIG 1g.5gb      Device  0: (UUID: MIG-1)\n'
   expect(await check(engine({ output, exitCode: 0 }), ['MIG-1'])).toBeUndefined()
 })
@@ -97,26 +97,17 @@ test.for([
   [18, 'Failed to initialize NVML: Driver/library version mismatch'],
   [139, ''],
   [0, ''],
-] as const)(
-  'nvidia-smi that exits with %i and prints %j causes only a warning',
-  async ([exitCode, output]) => {
-    await files('nvidia3')
-    const { mismatch, warning } = await checkDevices(
-      engine({ output, exitCode }),
-      'id',
-      ['GPU-a'],
-      host,
-      proc,
-    )
-    expect(mismatch).toBeUndefined()
-    expect(warning).toContain(output || `code ${exitCode}`)
-    await files('nvidia0')
-    expect((await check(engine({ output, exitCode }), ['GPU-a']))?.code).toBe('gpu_mismatch')
-  },
-)
+] as const)('only warns when nvidia-smi exits with %i and prints %j', async ([exitCode, output]) => {
+  await files('nvidia3')
+  const { mismatch, warning } = await checkDevices(engine({ output, exitCode }), 'id', ['GPU-a'], host, proc)
+  expect(mismatch).toBeUndefined()
+  expect(warning).toContain(output || `code ${exitCode}`)
+  await files('nvidia0')
+  expect((await check(engine({ output, exitCode }), ['GPU-a']))?.code).toBe('gpu_mismatch')
+})
 
 test.for([0, 1, 128, 137])(
-  'a task that ends during the check has no finding (probe exit %i)',
+  'reports nothing when the task exits during the GPU check (probe exit code %i)',
   async (exitCode) => {
     expect(
       await checkDevices(engine({ ...list('GPU-b'), exitCode }, false), 'id', ['GPU-a'], host, proc),
@@ -124,14 +115,14 @@ test.for([0, 1, 128, 137])(
   },
 )
 
-test('the render node of an NVIDIA GPU and granted devices are expected', async () => {
+test('allows NVIDIA render nodes and explicitly granted devices in a container', async () => {
   await files('nvidia3', 'dri/renderD129')
   expect(await check(engine(), ['GPU-a'])).toBeUndefined()
   await files('dri/renderD128')
   expect(await check(engine(undefined, true, ['/dev/dri/renderD128']), ['GPU-a'])).toBeUndefined()
 })
 
-test('without nvidia-smi in the image the device files tell, by their numbers', async () => {
+test('verifies GPUs by device file when the image has no nvidia-smi', async () => {
   await files('nvidia3', 'nvidiactl', 'nvidia-uvm', 'null')
   expect(await check(engine(), ['GPU-a'])).toBeUndefined()
   expect(await check(engine(), ['MIG-1'])).toBeUndefined()
@@ -140,7 +131,7 @@ test('without nvidia-smi in the image the device files tell, by their numbers', 
   expect(await check(engine(missing), ['GPU-a'])).toBeUndefined()
 })
 
-test('a task without GPUs must see none, of either vendor', async () => {
+test('reports a mismatch when a task without GPUs sees an NVIDIA or AMD device', async () => {
   await files('null')
   expect(await check(engine(), [])).toBeUndefined()
   await files('nvidia0')
@@ -150,7 +141,7 @@ test('a task without GPUs must see none, of either vendor', async () => {
   expect(reasonView(await check(engine(), []))?.message).toContain('/dev/dri/renderD128')
 })
 
-test('where nobody can tell, nothing is wrong', async () => {
+test('reports no mismatch when the visible GPUs cannot be determined', async () => {
   expect(await check(engine(), ['GPU-a'])).toBeUndefined()
   await files('nvidia0')
   expect(await check(engine(undefined, false), [])).toBeUndefined()

@@ -10,7 +10,7 @@ test.each([
   ['1.52', '1.44', '1.47'],
   ['1.99', '1.60', '1.60'],
   ['1.9', undefined, '1.9'],
-])('an engine that speaks %s back to %s is spoken to in %s', (newest, oldest, expected) => {
+])('negotiates Docker API versions (maximum %s, minimum %s) to %s', (newest, oldest, expected) => {
   expect(negotiated(newest, oldest)).toBe(expected)
 })
 
@@ -24,7 +24,7 @@ describe('the log stream', () => {
   }
   const log = Buffer.concat([frame(1, 'one\n'), frame(2, '\n'), frame(1, 'two '), frame(1, 'words\nthree\n')])
 
-  test('may arrive in chunks of any size', () => {
+  test('parses a Docker log stream from chunks of any size', () => {
     for (let size = 1; size < 40; size++) {
       const parser = new FrameParser()
       const frames = []
@@ -37,17 +37,17 @@ describe('the log stream', () => {
       ])
     }
   })
-  test('continues exactly after what was received, also inside a line', () => {
+  test('resumes a log after the last received byte, even in the middle of a line', () => {
     const unseen = skipReceived({ o: { lines: 1, rest: 6 }, e: { lines: 0, rest: 0 }, bytes: 10, at: 0 })
     const parts = new FrameParser().push(log).map((one) => unseen(one).toString())
     expect(parts).toEqual(['', '\n', '', 'rds\nthree\n'])
   })
-  test('something else than a log stream is refused', () => {
+  test('rejects data that is not a Docker log stream', () => {
     expect(() => new FrameParser().push(Buffer.from('HTTP/1.1 200 OK'))).toThrow('not a log stream')
   })
 })
 
-describe('what the engine is told of an attempt', () => {
+describe('the container configuration', () => {
   const launch: Launch = {
     task: 'exp-1-worker-0',
     attempt: 2,
@@ -69,9 +69,9 @@ describe('what the engine is told of an attempt', () => {
   const spec = (change: Partial<Launch> = {}, on: Partial<Host> = {}) =>
     containerSpec({ ...launch, ...change }, 'python:3.12', owner, { ...host, ...on })
 
-  test('is its command as it is, its limits and our defaults', () => {
-    const made = spec()
-    expect(made).toMatchObject({
+  test("configures the container's command, resource limits, labels and default mounts", () => {
+    const config = spec()
+    expect(config).toMatchObject({
       name: 'sdc-exp-1-worker-0-2',
       Entrypoint: ['python'],
       Cmd: ['train.py', '--lr=0.1'],
@@ -94,8 +94,8 @@ describe('what the engine is told of an attempt', () => {
         ExtraHosts: ['host.docker.internal:host-gateway'],
       },
     })
-    expect(made.HostConfig?.DeviceRequests).toBeUndefined()
-    expect(made.HostConfig?.Mounts).toEqual([
+    expect(config.HostConfig?.DeviceRequests).toBeUndefined()
+    expect(config.HostConfig?.Mounts).toEqual([
       { Type: 'bind', Source: '/data/code', Target: '/code', ReadOnly: false },
       { Type: 'bind', Source: '/data/output', Target: '/output', ReadOnly: false },
       { Type: 'bind', Source: '/data/ca.pem', Target: '/run/submarine/ca.pem', ReadOnly: true },
@@ -104,7 +104,7 @@ describe('what the engine is told of an attempt', () => {
       { Type: 'bind', Source: '/data/own/group', Target: '/etc/group', ReadOnly: true },
     ])
   })
-  test('is its owner, who can become nobody else, in their own network', () => {
+  test("runs the container as its owner, without capabilities, in the owner's network", () => {
     expect(spec()).toMatchObject({ User: '20007:20007', HostConfig: { CapDrop: ['ALL'], CapAdd: [] } })
     expect(spec({}, { tenant: 'sdc-ana' }).HostConfig).toMatchObject({
       NetworkMode: 'sdc-ana',
@@ -112,7 +112,7 @@ describe('what the engine is told of an attempt', () => {
       Privileged: false,
     })
   })
-  test('has of the host what it asks for', () => {
+  test('grants the requested mounts, devices, capabilities, host network and root user', () => {
     const asks = {
       mounts: [{ path: '/data', target: '/mnt/data', read_only: true }],
       devices: ['/dev/infiniband/uverbs0'],
@@ -121,8 +121,8 @@ describe('what the engine is told of an attempt', () => {
       user: 'root' as const,
     }
     const binds = [{ source: '/run/pins/0', target: '/mnt/data', readOnly: true }]
-    const made = spec({ asks, binds }, { tenant: 'sdc-ana' })
-    expect(made).toMatchObject({
+    const config = spec({ asks, binds }, { tenant: 'sdc-ana' })
+    expect(config).toMatchObject({
       User: '0:0',
       HostConfig: {
         NetworkMode: 'host',
@@ -130,17 +130,17 @@ describe('what the engine is told of an attempt', () => {
         Devices: [{ PathOnHost: '/dev/infiniband/uverbs0', PathInContainer: '/dev/infiniband/uverbs0' }],
       },
     })
-    expect(made.HostConfig?.CapAdd).toContain('SYS_PTRACE')
-    expect(made.HostConfig?.CapAdd).not.toContain('NET_RAW')
-    expect(made.HostConfig?.Mounts?.at(-1)).toEqual({
+    expect(config.HostConfig?.CapAdd).toContain('SYS_PTRACE')
+    expect(config.HostConfig?.CapAdd).not.toContain('NET_RAW')
+    expect(config.HostConfig?.Mounts?.at(-1)).toEqual({
       Type: 'bind',
       Source: '/run/pins/0',
       Target: '/mnt/data',
       ReadOnly: true,
     })
-    expect(made.Env).toContain('HOME=/root')
+    expect(config.Env).toContain('HOME=/root')
   })
-  test('its environment may set what is a default, but never which GPUs it sees', () => {
+  test('lets a task override default environment variables, but not GPU visibility', () => {
     expect(spec().Env?.filter((line) => !/THREADS|CPU_COUNT|GOMAXPROCS/.test(line))).toEqual([
       'PYTHONUNBUFFERED=0',
       'HOME=/home/u20007',
@@ -162,7 +162,7 @@ describe('what the engine is told of an attempt', () => {
       'PYTHONPATH=/run/submarine/tools/python',
     ])
   })
-  test('sizes thread pools by the CPU request, unless the user does', () => {
+  test('sizes thread pools by the CPU request unless the user sets them', () => {
     const envOf = (cpu: number, env = {}) => spec({ resources: { ...resources, cpu }, env }).Env
     expect(envOf(0.5)).toEqual(expect.arrayContaining(['OMP_NUM_THREADS=1', 'GOMAXPROCS=1']))
     expect(envOf(4.5)).toEqual(expect.arrayContaining(['MKL_NUM_THREADS=4', 'PYTHON_CPU_COUNT=4']))
@@ -170,27 +170,27 @@ describe('what the engine is told of an attempt', () => {
     const chosen = envOf(4, { OMP_NUM_THREADS: '2' })?.filter((line) => /^(OMP|MKL|RAYON)/.test(line))
     expect(chosen).toEqual(['RAYON_NUM_THREADS=4', 'OMP_NUM_THREADS=2'])
   })
-  test('GPUs are asked for by their UUIDs', () => {
-    const made = spec({ gpus: ['GPU-a', 'GPU-b'] })
-    expect(made.HostConfig?.DeviceRequests).toEqual([
+  test('requests GPUs from Docker by UUID', () => {
+    const config = spec({ gpus: ['GPU-a', 'GPU-b'] })
+    expect(config.HostConfig?.DeviceRequests).toEqual([
       { Driver: 'nvidia', DeviceIDs: ['GPU-a', 'GPU-b'], Capabilities: [['gpu']] },
     ])
-    expect(made.Env).toContain('NVIDIA_VISIBLE_DEVICES=GPU-a,GPU-b')
+    expect(config.Env).toContain('NVIDIA_VISIBLE_DEVICES=GPU-a,GPU-b')
     const secrets = {
       folder: '/s',
       env: { NVIDIA_VISIBLE_DEVICES: 'all', CUDA_VISIBLE_DEVICES: '0', KEY: 'k' },
     }
     const given = spec({ gpus: ['GPU-a'], secrets }).Env?.filter((line) => /KEY|VISIBLE/.test(line))
     expect(given).toEqual(['KEY=k', 'NVIDIA_VISIBLE_DEVICES=GPU-a', 'HIP_VISIBLE_DEVICES='])
-    // Inside, libraries count from 0: what the experiment said of the host's devices is gone.
-    expect(made.Env?.some((line) => line.startsWith('CUDA_VISIBLE_DEVICES'))).toBe(false)
+    // GPU indexes start at 0 in the container, so the user's host indexes are dropped.
+    expect(config.Env?.some((line) => line.startsWith('CUDA_VISIBLE_DEVICES'))).toBe(false)
   })
-  test('an engine without the runtime of NVIDIA is asked by CDI', () => {
+  test('requests GPUs through CDI when Docker has no NVIDIA runtime', () => {
     expect(spec({ gpus: ['GPU-a'] }, { nvidia: 'cdi' }).HostConfig?.DeviceRequests).toEqual([
       { Driver: 'cdi', DeviceIDs: ['nvidia.com/gpu=GPU-a'] },
     ])
   })
-  test('GPUs of AMD are given as the files of exactly these devices, with their groups', () => {
+  test('passes AMD GPUs to the container as device files with their groups', () => {
     const gpu = {
       uuid: 'GPU-1f',
       index: 0,
@@ -199,33 +199,33 @@ describe('what the engine is told of an attempt', () => {
       memory: 1,
       device: '/dev/dri/renderD129',
     } as const
-    const made = spec({ gpus: ['GPU-1f'] }, { gpus: [gpu], deviceGroups: ['44', '109'] })
-    expect(made.HostConfig?.DeviceRequests).toBeUndefined()
-    expect(made.HostConfig).toMatchObject({
+    const config = spec({ gpus: ['GPU-1f'] }, { gpus: [gpu], deviceGroups: ['44', '109'] })
+    expect(config.HostConfig?.DeviceRequests).toBeUndefined()
+    expect(config.HostConfig).toMatchObject({
       Devices: [
         { PathOnHost: '/dev/kfd', PathInContainer: '/dev/kfd', CgroupPermissions: 'rwm' },
         { PathOnHost: '/dev/dri/renderD129', PathInContainer: '/dev/dri/renderD129' },
       ],
       GroupAdd: ['44', '109'],
     })
-    expect(made.Env).toContain('NVIDIA_VISIBLE_DEVICES=void')
+    expect(config.Env).toContain('NVIDIA_VISIBLE_DEVICES=void')
   })
-  test('limits that an engine would refuse are brought to what it takes', () => {
+  test('clamps CPU and memory limits to the range that Docker accepts', () => {
     const small = spec({ resources: { ...resources, cpu: 0.001, memory: 1000 } }).HostConfig
     expect(small).toMatchObject({ NanoCpus: 10_000_000, Memory: 6 * 1024 ** 2 })
     expect(spec({ resources: { ...resources, cpu: 64 } }).HostConfig?.NanoCpus).toBe(8_000_000_000)
     expect(spec({}, { cpuQuota: false }).HostConfig?.NanoCpus).toBeUndefined()
   })
-  test('without a bridge the host itself is near', () => {
+  test('maps host.docker.internal to 127.0.0.1 on the host network', () => {
     expect(spec({}, { network: 'host' }).HostConfig).toMatchObject({
       NetworkMode: 'host',
       ExtraHosts: ['host.docker.internal:127.0.0.1'],
     })
   })
-  test('names hold what engines take', () => {
+  test('replaces invalid characters in container names', () => {
     expect(containerName('a/b c:d', 1)).toBe('sdc-a_b_c_d-1')
   })
-  test('containers are found by cluster, node and attempt', () => {
+  test('filters containers by cluster, node, task and attempt labels', () => {
     expect(labelFilter(owner, { task: 't', attempt: 1 })).toEqual([
       'submarine.cluster=c1',
       'submarine.node=node-1',

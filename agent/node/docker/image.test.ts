@@ -5,23 +5,23 @@ import { Pulls } from '../images/pulls.ts'
 import type { DockerEngine } from './engine.ts'
 import { EngineImages, type ImagesOptions } from './image.ts'
 
-/** What the engine has, and what registries have, under each name. */
-let held: Map<string, string>
-let offered: Map<string, string>
+/** Image IDs by name, in the local engine and in the registries. */
+let local: Map<string, string>
+let remote: Map<string, string>
 const images = (cluster?: ImagesOptions['cluster']) => {
   const docker = {
-    listImages: async () => [...held].map(([name, Id]) => ({ Id, RepoDigests: [name] })),
+    listImages: async () => [...local].map(([name, Id]) => ({ Id, RepoDigests: [name] })),
     getImage: (name: string) => ({
       inspect: async () => {
-        const Id = held.get(name)
+        const Id = local.get(name)
         if (Id === undefined) throw Object.assign(new Error('no such image'), { statusCode: 404 })
         return { Id }
       },
     }),
     pull: async (name: string) => {
-      const id = offered.get(name)
+      const id = remote.get(name)
       if (id === undefined) throw Object.assign(new Error('no such host'), { statusCode: 500 })
-      held.set(name, id)
+      local.set(name, id)
       return Readable.from(['{"status":"Status: Downloaded newer image"}\n'])
     },
   }
@@ -30,33 +30,33 @@ const images = (cluster?: ImagesOptions['cluster']) => {
 }
 const train = 'registry:5000/train:latest'
 beforeEach(() => {
-  held = new Map([[train, 'old']])
-  offered = new Map([[train, 'new']])
+  local = new Map([[train, 'old']])
+  remote = new Map([[train, 'new']])
 })
 
-test('a task takes what the engine has; who asks for an image anew gets what its tag means now', async () => {
+test('uses the local image unless a fresh pull is requested', async () => {
   expect(await images().ensure(train)).toBe('old')
   expect(await images().ensure(train, { anew: true })).toBe('new')
   expect(await images().ensure(train)).toBe('new')
 })
 
-test('an image whose registry cannot be asked is not said to be renewed; one of the host itself needs no registry', async () => {
-  offered.clear()
+test('fails a fresh pull when the registry is unreachable, except for a local-only image', async () => {
+  remote.clear()
   await expect(images().ensure(train, { anew: true })).rejects.toMatchObject({
     code: 'image_not_renewed',
     message: `Failed to pull ${train} again, so the node keeps its current copy: no such host.`,
   })
-  held.set('mine:v1', 'own')
+  local.set('mine:v1', 'own')
   expect(await images().ensure('mine:v1', { anew: true })).toBe('own')
 })
 
-test('an image that is asked for by its digest is found whatever registry it came by', async () => {
+test('finds a local image by digest regardless of its source registry', async () => {
   const digest = `sha256:${'ab'.repeat(32)}`
-  held.set(`127.0.0.1:5/upstream/6c6162/train@${digest}`, 'here')
+  local.set(`127.0.0.1:5/upstream/6c6162/train@${digest}`, 'here')
   expect(await images().ensure(`lab:5000/train@${digest}`)).toBe('here')
 })
 
-test('what somebody else had here stays theirs, whoever asks for it once more', async () => {
+test('does not take ownership of an image that was on the host before the pull', async () => {
   const ours = new Map<string, string>()
   const cluster = {
     state: () => emptyState,
@@ -65,7 +65,7 @@ test('what somebody else had here stays theirs, whoever asks for it once more', 
     pulls: new Pulls(),
     brought: { add: async (id: string, from: string) => void ours.set(id, from) },
   } as unknown as ImagesOptions['cluster']
-  offered = new Map([
+  remote = new Map([
     [train, 'old'],
     ['other:1', 'old'],
     ['fresh:1', 'new'],

@@ -7,17 +7,17 @@ import { labels } from './spec.ts'
 
 const at = (seconds: number) => new Date(Date.now() + seconds * 1000).toISOString()
 const finished = at(-2)
-interface Story {
-  /** What the engine remembers of the container: an action, and the signal of a kill. */
+interface Scenario {
+  /** Docker's events for the container: the action and, for a kill, the signal. */
   readonly events: readonly (readonly [string, number?])[]
-  /** When the engine was started; undefined: it has no bridge. */
+  /** The start time of Docker, or undefined if it has no bridge network. */
   readonly since?: string
   readonly live?: boolean
   readonly away?: boolean
 }
 
-/** How a container ended with exit code 0, by an engine's double. */
-async function end({ events, since, live = false, away = false }: Story) {
+/** Returns why a container exited with code 0, using a fake Docker engine. */
+async function end({ events, since, live = false, away = false }: Scenario) {
   const info = {
     Id: 'c1',
     Image: 'sha256:1',
@@ -43,20 +43,20 @@ async function end({ events, since, live = false, away = false }: Story) {
 }
 
 const [before, after] = [at(-7200), at(-1)]
-const stories: [string, Story, string][] = [
-  ['that nobody stopped', { events: [['die']], since: before }, 'by itself'],
+const scenarios: [string, Scenario, string][] = [
+  ['that received no signal', { events: [['die']], since: before }, 'by itself'],
   ['that was stopped with SIGTERM', { events: [['kill', 15], ['die']], since: before }, 'engine_stopped'],
-  ['that was asked for a checkpoint only', { events: [['kill', 10], ['die']], since: before }, 'by itself'],
-  ['while its engine was down', { events: [], since: after }, 'engine_stopped'],
-  ['so long ago that the engine forgot it', { events: [], since: before }, 'by itself'],
+  ['that received only a checkpoint signal', { events: [['kill', 10], ['die']], since: before }, 'by itself'],
+  ['that ended while Docker was down', { events: [], since: after }, 'engine_stopped'],
+  ['whose Docker events have expired', { events: [], since: before }, 'by itself'],
   [
-    'while its engine, which leaves tasks running, was down',
+    'that ended while Docker with live restore was down',
     { events: [], since: after, live: true },
     'by itself',
   ],
-  ['while its engine, which has no bridge, did not answer', { events: [], away: true }, 'engine_stopped'],
-  ['of which an engine without a bridge tells nothing', { events: [] }, 'by itself'],
+  ['that ended while Docker without a bridge was unreachable', { events: [], away: true }, 'engine_stopped'],
+  ['with no events, on Docker without a bridge', { events: [] }, 'by itself'],
 ]
-test.each(stories)('the end of a container %s', async (_, story, how) => {
-  expect(await end(story)).toBe(how)
+test.each(scenarios)('classifies the exit of a container %s', async (_, scenario, expected) => {
+  expect(await end(scenario)).toBe(expected)
 })

@@ -10,12 +10,12 @@ import { expiryIn, getTicket } from './kinit.ts'
 let root: string
 beforeEach(async () => {
   root = await mkdtemp(path.join(os.tmpdir(), 'kinit-test-'))
-  // The programs run as somebody else.
+  // The programs run as another user.
   await chmod(root, 0o755)
 })
 afterEach(() => rm(root, { recursive: true, force: true }))
 
-/** A program of the lab's own in place of the host's. */
+/** Writes a script that replaces a Kerberos program of the host. */
 async function program(name: string, script: string): Promise<string> {
   const file = path.join(root, name)
   await writeFile(file, `#!/bin/sh\n${script}\n`)
@@ -24,7 +24,7 @@ async function program(name: string, script: string): Promise<string> {
 }
 const listing = 'echo "11/24/26 10:42:00  11/24/26 20:42:00  krbtgt/LAB.EXAMPLE@LAB.EXAMPLE"'
 const keytab = Buffer.from([5, 2, 104, 117, 110, 116, 101, 114, 50])
-const ask = async (kinit: string, limitMs?: number) =>
+const requestTicket = async (kinit: string, limitMs?: number) =>
   getTicket({
     principal: 'ana@LAB.EXAMPLE',
     keytab,
@@ -35,30 +35,30 @@ const ask = async (kinit: string, limitMs?: number) =>
     ...(limitMs === undefined ? {} : { limitMs }),
   })
 
-describe('a ticket', () => {
-  it('is got with nothing but a name on the command line and in the environment; the keytab goes', async () => {
+describe('Kerberos tickets', () => {
+  it('passes kinit no secrets in arguments or the environment, and deletes the keytab', async () => {
     process.env['OF_THE_AGENT'] = 'not for others'
     const kinit = await program(
       'kinit',
       'cat keytab "$KRB5_CONFIG" >ticket; echo "$@" >said; env >>said; id -u >>said',
     )
-    const ticket = await ask(kinit).finally(() => delete process.env['OF_THE_AGENT'])
+    const ticket = await requestTicket(kinit).finally(() => delete process.env['OF_THE_AGENT'])
     expect(ticket.expiresAt).toBe(Date.parse('2026-11-24T20:42:00Z'))
     expect(await readFile(ticket.file)).toEqual(Buffer.concat([keytab, Buffer.from('the configuration')]))
-    const said = await readFile(path.join(path.dirname(ticket.file), 'said'), 'utf8')
-    expect(said).toMatch(/^-k -t FILE:keytab -c FILE:ticket ana@LAB\.EXAMPLE\n/)
-    expect(said).not.toMatch(/OF_THE_AGENT|hunter2/)
-    if (process.getuid?.() === 0) expect(said).toMatch(/\n20001\n$/)
+    const recorded = await readFile(path.join(path.dirname(ticket.file), 'said'), 'utf8')
+    expect(recorded).toMatch(/^-k -t FILE:keytab -c FILE:ticket ana@LAB\.EXAMPLE\n/)
+    expect(recorded).not.toMatch(/OF_THE_AGENT|hunter2/)
+    if (process.getuid?.() === 0) expect(recorded).toMatch(/\n20001\n$/)
     expect(await readdir(path.dirname(ticket.file))).not.toContain('keytab')
   })
 
-  it('that a host cannot ask for is told so, and so is one that never comes', async () => {
-    await expect(ask(path.join(root, 'none'))).rejects.toMatchObject({
+  it('reports an error when kinit is missing or times out', async () => {
+    await expect(requestTicket(path.join(root, 'none'))).rejects.toMatchObject({
       code: 'kerberos_missing',
       message: expect.stringContaining('krb5-user') as string,
     })
     await rm(path.join(root, 'ticket'), { recursive: true })
-    const hanging = ask(await program('kinit', 'exec sleep 1000'), 50)
+    const hanging = requestTicket(await program('kinit', 'exec sleep 1000'), 50)
     await expect(hanging).rejects.toMatchObject({ code: 'kerberos_unreachable', passing: true })
     expect(await readdir(path.join(root, 'ticket'))).toEqual(['krb5.conf'])
   })
@@ -90,19 +90,19 @@ describe('a ticket', () => {
     ["Client's credentials have been revoked while getting initial credentials", 'kerberos_locked', false],
     ["Client's entry in database has expired while getting initial credentials", 'kerberos_locked', false],
     ['Something new\nthat nobody knows', 'kerberos_failed', false],
-  ])('%s: %s', (says, code, passing) => {
-    const failure = noTicket(`kinit: ${says}\n`, 'ana@LAB.EXAMPLE')
+  ])('maps the kinit error "%s" to %s', (stderr, code, passing) => {
+    const failure = noTicket(`kinit: ${stderr}\n`, 'ana@LAB.EXAMPLE')
     expect(failure).toMatchObject({ code, passing })
     expect(failure.message).toMatch(/^Failed to get a Kerberos ticket for ana@LAB\.EXAMPLE[.:] \S/)
   })
 
-  it('whose end klist does not tell is none', () => {
+  it('throws when klist shows no expiry time for the ticket', () => {
     expect(() => expiryIn('klist: No credentials cache found', 'ana@LAB.EXAMPLE')).toThrow(/when it expires/)
   })
 })
 
-describe('the realms', () => {
-  it('stand in the configuration as an admin named them, and nothing else can', () => {
+describe('Kerberos realms', () => {
+  it('writes configured realms to krb5.conf and rejects unsafe values', () => {
     const settings = KerberosSettings.parse({
       realms: [
         { realm: 'LAB.EXAMPLE', kdcs: ['kdc1.lab.example', '[fd00::5]:88'], domains: ['.lab.example'] },

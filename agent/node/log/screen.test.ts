@@ -25,14 +25,14 @@ function linesOf(...chunks: (string | Buffer)[]): string[] {
 }
 
 describe('plain output', () => {
-  test('is finished line by line, at once', () => {
+  test('emits each line of plain output as soon as it is complete', () => {
     const screen = open()
     screen.write('a\nb', 'c\r', '\n', '\n', 'd')
     expect(screen.lines).toEqual(['a', 'bc', ''])
     expect(screen.end()).toEqual(['a', 'bc', '', 'd'])
   })
 
-  test('without a line feed is live after a moment', () => {
+  test('shows an unterminated line as live output after a short delay', () => {
     const screen = open()
     screen.write('Loading')
     expect(screen.live()).toEqual([])
@@ -41,11 +41,11 @@ describe('plain output', () => {
     expect([screen.lines, screen.live()]).toEqual([[], ['Loading.']])
   })
 
-  test('has whole characters, and replaces other bytes', () => {
+  test('decodes UTF-8 across chunks and replaces invalid bytes', () => {
     expect(linesOf(Buffer.from([0xc3]), Buffer.from([0xa9, 0xff, 0x0a]))).toEqual(['é\ufffd'])
   })
 
-  test('is split at 64 KiB without waiting for the end of the line', () => {
+  test('splits a line at 64 KiB without waiting for its end', () => {
     const screen = open()
     for (let part = 0; part < 9; part++) screen.write('x'.repeat(16_384))
     expect(screen.lines.map(({ length }) => length)).toEqual([65_536, 65_536])
@@ -62,11 +62,11 @@ describe('redrawn output', () => {
     ['long text\u001b[2K\u001b[1Gab\n', 'ab'],
     ['1/3\b\b\b2/3\n', '2/3'],
     ['\u001b[?25l\u001b[32m1\u001b[0m\r\u001b[31m2\u001b[0m\n', '\u001b[0m\u001b[31m2\u001b[0m'],
-  ])('%j is stored as a terminal shows it', (output, line) => {
+  ])('stores %j as a terminal would display it', (output, line) => {
     expect(linesOf(output)).toEqual([line])
   })
 
-  test('is live, and stores one line after a day', () => {
+  test('shows a progress bar live, and stores only one line after a day of updates', () => {
     const screen = open()
     for (let step = 1; step <= 86_400; step++) {
       screen.write(`\rstep ${step}`)
@@ -76,7 +76,7 @@ describe('redrawn output', () => {
     expect(screen.end()).toEqual(['step 86400'])
   })
 
-  test('of nested tqdm bars stays in its rows', () => {
+  test('keeps nested tqdm bars on their own rows', () => {
     const screen = open()
     screen.write('start\n', '\repoch 0/2')
     for (const epoch of [1, 2]) {
@@ -91,7 +91,7 @@ describe('redrawn output', () => {
     expect(screen.end()).toEqual(['start', 'epoch 2/2'])
   })
 
-  test('of several plain lines stores only its first and last frame', () => {
+  test('stores only the first and last frame of a multi-line progress display', () => {
     const screen = open()
     for (let frame = 0; frame < 100; frame++) {
       screen.write(frame ? '\u001b[2A' : '', `a ${frame}\nb ${frame}\n`)
@@ -102,7 +102,7 @@ describe('redrawn output', () => {
     expect(screen.lines).toEqual(['a 0', 'b 0', 'a 99', 'b 99'])
   })
 
-  test('cannot take much memory with large cursor movements', () => {
+  test('limits memory use for very large cursor movements', () => {
     const screen = open()
     screen.write('\u001b[999999999A', '\u001b[999999999Cx\n'.repeat(1000))
     expect(screen.live().length).toBeLessThanOrEqual(32)
@@ -110,7 +110,7 @@ describe('redrawn output', () => {
   })
 })
 
-test('the lines do not depend on how the bytes arrive', () => {
+test('produces the same log lines for any chunk size', () => {
   const parts = fc.constantFrom('a', 'é', '😀', '\n', '\r', '\b', up, '\u001b[K', '\u001b[31m', '\u001b[2C')
   fc.assert(
     fc.property(fc.array(parts, { maxLength: 40 }), fc.integer({ min: 1, max: 7 }), (output, size) => {

@@ -15,7 +15,7 @@ describe('host paths', needs.namespaces, () => {
 
   beforeAll(async () => {
     top = await mkdtemp(path.join(os.tmpdir(), 'pins-'))
-    // Shared, as on a host with systemd.
+    // The mount uses shared propagation, as on a host with systemd.
     execFileSync('mount', ['-t', 'tmpfs', '--make-shared', 'tmpfs', top])
     for (const name of ['agent', 'pins/1', 'data/wiki/disk', 'data/nfs'])
       await mkdir(at(name), { recursive: true })
@@ -25,7 +25,7 @@ describe('host paths', needs.namespaces, () => {
     await rm(top, { recursive: true })
   })
 
-  test('a pin survives a swap for a symlink, and its removal leaves the data and its submounts', async () => {
+  test('keeps a pinned mount valid after a symlink swap, and unpins it without deleting data', async () => {
     execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', at('data/wiki/disk')])
     await writeFile(at('data/wiki/disk/page'), '')
     const request = { root: at('data'), path: at('data/wiki'), pin: at('pins/1/0') }

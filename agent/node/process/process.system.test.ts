@@ -16,14 +16,14 @@ import { bootId, identify, isAlive, parseStat } from './proc.ts'
 import { saver } from '../testing/saver.ts'
 import { ProcessRuntime } from './runtime.ts'
 
-describe('a process', () => {
-  test('is told from a later one with its pid by its start', () => {
+describe('process identity', () => {
+  test('detects PID reuse by the process start time', () => {
     const id = identify(process.pid)
     expect(id && isAlive(id)).toBe(true)
     expect(isAlive({ pid: process.pid, start: '1' })).toBe(false)
     expect(identify(2 ** 22 + 1)).toBeUndefined()
   })
-  test('is read right whatever its name', () => {
+  test('parses /proc/PID/stat when the process name contains parentheses', () => {
     const rest = `S 1 ${'0 '.repeat(17)}4711 99`
     expect(parseStat(`42 (a) b (c)) ${rest}`)).toEqual({ pid: 42, start: '4711' })
     expect(parseStat(`42 (x) Z 1 ${'0 '.repeat(17)}4711 99`)).toBeUndefined()
@@ -76,7 +76,7 @@ async function logOf(runtime: ProcessRuntime, found: Found): Promise<LogRecord[]
   return Array.fromAsync(logRecords(runtime, found))
 }
 
-/** Lines of a log as they come. */
+/** Follows the log until `line` appears, and returns the records read. */
 async function untilLine(runtime: ProcessRuntime, found: Found, line: string): Promise<LogRecord[]> {
   const seen: LogRecord[] = []
   for await (const record of logRecords(runtime, found)) {
@@ -86,7 +86,7 @@ async function untilLine(runtime: ProcessRuntime, found: Found, line: string): P
   throw new Error(`it ended without the line ${line}: ${JSON.stringify(seen)}`)
 }
 
-test('a command runs in its code folder and its exit code, output and log are there', async () => {
+test('runs a command in its code directory and captures its exit code, outputs and log', async () => {
   await writeFile(path.join(root, 'code', 'words.txt'), 'from the code folder\n')
   const { runtime, found } = await start(
     'cat words.txt; echo "$GREETING" >&2; echo kept > "$SUBMARINE_OUTPUT/file"; exit 3',
@@ -101,7 +101,7 @@ test('a command runs in its code folder and its exit code, output and log are th
   expect(await runtime.list()).toEqual([])
 })
 
-test('of the agent’s environment a task sees its search path and nothing else', async () => {
+test("passes only PATH from the agent's environment to a task", async () => {
   process.env['AGENT_SECRET'] = 'x'
   const { runtime, found } = await start('env', {
     env: { A: '1', CUDA_VISIBLE_DEVICES: '0,1', hip_visible_devices: '3' },
@@ -131,7 +131,7 @@ test('of the agent’s environment a task sees its search path and nothing else'
   expect(lines).toContain('CUDA_VISIBLE_DEVICES=GPU-a')
 })
 
-test('a command that is not there cannot start, and it is said what is missing', async () => {
+test('fails with "Command not found" for a missing program', async () => {
   const runtime = new ProcessRuntime({ folder })
   const starting = runtime.start(launch('', { command: ['no-such-program', '--flag'] }))
   await expect(starting).rejects.toMatchObject({ code: 'start_failed' })
@@ -139,7 +139,7 @@ test('a command that is not there cannot start, and it is said what is missing',
   expect(await runtime.list()).toEqual([])
 })
 
-test('starting it again starts nothing again', async () => {
+test('does not start a second process for the same attempt', async () => {
   const script = 'echo started >> count; echo up; sleep 60'
   const { runtime, found } = await start(script)
   await untilLine(runtime, found, 'up')
@@ -148,7 +148,7 @@ test('starting it again starts nothing again', async () => {
   expect(await readFile(path.join(root, 'code', 'count'), 'utf8')).toBe('started\n')
 })
 
-test('of several shims for one attempt, as agents killed at its start can leave, one runs it', async () => {
+test('runs the command once when several shims race for one attempt', async () => {
   const handle = path.join(folder, 'exp-1-worker-0.1')
   await mkdir(handle, { recursive: true })
   const script = 'echo started >> count; until [ -e go ]; do sleep 0.05; done'
@@ -166,7 +166,7 @@ test('of several shims for one attempt, as agents killed at its start can leave,
   expect(await readFile(path.join(root, 'code', 'count'), 'utf8')).toBe('started\n')
 })
 
-test('a task outlives its killed agent, and the next one takes it over', async () => {
+test('keeps a task running when its agent is killed, and reattaches after the restart', async () => {
   const agent = path.join(root, 'agent.ts')
   const module = JSON.stringify(path.join(import.meta.dirname, 'runtime.ts'))
   const script = 'echo one; until [ -e go ]; do sleep 0.05; done; echo two; exit 9'
@@ -197,7 +197,7 @@ test('a task outlives its killed agent, and the next one takes it over', async (
   expect((await new ProcessRuntime({ folder }).list())[0]?.exit?.exitCode).toBe(9)
 })
 
-test('a task does not go before others as its agent does', needs.root, async () => {
+test("does not pass the agent's nice value and OOM score to a task", needs.root, async () => {
   const favoured = 'echo -100 > /proc/self/oom_score_adj; exec nice -n -5 "$0" "$@"'
   const runtime = new ProcessRuntime({
     folder,
@@ -209,7 +209,7 @@ test('a task does not go before others as its agent does', needs.root, async () 
   expect((await logOf(runtime, found)).map(({ l }) => l)).toEqual(['0', '0'])
 })
 
-test('stopping asks first: a task that listens may end in order', async () => {
+test('sends SIGTERM first so that a task can exit cleanly', async () => {
   const { runtime, found } = await start('trap "echo bye; exit 0" TERM; echo up; while :; do :; done')
   await untilLine(runtime, found, 'up')
   await runtime.stop(found, 60)
@@ -217,7 +217,7 @@ test('stopping asks first: a task that listens may end in order', async () => {
   expect((await logOf(runtime, found)).map(({ l }) => l)).toEqual(['up', 'bye'])
 })
 
-test.each(saver.scripts)('the program of %j has its grace, and nothing begins after it', async (script) => {
+test.each(saver.scripts)('stops the script %j gracefully and runs no further commands', async (script) => {
   const { runtime, found } = await start(script, { env: saver.env })
   await untilLine(runtime, found, 'up')
   await runtime.stop(found, 60)
@@ -225,7 +225,7 @@ test.each(saver.scripts)('the program of %j has its grace, and nothing begins af
   expect((await logOf(runtime, found)).map(({ l }) => l)).toEqual(['up', 'saved'])
 })
 
-test('a task that does not listen is killed after its grace, with all it started', async () => {
+test('kills a task and its children after the grace period if they ignore SIGTERM', async () => {
   const { runtime, found } = await start(
     'trap "" TERM; (trap "" TERM; echo inner $$; while :; do sleep 0.05; done) & echo up; while :; do sleep 0.05; done',
   )
@@ -245,7 +245,7 @@ async function membersOf(group: number): Promise<string[]> {
   return stdout.split('\n').filter((line) => Number.parseInt(line, 10) === group && !/^\s*\d+\s+Z/.test(line))
 }
 
-test('what a command leaves behind ends with it and does not hold its log open', async () => {
+test('kills background processes and closes the log when the command exits', async () => {
   const { runtime, found } = await start('sleep 3600 & echo $!; exit 0')
   expect((await runtime.wait(found, never)).exitCode).toBe(0)
   const [record] = await logOf(runtime, found)
@@ -253,7 +253,7 @@ test('what a command leaves behind ends with it and does not hold its log open',
   expect(left).toBeUndefined()
 })
 
-test('when its watcher is killed the task ends, and is lost', async () => {
+test('ends a task as container_lost when its shim is killed', async () => {
   const { runtime, found } = await start('echo up; sleep 3600')
   await untilLine(runtime, found, 'up')
   const claim = JSON.parse(await readFile(filesIn(found.handle).claim, 'utf8')) as { shim: { pid: number } }
@@ -265,7 +265,7 @@ test('when its watcher is killed the task ends, and is lost', async () => {
   while (isAlive(running.leader)) await new Promise((resolve) => setTimeout(resolve, 5))
 })
 
-test('what ran before the host was started again is known to be over', async () => {
+test('reports host_restarted for a process from before a reboot', async () => {
   const { runtime, found } = await start('true')
   await runtime.wait(found, never)
   const files = filesIn(found.handle)
@@ -276,7 +276,7 @@ test('what ran before the host was started again is known to be over', async () 
   expect((await runtime.list())[0]?.exit?.failure?.code).toBe('host_restarted')
 })
 
-test('many lines from both streams come whole and with rising times, whoever reads', async () => {
+test('logs 40,000 lines from stdout and stderr intact, with increasing timestamps', async () => {
   const { runtime, found } = await start('seq 20000; seq 20000 >&2; printf "no end"')
   const records = await logOf(runtime, found)
   expect(records.filter(({ s }) => s === 'o').map(({ l }) => l)).toEqual([
@@ -287,7 +287,7 @@ test('many lines from both streams come whole and with rising times, whoever rea
   expect(records.map(({ t }) => t)).toEqual([...new Set(records.map(({ t }) => t))].toSorted())
 })
 
-test('a wait and a log that nobody needs any more end', async () => {
+test('cancels waiting for a process and reading its log on abort', async () => {
   const { runtime, found } = await start('sleep 3600')
   const over = new AbortController()
   const waiting = runtime.wait(found, over.signal)
@@ -297,12 +297,12 @@ test('a wait and a log that nobody needs any more end', async () => {
   expect(await both).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
 })
 
-test('a command that starts and exits while it is observed has a start time', async () => {
+test('reports the start time of a command that starts and exits during a listing', async () => {
   const handle = path.join(folder, 'short')
   const [files, startedAt] = [filesIn(handle), new Date().toISOString()]
   await mkdir(handle, { recursive: true })
   await writeFile(files.launch, JSON.stringify({ task: 'short', attempt: 1 }))
-  // The pipe holds the runtime at its read of the exit.
+  // The FIFO blocks the runtime while it reads the exit file.
   await promisify(execFile)('mkfifo', [files.exit])
   const listing = new ProcessRuntime({ folder }).list()
   const exit = await open(files.exit, 'w')
