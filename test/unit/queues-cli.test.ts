@@ -17,9 +17,9 @@ const json = async (...args: string[]) => {
   return JSON.parse(done.stdout) as unknown
 }
 
-describe('the command line sets the order of work', () => {
-  it('by queues', async () => {
-    const made = await json(
+describe('scheduling commands', () => {
+  it('creates, edits, lists and deletes a queue', async () => {
+    const created = await json(
       'queue',
       'set',
       'nightly',
@@ -30,7 +30,7 @@ describe('the command line sets the order of work', () => {
       '--constraint',
       'label.pool = batch',
     )
-    expect(made).toMatchObject({
+    expect(created).toMatchObject({
       max_runtime_seconds: 43_200,
       priority: 'low',
       constraints: [{ values: ['batch'] }],
@@ -59,7 +59,7 @@ describe('the command line sets the order of work', () => {
     expect(await cli('queue', 'delete', 'nightly')).toMatchObject({ code: 3 })
   })
 
-  it('by quotas', async () => {
+  it('sets, validates, lists and deletes a quota', async () => {
     expect(await cli('quota', 'set', 'team:vision', '--guaranteed-gpu', '4')).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('Guarantees add up to 4 GPUs, but the cluster has 0') as string,
@@ -98,7 +98,7 @@ describe('the command line sets the order of work', () => {
     expect(await cli('quota', 'get', 'team:vision')).toMatchObject({ code: 3 })
   })
 
-  it('by quotas that have a unit, and go with their team', async () => {
+  it('requires a unit for a memory quota, and deletes a quota with its team', async () => {
     await cli('team', 'set', 'guests')
     expect((await cli('quota', 'set', 'team:guests', '--memory', '64')).stderr).toContain('such as 64Gi')
     expect(await cli('quota', 'set', 'team:guests', '--memory', '0')).toMatchObject({ code: 0 })
@@ -106,15 +106,15 @@ describe('the command line sets the order of work', () => {
     expect((await cli('quota', 'list')).stdout).not.toContain('guests')
   })
 
-  it('by reservations', async () => {
-    const make = (...more: string[]) =>
+  it('creates and deletes a reservation, and rejects an overlapping one', async () => {
+    const reserve = (...more: string[]) =>
       cli('reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more)
-    expect((await make()).stderr).toContain('Exactly one of --to and --duration')
-    expect((await make('--from', '2030-02-30', '--duration', '4h')).stderr).toContain(
+    expect((await reserve()).stderr).toContain('Exactly one of --to and --duration')
+    expect((await reserve('--from', '2030-02-30', '--duration', '4h')).stderr).toContain(
       '2030-02-30 is not a valid date',
     )
-    const made = await make('--from', '2030-01-31T08:00:00Z', '--duration', '4h')
-    expect(made).toMatchObject({
+    const created = await reserve('--from', '2030-01-31T08:00:00Z', '--duration', '4h')
+    expect(created).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/course .* host-2 +whole node/) as string,
     })
@@ -124,7 +124,7 @@ describe('the command line sets the order of work', () => {
     expect((await cli('node', 'get', 'host-2')).stdout).toMatch(
       /whole node for team:vision from .*\(course\)/,
     )
-    const twice = await make('--from', '2030-01-31T11:00:00Z', '--duration', '4h')
+    const twice = await reserve('--from', '2030-01-31T11:00:00Z', '--duration', '4h')
     expect(twice).toMatchObject({
       code: 5,
       stderr: expect.stringMatching(
@@ -137,7 +137,7 @@ describe('the command line sets the order of work', () => {
     expect(await cli('reservation', 'delete', 'course')).toMatchObject({ code: 0 })
   })
 
-  it('and tells what was used', async () => {
+  it('reports usage and cost as a table and as CSV', async () => {
     const { world } = served
     expect(
       await json('usage', 'prices', '--currency', 'CHF', '--cpu', '0.5', '--gpu-model', 'A100=2'),
@@ -159,13 +159,13 @@ describe('the command line sets the order of work', () => {
   })
 })
 
-describe('the command line asks, and says what it waits for', () => {
+describe('CLI confirmations, warnings and hints', () => {
   beforeAll(() => {
     for (const node of ['node-1', 'node-2', 'node-3'])
       served.world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage: null })
   })
 
-  it('when a voter is to be switched off and nobody can take its vote', async () => {
+  it('warns before powering off a voter, and fails if the quorum would be lost', async () => {
     const drain = () => cli('node', 'drain', 'host-2', '--power-off')
     expect(await drain()).toMatchObject({
       code: 0,
@@ -185,7 +185,7 @@ describe('the command line asks, and says what it waits for', () => {
     expect((await cli('compute', 'list')).stderr).toBe('Default compute cluster: local\n')
   })
 
-  it('before a node is removed: without a terminal only --yes does', async () => {
+  it('requires --yes to remove a node without a terminal', async () => {
     expect(await cli('node', 'remove', 'host-3')).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('Use --yes to confirm') as string,
@@ -211,7 +211,7 @@ describe('the command line asks, and says what it waits for', () => {
     })
   })
 
-  it('names each fault of a submit once, with the exit code of bad requests', async () => {
+  it('reports each submission error once and exits with 2', async () => {
     const nowhere = await cli('run', '--no-upload', '--queue', 'nigthly', '--dry-run', '--', 'true')
     expect(nowhere.code).toBe(2)
     expect(nowhere.stderr.match(/queue \S+ not found/g)).toHaveLength(1)
@@ -224,21 +224,21 @@ describe('the command line asks, and says what it waits for', () => {
     })
   })
 
-  it('takes durations, and says when one is too long', async () => {
+  it('accepts a drain grace period of at most one hour', async () => {
     expect((await cli('node', 'drain', 'host-2', '--grace', '2h')).stderr).toContain('expected at most 1h')
     expect((await cli('node', 'drain', '--help')).stdout).not.toContain('(default: "")')
     expect(await cli('node', 'drain', 'host-2', '--grace', '2 mins')).toMatchObject({ code: 0 })
     expect(await cli('node', 'uncordon', 'host-2')).toMatchObject({ code: 0 })
   })
 
-  it('lets a drain go on when the node is cordoned, and says so', async () => {
+  it('continues a drain when the node is cordoned', async () => {
     await cli('node', 'drain', 'host-2', '--deadline', '2h')
     expect((await cli('node', 'cordon', 'host-2')).stdout).toContain('still draining')
     expect((await cli('node', 'list')).stdout).toMatch(/host-2 .*, drained/)
     await cli('node', 'uncordon', 'host-2')
   })
 
-  it('names the queue whose constraint no node meets, and the option that shares a GPU', async () => {
+  it('hints at an unsatisfiable queue constraint and at --share-gpu', async () => {
     await cli('queue', 'set', 'far', '--constraint', 'label.pool = a')
     const far = await cli('run', '--no-upload', '--queue', 'far', '--dry-run', '--', 'true')
     expect(far.stderr).toContain('hint: Queue far sets this constraint')
@@ -247,7 +247,7 @@ describe('the command line asks, and says what it waits for', () => {
     expect(share.stderr).toContain('`--share-gpu`')
   })
 
-  it('tells of an array how many tasks are placed, and how many follow', async () => {
+  it('shows the placed and the remaining tasks in the dry run of a job array', async () => {
     const plan = await cli('run', '--no-upload', '--cpu', '8', '--array', '0-4', '--dry-run', '--', 'true')
     expect(plan.code).toBe(0)
     expect(plan.stdout).toMatch(
@@ -255,8 +255,8 @@ describe('the command line asks, and says what it waits for', () => {
     )
   })
 
-  it('shows what an experiment asked of the scheduler', async () => {
-    const made = await cli(
+  it('shows the scheduling options of an experiment', async () => {
+    const created = await cli(
       'run',
       '--no-upload',
       '-d',
@@ -269,13 +269,13 @@ describe('the command line asks, and says what it waits for', () => {
       '--',
       'true',
     )
-    const shown = await cli('experiment', 'get', made.stdout.trim())
+    const shown = await cli('experiment', 'get', created.stdout.trim())
     expect(shown.stdout).toMatch(
       /queue +default\npriority +low\nretries +3 \(.*\)\narray +4 tasks \(2-5\), at most 2 at a time\n/,
     )
   })
 
-  it('takes files as images, and no folders', async () => {
+  it('refuses to import a directory as an image', async () => {
     const done = await cli('image', 'import', '/tmp')
     expect(done).toMatchObject({
       code: 2,
@@ -284,7 +284,7 @@ describe('the command line asks, and says what it waits for', () => {
   })
 })
 
-it('names what a node’s new name leaves behind', async () => {
+it('warns about constraints that use the old name of a renamed node', async () => {
   const { name } = (await json('node', 'get', 'node-1')) as { name: string }
   await json('queue', 'set', 'pinned', '--constraint', `node = ${name}`)
   const submit = async (...options: string[]) =>

@@ -10,7 +10,7 @@ export interface Call {
   readonly params?: Readonly<Record<string, string>>
   readonly query?: Readonly<Record<string, string>>
   readonly body?: unknown
-  /** Instead of a body of JSON. */
+  /** A raw body, sent instead of JSON. */
   readonly bytes?: Uint8Array
 }
 
@@ -21,7 +21,7 @@ const spec = {
   resources: 'cpu=1, memory=64Mi',
 }
 
-/** A request that whoever may make it makes without a fault in it, by route; `object` is the experiment in question. */
+/** A valid request for each route. `object` is the target experiment. */
 export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'login.create': () => ({ body: { user: 'ana', password: 'ana' } }),
   'cli.file': () => ({ params: { asset: 'install.sh' } }),
@@ -148,7 +148,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'auth.can_i': () => ({ body: { action: 'experiment:read' } }),
 }
 
-/** What stands for a parameter of a path where a call does not say. */
+/** The default values of path parameters. */
 export const usual = (object: Object): Readonly<Record<string, string>> => ({
   experiment: idOf(object),
   node: 'host-2',

@@ -37,11 +37,11 @@ describe.each([
   { api: 'MLflow', routes: mlflowRoutes, rows: mlflowRows },
   { api: 'Apache Submarine', routes: submarineRoutes, rows: submarineRows },
 ])('permission matrix of the $api API', ({ api, routes, rows }) => {
-  it('has a row for every route', () => {
+  it('has a permission row for every compatibility route', () => {
     expect(rows.map(([route]) => route).sort()).toEqual(Object.keys(routes).sort())
   })
 
-  it.each(columns)('%s', async (caller) => {
+  it.each(columns)('returns the expected status on every route for the caller "%s"', async (caller) => {
     const { as, mlflowFields } = await open()
     for (const [route, statuses, own] of rows) {
       const fields = { ...(api === 'MLflow' && mlflowFields), ...own }
@@ -56,14 +56,14 @@ describe.each([
     }
   })
 
-  it('refuses other origins', async () => {
+  it('rejects cross-origin requests on every compatibility route', async () => {
     const { as } = await open()
     for (const [route, , fields] of rows)
       expect((await as('owner')(route, fields, { origin: 'https://evil.example' })).status, route).toBe(403)
   })
 })
 
-it('the routes outside the tables need no login', async () => {
+it('serves the health, version and token routes without a login', async () => {
   const { served } = await openScene()
   onTestFinished(() => served.close())
   for (const path of ['health', 'version', 'api/3.0/mlflow/server-info'])
@@ -83,16 +83,12 @@ const mutations = (value: unknown): object[] =>
     ),
   )
 
-it(
-  'the Apache Submarine API never answers a nearly valid request with a server error',
-  { timeout: 120_000 },
-  async () => {
-    const send = (await open()).as('owner')
-    for (const [route, , fields] of submarineRows)
-      for (const bad of [fields, '[1]', '{', ...mutations(fields)]) {
-        const { status, text } = await send(route, bad)
-        expect.soft(status, `${route} ${JSON.stringify(bad)}`).toBeLessThan(500)
-        expect(JSON.parse(text), route).toMatchObject({ code: status, success: status === 200 })
-      }
-  },
-)
+it('returns no server error for malformed Apache Submarine API requests', { timeout: 120_000 }, async () => {
+  const send = (await open()).as('owner')
+  for (const [route, , fields] of submarineRows)
+    for (const bad of [fields, '[1]', '{', ...mutations(fields)]) {
+      const { status, text } = await send(route, bad)
+      expect.soft(status, `${route} ${JSON.stringify(bad)}`).toBeLessThan(500)
+      expect(JSON.parse(text), route).toMatchObject({ code: status, success: status === 200 })
+    }
+})

@@ -3,8 +3,9 @@ import type { RouteName } from './calls.ts'
 import type { Caller, Object } from './users.ts'
 
 /**
- * Who may call what: `+`, or the status of the refusal. Columns: anonymous, expired token, viewer, member of another team,
- * member, owner, team admin, admin, token of narrower scope (node:read), task token. 404: they may not even know of it.
+ * The result of each route for each caller: `+` if allowed, otherwise the HTTP status. 404 hides that the object
+ * exists. Columns: anonymous, expired token, viewer, member of another team, member, owner, team admin, admin, token of
+ * narrower scope (node:read), task token.
  */
 // prettier-ignore
 export const expected: Readonly<Record<RouteName, string | Readonly<Record<Object, string>>>> = {
@@ -201,7 +202,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'login.begin': '+   +   +   +   +   +   +   +   +   +',
   'login.end': '+   +   +   +   +   +   +   +   +   +',
   'login.callback': '+   +   +   +   +   +   +   +   +   +',
-  // Of a directory, which has no pages of its own.
+  // The provider is LDAP, which has no device login.
   'login.device': '404 404 404 404 404 404 404 404 404 404',
   'login.poll': '404 404 404 404 404 404 404 404 404 404',
   'registries.list': '401 401 +   +   +   +   +   +   403 403',
@@ -423,7 +424,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'auth.can_i': '401 401 +   +   +   +   +   +   +   +',
 }
 
-/** Whose experiments, or quotas, somebody finds in a list or is told of. */
+/** The experiments or quotas that each caller sees in a list or a watch stream. */
 export const expectedLists: Readonly<Record<string, Partial<Record<Caller, string>>>> = {
   'experiments.list': {
     viewer: 'team shared',
@@ -459,13 +460,13 @@ export const expectedLists: Readonly<Record<string, Partial<Record<Caller, strin
   },
 }
 
-/** What a token has to allow beside the route's own action, for the calls of `calls.ts`. */
+/** The scopes that the requests in `calls.ts` need in addition to the route's own action. */
 export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
-  // Somebody else is taken out.
+  // The request removes another user.
   'teams.remove_member': ['team:edit'],
-  // Its image and its code come with it.
+  // The demo uploads its image and code.
   'demo.run': ['image:create', 'blob:create'],
-  // One that is there is replaced.
+  // These requests replace an existing resource.
   'secrets.put': ['secret:edit'],
   'environments.put': ['environment:edit'],
   'templates.put': ['template:edit'],

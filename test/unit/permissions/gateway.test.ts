@@ -70,7 +70,7 @@ async function open() {
   return { rig, port, tokens: [...callers.map((caller) => tokens[caller] ?? ''), key] }
 }
 
-/** Sessions get the link or cookie that the caller would hold, had they been let in earlier. */
+/** Sends a row's request. For a session, it uses the link or cookie that the caller would have from earlier access. */
 async function send({ world, listener, port }: Rig, row: string, token: string): Promise<IncomingMessage> {
   const [verb = '', target = '', model] = row.split(' ')
   const upgrade = { TCP: portForwardProtocol, WEBSOCKET: 'websocket' }[verb]
@@ -99,7 +99,7 @@ async function send({ world, listener, port }: Rig, row: string, token: string):
   })
 }
 
-it('permission matrix of the gateway', async () => {
+it('returns the expected status for every gateway route and caller', async () => {
   const { rig, port, tokens } = await open()
   for (const [row, statuses] of Object.entries(expected)) {
     const cells: string[] = []
@@ -112,7 +112,7 @@ it('permission matrix of the gateway', async () => {
   }
 })
 
-it('has a row for every route below /v1', () => {
+it('has a permission row for every gateway route below /v1', () => {
   for (const route of Object.values(openAiRoutes))
     expect(Object.keys(expected)).toContainEqual(expect.stringMatching(route))
 })

@@ -20,7 +20,7 @@ import {
 let scene: Scene | undefined
 afterAll(() => scene?.served.close())
 
-/** A scene that nothing was changed in since it was opened. */
+/** Returns a scene that no test has modified. */
 async function unchanged(): Promise<Scene> {
   return (scene ??= await openScene())
 }
@@ -37,7 +37,7 @@ function urlOf(name: RouteName, object: Object): string {
   const params: Record<string, string> = { ...usual(object), ...call.params }
   const filled = path.replaceAll(/\{(\w+)(\*?)\}/g, (_, key: string) => {
     const value = params[key]
-    if (value === undefined) throw new Error(`calls.ts says nothing of {${key}} of ${name}`)
+    if (value === undefined) throw new Error(`calls.ts has no value for {${key}} in ${name}`)
     return encodeURIComponent(value)
   })
   return `/api/v2${filled}?${new URLSearchParams(call.query).toString()}`
@@ -61,7 +61,7 @@ function request(here: Scene, name: RouteName, object: Object, token: string | u
   })
 }
 
-/** The whole answer; of the watch, which never ends, all that it begins with. */
+/** Reads the whole response, or only the initial events of the endless watch stream. */
 async function textOf(response: Response, name: RouteName): Promise<string> {
   if (name !== 'watch') return response.text()
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
@@ -73,12 +73,12 @@ async function textOf(response: Response, name: RouteName): Promise<string> {
 }
 
 interface Answer {
-  /** `+` for whoever may, else the status of the refusal. A fault of the request or of the agent is neither. */
+  /** `+` if the request is allowed, otherwise the HTTP status of the refusal. */
   readonly cell: string
   readonly text: string
 }
 
-async function answered(
+async function callRoute(
   name: RouteName,
   object: Object,
   token: (scene: Scene) => string | undefined,
@@ -96,15 +96,15 @@ async function answered(
   return { cell: isRefused ? String(status) : '+', text: isRefused ? '' : text }
 }
 
-/** What this answer tells somebody of who may not know that there is such a thing. */
-const betrayed = (text: string, caller: Caller): string[] =>
+/** Returns the private IDs in a response that the caller must not see. */
+const leakedMarkers = (text: string, caller: Caller): string[] =>
   Object.keys(known).filter((mark) => text.includes(mark) && !known[mark]?.includes(caller))
 
 async function rowOf(name: RouteName, object: Object): Promise<string> {
   const cells: string[] = []
   for (const caller of callers) {
-    const { cell, text } = await answered(name, object, ({ tokens }) => tokens[caller])
-    expect(betrayed(text, caller), `${name} told this to: ${caller}`).toEqual([])
+    const { cell, text } = await callRoute(name, object, ({ tokens }) => tokens[caller])
+    expect(leakedMarkers(text, caller), `${name} leaked to: ${caller}`).toEqual([])
     cells.push(cell.padEnd(3))
   }
   return cells.join(' ').trimEnd()
@@ -114,7 +114,7 @@ const columns = `the columns are: ${callers.join(', ')}`
 
 describe('permission matrix', () => {
   it.each(Object.keys(routes) as RouteName[])(
-    '%s',
+    'returns the expected status of %s for every caller',
     async (name) => {
       const row = expected[name]
       const isAboutOne = routes[name].path.includes('{experiment}')
@@ -124,21 +124,21 @@ describe('permission matrix', () => {
       const now = isAboutOne ? found : found['own']
       if (row === undefined)
         throw new Error(
-          `expected.ts has no row for ${name}. Decide who may, and write it: today it is\n'${name}': ${JSON.stringify(now)},\n${columns}`,
+          `expected.ts has no row for ${name}. Decide who may call it and add a row. The current result is\n'${name}': ${JSON.stringify(now)},\n${columns}`,
         )
       expect(now, columns).toEqual(row)
     },
     60_000,
   )
 
-  it('has no row for what is no route', () => {
+  it('has no permission row for a route that does not exist', () => {
     expect(Object.keys(expected).filter((name) => !Object.hasOwn(routes, name))).toEqual([])
   })
 })
 
-/** Whatever the role of its owner, a token does what it was made for and nothing beside. */
+/** A token allows only its scopes, whatever its owner's role. */
 describe('permission matrix of scopes', () => {
-  /** Of the owner, and where they may not, of an admin. */
+  /** Creates a scoped token for the owner, or for an admin if the owner may not call the route. */
   const scoped = (name: RouteName, scopes: readonly string[]) => (here: Scene) => {
     const row = expected[name]
     const mayOwner = (typeof row === 'string' ? row : row.own).split(/ +/)[callers.indexOf('owner')] === '+'
@@ -152,13 +152,13 @@ describe('permission matrix of scopes', () => {
     )
   })
 
-  it.each(guarded)('%s', async (name) => {
+  it.each(guarded)('allows %s only for a token with the required scopes', async (name) => {
     const { access } = routes[name]
     const needed: readonly string[] = [access, ...(alsoNeeded[name] ?? [])]
     const rest = actions.filter((action) => !needed.includes(action))
     const cells = [
-      await answered(name, 'own', scoped(name, needed)),
-      await answered(name, 'own', scoped(name, rest)),
+      await callRoute(name, 'own', scoped(name, needed)),
+      await callRoute(name, 'own', scoped(name, rest)),
     ].map(({ cell }) => cell)
     expect(cells, `with a token for ${needed.join(' and ')} alone, and with one for all but that`).toEqual([
       '+',
@@ -167,35 +167,38 @@ describe('permission matrix of scopes', () => {
   })
 })
 
-/** Of which experiments somebody is told, by whatever text they get. */
-const named = (text: string): string =>
+/** Returns the experiments that a response mentions. */
+const experimentsIn = (text: string): string =>
   objects.filter((object) => text.includes(`"id":"${idOf(object)}"`)).join(' ')
 
 describe('permission matrix of lists', () => {
-  const people = callers.slice(2, 8)
+  const users = callers.slice(2, 8)
 
-  it.each(['experiments.list', 'events.list', 'quotas.list'] as const)('%s', async (name) => {
-    const found: Record<string, string> = {}
-    for (const caller of people) {
-      const { text } = await answered(name, 'own', ({ tokens }) => tokens[caller])
-      found[caller] =
-        name === 'quotas.list'
-          ? ['user:ana', 'team:nlp'].filter((one) => text.includes(one)).join(' ')
-          : named(text)
-    }
-    expect(found).toEqual(expectedLists[name])
-  })
+  it.each(['experiments.list', 'events.list', 'quotas.list'] as const)(
+    'returns only the items that the caller may read from %s',
+    async (name) => {
+      const found: Record<string, string> = {}
+      for (const caller of users) {
+        const { text } = await callRoute(name, 'own', ({ tokens }) => tokens[caller])
+        found[caller] =
+          name === 'quotas.list'
+            ? ['user:ana', 'team:nlp'].filter((one) => text.includes(one)).join(' ')
+            : experimentsIn(text)
+      }
+      expect(found).toEqual(expectedLists[name])
+    },
+  )
 
-  it('watch', async () => {
+  it('streams only the experiments that the watcher may read', async () => {
     const here = await unchanged()
     const found: Record<string, string> = {}
-    for (const caller of people) {
+    for (const caller of users) {
       const response = await here.served.fetch('/api/v2/watch?kinds=experiment,event,node,usage', {
         headers: { authorization: `Bearer ${here.tokens[caller]}` },
       })
       let text = ''
       const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
-      // The last is one that everybody sees. A node changes with what its tasks hold, and is told with it.
+      // Every user sees the last experiment, so it marks the end. The node update lists the tasks on its GPUs.
       for (const object of objects) {
         const id = idOf(object)
         here.served.world.log.propose(
@@ -207,8 +210,8 @@ describe('permission matrix of lists', () => {
       while (reader && !(text.includes(`"id":"${idOf('shared')}"`) && text.includes('"gpus_held":[{')))
         text += (await reader.read()).value ?? ''
       await reader?.cancel()
-      expect(betrayed(text, caller), `told to: ${caller}`).toEqual([])
-      found[caller] = named(text)
+      expect(leakedMarkers(text, caller), `leaked to: ${caller}`).toEqual([])
+      found[caller] = experimentsIn(text)
     }
     await changed()
     expect(found).toEqual(expectedLists['watch'])

@@ -10,7 +10,7 @@ import { releaseBundle } from '../../../agent/api/testing/releases.ts'
 import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
 import { LdapSettings } from '../../../contract/cluster/identity.ts'
 
-/** Who calls, in the order of the columns of `expected.ts`. */
+/** The callers, in the order of the columns of `expected.ts`. */
 export const callers = [
   'anonymous',
   'expired token',
@@ -25,19 +25,19 @@ export const callers = [
 ] as const
 export type Caller = (typeof callers)[number]
 
-/** Whose experiments are asked for: ana's own, ana's for her team, another team's, and one that everyone may see. */
+/** The target experiments: ana's private one, her team's, another team's, and a public one. */
 export const objects = ['own', 'team', 'other', 'shared'] as const
 export type Object = (typeof objects)[number]
 
-/** What it is called in the cluster; found in an answer, it tells that there is such an experiment. */
+/** Returns the experiment's ID. A response that contains it reveals that the experiment exists. */
 export const idOf = (object: Object): string => `exp-${object}`
 
 export const privateRun = 'run-of-ana'
 
-/** Of the first node; each is held by a task. */
+/** The GPUs of the first node. Each is allocated to a task. */
 export const gpuIds = objects.flatMap((object) => [`GPU-${object}-0`, `GPU-${object}-1`])
 
-/** Who may know of what, by a text that gives it away. Everybody else's answers, whatever they ask, are free of it. */
+/** Maps each private ID to the callers who may see it. No response to another caller may contain it. */
 export const known: Readonly<Record<string, readonly Caller[]>> = {
   [idOf('own')]: ['owner', 'admin', 'task token'],
   [idOf('team')]: ['viewer', 'member', 'owner', 'team admin', 'admin'],
@@ -50,15 +50,15 @@ export const known: Readonly<Record<string, readonly Caller[]>> = {
 
 export interface Scene {
   readonly served: Served
-  /** The bearer token of each; undefined: none. */
+  /** Each caller's bearer token, if any. */
   readonly tokens: Readonly<Record<Caller, string | undefined>>
   /** A task of each experiment. */
   readonly tasks: Readonly<Record<Object, string>>
 }
 
 /**
- * A cluster in which ana (owner), mia (member), tess (team admin) and vic (viewer) are in the team bio, and otto is in nlp.
- * Every experiment is named as its kind.
+ * Creates a cluster in which ana (owner), mia (member), tess (team admin) and vic (viewer) are in the team bio, and
+ * otto is in nlp. It has one experiment for each entry of `objects`.
  */
 export async function openScene(): Promise<Scene> {
   const served = await serve({ nodes: 2 })
@@ -97,7 +97,7 @@ export async function openScene(): Promise<Scene> {
   })
   await served.services.upgrade.import(admin, Readable.from([releaseBundle()]), {})
   await served.services.images.import(admin, Readable.from([archive]), {})
-  // Of each the second task runs, and the first has left a file.
+  // In each experiment, the first task has finished with an output file and the second is running.
   const artifacts = world.keep({ 'model.bin': 'weights' })
   const running = objects.map((object) => world.run(idOf(object))[1])
   for (const task of Object.values(tasks)) world.finish(task, { artifacts })
@@ -131,7 +131,7 @@ async function addRun({ world, services: { runs, runFiles } }: Served): Promise<
   await runFiles.upload(caller.user, privateRun, 'notes.txt', Readable.from([Buffer.from('notes')]))
 }
 
-/** On each GPU a process of the task that holds it. */
+/** Returns a usage report in which each GPU runs one process of its task. */
 function usageOf(gpuIds: readonly string[]): Usage {
   const gpus = gpuIds.map((uuid) => ({
     uuid,
@@ -163,7 +163,7 @@ function first(all: readonly string[]): string {
 
 /** An image as `docker save` writes it. */
 export const archive = savedArchive([{ layers: [layerOf('tool')], names: ['lab/tool:v1'] }])
-/** Nobody answers there. */
+/** The settings of an unreachable LDAP server. */
 export const directory = LdapSettings.parse({
   kind: 'ldap',
   urls: ['ldap://127.0.0.1:1'],

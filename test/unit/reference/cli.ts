@@ -10,7 +10,7 @@ const prose = (text: string) =>
   escaped(
     text.replaceAll(
       /(`[^`]*`)|"([^"`]+)"/g,
-      (_, kept?: string, quoted?: string) => kept ?? code(quoted ?? ''),
+      (_, codeSpan?: string, quoted?: string) => codeSpan ?? code(quoted ?? ''),
     ),
   )
 
