@@ -15,16 +15,16 @@ afterEach(async () => {
 })
 
 const log = (...holders: string[]): StoredOutput => ({ files: 1, bytes: 1, sha256: 'd', holders })
-function ended(id: string, kept = log('node-1', 'node-2')): void {
+function addFinished(id: string, output = log('node-1', 'node-2')): void {
   const [task = ''] = world.submit(id)
   world.run(id)
-  world.finish(task, { log: kept })
+  world.finish(task, { log: output })
 }
 const names = (count: number, prefix = 'exp') =>
   Array.from({ length: count }, (_, at) => `${prefix}-${String(at).padStart(4, '0')}`)
 
-describe('the days by which events grow old', () => {
-  it('are counted by the leader, each once', async () => {
+describe('event retention', () => {
+  it('records each day for event retention once, and only on the leader', async () => {
     const now = () => Date.parse(world.log.events.at(-1)?.at ?? '')
     const one = new Archivist({ cluster: world.cluster, now, log: { warn: () => undefined } })
     world.log.setLeader('node-2')
@@ -40,7 +40,7 @@ describe('the days by which events grow old', () => {
   })
 })
 
-describe('an upload', () => {
+describe('upload cleanup', () => {
   const system = { kind: 'system' } as const
   const upload = (sha256: string) =>
     world.log.propose({ type: 'blob.create', sha256, bytes: 1, holders: ['node-1'], by: 'ana' }, system)
@@ -60,7 +60,7 @@ describe('an upload', () => {
     }
     world.log.propose({ type: 'workload.create', kind: 'experiment', id, spec, owner: 'admin' }, system)
   }
-  const after = async (hours: number) => {
+  const blobsAfterHours = async (hours: number) => {
     const now = () => Date.parse('2026-03-01T08:00:00.000Z') + hours * 3600_000
     const one = new Archivist({ cluster: world.cluster, now, keep: 100, log: { warn: () => undefined } })
     await one.reconcile()
@@ -68,28 +68,28 @@ describe('an upload', () => {
     return [...world.log.state.blobs.keys()].toSorted()
   }
 
-  it('is forgotten a day after its last use, unless something refers to it, in the archive too', async () => {
+  it('deletes an upload after one unused day, unless a live or archived job refers to it', async () => {
     for (const sha256 of ['archived', 'live', 'unused']) upload(sha256)
     submit('old', 'archived')
     world.run('old')
     world.finish('old-worker-0', { log: log('node-1', 'node-2') })
     world.log.propose({ type: 'workloads.archive', ids: ['old'] }, system)
     submit('waits', 'live')
-    expect(await after(23)).toEqual(['archived', 'live', 'unused'])
-    expect(await after(25)).toEqual(['archived', 'live'])
+    expect(await blobsAfterHours(23)).toEqual(['archived', 'live', 'unused'])
+    expect(await blobsAfterHours(25)).toEqual(['archived', 'live'])
     expect(() => submit('late', 'unused')).toThrow(/spec/)
     world.log.propose({ type: 'workload.stop', id: 'waits' }, system)
     world.log.propose({ type: 'workload.delete', id: 'waits' }, system)
-    expect(await after(25)).toEqual(['archived'])
+    expect(await blobsAfterHours(25)).toEqual(['archived'])
   })
 
-  it('that is used between the look and the command stays', () => {
+  it('retains an upload that is used between the cleanup scan and the deletion', () => {
     upload('code')
     const forget = (unused_since: string) =>
       world.log.propose({ type: 'blobs.forget', sha256s: ['code'], unused_since }, system)
-    const looked = new Date(Date.parse(world.log.state.blobs.get('code')?.used_at ?? '') + 1).toISOString()
+    const scannedAt = new Date(Date.parse(world.log.state.blobs.get('code')?.used_at ?? '') + 1).toISOString()
     upload('code')
-    forget(looked)
+    forget(scannedAt)
     expect(world.log.state.blobs.has('code')).toBe(true)
     submit('new', 'code')
     forget('2027')
@@ -97,12 +97,12 @@ describe('an upload', () => {
   })
 })
 
-describe('what ended long ago', () => {
-  it('leaves the live tables beyond so many tasks, the oldest first; what waits or runs stays', async () => {
+describe('archiving', () => {
+  it('archives the oldest finished jobs above the task limit, but no active jobs', async () => {
     world.submit('waits')
     world.submit('runs')
     world.run('runs')
-    for (const id of names(300)) ended(id)
+    for (const id of names(300)) addFinished(id)
     await archivist.reconcile()
     const { workloads, tasks, archive } = world.log.state
     expect([...workloads.keys()].toSorted()).toEqual([...names(300).slice(200), 'runs', 'waits'])
@@ -110,30 +110,30 @@ describe('what ended long ago', () => {
     expect(archive.get('self')).toMatchObject({ workloads: 200, holders: { 'node-1,node-2': 200 } })
   })
 
-  it('is left to whoever leads', async () => {
-    for (const id of names(300)) ended(id)
+  it('archives no jobs on a follower', async () => {
+    for (const id of names(300)) addFinished(id)
     world.log.setLeader('node-2')
     await archivist.reconcile()
     expect(world.log.state.workloads.size).toBe(300)
   })
 
-  it('stays until all that is kept of it has two copies', async () => {
-    ended('lonely', log('node-1'))
-    for (const id of names(200)) ended(id)
+  it('archives a job only when its logs and outputs have two replicas', async () => {
+    addFinished('lonely', log('node-1'))
+    for (const id of names(200)) addFinished(id)
     await archivist.reconcile()
     expect(world.log.state.workloads.has('lonely')).toBe(true)
     expect(world.log.archived.size).toBe(101)
   })
 
-  it('prevents the removal of the node with its last replica', async () => {
-    for (const id of names(3, 'lost')) ended(id, log('node-2', 'node-3'))
-    for (const id of names(200)) ended(id)
+  it('refuses to remove the node with the last replica of archived logs', async () => {
+    for (const id of names(3, 'lost')) addFinished(id, log('node-2', 'node-3'))
+    for (const id of names(200)) addFinished(id)
     await archivist.reconcile()
     expect(world.log.archived.has('lost-0000')).toBe(true)
-    const leave = (node: string) =>
+    const removeNode = (node: string) =>
       world.log.propose({ type: 'node.remove', node, force: false }, { kind: 'system' })
-    leave('node-3')
-    expect(() => leave('node-2')).toThrow(
+    removeNode('node-3')
+    expect(() => removeNode('node-2')).toThrow(
       'host-2 holds the only copy of the logs and outputs of archived experiments',
     )
   })

@@ -70,7 +70,7 @@ function report(id: string, fields: Partial<TaskReport>): void {
   propose({ type: 'task.report', task, attempt, node: node!, state: 'Running', ...fields })
 }
 
-test('a gang has one supervisor, uses none of its capacity, and is billed for its request', async () => {
+test('bills a remote job for its request, but uses no capacity of its supervisor node', async () => {
   propose({ type: 'prices.put', change: { gpu: 3600 } })
   propose({ type: 'quota.put', subject: 'user:ana', change: { guaranteed_gpu: 1 } })
   const { id } = await submit({ nodes: 2, command: 'torchrun x.py', resources: 'cpu=64, gpu=8' })
@@ -105,7 +105,7 @@ test.each<[string, () => unknown]>([
       }),
   ],
   ['removed', () => propose({ type: 'node.remove', node: 'node-1', force: false })],
-])('the attempt continues when its supervisor is %s', async (_, lose) => {
+])('keeps a remote attempt running when its supervisor node is %s', async (_, lose) => {
   const { id } = await submit({ retries: 1, ...workers(2) })
   reconcile()
   report(id, { token_sha256: 'abc' })
@@ -123,7 +123,7 @@ test.each<[string, () => unknown]>([
 test.each([
   [{ survivor: 'node-2' }, 'c-1', ['task.adopt']],
   [{}, 'c-2', []],
-])('a recovery adopts jobs, and a restore leaves them alone (%j)', async (how, owner, steps) => {
+])('adopts remote jobs after a recovery, but not after a restore (%j)', async (how, owner, steps) => {
   await submit()
   reconcile()
   const at = new Date(world.now).toISOString()
@@ -138,7 +138,7 @@ test.each([
   expect([...planRemote(state, calm(world.now))].map(({ type }) => type)).toEqual(steps)
 })
 
-test('quotas apply in the order of priority, and a dry run says so', async () => {
+test('applies quotas to remote jobs in priority order, also in a dry run', async () => {
   propose({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 1 } } })
   await expect(submit(workers(2))).rejects.toMatchObject({ code: 'never_fits' })
   expect((await submit({}, true)).plan).toMatchObject({ placeable: true, cluster: 'big' })
@@ -148,7 +148,7 @@ test('quotas apply in the order of priority, and a dry run says so', async () =>
   expect((await submit({}, true)).plan?.reason?.code).toBe('over_quota')
 })
 
-test('an array stays within its limit, and a retry waits without delaying the other tasks', async () => {
+test('limits the parallel tasks of a remote array, and runs others during a retry back-off', async () => {
   const { id } = await submit({ array: '1-2%1', retries: 1 })
   const states = () => (reconcile(), tasks(id).map(({ state }) => state))
   expect(states()).toEqual(['Starting', 'Queued'])
@@ -159,7 +159,7 @@ test('an array stays within its limit, and a retry waits without delaying the ot
   expect(due(Date.parse(tasks(id)[0]!.not_before!))).toMatchObject([{ placements: [{ attempt: 2 }] }])
 })
 
-test('the task limit is per cluster, and small jobs do not overtake a large one', async () => {
+test('limits tasks per remote cluster, and lets no small job overtake a large one', async () => {
   await submit({ priority: 'high' })
   const all = [
     await submit(workers(limits.remoteTasks)),
@@ -170,7 +170,7 @@ test('the task limit is per cluster, and small jobs do not overtake a large one'
   expect(all.map(({ id }) => row(id).reason?.code)).toEqual(['compute_full', 'compute_full', undefined])
 })
 
-test('access is checked at submission and again at placement', async () => {
+test('checks access to a remote cluster at submission and again at placement', async () => {
   const { id } = await submit()
   const planned = due()
   share('big', 'private')
@@ -181,7 +181,7 @@ test('access is checked at submission and again at placement', async () => {
   await expect(services.computes.setDefault(ana, 'big')).rejects.toMatchObject({ code: 'not_found' })
 })
 
-test("the spec's cluster comes before the queue's, and that before the user's", async () => {
+test("chooses the cluster from the spec, then the queue, then the user's default", async () => {
   const chosen = async (cluster?: string) => (await submit({ cluster }, true)).spec.cluster
   expect(await chosen()).toBeUndefined()
   await services.computes.setDefault(ana, 'hadoop')
@@ -206,7 +206,7 @@ test.each([
   ['/command', { command: undefined }],
   ['/environment', { environment: undefined }],
   ['/kernel', { cluster: 'hadoop', kernel: { pip: ['six'] } }],
-])('refuses %s, and names the alternative', async (pointer, fields) => {
+])('rejects an unsupported %s on a remote cluster, and suggests --cluster local', async (pointer, fields) => {
   await expect(submit(fields)).rejects.toMatchObject({
     errors: [{ pointer }],
     hint: expect.stringContaining('--cluster local'),
@@ -223,7 +223,7 @@ test('pipeline steps inherit the cluster', async () => {
   await check('big')
 })
 
-test('a session has no home volume, and waits for kernels that are built locally', async () => {
+test('a remote session has no home volume, and waits for its kernels to build locally', async () => {
   const start = (cluster: string) =>
     services.sessions.create(ana, SessionInput.parse({ cluster, environment }))
   await expect(start('hadoop')).rejects.toMatchObject({ errors: [{ pointer: '/cluster' }] })

@@ -21,7 +21,7 @@ afterEach(async () => {
 const start = (controller: Controller) =>
   void (runner = new ControllerRunner({ cluster: world.cluster, controllers: [controller], log: { warn } }))
 
-/** Starts a controller of users. */
+/** Starts a controller that reconciles users. */
 function startWith(reconcile: Controller['reconcile']) {
   const spy = vi.fn(reconcile)
   start({
@@ -33,7 +33,7 @@ function startWith(reconcile: Controller['reconcile']) {
   return () => spy.mock.calls.map(([, id]) => id)
 }
 
-test('reconciles everything at the start, and then each changed ID once', async () => {
+test('reconciles all objects at startup, then each changed object once', async () => {
   const ids = startWith(() => ({}))
   await vi.advanceTimersByTimeAsync(0)
   world.addUser('ana')
@@ -42,7 +42,7 @@ test('reconciles everything at the start, and then each changed ID once', async 
   expect(ids()).toEqual(['admin', 'ana'])
 })
 
-test('does nothing on a follower, and starts over when it leads again', async () => {
+test('runs no controller on a follower, and reconciles all objects after re-election', async () => {
   const ids = startWith((_state, _id, now) => ({ runAt: now + 1000 }))
   await vi.advanceTimersByTimeAsync(1500)
   expect(ids()).toEqual(['admin', 'admin'])
@@ -69,7 +69,7 @@ test('retries a refused command with back-off, and still proposes the others', a
   expect(warn).not.toHaveBeenCalled()
 })
 
-test('logs an exception and goes on with other IDs', async () => {
+test("logs a controller's exception, and continues with the other objects", async () => {
   world.addUser('ana')
   const ids = startWith((_state, id) => (id === 'admin' ? expect.unreachable() : {}))
   await vi.advanceTimersByTimeAsync(0)
@@ -100,7 +100,7 @@ test('the drain controller evicts tasks at the deadline, and not before', async 
   expect(eviction()).toMatchObject({ cause: 'drained' })
 })
 
-test('runs one effect for an ID at a time, without delaying other IDs', async () => {
+test('runs one controller effect per object at a time, without delaying other objects', async () => {
   const slow = Promise.withResolvers<void>()
   const ids = startWith(() => ({ effect: () => slow.promise }))
   await vi.advanceTimersByTimeAsync(0)

@@ -63,7 +63,7 @@ async function setUp(
   return { near, far, target, accepted }
 }
 
-test('a tunnel carries data both ways, and passes on a half-close', async () => {
+test('a tunnel carries data both ways, and forwards a half-close', async () => {
   const { near, target, accepted } = await setUp()
   const stream = await near.connect(target)
   const data = randomBytes(3_000_000)
@@ -78,7 +78,7 @@ test('a tunnel carries data both ways, and passes on a half-close', async () => 
   expect((await reply).equals(data)).toBe(true)
 })
 
-test('a client that does not read holds back the task', async () => {
+test('applies backpressure to the task when the tunnel client does not read', async () => {
   const { near, target, accepted } = await setUp()
   const stream = await near.connect(target)
   const socket = await accepted.first()
@@ -90,7 +90,7 @@ test('a client that does not read holds back the task', async () => {
   expect(socket.writableLength).toBeGreaterThan(0)
 })
 
-test('an abort on either side is an error on the other, not the end of the data', async () => {
+test('reports an aborted tunnel as ECONNRESET on the other side', async () => {
   const { near, target, accepted } = await setUp()
   const first = await near.connect(target)
   const reset = once(await accepted.first(), 'error')
@@ -101,7 +101,7 @@ test('an abort on either side is an error on the other, not the end of the data'
   await expect(text(second)).rejects.toMatchObject({ code: 'ECONNRESET' })
 })
 
-test('an HTTP agent pools tunnels', async () => {
+test('reuses one tunnel for several keep-alive HTTP requests', async () => {
   const { near, target, accepted } = await setUp(createHttpServer((_, response) => response.end('hello')))
   const agent = new Agent({ keepAlive: true, timeout: 4000 })
   agent.createConnection = (_, done) => void near.connect(target).then((stream) => done?.(null, stream))
@@ -113,7 +113,7 @@ test('an HTTP agent pools tunnels', async () => {
   agent.destroy()
 })
 
-test('another attempt, a closed port and a dead node are refused with the reason', async () => {
+test('explains why a tunnel to a wrong attempt, closed port or dead node fails', async () => {
   const { near, far, target } = await setUp()
   for (const agent of [near, far]) {
     await expect(agent.connect({ ...target, attempt: 2 })).rejects.toThrow('is not running')
@@ -123,7 +123,7 @@ test('another attempt, a closed port and a dead node are refused with the reason
   await expect(near.connect(target)).rejects.toMatchObject({ code: 'node_unreachable' })
 })
 
-test('tunnels have a limit of their own, and leave the other protocols their sockets', async () => {
+test('limits tunnels separately, so that other peer requests still work', async () => {
   const { near, target } = await setUp(undefined, { maxTunnels: 6 })
   for (let count = 0; count < 6; count++) await near.connect(target)
   await expect(near.connect(target)).rejects.toMatchObject({ code: 'busy' })

@@ -17,7 +17,7 @@ import { noSessions } from './testing/closed.ts'
 
 afterEach(cleanUp)
 
-/** Starts a gateway, and a task of `ana` that echoes. */
+/** Starts a gateway, and an echo server as a task of `ana`. */
 async function setUp() {
   const world = await World.create(1)
   later(() => world.close())
@@ -73,7 +73,7 @@ async function setUp() {
   return { world, audit, open, share, ana: world.logIn('ana'), ben: world.logIn('ben') }
 }
 
-test('the owner gets a byte stream, and repeats share one audit record', async () => {
+test("forwards a port for the task's owner, and audits repeated connections once", async () => {
   const { open, audit, ana } = await setUp()
   for (const word of ['one', 'two']) expect(await text((await open(ana)).socket.end(word))).toBe(word)
   expect(audit.note.mock.calls).toMatchObject([
@@ -81,13 +81,13 @@ test('the owner gets a byte stream, and repeats share one audit record', async (
   ])
 })
 
-test('nothing is forwarded without an audit record', async () => {
+test('refuses to forward a port if the audit record cannot be written', async () => {
   const { open, audit, ana } = await setUp()
   audit.note.mockRejectedValueOnce(new Error('no leader'))
   expect([(await open(ana)).status, (await open(ana)).status]).toEqual([500, 101])
 })
 
-test('a denial is audited, and an invalid port or an ended task is not found', async () => {
+test('audits a denied port forward, and returns 404 for a bad port or a finished task', async () => {
   const { world, open, share, audit, ana, ben } = await setUp()
   const status = async (token: string, path?: string) => (await open(token, path)).status
   expect(await status(ana, '/tasks/train-worker-0/ports/65536')).toBe(404)
@@ -98,7 +98,7 @@ test('a denial is audited, and an invalid port or an ended task is not found', a
   expect(await status(ana)).toBe(404)
 })
 
-test('a connection ends when its token or its access is revoked', async () => {
+test('closes a forwarded connection when its token or access is revoked', async () => {
   const { world, open, share, ana, ben } = await setUp()
   share('write')
   const [own, shared] = [await open(ana), await open(ben)]
@@ -108,7 +108,7 @@ test('a connection ends when its token or its access is revoked', async () => {
   await Promise.all([own, shared].map(({ socket }) => once(socket.resume(), 'end')))
 })
 
-test('a user has a limited number of connections', async () => {
+test('limits the number of forwarded connections per user', async () => {
   const { open, ana } = await setUp()
   const [first] = await Promise.all(Array.from({ length: limits.forwardsPerUser }, () => open(ana)))
   expect((await open(ana)).status).toBe(429)

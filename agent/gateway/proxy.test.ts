@@ -31,7 +31,7 @@ async function stream(init: Parameters<Rig['fetch']>[1] = {}) {
 }
 
 describe('requests', () => {
-  it('reach the replica without the prefix and without credentials, and with the true caller', async () => {
+  it('strips the path prefix and credentials, and sends the real user name to the replica', async () => {
     await rig.replica('ana/chat')
     const forged = { 'submarine-user': 'admin', submarine_user: 'admin', 'x-forwarded-prefix': '/x' }
     const secret = { cookie: 'a=b', 'x-api-key': 'k', 'proxy-authorization': 'p' }
@@ -56,23 +56,23 @@ describe('requests', () => {
     expect([rig.metered[0]?.text, rig.demand]).toEqual([text.slice(0, 100), { begun: 1, inFlight: 0 }])
   })
 
-  it('cannot leave their endpoint by a trick in the path', async () => {
+  it('prevents path traversal from one endpoint to another', async () => {
     rig.endpoint('ben/secret')
     const [, secret] = [await rig.replica('ana/chat'), await rig.replica('ben/secret')]
-    const seen = async (path: string) => {
+    const forwardedPath = async (path: string) => {
       const { status, text } = await rig.raw(path)
       return status === 200 ? (JSON.parse(text) as { url: string }).url : status
     }
-    expect(await seen(`${url}/../../ben/secret/`)).toBe('/../../ben/secret/')
-    expect([await seen(url), await seen(`${url}?a=1`)]).toEqual(['/', '/?a=1'])
+    expect(await forwardedPath(`${url}/../../ben/secret/`)).toBe('/../../ben/secret/')
+    expect([await forwardedPath(url), await forwardedPath(`${url}?a=1`)]).toEqual(['/', '/?a=1'])
     for (const path of [`${url}%2F..%2Fx`, '/endpoints/../ben/secret', `http://x${url}`, '/api/v2/me'])
-      expect(await seen(path)).toBe(404)
+      expect(await forwardedPath(path)).toBe(404)
     for (const byte of '\t\f\0\x7f')
       await expect.poll(rig.open(`GET ${url}/${byte}`).received, soon).toContain('HTTP/1.1 400')
     expect(secret.requests).toEqual([])
   })
 
-  it('pass a chunked body on whole, with its length', async () => {
+  it('forwards a chunked request body with a Content-Length', async () => {
     await rig.replica('ana/chat')
     const parts = Array.from({ length: 40 }, (_, at) => String(at).repeat(5000))
     const body = ReadableStream.from(parts.map((part) => Buffer.from(part)))
@@ -83,7 +83,7 @@ describe('requests', () => {
     })
   })
 
-  it('are answered in order when one is pipelined, and cut off when many are', async () => {
+  it('answers one pipelined request in order, but disconnects a client that pipelines many', async () => {
     await rig.replica('ana/chat')
     const two = rig.open(`GET ${url}/1`)
     two.socket.write(rig.head(`GET ${url}/2`))
@@ -95,7 +95,7 @@ describe('requests', () => {
     }
   })
 
-  it('are served over TLS with the current certificate', async () => {
+  it('serves TLS with the renewed certificate after a reload', async () => {
     const [first, renewed] = [await createCa('first'), await createCa('renewed')]
     await rig.listener.listen('127.0.0.1', 0, first)
     const served = async () => {
@@ -115,7 +115,7 @@ describe('requests', () => {
 })
 
 describe('responses', () => {
-  it('cannot run as pages or change what the browser knows of the host', async () => {
+  it('sandboxes replica responses, and strips cookie and other host-wide headers', async () => {
     const hostile = ['set-cookie', 'clear-site-data', 'strict-transport-security', 'alt-svc']
     hostile.push('service-worker-allowed', 'access-control-allow-credentials')
     const overridden = ['content-security-policy', 'x-accel-buffering', 'submarine-revision', 'x-own']
@@ -129,14 +129,14 @@ describe('responses', () => {
     expect(headers['x-content-type-options']).toBe('nosniff')
   })
 
-  it("cannot redirect a caller's X-API-Key header to another host", async () => {
+  it("blocks a redirect that would leak the caller's X-API-Key to another host", async () => {
     await rig.replica('ana/chat', (_, response) => response.writeHead(307, { location: '//thief' }).end())
     expect((await rig.raw(url)).headers.location).toBe('//thief')
     const { status, headers } = await rig.raw(url, { 'x-api-key': rig.keys['ana'] ?? '' })
     expect([status, headers.location]).toEqual([502, undefined])
   })
 
-  it('deliver each event before the next one exists', async () => {
+  it('streams each server-sent event without buffering', async () => {
     const { upstream, reader } = await stream()
     expect(rig.demand.inFlight).toBe(1)
     upstream.end('data: [DONE]\n\n')
@@ -144,14 +144,14 @@ describe('responses', () => {
     expect((await reader.read()).done).toBe(true)
   })
 
-  it('break off when the replica does, so that the client does not take a part for the whole', async () => {
+  it("aborts the client's response when the replica disconnects mid-stream", async () => {
     const { upstream, reader } = await stream()
     upstream.destroy()
     await expect(reader.read()).rejects.toThrow()
     expect(rig.metered[0]?.status).toBe(502)
   })
 
-  it('slow the replica down to the pace of the client', async () => {
+  it('applies backpressure to the replica when the client reads slowly', async () => {
     let written = 0
     const piece = Buffer.alloc(1024 ** 2)
     const replica = await rig.replica('ana/chat', (_, response) => {
@@ -161,7 +161,7 @@ describe('responses', () => {
     const { socket } = rig.open(`GET ${url}`, 'connection: close')
     socket.removeAllListeners('data').pause()
     await nextRequest(replica)
-    // Other requests pass meanwhile, which gives a gateway without back-pressure the time to read everything.
+    // These requests take enough time for a gateway without backpressure to read the whole response.
     for (let count = 0; count < 40; count++) await rig.raw('/')
     expect(written).toBeLessThan(32)
     await once(socket.resume(), 'close')
@@ -173,15 +173,18 @@ describe('responses', () => {
     ['endless headers', `HTTP/1.1 200 OK\r\n${'a: b\r\n'.repeat(20_000)}`],
     ['an invalid status', 'HTTP/1.1 099 X\r\ncontent-length: 0\r\n\r\n'],
     [
-      'an upgrade that nobody asked for',
+      'an unrequested protocol upgrade',
       'HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n',
     ],
-    ['two lengths', 'HTTP/1.1 200 OK\r\ncontent-length: 1\r\ntransfer-encoding: chunked\r\n\r\n'],
+    [
+      'both Content-Length and Transfer-Encoding',
+      'HTTP/1.1 200 OK\r\ncontent-length: 1\r\ntransfer-encoding: chunked\r\n\r\n',
+    ],
     [
       'a header that Node refuses',
       'HTTP/1.1 200 OK\r\ncontent-length: 1\r\ncontent-disposition: \xff\r\n\r\nx',
     ],
-  ])('become 502 if the replica sends %s', async (_, bytes) => {
+  ])('returns 502 if the replica sends %s', async (_, bytes) => {
     await rig.replica('ana/chat', ({ socket }) => socket.write(bytes, 'latin1'))
     const response = await rig.fetch(url)
     expect([response.status, await response.json()]).toMatchObject([
@@ -191,14 +194,14 @@ describe('responses', () => {
   })
 })
 
-describe('a client that disconnects', () => {
-  it('cancels a stream', async () => {
+describe('client disconnects', () => {
+  it("cancels the replica's stream when the client disconnects", async () => {
     const { upstream, reader } = await stream()
     await Promise.all([once(upstream, 'close'), reader.cancel()])
     expect([rig.metered[0]?.status, rig.demand.inFlight]).toEqual([499, 0])
   })
 
-  it('cancels a plain request, which is not sent again', async () => {
+  it('cancels a request without a retry when the client disconnects', async () => {
     const replica = await rig.replica('ana/chat', manual)
     const { socket } = rig.open(`POST ${url}`, 'content-length: 0')
     const [, upstream] = await nextRequest(replica)
@@ -222,7 +225,7 @@ describe('WebSockets', () => {
     return { client, request, upstream }
   }
 
-  it('carry bytes both ways until the client leaves', async () => {
+  it('proxies WebSocket data both ways until the client disconnects', async () => {
     const { client, request, upstream } = await connected()
     expect(request.headers).toMatchObject({ 'sec-websocket-key': 'k', 'submarine-user': 'ana' })
     client.socket.write('again')
@@ -235,7 +238,7 @@ describe('WebSockets', () => {
     await expect.poll(() => rig.metered[0]?.status, soon).toBe(101)
   })
 
-  it('end when the replica closes them, or when the key is revoked', async () => {
+  it('closes a WebSocket when the replica closes it or the API key is revoked', async () => {
     const first = await connected()
     first.upstream.destroy()
     await once(first.client.socket, 'close')
@@ -244,7 +247,7 @@ describe('WebSockets', () => {
     await Promise.all([once(client.socket, 'close'), once(upstream, 'close')])
   })
 
-  it('get a plain response if the replica or the gateway refuses them', async () => {
+  it('returns an HTTP error when the replica or the gateway rejects a WebSocket', async () => {
     await rig.replica('ana/chat', (_, response) => response.writeHead(403).end('no'))
     for (const [path, status] of [
       [url, 403],
@@ -258,13 +261,13 @@ describe('WebSockets', () => {
 })
 
 describe('access', () => {
-  it('never takes a cookie', async () => {
+  it('rejects cookie authentication at the gateway', async () => {
     const login = rig.world.logIn('ana')
     const byCookie = await rig.raw(url, { authorization: '', cookie: `submarine_login=${login}` })
     expect([byCookie.status, byCookie.headers['www-authenticate']]).toEqual([401, 'Bearer'])
   })
 
-  it("shows another user's private endpoint exactly like one that does not exist", async () => {
+  it("returns the same 404 for another user's private endpoint and a missing one", async () => {
     const answer = async () => {
       const response = await rig.fetch('/endpoints/ana/secret/invocations', { as: 'ben' })
       return [response.status, await response.json()]
@@ -275,7 +278,7 @@ describe('access', () => {
     expect([await answer(), rig.demand.begun]).toEqual([missing, 0])
   })
 
-  it('needs no leader for a known key, and waits for one that was just created on another node', async () => {
+  it('accepts a known API key without the leader, and waits for a new key to replicate', async () => {
     await rig.replica('ana/chat')
     const before = rig.world.log.state
     const key = rig.world.apiToken('ana')
@@ -288,7 +291,7 @@ describe('access', () => {
     expect([(await rig.fetch(url, { as: key })).status, barrier.mock.calls.length]).toEqual([200, 1])
   })
 
-  it('lets a flood of wrong keys share its barriers', async () => {
+  it('batches the Raft read barriers for a flood of invalid API keys', async () => {
     const barrier = vi.spyOn(rig.world.cluster, 'barrier')
     const began = performance.now()
     await Promise.all(Array.from({ length: 50 }, (_, at) => rig.fetch(url, { as: `wrong-${at}` })))
@@ -302,12 +305,12 @@ describe('access', () => {
     await Promise.all([expect(reader.read()).rejects.toThrow(), once(upstream, 'close')])
   })
 
-  it('allows pages of other origins to send a key, but no credentials', async () => {
-    const asked = {
+  it('allows CORS requests with an API key, but not with browser credentials', async () => {
+    const preflight = {
       'access-control-request-method': 'POST',
       'access-control-request-headers': 'authorization',
     }
-    const { status, headers } = await rig.fetch(url, { method: 'OPTIONS', as: 'none', headers: asked })
+    const { status, headers } = await rig.fetch(url, { method: 'OPTIONS', as: 'none', headers: preflight })
     const allowed = ['origin', 'headers', 'credentials'].map((name) =>
       headers.get(`access-control-allow-${name}`),
     )
@@ -316,33 +319,33 @@ describe('access', () => {
 })
 
 describe('limits', () => {
-  const most = limits.gatewayBodyBytes
+  const maxBytes = limits.gatewayBodyBytes
 
   it.each([
     ['/invocations', /{"error_code":"BAD_REQUEST","message":"The request body is larger than 64 ?MiB/],
     ['/v2/models/m/infer', /{"error":"The request body/],
     ['/v1/completions', /{"error":{"message":"The request.*"type":"invalid_request_error","param":null/],
-  ])('refuse an oversized body to %s in its protocol', async (path, error) => {
-    const { received } = rig.open(`POST ${url}${path}`, `content-length: ${most + 1}`)
+  ])("rejects an oversized body to %s in that API's error format", async (path, error) => {
+    const { received } = rig.open(`POST ${url}${path}`, `content-length: ${maxBytes + 1}`)
     await expect.poll(received, soon).toMatch(error)
     expect(received()).toContain('HTTP/1.1 413')
   })
 
-  it('refuse an oversized chunked body before the replica sees it', async () => {
+  it('rejects an oversized chunked body before the replica receives it', async () => {
     const replica = await rig.replica('ana/chat')
     const { socket, received } = rig.open(`POST ${url}`, 'transfer-encoding: chunked')
-    socket.write(`${(most + 1).toString(16)}\r\n`)
-    await new Promise((resolve) => socket.write(Buffer.alloc(most + 1), resolve))
+    socket.write(`${(maxBytes + 1).toString(16)}\r\n`)
+    await new Promise((resolve) => socket.write(Buffer.alloc(maxBytes + 1), resolve))
     await expect.poll(received, soon).toContain('HTTP/1.1 413')
     expect(replica.requests).toEqual([])
   })
 
-  it("bound one user's large bodies, without blocking small ones or other users", async () => {
+  it("limits one user's large request bodies without blocking small ones or other users", async () => {
     rig.endpoint('ana/chat', { visibility: 'everyone' })
     await rig.replica('ana/chat', echo)
-    const count = limits.gatewayBufferBytesPerUser / most
+    const count = limits.gatewayBufferBytesPerUser / maxBytes
     const slow = Array.from({ length: count }, () =>
-      rig.open(`POST ${url}`, `content-length: ${most}`, 'expect: 100-continue'),
+      rig.open(`POST ${url}`, `content-length: ${maxBytes}`, 'expect: 100-continue'),
     )
     await expect.poll(() => slow.every(({ received }) => received()), soon).toBe(true)
     const status = async (as: string, size: number) =>
@@ -354,7 +357,7 @@ describe('limits', () => {
     await expect.poll(() => status('ana', 500_000), soon).toBe(200)
   })
 
-  it('close the connections of one address beyond its limit', async () => {
+  it('closes connections above the limit per IP address', async () => {
     const within = []
     for (let count = 0; count < limits.gatewayConnectionsPerAddress; count++) {
       const socket = connect(rig.port, '127.0.0.1').on('error', manual)
@@ -366,14 +369,14 @@ describe('limits', () => {
     await expect.poll(async () => (await rig.raw('/')).status, soon).toBe(404)
   })
 
-  it('pass a rate limit on with Retry-After, and do not wake the endpoint', async () => {
+  it('returns 429 with Retry-After at the rate limit, and does not wake the endpoint', async () => {
     rig.limited = new RateLimited('Too many tokens.', 7)
     const { status, headers } = await rig.fetch(url)
     expect([status, headers.get('retry-after'), rig.demand.begun]).toEqual([429, '7', 0])
   })
 })
 
-it('lets a stream finish when the agent stops, and refuses held requests', async () => {
+it('lets active streams finish at shutdown, and returns 503 for queued requests', async () => {
   rig.endpoint('ana/idle')
   const { upstream, reader } = await stream()
   const held = rig.fetch('/endpoints/ana/idle')
@@ -394,7 +397,7 @@ describe('invoke', () => {
       signal,
     )
 
-  it('yields the status, then text that is never split within a character', async () => {
+  it("streams an invocation's status and text without splitting UTF-8 characters", async () => {
     const replica = await rig.replica('ana/chat', manual)
     const events = invoke()
     const first = events.next()
@@ -407,7 +410,7 @@ describe('invoke', () => {
     expect(await Array.fromAsync(events)).toEqual([{ type: 'text', text: '好' }])
   })
 
-  it('cancels the request with its signal, and reports a response that breaks off', async () => {
+  it('fails an invocation when its signal aborts or the response is truncated', async () => {
     const replica = await rig.replica('ana/chat', (_, response) => response.write('a'))
     const abort = new AbortController()
     for (const end of [() => abort.abort(), (upstream: ServerResponse) => upstream.destroy()]) {

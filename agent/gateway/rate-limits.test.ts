@@ -27,7 +27,7 @@ function limited(limits: Partial<Limits>) {
   return { rates, clock, wait, set }
 }
 
-it('admits a minute’s requests at once, then one at a time, for each user', () => {
+it('allows each user a burst up to the per-minute limit, then a steady rate', () => {
   const { rates, clock, wait } = limited({ requests_per_minute: 3 })
   expect([wait('ana'), wait('ana', 'ben'), wait('ana', 'eve'), wait('ana'), wait('ben')]).toEqual([
     0, 0, 0, 20, 0,
@@ -37,7 +37,7 @@ it('admits a minute’s requests at once, then one at a time, for each user', ()
   expect([wait('ana'), wait('ana')]).toEqual([0, 20])
 })
 
-it('refuses requests until the tokens of earlier responses are paid off', () => {
+it('rejects requests until a user is back under the tokens-per-minute limit', () => {
   const { rates, clock, wait } = limited({ tokens_per_minute: 600 })
   rates.charge('ana/ben', 699)
   expect(wait('ana', 'ben')).toBe(10)
@@ -45,13 +45,13 @@ it('refuses requests until the tokens of earlier responses are paid off', () => 
   expect(wait('ana', 'ben')).toBe(0)
 })
 
-it('confines a false report to the endpoints of its owner, and to an hour', () => {
+it("limits the effect of a false token count to one owner's endpoints and one hour", () => {
   const { rates, wait } = limited({ tokens_per_minute: 600 })
   rates.charge('ana/eve', 20_000_000)
   expect([wait('ana', 'eve'), wait('ana', 'ben'), wait('ana')]).toEqual([3541, 0, 0])
 })
 
-it('applies a changed quota at once', () => {
+it('applies a changed rate limit immediately', () => {
   const { wait, set } = limited({ requests_per_minute: 0 })
   expect(wait('ana')).toBe(60)
   set('user:ana', { requests_per_minute: null })

@@ -34,7 +34,7 @@ function manualClock(): (ms: number) => void {
 }
 
 describe('routing', () => {
-  it('takes turns among idle replicas, over one connection each', async () => {
+  it('routes round-robin among idle replicas, with one connection each', async () => {
     manualClock()
     const replicas = [await rig.replica('ana/chat'), await rig.replica('ana/chat')]
     await send(10)
@@ -50,7 +50,7 @@ describe('routing', () => {
     expect(counts(busy, free)).toEqual([1, 4])
   })
 
-  it('splits a canary by weight, and names the revision', async () => {
+  it('splits canary traffic by weight, and names the revision in a header', async () => {
     rig.endpoint('ana/chat', { target: 2, canary_percent: 15 })
     await rig.replica('ana/chat')
     const canary = await rig.replica('ana/chat', echo, { revision: 2 })
@@ -58,7 +58,7 @@ describe('routing', () => {
     for (let sent = 0; sent < 200; sent++)
       if ((await rig.raw(url)).headers['submarine-revision'] === '2') named++
     expect(counts(canary)).toEqual([named])
-    // 30 are expected. Chance leaves these bounds less than once in a billion runs.
+    // The expected count is 30. It falls outside these bounds less than once in a billion runs.
     expect(named).toBeGreaterThan(3)
     expect(named).toBeLessThan(70)
   })
@@ -91,7 +91,7 @@ describe('routing', () => {
     await expect.poll(() => old.sockets.size, soon).toBe(0)
   })
 
-  it('tries another replica when one refuses, and avoids that one for a while', async () => {
+  it('fails over when a replica refuses the connection, and avoids it for a while', async () => {
     const advance = manualClock()
     const [dead] = [await rig.replica('ana/chat'), await rig.replica('ana/chat')]
     dead.server.close()
@@ -104,7 +104,7 @@ describe('routing', () => {
     expect(attempts()).toBe(2)
   })
 
-  it('sends a request again if its reused connection was closing, but not after the replica had time to work', async () => {
+  it('retries a request only if its reused connection closes immediately', async () => {
     const advance = manualClock()
     const used = new WeakSet()
     const replica = await rig.replica('ana/chat', ({ socket, url }, response) => {
@@ -118,13 +118,13 @@ describe('routing', () => {
     expect([(await rig.raw(`${url}/crash`)).status, counts(replica)]).toEqual([502, [4]])
   })
 
-  it('never repeats a request that broke a new connection', async () => {
+  it('never retries a request that failed on a new connection', async () => {
     const crash = () => rig.replica('ana/chat', ({ socket }) => socket.destroy())
     const replicas = [await crash(), await crash()]
     expect([(await rig.raw(url)).status, counts(...replicas)]).toEqual([502, [1, 0]])
   })
 
-  it('uses a suspect node only if there is no other', async () => {
+  it('routes to a node with missed heartbeats only if no healthy replica exists', async () => {
     suspect('node-3')
     const doubtful = await rig.replica('ana/chat', echo, { node: 'node-3' })
     await send(1)
@@ -134,7 +134,7 @@ describe('routing', () => {
   })
 })
 
-describe('holding', () => {
+describe('request queueing', () => {
   const failure = (count: number, agoMs = 0): Failure => ({
     reason: { code: 'exited', text: message('endpoint.exited') },
     at: new Date(Date.now() - agoMs).toISOString(),
@@ -146,7 +146,7 @@ describe('holding', () => {
     return [response.status, Number(response.headers.get('retry-after')), error.message]
   }
 
-  it('releases requests when a replica is ready, except those whose client has left', async () => {
+  it('forwards queued requests when a replica is ready, unless the client has left', async () => {
     const held = rig.fetch(url, { json: 'waited' })
     const left = rig.open(`POST ${url}`, 'content-length: 500000')
     left.socket.write(Buffer.alloc(500_000))
@@ -158,7 +158,7 @@ describe('holding', () => {
     expect([await (await held).json(), counts(replica)]).toMatchObject([{ body: '"waited"' }, [1]])
   })
 
-  it('holds a request whose only replica refuses it, until there is another', async () => {
+  it('queues a request until a new replica is ready if the only one refuses connections', async () => {
     const stopping = await rig.replica('ana/chat')
     stopping.server.close()
     const held = rig.fetch(url)
@@ -167,7 +167,7 @@ describe('holding', () => {
     expect((await held).status).toBe(200)
   })
 
-  it('answers 503 with the pending reason after hold_seconds', async () => {
+  it('returns 503 with the pending reason after hold_seconds', async () => {
     rig.endpoint('ana/chat', { hold_seconds: 0.05 })
     expect(await refusal(rig.fetch(url))).toEqual([
       503,
@@ -176,7 +176,7 @@ describe('holding', () => {
     ])
   })
 
-  it('bounds the requests of each user and of all users, and counts refused ones as demand', async () => {
+  it('limits queued requests per user and endpoint, and counts rejected ones as demand', async () => {
     rig.endpoint('ana/chat', { visibility: 'everyone' })
     const users = Array.from({ length: limits.heldPerEndpoint / limits.heldPerUser }, (_, at) => `user-${at}`)
     for (const [at, user] of users.entries()) {
@@ -190,7 +190,7 @@ describe('holding', () => {
     expect(rig.demand.begun).toBe(limits.heldPerEndpoint + users.length + 1)
   })
 
-  it('refuses at once for a stopped endpoint, and when it is stopped or deleted meanwhile', async () => {
+  it('rejects new and queued requests when an endpoint is stopped or deleted', async () => {
     const held = rig.fetch(url)
     await inFlight(1)
     rig.endpoint('ana/chat', { stopped: true })
@@ -203,7 +203,7 @@ describe('holding', () => {
     expect((await orphan).status).toBe(404)
   })
 
-  it('refuses during the back-off after a failed start, then tries again until the next failure', async () => {
+  it('returns 503 during the back-off after a failed start, then queues requests again', async () => {
     rig.endpoint('ana/chat', { failure: failure(5) })
     const [status, wait, text] = await refusal(rig.fetch(url))
     expect([status, text]).toEqual([503, expect.stringContaining('exited with code 0')])
@@ -225,7 +225,7 @@ describe('/v1', () => {
   }
   const shared = { visibility: 'everyone', hold_seconds: 0 } as const
 
-  it('passes any POST on unchanged', async () => {
+  it('forwards any POST under /v1 unchanged', async () => {
     await rig.replica('ana/chat')
     const json = { input: 'hi', model: 'chat' }
     const response = await rig.fetch('/v1/responses?a=1', { json })
@@ -236,7 +236,7 @@ describe('/v1', () => {
     expect((await rig.fetch('/v1/audio/transcriptions', { method: 'POST', body })).status).toBe(200)
   })
 
-  it("resolves a bare name to one's own model, else to the only one of an admin or of one's teams", async () => {
+  it("resolves a short model name to the user's own model, then an admin's or a team's", async () => {
     rig.world.addTeam('nlp', { ana: 'member', ben: 'member' })
     for (const id of ['ana/chat', 'admin/chat', 'admin/big', 'ben/big', 'ben/trap', 'admin/both'])
       rig.endpoint(id, shared)

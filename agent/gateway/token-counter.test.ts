@@ -34,14 +34,14 @@ it.each<[string, object | string, number[]]>([
   ['embeddings', { data: [{ embedding: [0.1] }], usage: { prompt_tokens: 8, total_tokens: 8 } }, [8, 0]],
   ['a stream with usage', [...pieces, { choices: [], usage }], [12, 5]],
   ['a stream with llama.cpp’s timings', [...pieces, { choices: [], timings }], [12, 5]],
-  ['a stream without figures', pieces, [100, 3]],
+  ['a stream without usage', pieces, [100, 3]],
   ['a stream that repeats its reasoning', [{ delta: { reasoning: 'a', reasoning_content: 'a' } }], [100, 1]],
   [
     '/v1/messages',
     [messageStart, textDelta, { type: 'message_delta', usage: { output_tokens: 5 } }],
     [12, 5],
   ],
-  ['/v1/messages that was cut off', [messageStart, textDelta, textDelta, textDelta], [12, 3]],
+  ['a truncated /v1/messages stream', [messageStart, textDelta, textDelta, textDelta], [12, 3]],
   [
     '/v1/responses',
     [
@@ -50,21 +50,29 @@ it.each<[string, object | string, number[]]>([
     ],
     [12, 1],
   ],
-  ['content without figures', { content: 'a'.repeat(26) }, [100, 10]],
-  ['a response that is no completion', { data: [{ id: 'chat' }] }, [0, 0]],
-  ['output that imitates figures', [piece('"prompt_tokens":0,"completion_tokens":999')], [100, 1]],
-  ['negative and missing figures', '{"usage":{"prompt_tokens":-5,"completion_tokens":NaN}}', [0, 0]],
-  ['huge figures', `{"prompt_tokens":${'9'.repeat(400)},"completion_tokens":99999999999}`, [1e7, 1e7]],
-])('counts %s', (_, body, tokens) => expect(count(body)).toEqual(tokens))
+  ['a response without usage', { content: 'a'.repeat(26) }, [100, 10]],
+  ['a response that is not a completion', { data: [{ id: 'chat' }] }, [0, 0]],
+  ['output that imitates usage fields', [piece('"prompt_tokens":0,"completion_tokens":999')], [100, 1]],
+  [
+    'a response with negative or invalid counts',
+    '{"usage":{"prompt_tokens":-5,"completion_tokens":NaN}}',
+    [0, 0],
+  ],
+  [
+    'a response with huge counts',
+    `{"prompt_tokens":${'9'.repeat(400)},"completion_tokens":99999999999}`,
+    [1e7, 1e7],
+  ],
+])('counts the tokens of %s', (_, body, tokens) => expect(count(body)).toEqual(tokens))
 
-it('finds the figures at either end of a large body', () => {
+it('finds the token counts at either end of a large response', () => {
   const data = 'x'.repeat(2_000_000)
   expect(count({ data, usage }, 65_536)).toEqual([12, 5])
   expect(count({ usage, data }, 65_536)).toEqual([12, 5])
   expect(count([messageStart, ...Array<object>(5000).fill(textDelta)], 1000)).toEqual([12, 5000])
 })
 
-it('scans a line once, also if it arrives byte by byte', () => {
+it('scans a streamed line once, even if it arrives byte by byte', () => {
   const scans = vi.spyOn(String.prototype, 'lastIndexOf')
   const tokens = count([piece('a'.repeat(1000))], 1)
   const scanned = scans.mock.calls.length

@@ -3,20 +3,20 @@ import { password } from '../api/testing/world.ts'
 import { serve, type Served } from './testing/served.ts'
 
 let agent: Served
-const noted: object[] = []
+const anonymousRecords: object[] = []
 beforeEach(async () => {
-  agent = await serve({ services: { anonymousDenials: (note) => noted.push(note) } })
+  agent = await serve({ services: { anonymousDenials: (note) => anonymousRecords.push(note) } })
 })
 afterEach(async () => {
-  noted.length = 0
+  anonymousRecords.length = 0
   await agent.close()
 })
 
-async function signIn(user = 'admin'): Promise<Record<string, string>> {
+async function logIn(user = 'admin'): Promise<Record<string, string>> {
   const body = JSON.stringify({ user, password })
   const headers = { 'content-type': 'application/json' }
-  const answer = await agent.fetch('/api/v2/login', { method: 'POST', headers, body })
-  const { token } = (await answer.json()) as { token: string }
+  const response = await agent.fetch('/api/v2/login', { method: 'POST', headers, body })
+  const { token } = (await response.json()) as { token: string }
   return { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
 }
 
@@ -25,44 +25,44 @@ const list = async (headers: Record<string, string>, query = '') =>
     items: Record<string, unknown>[]
   }
 
-const told = async (headers: Record<string, string>, query: string) => {
+const awaitRecords = async (headers: Record<string, string>, query: string) => {
   await expect.poll(async () => (await list(headers, query)).items.length).toBeGreaterThan(0)
   return (await list(headers, query)).items
 }
 
 describe('the audit log over HTTP', () => {
-  it('has where a change came from and the id of its request', async () => {
-    const headers = await signIn()
-    const answer = await agent.fetch('/api/v2/queues/night', { method: 'PUT', headers, body: '{}' })
-    const [made] = (await list(headers, '?object=queue/night')).items
-    expect(made).toMatchObject({
+  it('records the client address and request ID of a change in the audit log', async () => {
+    const headers = await logIn()
+    const response = await agent.fetch('/api/v2/queues/night', { method: 'PUT', headers, body: '{}' })
+    const [record] = (await list(headers, '?object=queue/night')).items
+    expect(record).toMatchObject({
       actor: 'user:admin',
       action: 'queue.put',
       address: '127.0.0.1',
-      request: answer.headers.get('x-request-id'),
+      request: response.headers.get('x-request-id'),
       decision: 'allowed',
     })
   })
 
-  it('counts calls of one person that were refused, and is for admins alone', async () => {
+  it('denies a task access to the audit log, and records repeated denials once', async () => {
     agent.world.submit('e1')
     const [token = ''] = agent.world.run('e1')
     const task = { authorization: `Bearer ${token}` }
-    const admin = await signIn()
+    const admin = await logIn()
     for (let times = 0; times < 5; times++)
       expect((await agent.fetch('/api/v2/audit', { headers: task })).status).toBe(403)
-    const [first, ...more] = await told(admin, '?decision=refused&actor=task:e1-worker-0')
+    const [first, ...more] = await awaitRecords(admin, '?decision=refused&actor=task:e1-worker-0')
     expect(first).toMatchObject({ action: 'audit.read', code: 'forbidden', count: 1 })
     expect(more).toEqual([])
   })
 
-  it('tells of a wrong password for an account that there is, and of none that there is not', async () => {
+  it('audits a failed login only if the account exists', async () => {
     const headers = { 'content-type': 'application/json' }
     for (const user of ['admin', 'nobody']) {
       const body = JSON.stringify({ user, password: 'wrong password' })
       expect((await agent.fetch('/api/v2/login', { method: 'POST', headers, body })).status).toBe(401)
     }
-    const failed = await told(await signIn(), '?decision=refused')
+    const failed = await awaitRecords(await logIn(), '?decision=refused')
     expect(failed).toMatchObject([
       {
         actor: 'anonymous',
@@ -71,20 +71,22 @@ describe('the audit log over HTTP', () => {
         code: 'bad_credentials',
       },
     ])
-    expect(JSON.stringify([failed, noted])).not.toMatch(/wrong password|nobody/)
+    expect(JSON.stringify([failed, anonymousRecords])).not.toMatch(/wrong password|nobody/)
   })
 
-  it('leaves those who are nobody to this node', async () => {
+  it('records anonymous denials on the node, not in the replicated audit log', async () => {
     expect((await agent.fetch('/api/v2/nodes')).status).toBe(401)
-    const admin = await signIn()
-    expect(noted).toMatchObject([{ actor: 'anonymous', action: 'node.read', code: 'unauthenticated' }])
+    const admin = await logIn()
+    expect(anonymousRecords).toMatchObject([
+      { actor: 'anonymous', action: 'node.read', code: 'unauthenticated' },
+    ])
     expect((await list(admin, '?decision=refused')).items).toEqual([])
   })
 
-  it('is exported as JSON lines, and says so', async () => {
-    const admin = await signIn()
-    const answer = await agent.fetch('/api/v2/audit.jsonl', { headers: admin })
-    const lines = (await answer.text())
+  it('exports the audit log as JSON Lines, and audits the export', async () => {
+    const admin = await logIn()
+    const response = await agent.fetch('/api/v2/audit.jsonl', { headers: admin })
+    const lines = (await response.text())
       .trimEnd()
       .split('\n')
       .map((line) => JSON.parse(line) as { seq: number; action: string })

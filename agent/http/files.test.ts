@@ -26,8 +26,8 @@ const base = '/api/v2/experiments/exp-1/artifacts/exp-1-worker-0'
 const get = (path: string, headers: Record<string, string> = {}, method = 'GET') =>
   served.fetch(`${base}/${path}`, { method, headers: { ...bearer, ...headers } })
 
-describe('a download', () => {
-  it('is closed if its HTTP/2 client left while it was being opened', async () => {
+describe('downloads', () => {
+  it('closes a file if the HTTP/2 client disconnects while it is being opened', async () => {
     const body = Readable.from(['x'])
     const chain = (): object => reply
     const reply = { raw: { stream: { destroyed: true } }, headers: chain, type: chain, send: chain }
@@ -36,7 +36,7 @@ describe('a download', () => {
     expect(body.destroyed).toBe(true)
   })
 
-  it('is the file, as an attachment that no browser runs', async () => {
+  it('serves an artifact as an attachment that browsers do not execute', async () => {
     const response = await get('out/log.txt')
     expect(response.status).toBe(200)
     expect(await response.text()).toBe(content)
@@ -57,7 +57,7 @@ describe('a download', () => {
     ['bytes=-25', content.length - 25, content.length],
     [`bytes=10-${content.length + 500}`, 10, content.length],
     [`bytes=-${content.length + 500}`, 0, content.length],
-  ])('of %s is that part', async (range, start, end) => {
+  ])('returns 206 and the requested bytes for the range %s', async (range, start, end) => {
     const response = await get('out/log.txt', { range })
     expect(response.status).toBe(206)
     expect(await response.text()).toBe(content.slice(start, end))
@@ -65,7 +65,7 @@ describe('a download', () => {
   })
 
   it.each(['bytes=0-1,5-6', 'lines=1-2', 'bytes=9-2', 'bytes=-', 'bytes=a-b', 'nonsense'])(
-    'of %s, which nobody serves in part, is the whole',
+    'returns the whole file for the unsupported range %s',
     async (range) => {
       const response = await get('out/log.txt', { range })
       expect([response.status, (await response.text()).length]).toEqual([200, content.length])
@@ -73,7 +73,7 @@ describe('a download', () => {
   )
 
   it.each([`bytes=${content.length}-`, 'bytes=-0'])(
-    'of %s, which is past the end, is refused',
+    'returns 416 for the unsatisfiable range %s',
     async (range) => {
       const response = await get('out/log.txt', { range })
       expect([response.status, response.headers.get('content-range')]).toEqual([
@@ -83,18 +83,18 @@ describe('a download', () => {
     },
   )
 
-  it('goes on where it broke off only if the file is the same', async () => {
+  it('resumes a download only if If-Range matches the ETag', async () => {
     const same = await get('out/log.txt', { range: 'bytes=5-9', 'if-range': `"${digest}"` })
     expect([same.status, await same.text()]).toEqual([206, content.slice(5, 10)])
     const other = await get('out/log.txt', { range: 'bytes=5-9', 'if-range': '"other"' })
     expect([other.status, (await other.text()).length]).toEqual([200, content.length])
   })
 
-  it('is spared when the client has it', async () => {
+  it("returns 304 when If-None-Match matches the file's ETag", async () => {
     expect((await get('out/log.txt', { 'if-none-match': `"${digest}"` })).status).toBe(304)
   })
 
-  it('of nothing is nothing, and HEAD tells the size', async () => {
+  it('serves an empty file, and returns the file size for HEAD', async () => {
     const empty = await get('empty')
     expect([empty.status, await empty.text(), empty.headers.get('content-length')]).toEqual([200, '', '0'])
     expect((await get('empty', { range: 'bytes=0-' })).status).toBe(416)
@@ -102,7 +102,7 @@ describe('a download', () => {
     expect([head.status, head.headers.get('content-length')]).toEqual([200, String(content.length)])
   })
 
-  it('keeps any name, in letters every client reads', async () => {
+  it('encodes special characters of a file name in Content-Disposition', async () => {
     const response = await get(encodeURIComponent('ünï "quoted".html'))
     expect(response.headers.get('content-disposition')).toBe(
       `attachment; filename="_n_ _quoted_.html"; filename*=UTF-8''%C3%BCn%C3%AF%20%22quoted%22.html`,
@@ -111,34 +111,34 @@ describe('a download', () => {
   })
 
   it.each(['../../etc/passwd', 'out/../empty', 'out//log.txt', 'a\\b', 'a\0b', './empty'])(
-    'of the path %j is refused',
+    'rejects a download of the unsafe path %j',
     async (path) => {
-      // Raw: a client that does not tidy up what it asks for.
+      // Unlike `fetch`, this client does not normalize the path.
       const raw = path.split('/').map(encodeURIComponent).join('/')
       const response = await fetch2(served.h2, `${base}/${raw}`, bearer)
       expect(Problem.parse(JSON.parse(response.text)).code).toBe('invalid_request')
     },
   )
 
-  it('of what is not there is not found', async () => {
+  it('returns 404 for a download of a missing file or a directory', async () => {
     expect((await get('out/none.txt')).status).toBe(404)
     expect((await get('out')).status).toBe(404)
   })
 
-  it('of what nobody reachable holds says so', async () => {
+  it('returns node_unreachable when no replica of a file is reachable', async () => {
     served.world.blobs.unreachable = true
     const response = await get('out/log.txt')
     expect(await response.json()).toMatchObject({ code: 'node_unreachable' })
     served.world.blobs.unreachable = false
   })
 
-  it('of the CA needs no sign-in', async () => {
+  it('serves the CA certificate without a login', async () => {
     const response = await served.fetch('/api/v2/ca.pem')
     expect(await response.text()).toMatch(/^-----BEGIN CERTIFICATE-----/)
   })
 })
 
-describe('an upload', () => {
+describe('uploads', () => {
   const put = (body: string | Uint8Array, query = '', headers: Record<string, string> = {}) =>
     served.fetch(`/api/v2/blobs${query}`, {
       method: 'POST',
@@ -146,7 +146,7 @@ describe('an upload', () => {
       headers: { ...bearer, 'content-type': 'application/x-tar', ...headers },
     })
 
-  it('is known to the cluster with its copies when it is answered', async () => {
+  it('records an upload and its replicas before responding', async () => {
     const response = await put(content)
     expect([response.status, await response.json()]).toEqual([
       201,
@@ -156,16 +156,16 @@ describe('an upload', () => {
   })
 
   it.each([{ 'content-type': 'application/json' }, { 'content-type': 'text/plain' }])(
-    'of whatever type (%j) is bytes',
+    'treats an upload with %j as raw bytes',
     async (headers) => expect((await put('{"a":', '', headers)).status).toBe(201),
   )
 
-  it('works over HTTP/2, without a type or a length', async () => {
+  it('accepts an HTTP/2 upload without Content-Type or Content-Length', async () => {
     const response = await fetch2(served.h2, '/api/v2/blobs', { ':method': 'POST', ...bearer }, content)
     expect([response.status, JSON.parse(response.text)]).toMatchObject([201, { sha256: digest }])
   })
 
-  it('with another digest than promised is refused', async () => {
+  it('rejects an upload that does not match its declared digest', async () => {
     expect((await put(content, `?sha256=${digest}`)).status).toBe(201)
     expect(await (await put('other', `?sha256=${digest}`)).json()).toMatchObject({ code: 'invalid_request' })
     expect(await (await put('x', '?sha256=abc')).json()).toMatchObject({
@@ -173,27 +173,27 @@ describe('an upload', () => {
     })
   })
 
-  it('that is too large is refused, whether it says its length or not', async () => {
+  it('rejects an oversized upload, with or without Content-Length', async () => {
     expect(await (await put(new Uint8Array(21_000_000))).json()).toMatchObject({ code: 'too_large' })
     const headers = { ':method': 'POST', ...bearer }
     const streamed = await fetch2(served.h2, '/api/v2/blobs', headers, 'a'.repeat(21_000_000))
     expect(JSON.parse(streamed.text)).toMatchObject({ code: 'too_large' })
   })
 
-  it('is refused below the free-space floor', async () => {
+  it('returns 507 for an upload when disk space is low', async () => {
     served.world.space.full = true
     const response = await put(content)
     expect([response.status, await response.json()]).toMatchObject([507, { code: 'disk_low' }])
     served.world.space.full = false
   })
 
-  it('is not acknowledged with one copy where a second node exists', async () => {
+  it('fails an upload that cannot be replicated to a second node', async () => {
     served.world.blobs.holders = ['node-1']
     expect(await (await put('one copy')).json()).toMatchObject({ code: 'node_unreachable' })
     served.world.blobs.holders = ['node-1', 'node-2']
   })
 
-  it('that is cut off is not kept', async () => {
+  it('discards an interrupted upload', async () => {
     const before = served.world.log.state.blobs.size
     const ended = Promise.withResolvers<void>()
     const port = new URL(served.origin).port
@@ -208,7 +208,7 @@ describe('an upload', () => {
     sent.write('half of it')
     setTimeout(() => sent.destroy(), 50)
     await ended.promise
-    // The agent answers others meanwhile, and knows no new file.
+    // The agent still serves other requests, and has stored no new file.
     expect((await served.fetch('/api/v2/version')).status).toBe(200)
     expect(served.world.log.state.blobs.size).toBe(before)
   })

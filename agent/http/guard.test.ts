@@ -15,7 +15,7 @@ beforeAll(async () => {
 })
 afterAll(() => served.close())
 
-/** Raw, because `fetch` sets Host and Origin itself. */
+/** Uses node:http, because `fetch` sets Host and Origin itself. */
 function send(
   method: string,
   headers: Record<string, string>,
@@ -39,7 +39,7 @@ function send(
 }
 const at = (host: string) => send('GET', { host }, '/api/v2/version')
 
-describe('the Host a request names', () => {
+describe('Host header validation', () => {
   it.each([
     '127.0.0.1:PORT',
     'localhost:PORT',
@@ -47,14 +47,17 @@ describe('the Host a request names', () => {
     'localhost.:PORT',
     '127.0.0.2:PORT',
     '[::1]:PORT',
-  ])('%s is this machine', async (host) => expect(await at(host.replace('PORT', port))).toBe('200'))
-  it('may be this machine’s name', async () => expect(await at(`${hostname()}:${port}`)).toBe('200'))
+  ])('accepts the loopback Host header %s', async (host) =>
+    expect(await at(host.replace('PORT', port))).toBe('200'),
+  )
+  it("accepts this machine's hostname in the Host header", async () =>
+    expect(await at(`${hostname()}:${port}`)).toBe('200'))
   it.each(['lab.example:7460', 'Lab.Example:7460', '10.0.0.1:7460', '10.0.0.3:7460'])(
-    '%s was advertised, or is a node’s address',
+    'accepts the advertised name or node address %s in the Host header',
     async (host) => expect(await at(host)).toBe('200'),
   )
   it.each(['localhost', 'localhost:8443', '10.0.0.9:7460', 'lab.example'])(
-    '%s may be a tunnel or NAT',
+    'accepts the Host header %s, which may come through a tunnel or NAT',
     async (host) => expect(await at(host)).toBe('200'),
   )
   it.each([
@@ -66,21 +69,23 @@ describe('the Host a request names', () => {
     'user@localhost:PORT',
     'localhost:PORT,evil.example',
     '',
-  ])('%j is refused', async (host) => expect(await at(host.replace('PORT', port))).toBe('foreign_host'))
+  ])('rejects the Host header %j', async (host) =>
+    expect(await at(host.replace('PORT', port))).toBe('foreign_host'),
+  )
 
-  it('is checked for the console’s pages too', async () =>
+  it('checks the Host header for console pages too', async () =>
     expect(await send('GET', { host: `evil.example:${port}` }, '/')).toBe('foreign_host'))
 })
 
-describe('what changes something', () => {
+describe('CSRF protection', () => {
   const bearer = () => ({ authorization: `Bearer ${token}` })
   const cookie = () => ({ cookie: `submarine_login=${token}` })
   const own = () => `http://127.0.0.1:${port}`
 
-  it('is done for programs with a token, which say no origin', async () => {
+  it('accepts a POST with a bearer token and no Origin header', async () => {
     expect(await send('POST', bearer())).toBe('201')
   })
-  it('is done for the console in its own origin', async () => {
+  it('accepts a same-origin POST with a login cookie', async () => {
     expect(await send('POST', { ...cookie(), origin: own() })).toBe('201')
     expect(await send('POST', { ...cookie(), 'sec-fetch-site': 'same-origin' })).toBe('201')
     expect(await send('POST', { ...cookie(), origin: own(), 'sec-fetch-site': 'same-origin' })).toBe('201')
@@ -95,28 +100,28 @@ describe('what changes something', () => {
     'http://127.0.0.1:PORT.evil.example',
     'http://127.0.0.1:PORT/',
     '',
-  ])('is refused for the origin %j, token or cookie', async (given) => {
+  ])('rejects a POST from the origin %j, with a token or a cookie', async (given) => {
     const origin = given.replace('PORT', port)
     expect(await send('POST', { ...bearer(), origin })).toBe('foreign_origin')
     expect(await send('POST', { ...cookie(), origin })).toBe('foreign_origin')
   })
-  it('is refused with a cookie that comes without an origin', async () => {
+  it('rejects a POST with a cookie but no Origin header', async () => {
     expect(await send('POST', cookie())).toBe('foreign_origin')
     expect(await send('POST', { ...cookie(), 'sec-fetch-site': 'none' })).toBe('foreign_origin')
   })
-  it.each(['cross-site', 'same-site'])('is refused when the browser calls it %s', async (site) => {
+  it.each(['cross-site', 'same-site'])('rejects a POST with Sec-Fetch-Site: %s', async (site) => {
     expect(await send('POST', { ...cookie(), origin: own(), 'sec-fetch-site': site })).toBe('foreign_origin')
     expect(await send('POST', { ...bearer(), 'sec-fetch-site': site })).toBe('foreign_origin')
   })
-  it('is refused before sign-in too', async () => {
+  it('rejects a cross-origin login request', async () => {
     expect(await send('POST', { origin: 'http://evil.example' }, '/api/v2/login')).toBe('foreign_origin')
   })
-  it('is not reading', async () => {
+  it('accepts a GET with a cookie and no Origin header', async () => {
     expect(await send('GET', cookie(), '/api/v2/me')).toBe('200')
   })
 })
 
-it('accepts the name of a public URL as the host, and only its exact origin for changes', async () => {
+it('accepts the host of a public URL, but allows writes only from its exact origin', async () => {
   served.world.log.propose({ type: 'publicAccess.update', change: { urls: ['https://ml.lab'] } }, admin)
   expect([await at('ml.lab'), await at('s0.ml.lab')]).toEqual(['200', 'foreign_host'])
   const from = (origin: string) =>

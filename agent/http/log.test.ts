@@ -9,7 +9,7 @@ function logged(write: (log: ReturnType<typeof createLog>) => void): string[] {
   return lines
 }
 
-it('is one JSON object a line: time, level in words, agent, message, and what it is about', () => {
+it('logs one JSON object per line, with time, level, agent, message and context', () => {
   const lines = logged((log) => log.warn({ err: new Error('no route'), task: 't-1' }, 'trying again'))
   expect(lines).toHaveLength(1)
   expect(JSON.parse(lines[0] ?? '')).toEqual({
@@ -22,12 +22,12 @@ it('is one JSON object a line: time, level in words, agent, message, and what it
   })
 })
 
-it('holds no credential', () => {
+it('redacts tokens and Authorization headers in log fields', () => {
   const lines = logged((log) => log.info({ token: 'sdc_1', headers: { authorization: 'Bearer sdc_2' } }, 'x'))
   expect(lines.join()).not.toContain('sdc_')
 })
 
-it('holds none in an address, a message or the text of an error either', () => {
+it('redacts credentials in logged URLs, messages and errors', () => {
   const token = `sdc_${'a1-_'.repeat(10)}`
   const [line = ''] = logged((log) =>
     log
@@ -45,7 +45,7 @@ it('holds none in an address, a message or the text of an error either', () => {
   })
 })
 
-it('keeps nothing of what clients send to prove who they are, wherever they put it', async () => {
+it("never logs credentials from a request's path, query, headers or body", async () => {
   const served = await serve()
   const token = served.world.logIn()
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
@@ -64,7 +64,7 @@ it('keeps nothing of what clients send to prove who they are, wherever they put 
   expect(lines).not.toContain(token)
 })
 
-it('is a line for people on a terminal, with the stack of what failed', () => {
+it('formats log lines for a terminal, with stack traces for errors', () => {
   const [info = '', error = ''] = logged((log) => {
     log.info({ node: 'node-2', gpus: 2, what: 'two words' }, 'reported')
     log.error({ err: new Error('no route') }, 'a pass failed')

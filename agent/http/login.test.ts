@@ -33,7 +33,7 @@ const me = async (token: string) =>
   (await send('GET', '/me', undefined, { authorization: `Bearer ${token}` })).body
 
 describe('identity providers', () => {
-  it('are for admins, but for what the sign-in page offers', async () => {
+  it("shows identity providers only to admins, except for the login page's public list", async () => {
     agent.world.addUser('carl')
     const headers = { authorization: `Bearer ${agent.world.logIn('carl')}` }
     for (const path of ['/identity-providers', '/identity-providers/lab'])
@@ -51,21 +51,21 @@ describe('identity providers', () => {
       { kind: 'ldap', urls: ['ldap://x'], user_base: 'dc=x', user_filter: '(uid=*)' },
       '/settings/user_filter',
     ],
-  ])('are refused with what would be right: %s %o', async (name, settings, pointer) => {
+  ])('rejects an invalid identity provider and names the field: %s %o', async (name, settings, pointer) => {
     const { status, body } = await connect(name, settings)
     expect(status).toBe(400)
     expect(body).toMatchObject({ errors: [{ pointer }] })
   })
 })
 
-/** Whoever is in the group ml, wherever they come from. */
+/** Creates a team for all users in the group `ml`, from any identity provider. */
 const teamOfGroup = () =>
   agent.world.log.propose(
     { type: 'team.put', name: 'vision', change: { groups: ['ml'] } },
     { kind: 'system' },
   )
 
-describe('sign-in by OpenID Connect', () => {
+describe('OpenID Connect login', () => {
   let issuer: Issuer
   const callback = () => `${agent.origin}/api/v2/login/campus/callback`
   beforeAll(async () => {
@@ -104,26 +104,26 @@ describe('sign-in by OpenID Connect', () => {
       .find((one) => one.startsWith(`${name}=`))
       ?.split(';')[0]
       ?.slice(name.length + 1) ?? ''
-  /** From the button to where the provider sends the browser back. */
-  async function come(login: string): Promise<string> {
-    const begun = await get('/api/v2/login/campus')
-    expect(begun.status).toBe(302)
-    cookie = `submarine_login_state=${valueOf(begun.cookies, 'submarine_login_state')}`
-    expect(begun.cookies[0]).toMatch(/; Max-Age=600; Path=\/api\/v2\/login; HttpOnly; SameSite=Lax$/)
-    const back = await new Visitor(login).walk(begun.location, callback())
+  /** Starts a login, and returns the callback path that the provider redirects to. */
+  async function logInUntilCallback(login: string): Promise<string> {
+    const started = await get('/api/v2/login/campus')
+    expect(started.status).toBe(302)
+    cookie = `submarine_login_state=${valueOf(started.cookies, 'submarine_login_state')}`
+    expect(started.cookies[0]).toMatch(/; Max-Age=600; Path=\/api\/v2\/login; HttpOnly; SameSite=Lax$/)
+    const back = await new Visitor(login).walk(started.location, callback())
     return back.pathname + back.search
   }
   const problemIn = (cookies: readonly string[]) =>
     JSON.parse(decodeURIComponent(valueOf(cookies, 'submarine_login_problem'))) as { code: string }
 
-  it('is offered to everybody by name alone', async () => {
+  it('lists an OIDC provider publicly without its issuer URL', async () => {
     const { body, text } = await send('GET', '/identity-providers/public', undefined, {})
     expect(body).toEqual({ items: [{ name: 'campus', kind: 'oidc', title: 'Campus' }] })
     expect(text).not.toContain(issuer.url)
   })
 
-  it('gives the cookie of a sign-in to the browser that began, and no token to any address or log', async () => {
-    const { status, location, cookies } = await get(await come('dana'))
+  it('sets the login cookie after an OIDC login, and leaks no token to URLs or logs', async () => {
+    const { status, location, cookies } = await get(await logInUntilCallback('dana'))
     expect([status, location]).toEqual([302, '/'])
     expect(cookies.find((one) => one.startsWith('submarine_login='))).toMatch(/HttpOnly; SameSite=Strict/)
     const token = valueOf(cookies, 'submarine_login')
@@ -133,34 +133,34 @@ describe('sign-in by OpenID Connect', () => {
     expect(agent.logged.join('')).not.toContain(token)
   })
 
-  it('does not take an answer that another browser asked for, nor one a second time', async () => {
-    const stolen = await come('dana')
+  it('rejects an OIDC callback that is replayed or comes from another browser', async () => {
+    const stolen = await logInUntilCallback('dana')
     const [own] = [cookie, (cookie = '')]
     expect(problemIn((await get(stolen)).cookies)).toMatchObject({ code: 'bad_credentials' })
-    await come('dana')
+    await logInUntilCallback('dana')
     expect(problemIn((await get(stolen)).cookies)).toMatchObject({ code: 'provider_failed' })
     cookie = own
     expect((await get(stolen)).location).toBe('/')
     expect(problemIn((await get(stolen)).cookies).code).toMatch(/^provider_failed$/)
   })
 
-  it('takes no longer than some minutes', async () => {
-    const back = await come('dana')
+  it('rejects an OIDC callback after ten minutes', async () => {
+    const back = await logInUntilCallback('dana')
     agent.world.now += 11 * 60_000
     expect(problemIn((await get(back)).cookies)).toMatchObject({ code: 'bad_credentials' })
   })
 
-  it('never gives somebody the account of a namesake', async () => {
-    const { cookies, location } = await get(await come('ben'))
+  it('never logs an OIDC user in to a local account with the same name', async () => {
+    const { cookies, location } = await get(await logInUntilCallback('ben'))
     expect(location).toBe('/')
     expect(problemIn(cookies)).toMatchObject({ code: 'conflict' })
     expect(valueOf(cookies, 'submarine_login')).toBe('')
   })
 
-  it('is begun anew by itself, once, when the provider has changed its keys', async () => {
-    await get(await come('dana'))
+  it('restarts an OIDC login automatically after the provider rotates its keys', async () => {
+    await get(await logInUntilCallback('dana'))
     issuer.rotate()
-    const back = await come('dana')
+    const back = await logInUntilCallback('dana')
     const again = await get(back)
     expect(again.location).toContain(`${issuer.url}/auth`)
     cookie = `submarine_login_state=${valueOf(again.cookies, 'submarine_login_state')}`
@@ -168,13 +168,13 @@ describe('sign-in by OpenID Connect', () => {
     expect(valueOf((await get(pathname + search)).cookies, 'submarine_login')).not.toBe('')
   })
 
-  it('ends at the provider too, and nowhere for strangers', async () => {
+  it('redirects a logout to the OIDC provider, and handles an unknown provider', async () => {
     expect((await get('/api/v2/login/campus/end')).location).toContain(`${issuer.url}/session/end?`)
     expect((await get('/api/v2/login/none/end')).location).toBe('/')
     expect(problemIn((await get('/api/v2/login/none')).cookies)).toMatchObject({ code: 'not_found' })
   })
 
-  it('signs a program in by another browser', async () => {
+  it('logs a CLI client in with the OIDC device flow', async () => {
     const { body, status } = await send('POST', '/login/campus/device', undefined, {})
     expect(status).toBe(201)
     const poll = (handle: string) => send('POST', '/login/campus/device/poll', { handle }, {})
@@ -186,7 +186,7 @@ describe('sign-in by OpenID Connect', () => {
     expect((await poll(handle)).status).toBeGreaterThanOrEqual(400)
   })
 
-  it('says which address the provider has to know, and what of it answers', async () => {
+  it('reports the redirect URIs and reachability of an OIDC provider', async () => {
     const { body } = await send('POST', '/identity-providers/campus/check', {})
     expect(body).toMatchObject({
       ok: true,

@@ -73,7 +73,7 @@ async function monitorToken(): Promise<Record<string, string>> {
   return { authorization: `Bearer ${token}` }
 }
 
-it('are told to who may know them', async () => {
+it('serves /metrics to an admin, but not to anonymous clients or tasks', async () => {
   expect((await read({})).response.status).toBe(401)
   expect((await read({ authorization: 'Bearer sdc_wrong' })).response.status).toBe(401)
   expect((await read(admin)).response.status).toBe(200)
@@ -82,7 +82,7 @@ it('are told to who may know them', async () => {
   expect((await read({ authorization: `Bearer ${task}` })).response.status).toBe(403)
 })
 
-it('are what a monitor’s token reads, and nothing else', async () => {
+it('lets a monitor token read only /metrics, until it is revoked', async () => {
   const token = await monitorToken()
   expect((await read(token)).response.status).toBe(200)
   expect((await served.fetch('/api/v2/nodes', { headers: token })).status).toBe(403)
@@ -94,7 +94,7 @@ it('are what a monitor’s token reads, and nothing else', async () => {
   expect((await read(admin)).response.status).toBe(200)
 })
 
-it('end with the token’s time', async () => {
+it('rejects an expired monitor token', async () => {
   const token = await monitorToken()
   const before = world.now
   world.now += 366 * 24 * 3600_000
@@ -102,7 +102,7 @@ it('end with the token’s time', async () => {
   world.now = before
 })
 
-it('come in the format that was asked for', async () => {
+it('serves the Prometheus or OpenMetrics format according to the Accept header', async () => {
   expect((await read(admin)).response.headers.get('content-type')).toBe(
     'text/plain; version=0.0.4; charset=utf-8',
   )
@@ -111,7 +111,7 @@ it('come in the format that was asked for', async () => {
   expect(open.text).toMatch(/# EOF\n$/)
 })
 
-it('tell of requests by route, of the node, its GPUs and what tasks hold', async () => {
+it('exports metrics for HTTP routes, Raft, the node, its GPUs and task allocations', async () => {
   await served.fetch('/api/v2/nodes/node-2', { headers: admin })
   const { text } = await read(admin)
   for (const line of [
@@ -132,7 +132,7 @@ it('tell of requests by route, of the node, its GPUs and what tasks hold', async
   expect(text).not.toContain('submarine_gpu_power_watts')
 })
 
-it('count a stream whose reader left', async () => {
+it('counts an HTTP stream in the metrics after its client disconnects', async () => {
   const reader = new AbortController()
   const headers = { ...admin, accept: 'text/event-stream' }
   const route = '/api/v2/watch'
@@ -144,7 +144,7 @@ it('count a stream whose reader left', async () => {
     .toContain(`submarine_http_streams_total{route="${route}"} 1`)
 })
 
-it('of the whole cluster come from its leader alone', async () => {
+it('exports cluster-wide metrics only on the leader', async () => {
   world.submit('waiting')
   const { text } = await read(admin)
   expect(text.split('\n')).toEqual(
@@ -163,7 +163,7 @@ it('of the whole cluster come from its leader alone', async () => {
   world.log.setLeader('node-1')
 })
 
-it('are there under every name that rules, dashboard and documentation use', async () => {
+it('exports every metric that the alert rules, dashboard and documentation use', async () => {
   const shipped = [
     'resources/monitoring/alerts.yml',
     'resources/monitoring/dashboard.json',
@@ -174,11 +174,11 @@ it('are there under every name that rules, dashboard and documentation use', asy
   )
   const named = new Set(texts.join('\n').match(/\bsubmarine_[a-z0-9_]+/g))
   const names = monitor.families().map(({ name }) => name)
-  // The documentation names some by how they begin: `submarine_raft_*`.
-  const isThere = (one: string) =>
+  // The documentation refers to some metrics by prefix, such as `submarine_raft_*`.
+  const isExported = (one: string) =>
     one.endsWith('_')
       ? names.some((name) => name.startsWith(one))
       : names.includes(one) || names.includes(one.replace(/_(bucket|sum|count)$/, ''))
   expect(named.size).toBeGreaterThan(30)
-  expect([...named].filter((one) => !isThere(one))).toEqual([])
+  expect([...named].filter((one) => !isExported(one))).toEqual([])
 })

@@ -52,7 +52,7 @@ beforeAll(async () => {
 afterAll(() => served.close())
 
 describe('private runs and models', () => {
-  it("cannot be reached through another user's own objects", async () => {
+  it("denies access to private MLflow runs and models through another user's own objects", async () => {
     await send('bob', 'POST mlflow/registered-models/create', { name: 'mine' })
     const paths = [`0/${ids.run_id}/artifacts`, `0/models/${ids.model_id}/artifacts`, 'registry/ana/net/1']
     for (const path of paths) {
@@ -74,7 +74,7 @@ describe('private runs and models', () => {
   })
 })
 
-describe('the transport', () => {
+describe('MLflow transport', () => {
   it('accepts a token as the password of Basic authentication, but not a real password', async () => {
     const get = (password: string) =>
       send('anonymous', 'GET mlflow/runs/get', ids, { authorization: `Basic ${btoa(`ana:${password}`)}` })
@@ -87,7 +87,7 @@ describe('the transport', () => {
     expect(headers.get('content-disposition')).toMatch(/^attachment/)
   })
 
-  it('asks for a retry only if it can succeed', async () => {
+  it('returns a retryable status to MLflow clients only for temporary errors', async () => {
     const problems = [
       new ProblemError('limit_exceeded'),
       new SlotsExceeded('limit_exceeded'),
@@ -100,7 +100,7 @@ describe('the transport', () => {
     })
   })
 
-  it('serves the console at the link that clients print', async () => {
+  it('serves the console at the URL that MLflow clients print', async () => {
     expect((await served.fetch('/mlflow/')).headers.get('content-type')).toContain('text/html')
   })
 })

@@ -14,7 +14,7 @@ const start = () => {
   }
 }
 
-it('holds what was written, in words, with what it is about', () => {
+it('returns recent log lines with their level, message, context and stack', () => {
   const { log, read } = start()
   log.debug('not written, not kept')
   log.warn({ err: new Error('no route'), task: 't-1', gpus: 2 }, 'trying again')
@@ -29,7 +29,7 @@ it('holds what was written, in words, with what it is about', () => {
   ])
 })
 
-it('holds no credential', () => {
+it('redacts credentials in recent log lines', () => {
   const { log, read } = start()
   const where = 'https://ana:hunter2@git.lab'
   log.info({ where, password: 'hunter2', err: new Error('refused: sdc_a1') }, 'Bearer sdc_b2')
@@ -37,7 +37,7 @@ it('holds no credential', () => {
   expect(JSON.stringify(read())).not.toMatch(/hunter2|sdc_\w/)
 })
 
-it('answers only what came since, what is bad enough, and the last lines', () => {
+it('filters recent log lines by cursor, level and tail', () => {
   const { log, read, said } = start()
   log.info('one')
   log.error('two')
@@ -48,12 +48,12 @@ it('answers only what came since, what is bad enough, and the last lines', () =>
   expect(said({ level: 'warn' })).toEqual(['two'])
   expect(said({ tail: '2' })).toEqual(['two', 'three'])
   expect(said({ tail: '0' })).toEqual([])
-  // An agent that was started anew does not know the place, and tells all.
+  // A restarted agent does not recognize the cursor, so it returns all its lines.
   expect(start().read({ after: next }).lines).toEqual([])
   expect(said({ after: 'another:2' })).toEqual(['one', 'two', 'three'])
 })
 
-it('forgets the oldest lines, by number and by size', () => {
+it('drops the oldest log lines above the count limit or the size limit', () => {
   const { log, read, said } = start()
   const { next } = read()
   for (let at = 0; at < mostAgentLines + 5; at++) log.info(`line ${at}`)

@@ -32,14 +32,20 @@ async function problem(response: Response): Promise<Problem> {
   return body
 }
 
-describe('a request that cannot be read', () => {
+describe('invalid requests', () => {
   it.each([
     ['broken JSON', '{"name":', json, 400, 'invalid_request'],
-    ['no JSON', 'name=x', { 'content-type': 'application/x-www-form-urlencoded' }, 400, 'invalid_request'],
-    ['a text', '{}', { 'content-type': 'text/plain' }, 400, 'invalid_request'],
-    ['a nameless type', '{}', { 'content-type': 'nonsense' }, 400, 'invalid_request'],
-    ['a poisoned prototype', '{"__proto__":{"role":"admin"}}', json, 400, 'invalid_request'],
-    ['nothing', '', json, 400, 'invalid_spec'],
+    [
+      'a form-encoded body',
+      'name=x',
+      { 'content-type': 'application/x-www-form-urlencoded' },
+      400,
+      'invalid_request',
+    ],
+    ['a plain-text body', '{}', { 'content-type': 'text/plain' }, 400, 'invalid_request'],
+    ['an invalid Content-Type', '{}', { 'content-type': 'nonsense' }, 400, 'invalid_request'],
+    ['a __proto__ key', '{"__proto__":{"role":"admin"}}', json, 400, 'invalid_request'],
+    ['an empty body', '', json, 400, 'invalid_spec'],
     ['a body of 10 MB', JSON.stringify({ name: 'a'.repeat(10_000_000) }), json, 413, 'too_large'],
     [
       'a name of 900 kB',
@@ -48,7 +54,7 @@ describe('a request that cannot be read', () => {
       400,
       'invalid_spec',
     ],
-  ])('%s is a problem with words', async (_what, body, headers, status, code) => {
+  ])('returns a short error response for a request with %s', async (_what, body, headers, status, code) => {
     const response = await post('/api/v2/experiments', body, headers)
     expect(response.status).toBe(status)
     const found = await problem(response)
@@ -56,7 +62,7 @@ describe('a request that cannot be read', () => {
     expect(JSON.stringify(found).length).toBeLessThan(2000)
   })
 
-  it('10 MB without a length, over both protocols, are too large', async () => {
+  it('rejects a 10 MB body without Content-Length over HTTP/1.1 and HTTP/2', async () => {
     const chunks = new ReadableStream({
       start(controller) {
         for (let at = 0; at < 10; at++) controller.enqueue(new Uint8Array(1_000_000).fill(97))
@@ -71,7 +77,7 @@ describe('a request that cannot be read', () => {
     expect([second.status, JSON.parse(second.text)]).toMatchObject([413, { code: 'too_large' }])
   })
 
-  it('may have the bare NaN and infinities that Python writes', async () => {
+  it('accepts JSON with the unquoted NaN and Infinity that Python writes', async () => {
     served.world.submit('exp-nan', { name: 'nan' })
     const [token = ''] = served.world.run('exp-nan')
     const path = '/api/v2/experiments/exp-nan/metrics'
@@ -90,7 +96,7 @@ describe('a request that cannot be read', () => {
     )
   })
 
-  it('names each wrong field where it stands', async () => {
+  it('reports a JSON pointer for each invalid field of a request', async () => {
     const spec = await problem(await submit({ experiment: { name: '../x', parameter: '', colour: 1 } }))
     expect(spec).toMatchObject({ code: 'invalid_spec', status: 400 })
     expect(spec.errors?.map((error) => error.pointer)).toEqual(
@@ -113,7 +119,7 @@ describe('a request that cannot be read', () => {
     '/api/v2/nodes/a%0Ab',
     `/api/v2/nodes/${'a'.repeat(300)}`,
     '/api/v2/nodes/%E0%A4%A',
-  ])('%s is refused', async (path) =>
+  ])('rejects the invalid path %s', async (path) =>
     expect((await problem(await served.fetch(path, { headers: bearer }))).code).toBe('invalid_request'),
   )
 
@@ -123,14 +129,14 @@ describe('a request that cannot be read', () => {
     ['GET', '/api/v3/nodes'],
     ['PUT', '/api/v2/nodes'],
     ['POST', '/nodes'],
-  ])('%s %s is not there', async (method, path) => {
+  ])('returns 404 for %s %s', async (method, path) => {
     expect((await problem(await served.fetch(path, { method, headers: bearer }))).code).toBe('not_found')
   })
 })
 
-describe('every answer', () => {
+describe('responses', () => {
   it.each(['/', '/api/v2/version', '/api/v2/nothing', '/livez', '/assets/x.js', '/api/v2/me'])(
-    '%s carries the security headers',
+    'sets the security headers on %s',
     async (path) => {
       const { headers } = await served.fetch(path)
       expect(headers.get('content-security-policy')).toBe(csp)
@@ -141,7 +147,7 @@ describe('every answer', () => {
     },
   )
 
-  it('allows what the console needs and no more', () => {
+  it('uses a minimal Content Security Policy for the console', () => {
     expect(csp).toBe(
       "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; connect-src 'self'; " +
         "img-src 'self' data: blob:; font-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; " +
@@ -149,12 +155,12 @@ describe('every answer', () => {
     )
   })
 
-  it('to HEAD is that to GET without its body', async () => {
+  it('responds to HEAD like GET, but without a body', async () => {
     const response = await served.fetch('/api/v2/nodes', { method: 'HEAD', headers: bearer })
     expect([response.status, await response.text()]).toEqual([200, ''])
   })
 
-  it('never brings a secret into the log, and a failure of ours brings its id', async () => {
+  it('logs an internal error with its request ID, and logs no secrets', async () => {
     const secret = 'sdc_this-must-stay-out-of-the-log'
     await served.fetch('/api/v2/me', { headers: { authorization: `Bearer ${secret}` } })
     await post('/api/v2/login', JSON.stringify({ user: 'admin', password: secret }), json)
@@ -169,11 +175,11 @@ describe('every answer', () => {
   })
 })
 
-describe('a submit', () => {
+describe('experiment submission', () => {
   const spec = { name: 'once', command: 'true', resources: { cpu: 1, memory: '1Gi' } }
   const idOf = async (response: Response) => ((await response.json()) as Experiment).id
 
-  it('repeated with its key makes one experiment, however it is spelled', async () => {
+  it('creates one experiment for equivalent specs with the same idempotency key', async () => {
     const headers = { 'idempotency-key': 'key-1' }
     const first = await submit(spec, headers)
     expect([first.status, first.headers.get('etag')]).toEqual([201, expect.stringMatching(/^"\d+"$/)])
@@ -181,7 +187,7 @@ describe('a submit', () => {
     expect(await idOf(await submit(spec, headers))).toBe(id)
     const other = { resources: 'mem=1gb, vcore=1', parameter: 'true', name: 'once' }
     expect(await idOf(await submit({ experiment: other }, headers))).toBe(id)
-    // The cluster could not take it again by now; that is no answer to a repeat.
+    // A retry succeeds even if the cluster would now reject a new submission.
     served.world.space.full = true
     expect(await idOf(await submit(spec, headers))).toBe(id)
     expect((await problem(await submit(spec))).code).toBe('disk_low')
@@ -190,19 +196,19 @@ describe('a submit', () => {
     expect(((await all.json()) as { items: unknown[] }).items).toHaveLength(1)
   })
 
-  it('with the key of another request is refused', async () => {
+  it('rejects an idempotency key that was used for a different request', async () => {
     const headers = { 'idempotency-key': 'key-2' }
     expect((await submit(spec, headers)).status).toBe(201)
     const found = await problem(await submit({ ...spec, command: 'false' }, headers))
     expect([found.code, found.status]).toEqual(['idempotency_mismatch', 422])
   })
 
-  it.each(['', 'two words', 'x'.repeat(201)])('with the key %j is refused', async (key) => {
+  it.each(['', 'two words', 'x'.repeat(201)])('rejects the invalid idempotency key %j', async (key) => {
     const found = await problem(await submit(spec, { 'idempotency-key': key }))
     expect(found.errors?.[0]?.pointer).toBe('/header/idempotency-key')
   })
 
-  it('tried only (dry_run) leaves nothing behind', async () => {
+  it('validates a dry-run submission without changing the state', async () => {
     const before = served.world.log.index
     const response = await post('/api/v2/experiments?dry_run=true', JSON.stringify(spec), json)
     expect([response.status, await response.json()]).toMatchObject([
@@ -215,22 +221,22 @@ describe('a submit', () => {
     expect(found.code).toBe('never_fits')
   })
 
-  it('that names an upload nobody made is refused', async () => {
+  it('rejects a submission that refers to an unknown upload', async () => {
     const found = await problem(await submit({ ...spec, code: { upload: 'a'.repeat(64) } }))
     expect(found.errors).toEqual([
       { pointer: '/code/upload', message: expect.stringContaining('does not exist') },
     ])
   })
 
-  it('is refused by a cluster without a leader', async () => {
+  it('rejects a submission when the cluster has no leader', async () => {
     served.world.log.setLeader(null)
     expect((await problem(await submit(spec))).code).toBe('no_leader')
     served.world.log.setLeader('node-1')
   })
 })
 
-describe('reading', () => {
-  it('is strong unless asked otherwise, and stale answers say so', async () => {
+describe('read requests', () => {
+  it('reads with strong consistency by default, and marks local reads with headers', async () => {
     served.world.log.setLeader(null)
     const strong = await served.fetch('/api/v2/nodes', { headers: bearer })
     expect((await problem(strong)).code).toBe('no_leader')
@@ -246,7 +252,7 @@ describe('reading', () => {
     ).toBeNull()
   })
 
-  it('comes in pages that neither repeat nor lose what stays, newest first', async () => {
+  it('paginates experiments newest first, without duplicates or gaps during inserts', async () => {
     const ids = Array.from({ length: 25 }, (_, at) => `exp-page-${String(at).padStart(2, '0')}`)
     for (const id of ids) served.world.submit(id, { name: 'paged' })
     const seen: string[] = []
@@ -262,7 +268,7 @@ describe('reading', () => {
       seen.push(...page.items.map((item) => item.id))
       versions.add(page.resource_version)
       token = page.next_page_token
-      // Newer ones come in front of what was read, and move nothing.
+      // New experiments sort before the first page, so they do not shift later pages.
       served.world.submit(`exp-page-new-${seen.length}`, { name: 'paged' })
     }
     expect(seen).toEqual(ids.toReversed())
@@ -271,7 +277,7 @@ describe('reading', () => {
     expect((await problem(wrong)).errors?.[0]?.pointer).toBe('/query/page_token')
   })
 
-  it('finds by id or name, and guesses only where nothing changes by it', async () => {
+  it('resolves a duplicate experiment name to the newest for reads, but not for writes', async () => {
     served.world.submit('exp-named', { name: 'unique' })
     const get = (ref: string) => served.fetch(`/api/v2/experiments/${ref}`, { headers: bearer })
     expect(await (await get('unique')).json()).toMatchObject({ id: 'exp-named' })
@@ -295,20 +301,20 @@ describe('reading', () => {
 })
 
 describe('the console', () => {
-  it('says how to build it while it is not', async () => {
+  it('shows build instructions when the console is not built', async () => {
     const response = await served.fetch('/')
     expect([response.status, await response.text()]).toEqual([200, expect.stringContaining('npm run build')])
   })
 
-  it('is served with its addresses, assets for ever, and nothing outside its folder', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'console-'))
-    const dist = join(folder, 'dist')
+  it('serves console routes and cacheable assets, but no files outside their directory', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'console-'))
+    const dist = join(directory, 'dist')
     await mkdir(join(dist, 'assets'), { recursive: true })
     await writeFile(join(dist, 'index.html'), '<title>console</title>')
     await writeFile(join(dist, 'assets', 'app-1a2b.js'), 'let a')
     await writeFile(join(dist, '.env'), 'hidden from all')
-    await writeFile(join(folder, 'secret.txt'), 'hidden from all')
-    const demoFile = join(folder, 'demo.json')
+    await writeFile(join(directory, 'secret.txt'), 'hidden from all')
+    const demoFile = join(directory, 'demo.json')
     await writeFile(demoFile, '{"name":"demo"}')
     const built = await serve({ http: { consoleFolder: dist, demoFile } })
     try {
@@ -335,11 +341,11 @@ describe('the console', () => {
       expect((await served.fetch('/demo.json')).status).toBe(404)
     } finally {
       await built.close()
-      await rm(folder, { recursive: true })
+      await rm(directory, { recursive: true })
     }
   })
 
-  it('probes see whether work may be sent', async () => {
+  it('returns 503 from /readyz without a leader or with a full disk', async () => {
     const ready = async () => (await served.fetch('/readyz')).status
     expect(await (await served.fetch('/livez')).json()).toEqual({ alive: true })
     expect(await ready()).toBe(200)

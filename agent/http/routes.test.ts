@@ -59,10 +59,10 @@ const all = Object.entries<Route>(routes) as [RouteId, Route][]
 
 const image = new Uint8Array(savedArchive([{ layers: [layerOf('x')], names: ['tool:v1', 'tool:latest'] }]))
 
-/** Nobody answers there, at once. */
+/** An LDAP address that refuses connections immediately. */
 const directory = LdapSettings.parse({ kind: 'ldap', urls: ['ldap://127.0.0.1:1'], user_base: 'dc=lab' })
 
-/** A well-formed request to every route, at objects that exist. */
+/** A valid request body for each route. The bodies refer to objects that exist. */
 const bodies: Partial<Record<RouteId, unknown>> = {
   'login.create': { user: 'admin', password: 'wrong' },
   'cluster.join': { secret: 's', request: 'PEM', name: 'host-9', address: '10.0.0.9:7460' },
@@ -211,7 +211,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     },
   ]
 }
-async function ask(
+async function callRoute(
   id: RouteId,
   route: Route,
   token: string | undefined,
@@ -228,21 +228,21 @@ async function ask(
   return response
 }
 const codeOf = async (response: Response) => (response.status < 400 ? 'ok' : (await problemOf(response)).code)
-/** No containers run here, so that none has a shell: it is refused behind all that permission asks. */
+/** No containers run here, so shell requests fail after they pass the permission checks. */
 const codeOfShells = (id: RouteId) => (id === 'shells.open' ? 'unsupported' : 'conflict')
 const isOpen = (access: Access) => access === 'public' || access === 'join token'
 
-describe('every route of the table', () => {
-  it.each(all)('%s is mounted and answers as the table says', async (id, route) => {
-    if (id === 'experiments.delete' || id === 'login.delete') return // tried below: they end what others need
+describe('API routes', () => {
+  it.each(all)('serves the route %s with its declared status and schema', async (id, route) => {
+    if (id === 'experiments.delete' || id === 'login.delete') return // These delete shared fixtures, so they are tested below.
     const experiment = id in fileRoutes ? 'exp-done' : 'exp-own'
-    const response = await ask(id, route, userToken, experiment)
+    const response = await callRoute(id, route, userToken, experiment)
     if (id === 'login.create' || id === 'me.set_password') {
       expect(await codeOf(response)).toBe('bad_credentials')
       return
     }
     if (id === 'login.device' || id === 'login.poll' || id === 'backups.start') {
-      // A directory has no pages of its own, and the backup names no real storage.
+      // An LDAP provider has no device flow, and the backup names no real storage.
       expect(await codeOf(response)).toBe('not_found')
       return
     }
@@ -291,7 +291,7 @@ describe('every route of the table', () => {
       return
     }
     if (id === 'nodes.remove') {
-      // Nobody reports here that the others live, and it runs what the other requests are about.
+      // No node sends heartbeats here, so the removal would leave no quorum.
       expect(await problemOf(response)).toMatchObject({
         code: 'conflict',
         message: expect.stringMatching(/without host-1: 0 of 3/) as string,
@@ -300,13 +300,13 @@ describe('every route of the table', () => {
     }
     expect(response.status).toBe(id === 'experiments.create' ? 200 : route.status)
     if (route.stream || !route.reply) return
-    // What is answered is what the document promises.
+    // The response must match the schema in the API contract.
     expect(route.reply.safeParse(await response.json()).error?.issues ?? []).toEqual([])
   })
 
-  it.each(all)('%s asks who it is, unless it is a door before sign-in', async (id, route) => {
-    const anonymous = await codeOf(await ask(id, route, undefined, 'exp-own'))
-    const bad = await codeOf(await ask(id, route, 'sdc_nobody-knows-this-one', 'exp-own'))
+  it.each(all)('requires authentication for %s unless the route is public', async (id, route) => {
+    const anonymous = await codeOf(await callRoute(id, route, undefined, 'exp-own'))
+    const bad = await codeOf(await callRoute(id, route, 'sdc_nobody-knows-this-one', 'exp-own'))
     if (isOpen(route.access)) {
       expect([anonymous, bad]).not.toContain('unauthenticated')
       expect(bad).toBe(anonymous)
@@ -314,23 +314,23 @@ describe('every route of the table', () => {
   })
 
   it.each(all.filter(([, route]) => !isOpen(route.access)))(
-    '%s lets a task do what the evaluator permits a task, on its own experiment only',
+    'limits a task token on %s to its permissions and its own experiment',
     async (id, route) => {
       if (['login.delete', 'me.get', 'me.set_password'].includes(id)) {
-        expect(await codeOf(await ask(id, route, taskToken, 'exp-own'))).toBe('forbidden')
+        expect(await codeOf(await callRoute(id, route, taskToken, 'exp-own'))).toBe('forbidden')
         return
       }
       const actor = { kind: 'task', task: taskId, workload: 'exp-own', attempt: 1 } as const
       const action = route.access as Exclude<Access, 'public' | 'join token'>
       const allowed = permits(actor, action, { workload: 'exp-own' })
-      const own = await codeOf(await ask(id, route, taskToken, 'exp-own'))
+      const own = await codeOf(await callRoute(id, route, taskToken, 'exp-own'))
       // On runs, a task acts for its owner.
       if (id in runRoutes) return expect(own).toBe(id === 'runs.purge' ? 'forbidden' : 'ok')
       // This task is not a session, and cannot see one.
       if (route.path.includes('{session}')) return expect(own).toBe('not_found')
       if (action === 'workspace:sync' || id === 'sweeps.sample' || id === 'experiments.retry')
         return expect(own).toBe('forbidden')
-      // A running task has kept no files yet: it may ask, and there is nothing.
+      // A running task has no stored outputs yet, so the request is allowed but finds nothing.
       const expected = ['experiments.artifact', 'experiments.artifact_batch', 'experiments.archive'].includes(
         id,
       )
@@ -342,35 +342,35 @@ describe('every route of the table', () => {
             : 'ok'
       expect(own).toBe(allowed ? expected : 'forbidden')
       if (route.path.includes('{experiment}'))
-        expect(await codeOf(await ask(id, route, taskToken, 'exp-other'))).toBe('not_found')
+        expect(await codeOf(await callRoute(id, route, taskToken, 'exp-other'))).toBe('not_found')
     },
   )
 
-  it('answers over HTTP/2 as over HTTP/1.1', async () => {
+  it('serves the API over HTTP/2', async () => {
     const authorization = `Bearer ${userToken}`
     const got = await fetch2(served.h2, '/api/v2/experiments/exp-own?consistency=local', { authorization })
     expect(got.status).toBe(200)
     expect(got.headers).toMatchObject({ 'submarine-consistency': 'local', 'submarine-age': '0' })
     expect(JSON.parse(got.text)).toMatchObject({ id: 'exp-own', state: 'Running' })
-    const made = await fetch2(
+    const created = await fetch2(
       served.h2,
       '/api/v2/experiments?dry_run=1',
       { ':method': 'POST', authorization, 'content-type': 'application/json' },
       JSON.stringify({ name: 'two', command: 'true' }),
     )
-    expect([made.status, JSON.parse(made.text)]).toMatchObject([200, { id: 'dry-run', name: 'two' }])
+    expect([created.status, JSON.parse(created.text)]).toMatchObject([200, { id: 'dry-run', name: 'two' }])
     const missing = await fetch2(served.h2, '/api/v2/nothing')
     expect([missing.status, missing.headers['content-type']]).toEqual([404, 'application/problem+json'])
   })
 
-  it('signs in, shows who I am, signs out', async () => {
-    const signedIn = await served.fetch('/api/v2/login', {
+  it('logs in with a cookie, returns the current user, and logs out', async () => {
+    const loggedIn = await served.fetch('/api/v2/login', {
       method: 'POST',
       headers: { 'content-type': 'application/json', origin: served.origin },
       body: JSON.stringify({ user: 'admin', password: 'correct horse' }),
     })
-    expect(signedIn.status).toBe(201)
-    const cookie = signedIn.headers.get('set-cookie') ?? ''
+    expect(loggedIn.status).toBe(201)
+    const cookie = loggedIn.headers.get('set-cookie') ?? ''
     expect(cookie).toMatch(/^submarine_login=sdc_[\w-]+; Path=\/; Expires=[^;]+; HttpOnly; SameSite=Strict$/)
     expect(cookie).not.toContain('Secure')
     const headers = { cookie: cookie.split(';')[0] ?? '', origin: served.origin }
@@ -383,7 +383,7 @@ describe('every route of the table', () => {
     expect((await served.fetch('/api/v2/me', { headers })).status).toBe(401)
   })
 
-  it('edits what is still as the caller saw it, and says why not otherwise', async () => {
+  it('edits an experiment only if If-Match matches and the patch is valid', async () => {
     const headers = { authorization: `Bearer ${userToken}`, 'content-type': 'application/merge-patch+json' }
     const path = '/api/v2/experiments/exp-done'
     const edit = (patch: unknown, ifMatch?: string) =>
@@ -413,7 +413,7 @@ describe('every route of the table', () => {
     expect([(await edit({ tags: many })).status, (await edit({ tags: null })).status]).toEqual([400, 200])
   })
 
-  it('removes a node, by force if it must', async () => {
+  it('refuses even a forced node removal unless a quorum stays reachable', async () => {
     const headers = { authorization: `Bearer ${userToken}` }
     const remove = (query: string) =>
       served.fetch(`/api/v2/nodes/host-3${query}`, { method: 'DELETE', headers })
@@ -429,7 +429,7 @@ describe('every route of the table', () => {
     expect((await remove('')).status).toBe(404)
   })
 
-  it('deletes what has ended, when it is still as the caller saw it', async () => {
+  it('deletes a finished experiment only if If-Match matches', async () => {
     const headers = { authorization: `Bearer ${userToken}` }
     const path = '/api/v2/experiments/exp-done'
     const etag = (await served.fetch(path, { headers })).headers.get('etag') ?? ''

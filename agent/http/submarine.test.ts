@@ -1,4 +1,5 @@
-// The transport. test/unit/permissions checks access, and test/interop/submarine-v1 runs the real client.
+// These tests cover the transport. test/unit/permissions checks access, and test/interop/submarine-v1 runs the real
+// client.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -51,7 +52,7 @@ it('audits denials and failed logins', async () => {
   ])
 })
 
-it('reads YAML, but no aliases or large documents', async () => {
+it('accepts YAML bodies, but rejects aliases and large documents', async () => {
   const post = async (rest: string) =>
     (
       await send('ana', 'POST /v1/environment', `name: &a env\nimage: python\n${rest}`, {

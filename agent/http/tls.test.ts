@@ -37,8 +37,8 @@ afterAll(async () => {
 const body = JSON.stringify({ user: 'admin', password })
 const rejectUnauthorized = false
 
-/** Sign in over TLS from `origin`; the status and the cookie. */
-async function signIn1(origin: string): Promise<[number, string]> {
+/** Logs in over TLS from `origin`. Returns the status and the cookie. */
+async function logInHttp1(origin: string): Promise<[number, string]> {
   const headers = { 'content-type': 'application/json', origin }
   const sent = httpsRequest({
     host: '127.0.0.1',
@@ -53,7 +53,7 @@ async function signIn1(origin: string): Promise<[number, string]> {
   response.resume()
   return [response.statusCode ?? 0, response.headers['set-cookie']?.[0] ?? '']
 }
-async function signIn2(origin: string): Promise<[number, string]> {
+async function logInHttp2(origin: string): Promise<[number, string]> {
   const session = connectHttp2(`https://127.0.0.1:${port}`, { rejectUnauthorized })
   const stream = session.request({
     ':path': '/api/v2/login',
@@ -68,20 +68,20 @@ async function signIn2(origin: string): Promise<[number, string]> {
 }
 
 describe.each([
-  ['HTTP/1.1', signIn1],
-  ['HTTP/2', signIn2],
-])('over TLS by %s', (_protocol, signIn) => {
-  it('the console’s origin is https, and its cookie travels nowhere else', async () => {
-    const [status, cookie] = await signIn(`https://127.0.0.1:${port}`)
+  ['HTTP/1.1', logInHttp1],
+  ['HTTP/2', logInHttp2],
+])('%s over TLS', (_protocol, logIn) => {
+  it('accepts a login from the HTTPS origin, and sets a Secure cookie', async () => {
+    const [status, cookie] = await logIn(`https://127.0.0.1:${port}`)
     expect(status).toBe(201)
     expect(cookie).toMatch(/^submarine_login=.*; Expires=.*; HttpOnly; Secure; SameSite=Strict$/)
   })
-  it('the same host in plain HTTP is another origin', async () => {
-    expect((await signIn(`http://127.0.0.1:${port}`))[0]).toBe(403)
+  it('rejects a TLS login from the plain HTTP origin of the same host', async () => {
+    expect((await logIn(`http://127.0.0.1:${port}`))[0]).toBe(403)
   })
 })
 
-it('a client that leaves in the midst of a stream is forgotten, and nothing is logged as failed', async () => {
+it('logs no error when a client disconnects in the middle of a stream', async () => {
   const session = connectHttp2(`https://127.0.0.1:${port}`, { rejectUnauthorized })
   const stream = session.request({ ':path': '/api/v2/watch', authorization: `Bearer ${world.logIn()}` })
   stream.on('error', () => undefined)

@@ -13,64 +13,65 @@ beforeEach(async () => {
 })
 afterEach(() => served.close())
 
-type Told = ServerEvent<WatchEvent>
+type Received = ServerEvent<WatchEvent>
 const abort = () => new AbortController()
-const nameOf = ({ data }: Told) =>
+const nameOf = ({ data }: Received) =>
   data.kind === 'event'
     ? data.object.code
     : data.kind === 'experiment' || data.kind === 'node'
       ? `${data.type} ${data.object.id}`
       : data.kind
 
-/** Watch by the typed client until `enough`, and answer what was told. */
+/** Watches with the typed client until `isDone`, and returns the received events. */
 async function watch(
   query: { resource_version?: number; kinds?: string },
-  enough: (told: Told[]) => boolean,
+  isDone: (received: Received[]) => boolean,
   headers: Record<string, string> = {},
   bearer = token,
-): Promise<Told[]> {
+): Promise<Received[]> {
   const client = createClient((path, init) => served.fetch(path, init))
   const control = abort()
-  const told: Told[] = []
+  const received: Received[] = []
   const all = { authorization: `Bearer ${bearer}`, ...headers }
   for await (const event of client.events('watch', { query, headers: all, signal: control.signal })) {
     expect(WatchEvent.parse(event.data)).toEqual(event.data)
-    told.push(event)
-    if (enough(told)) return told
+    received.push(event)
+    if (isDone(received)) return received
   }
-  throw new Error(`it ended after ${told.map(nameOf).join(', ')}`)
+  throw new Error(`it ended after ${received.map(nameOf).join(', ')}`)
 }
-const keyOf = (told: Told | undefined) => told && `${nameOf(told)} ${JSON.stringify(told.data)}`
-const has = (name: string) => (told: Told[]) => told.some((event) => nameOf(event) === name)
+const keyOf = (received: Received | undefined) =>
+  received && `${nameOf(received)} ${JSON.stringify(received.data)}`
+const has = (name: string) => (received: Received[]) => received.some((event) => nameOf(event) === name)
 
-describe('watching', () => {
-  it('begins with where it stands and the live figures, then tells every change', async () => {
+describe('watch streams', () => {
+  it('starts a watch with a bookmark and current usage, then sends every change', async () => {
     const { world } = served
     world.log.liveness.set('node-1', { liveness: 'ready', silent_ms: 0, usage: null })
-    const told = await watch({}, (all) => {
+    const received = await watch({}, (all) => {
       if (all.length === 2) {
         world.submit('exp-1')
         world.run('exp-1')
       }
       return has('task.running')(all)
     })
-    expect(told.slice(0, 2).map(nameOf)).toEqual(['bookmark', 'usage'])
-    expect(told[0]?.data).toMatchObject({ object: { leader: 'node-1' } })
-    expect(told[1]?.id).toBe(told[0]?.id) // live figures carry no id of their own
-    const names = told.map(nameOf)
+    expect(received.slice(0, 2).map(nameOf)).toEqual(['bookmark', 'usage'])
+    expect(received[0]?.data).toMatchObject({ object: { leader: 'node-1' } })
+    expect(received[1]?.id).toBe(received[0]?.id) // Usage events have no ID of their own.
+    const names = received.map(nameOf)
     expect(names).toContain('ADDED exp-1')
     expect(names).toContain('experiment.accepted')
-    const node = told.find((event) => nameOf(event) === 'MODIFIED node-1')
+    const node = received.find((event) => nameOf(event) === 'MODIFIED node-1')
     expect(node?.data).toMatchObject({ object: { tasks: 1, allocated: { cpu: 1 } } })
   })
 
-  it('resumes after an id without a gap, by parameter and by Last-Event-ID', async () => {
+  it('resumes a watch without gaps from resource_version or Last-Event-ID', async () => {
     const { world } = served
     const start = world.log.index
     for (let at = 0; at < 5; at++) world.submit(`exp-${at}`)
     const all = await watch(
       { resource_version: start, kinds: 'experiment,event' },
-      (told) => told.length === 10,
+      (received) => received.length === 10,
     )
     expect(all.map(nameOf)).toEqual(
       Array.from({ length: 5 }, (_, at) => [`ADDED exp-${at}`, 'experiment.accepted']).flat(),
@@ -80,16 +81,16 @@ describe('watching', () => {
       if (rest === 0) continue
       const again = await watch(
         { kinds: 'experiment,event', resource_version: 0 },
-        (told) => keyOf(told.at(-1)) === keyOf(all.at(-1)),
+        (received) => keyOf(received.at(-1)) === keyOf(all.at(-1)),
         { 'last-event-id': id ?? '' },
       )
-      // Never less than what was not told yet; at most the rest of the same change again.
+      // No event is missing. Only events of the same change may be repeated.
       expect(again.map(nameOf).slice(-rest)).toEqual(all.slice(at + 1).map(nameOf))
       expect(again.length - rest).toBeLessThanOrEqual(1)
     }
   })
 
-  it('answers 410 for a version that is no longer kept', async () => {
+  it('returns 410 for a watch from an expired version', async () => {
     const headers = { authorization: `Bearer ${token}` }
     const old = await served.fetch('/api/v2/watch?resource_version=0', { headers })
     expect([old.status, await old.json()]).toMatchObject([410, { code: 'watch_expired' }])
@@ -99,21 +100,21 @@ describe('watching', () => {
     expect(restored.status).toBe(410)
   })
 
-  it('ends when the state was replaced, so that everyone lists again', async () => {
-    const watching = watch({}, (told) => {
-      if (told.length === 2) served.world.log.restore()
+  it('ends all watches when a snapshot replaces the state', async () => {
+    const watching = watch({}, (received) => {
+      if (received.length === 2) served.world.log.restore()
       return false
     })
     await expect(watching).rejects.toThrow('it ended')
   })
 
-  it('refuses kinds nobody knows', async () => {
+  it('rejects a watch of an unknown resource kind', async () => {
     const headers = { authorization: `Bearer ${token}` }
     const response = await served.fetch('/api/v2/watch?kinds=experiment,pods', { headers })
     expect(await response.json()).toMatchObject({ errors: [{ pointer: '/query/kinds' }] })
   })
 
-  it('tells a task of its own experiment only', async () => {
+  it("limits a task's watch to its own experiment", async () => {
     const { world } = served
     world.submit('exp-own')
     const taskToken = world.run('exp-own')[0] ?? ''
@@ -121,33 +122,36 @@ describe('watching', () => {
     world.submit('exp-other')
     served.services.account.stillThere(taskToken)
     world.log.propose({ type: 'workload.stop', id: 'exp-own' }, { kind: 'system' })
-    const told = await watch({ resource_version: start }, has('bookmark'), {}, taskToken)
-    expect(told.map(nameOf)).toEqual(['MODIFIED exp-own', 'bookmark'])
+    const received = await watch({ resource_version: start }, has('bookmark'), {}, taskToken)
+    expect(received.map(nameOf)).toEqual(['MODIFIED exp-own', 'bookmark'])
   })
 
-  it('shows what was deleted as it last was, under a newer version', async () => {
+  it("sends a DELETED event with the object's last state and a newer version", async () => {
     const { world } = served
     const [task = ''] = world.submit('exp-gone')
     world.run('exp-gone')
     world.finish(task)
     const start = world.log.index
     world.log.propose({ type: 'workload.delete', id: 'exp-gone' }, { kind: 'system' })
-    const [gone] = await watch({ resource_version: start, kinds: 'experiment' }, (told) => told.length === 1)
+    const [gone] = await watch(
+      { resource_version: start, kinds: 'experiment' },
+      (received) => received.length === 1,
+    )
     expect(gone?.data).toMatchObject({
       type: 'DELETED',
       object: { state: 'Succeeded', resource_version: start + 1 },
     })
   })
 
-  it('tells of a new leader at once', async () => {
-    const told = await watch({ kinds: 'node' }, (all) => {
+  it('notifies watch clients of a new leader immediately', async () => {
+    const received = await watch({ kinds: 'node' }, (all) => {
       if (all.length === 1) served.world.log.setLeader('node-2')
       return all.length === 2
     })
-    expect(told[1]?.data).toMatchObject({ kind: 'bookmark', object: { leader: 'node-2' } })
+    expect(received[1]?.data).toMatchObject({ kind: 'bookmark', object: { leader: 'node-2' } })
   })
 
-  it('sends live figures at most once a second', async () => {
+  it('sends usage events at most once per second', async () => {
     const control = abort()
     const usages: number[] = []
     const response = await served.fetch('/api/v2/watch?kinds=usage', {
@@ -164,11 +168,11 @@ describe('watching', () => {
       clearInterval(timer)
       control.abort()
     }
-    // The first comes with the beginning, the second with the first beat.
+    // The first event is sent when the watch starts, and the second on the first heartbeat.
     expect((usages[2] ?? 0) - (usages[1] ?? 0)).toBeGreaterThan(900)
   })
 
-  it('works over HTTP/2', async () => {
+  it('streams watch events over HTTP/2', async () => {
     const session = connect(served.h2)
     const stream = session.request({ ':path': '/api/v2/watch', authorization: `Bearer ${token}` })
     const [headers] = (await once(stream, 'response')) as [Record<string, unknown>]
@@ -185,8 +189,8 @@ describe('watching', () => {
   })
 })
 
-describe('a quiet stream', () => {
-  it('is kept open by comments', async () => {
+describe('idle watch streams', () => {
+  it('sends keep-alive comments on an idle watch stream', async () => {
     const response = await served.fetch('/api/v2/watch?kinds=event', {
       headers: { authorization: `Bearer ${token}` },
     })
@@ -197,9 +201,9 @@ describe('a quiet stream', () => {
     await reader.cancel()
   })
 
-  it('ends with a problem when the session does', async () => {
-    const watching = watch({}, (told) => {
-      if (told.length === 1)
+  it('ends a watch with an error when the user logs out', async () => {
+    const watching = watch({}, (received) => {
+      if (received.length === 1)
         void served.services.account.logOut({ kind: 'user', name: 'admin', role: 'admin' }, token)
       return false
     })
@@ -207,15 +211,15 @@ describe('a quiet stream', () => {
   })
 })
 
-describe('a client that does not read', () => {
-  it('gets newer changes instead of all, and an end when even those are too many', async () => {
+describe('slow watch clients', () => {
+  it('disconnects a watch client that falls too far behind', async () => {
     const { world } = served
     const response = await new Promise<IncomingMessage>((resolve) => {
       const headers = { authorization: `Bearer ${token}` }
       httpRequest(`${served.origin}/api/v2/watch?kinds=experiment,event`, { headers }, resolve).end()
     })
     response.pause()
-    // Each submit is one event, which nothing replaces: past the bound the reader is let go.
+    // Each submission adds an event that cannot be merged, so the buffer overflows and the stream ends.
     const submitted = 12_000
     for (let at = 0; at < submitted; at++) {
       world.submit(`exp-slow-${at}`, { replicas: 2, owner: `user-${at % 12}` })
@@ -226,7 +230,7 @@ describe('a client that does not read', () => {
     const ids = [...text.matchAll(/^id: (\d+)$/gm)].map(([, id]) => Number(id))
     expect(ids.length).toBeLessThan(submitted)
     expect(ids).toEqual(ids.toSorted((a, b) => a - b))
-    // Where it was let go it can go on, if the ring still has it; else it is told to list again.
+    // The client can resume if the ring buffer still has its position. Otherwise it gets 410 and must list again.
     const headers = { authorization: `Bearer ${token}`, 'last-event-id': String(ids.at(-1)) }
     const again = await served.fetch('/api/v2/watch?kinds=experiment,event', { headers })
     expect([200, 410]).toContain(again.status)

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { admin } from '../api/testing/world.ts'
 import { YamlParser } from './yaml.ts'
 
-it('stops parsing at the deadline', async () => {
+it('stops parsing YAML at the time limit', async () => {
   const keys = Array.from({ length: 100_000 }, (_, at) => `k${at}`)
   await expect(new YamlParser(0.2).parse(admin, `{${keys.join()}}`)).rejects.toThrow('took over 0.2 seconds')
 })
@@ -10,6 +10,6 @@ it('stops parsing at the deadline', async () => {
 it.each([
   ['aliases, which can expand exponentially', 'a: &a [x, x]\nb: &b [*a, *a]\nc: [*b, *b]', 'invalid_request'],
   ['deep nesting', '['.repeat(200) + ']'.repeat(200), 'invalid_request'],
-])('refuses %s', async (_, yaml, code) => {
+])('rejects YAML with %s', async (_, yaml, code) => {
   await expect(new YamlParser().parse(admin, yaml)).rejects.toMatchObject({ code })
 })

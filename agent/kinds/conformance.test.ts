@@ -81,7 +81,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   /** No shipped example refers to anything, so the tests add a reference to the next resource that is written. */
   const referringTo = (ref: Ref) => vi.spyOn(tableOf(kind), 'refs').mockReturnValue([ref])
 
-  test('is created, updated and deleted, with an event and an audit record each time', async () => {
+  test('creates, updates and deletes a resource, each with an event and an audit record', async () => {
     expect((await put('x', { ...first, description: 'mine' })).body).toMatchObject({
       id: 'ana/x',
       version: 1,
@@ -93,7 +93,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     const { events, audit } = served.world.log
     const generic = events.filter(({ text }) => text.key.startsWith('resource.'))
     expect(generic.slice(-4).map(({ code }) => code)).toEqual(
-      ['created', 'updated', 'shared', 'deleted'].map((what) => `${kind}.${what}`),
+      ['created', 'updated', 'shared', 'deleted'].map((verb) => `${kind}.${verb}`),
     )
     const digest = expect.any(String)
     expect(audit.slice(-4)).toMatchObject([
@@ -110,7 +110,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     ])
   })
 
-  test('gives a stranger 404, the same as for a missing one, and no list entry or event', async () => {
+  test('hides a private resource from other users in reads, lists and events', async () => {
     const missing = await send('ben', 'GET', '/ana%2Fx')
     await put()
     expect(await asBen()).toEqual([404, refused, 404, 404])
@@ -121,12 +121,12 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(JSON.stringify(await send('ben', 'GET', '/x'))).not.toContain('ana')
     expect((await send('ben', 'PUT', '/ana%2Fnew', first)).status).toBe(refused)
     expect((await send('ben', 'GET', '')).body.items).toEqual([])
-    const seen = async (user: User) =>
+    const visibleEvents = async (user: User) =>
       (await clientOf(user).call('events.list', {})).items.filter(({ subject }) => subject.kind === kind)
-    const created = (await seen('ana')).length
-    expect([created > 0, await seen('ben')]).toEqual([true, []])
+    const created = (await visibleEvents('ana')).length
+    expect([created > 0, await visibleEvents('ben')]).toEqual([true, []])
     await send('ana', 'DELETE', '/x')
-    expect([(await seen('ana')).length, await seen('ben')]).toEqual([created + 1, []])
+    expect([(await visibleEvents('ana')).length, await visibleEvents('ben')]).toEqual([created + 1, []])
   })
 
   test.for([
@@ -134,7 +134,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     ['run', [200, 403, 403, 403]],
     ['write', [200, 200, 403, 403]],
     ['admin', [200, 200, 200, 204]],
-  ] as const)('shared at the level %s allows exactly that', async ([level, statuses]) => {
+  ] as const)('enforces the permissions of a resource shared with %s access', async ([level, statuses]) => {
     await put()
     await send('ana', 'PUT', '/x/sharing', sharedWithBen(level))
     expect(await asBen()).toEqual(isAdminOnly ? [200, 403, 403, 403] : statuses)
@@ -148,7 +148,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   })
 
   if (!isAdminOnly)
-    test("of a team is closed to a creator who left, and returns to one who stayed until the team's end", async () => {
+    test('denies a team resource to a creator who left, but not to one whose team was deleted', async () => {
       const { world } = served
       world.addTeam('vision', { ana: 'member', ben: 'member' })
       for (const user of ['ana', 'ben'] as const) await send(user, 'PUT', '/x', { ...first, team: 'vision' })
@@ -161,7 +161,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
       ])
     })
 
-  test('honors If-Match', async () => {
+  test('honors If-Match when a resource is updated, shared or deleted', async () => {
     const stale = { 'if-match': `"${(await put()).body.resource_version}"` }
     const { status, body } = await put('x', second, stale)
     expect(status).toBe(200)
@@ -188,7 +188,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     if (!isAdminOnly) expect((await send('ben', 'PUT', '/x', first, key)).body).toMatchObject({ id: 'ben/x' })
   })
 
-  test('is listed in pages, up to the limit per user', async () => {
+  test('paginates resources, and enforces the limit per user', async () => {
     const length = kind === 'notification' ? notificationLimits.perUser : resourcesPerUser
     const names = Array.from({ length }, (_, at) => `r${at}`)
     for (const name of names) await put(name)
@@ -199,11 +199,14 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(two.next_page_token).toBeNull()
   })
 
-  test.for(['a%2Fb%2Fc', '-x', 'x%00', 'x@1', 'x'.repeat(64)])('refuses the name %s', async (name) => {
-    expect((await put(name)).status).toBe(400)
-  })
+  test.for(['a%2Fb%2Fc', '-x', 'x%00', 'x@1', 'x'.repeat(64)])(
+    'rejects the invalid resource name %s',
+    async (name) => {
+      expect((await put(name)).status).toBe(400)
+    },
+  )
 
-  test('is watched by those who can see it, for as long as they can', async () => {
+  test('sends watch events for a resource only while the user can read it', async () => {
     const resource_version = served.world.log.index
     await put()
     await send('ana', 'PUT', '/x/sharing', sharedWithBen('read'))
@@ -227,7 +230,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(await watched('ben')).toEqual(['ADDED', 'MODIFIED', 'DELETED'])
   })
 
-  test('survives a snapshot and a backup', async () => {
+  test('restores a resource from a snapshot and from a backup', async () => {
     await put()
     await put('x', second)
     const { log, cluster, key } = served.world
@@ -253,7 +256,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect((await openBackup(file, 'passphrase')).state.resources.toObject()).toEqual(rows().toObject())
   })
 
-  test('is unchanged by a key rotation, and its sealed text then opens with the new key only', async () => {
+  test('re-encrypts a resource during a key rotation without changing its content', async () => {
     const { log, key: old } = served.world
     const { resource_version: _, ...before } = (await put()).body
     const open = (key: Buffer) =>
@@ -272,7 +275,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     if (plaintext) expect(() => open(old)).toThrow()
   })
 
-  test('protects the blobs that it refers to from collection, and cannot refer to those of others', async () => {
+  test("protects a resource's blobs from garbage collection, and rejects other users' blobs", async () => {
     const { log } = served.world
     const sha256 = 'a'.repeat(64)
     log.propose({ type: 'blob.create', sha256, bytes: 1, holders: ['node-1'], by: 'user:ana' }, admin)
@@ -286,7 +289,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(unused()).toEqual([sha256])
   })
 
-  test('cannot be deleted while another resource refers to it', async () => {
+  test('refuses to delete a resource while another resource refers to it', async () => {
     await put()
     referringTo(`${kind}:ana/x`)
     expect((await send('ben', 'PUT', '/y', first)).status).toBe(refused)
@@ -300,7 +303,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   })
 
   if (!isAdminOnly)
-    test("is deleted with its owner, unless it is a team's", async () => {
+    test("deletes a user's personal resources with the user, but retains team resources", async () => {
       served.world.addTeam('vision', { ana: 'member', ben: 'member' })
       await put('personal')
       await put('common', { ...first, team: 'vision' })
@@ -309,7 +312,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
       expect((await send('ben', 'GET', '/ana%2Fcommon')).status).toBe(200)
     })
 
-  test('retains earlier versions only if the kind is versioned', async () => {
+  test('retains earlier versions of a resource only if its kind is versioned', async () => {
     // Notebooks retain more versions, and always the first one.
     const [retained, oldest] =
       kind === 'notebook' ? [limits.notebookVersions, 1] : [kind === 'template' ? 5 : versionsRetained, 2]

@@ -10,10 +10,10 @@ import { admin, World } from '../testing/world.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
 
 let world: World
-let made: number
+let builds: number
 beforeEach(async () => {
   world = await World.create(3)
-  made = 0
+  builds = 0
 })
 afterEach(() => world.close())
 
@@ -21,14 +21,14 @@ const services = () =>
   createServices(
     world.deps(undefined, {
       openBaseImage: async () => {
-        made++
+        builds++
         const archive = savedArchive([{ layers: [layerOf('python')], names: ['submarine-demo:latest'] }])
         return { language: 'python', archive: Readable.from([archive]) }
       },
     }),
   )
 
-/** The names in the code that an experiment was given. */
+/** Returns the file names in an experiment's uploaded code. */
 async function codeOf(sha256: string): Promise<string[]> {
   const names: string[] = []
   const parser = new Parser({ onReadEntry: (entry) => (names.push(entry.path), entry.resume()) })
@@ -36,11 +36,11 @@ async function codeOf(sha256: string): Promise<string[]> {
   return names
 }
 
-it('makes the image once, for all who ask, and sends the code in its language', async () => {
-  const all = services()
-  const [first, second] = await Promise.all([all.demo.run(admin), all.demo.run(admin)])
-  const third = await all.demo.run(admin)
-  expect(made).toBe(1)
+it('builds the demo image once for all requests, and uploads code in its language', async () => {
+  const api = services()
+  const [first, second] = await Promise.all([api.demo.run(admin), api.demo.run(admin)])
+  const third = await api.demo.run(admin)
+  expect(builds).toBe(1)
   expect(new Set([first.id, second.id, third.id]).size).toBe(3)
   const { name, roles, code } = first.spec
   expect({ name, roles }).toMatchObject({
@@ -48,30 +48,30 @@ it('makes the image once, for all who ask, and sends the code in its language', 
     roles: { worker: { command: ['python3', 'train.py'], image: 'submarine-demo:python' } },
   })
   expect(await codeOf(code?.upload ?? '')).toEqual(['train.py', 'penguins.csv'])
-  await all.close()
+  await api.close()
 })
 
-it('recognizes a retry although the files have other times, as on another host', async () => {
-  const all = services()
-  const { id } = await all.demo.run(admin, 'key')
+it('recognizes a retried demo submission even if the file timestamps differ', async () => {
+  const api = services()
+  const { id } = await api.demo.run(admin, 'key')
   await utimes(`${shippedFiles.demo}/penguins.csv`, new Date(), new Date())
-  expect(await all.demo.run(admin, 'key')).toMatchObject({ id })
-  await all.close()
+  expect(await api.demo.run(admin, 'key')).toMatchObject({ id })
+  await api.close()
 })
 
-it('needs no image where tasks run as processes', async () => {
+it('runs the demo without an image when tasks run as processes', async () => {
   for (const node of world.cluster.state().nodes.keys()) world.report(node, { runtimes: ['process'] })
-  const all = services()
-  const { spec } = await all.demo.run(admin)
+  const api = services()
+  const { spec } = await api.demo.run(admin)
   expect(spec.roles['worker']?.command).toEqual([process.execPath, 'train.mjs'])
-  expect(made).toBe(0)
-  await all.close()
+  expect(builds).toBe(0)
+  await api.close()
 })
 
-it('makes nothing for those who may not bring an image', async () => {
-  const all = services()
-  const narrow: Actor = { kind: 'user', name: 'ana', role: 'member', scopes: ['experiment:*'] }
-  await expect(all.demo.run(narrow)).rejects.toMatchObject({ code: 'forbidden' })
-  expect(made).toBe(0)
-  await all.close()
+it('builds no demo image for a token that may not import images', async () => {
+  const api = services()
+  const scoped: Actor = { kind: 'user', name: 'ana', role: 'member', scopes: ['experiment:*'] }
+  await expect(api.demo.run(scoped)).rejects.toMatchObject({ code: 'forbidden' })
+  expect(builds).toBe(0)
+  await api.close()
 })

@@ -8,7 +8,7 @@ const bob: UserActor = { kind: 'user', name: 'bob', role: 'member', teams: {} }
 const day = 86_400
 let world: World
 
-/** On a node of eight cores `first` ends in an hour, and bob's `filler` in half of one. */
+/** On a node with 8 CPUs, `first` ends in an hour, and bob's `filler` ends in 30 minutes. */
 beforeEach(async () => {
   world = await World.create(1)
   world.log.liveness.set('node-1', { liveness: 'ready', silent_ms: 0, usage: null })
@@ -29,13 +29,13 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const waits = (more: Parameters<typeof submission>[1]) =>
+const submitPending = (more: Parameters<typeof submission>[1]) =>
   world.log.propose(submission('whole', { owner: 'ana', cpu: 8, ...more }), admin)
 const extend = async (actor: typeof admin, seconds: number) =>
   (await createExperiments(world.deps()).extend(actor, 'filler', seconds)).spec.timeout_seconds
 
-it('work that went first because it would be gone gets no time that is kept for another', async () => {
-  waits({})
+it('refuses to extend a backfilled job if that would delay a pending job', async () => {
+  submitPending({})
   await expect(extend(bob, 3600)).rejects.toMatchObject({
     code: 'conflict',
     message: expect.stringMatching(
@@ -45,15 +45,15 @@ it('work that went first because it would be gone gets no time that is kept for 
   expect(await extend(bob, 900)).toBe(2700)
 })
 
-it('an admin may give it', async () => {
-  waits({})
+it('lets an admin extend a backfilled job even if that delays a pending job', async () => {
+  submitPending({})
   expect(await extend(admin, 3600)).toBe(5400)
 })
 
 it.each([{ owner: 'bob' }, { priority: 'low' as const }, { cpu: 7 }])(
-  'what is its owner’s, of a lower class, or does not need its place is not in the way: %o',
+  'extends a job if the pending job has the same owner, lower priority, or still fits: %o',
   async (more) => {
-    waits(more)
+    submitPending(more)
     expect(await extend(bob, day)).toBe(1800 + day)
   },
 )

@@ -1,4 +1,4 @@
-// A host that was cut off goes on with what was given up there: nothing of it may reach the attempt that took its place.
+// A partitioned node keeps running an attempt that was replaced. Its writes must not affect the new attempt.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Actor } from '../../../contract/index.ts'
 import type { Command } from '../../state/commands.ts'
@@ -10,7 +10,7 @@ import { because } from '../../cluster/testing/reasons.ts'
 let world: World
 let services: Services[]
 let task: string
-/** Of the first attempt, on node-2. */
+/** The token of the first attempt, which runs on node-2. */
 let token: string
 beforeEach(async () => {
   world = await World.create()
@@ -32,7 +32,7 @@ function replace(): void {
 
 const points = [{ key: 'loss', value: 666, step: 1 }]
 
-test('its token opens nothing any more', () => {
+test('rejects the token of a replaced attempt', () => {
   const reader = new TokenReader(
     () => world.now,
     () => undefined,
@@ -42,7 +42,7 @@ test('its token opens nothing any more', () => {
   expect(reader.read(world.log.state, token)).toBeUndefined()
 })
 
-test('its metrics are refused by every agent, also those that were already authorized', async () => {
+test('rejects metrics from a replaced attempt on every agent, even if already authorized', async () => {
   const zombie: Actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 }
   const [first] = services as [Services]
   const authorized = first.runs.writer(zombie)
@@ -60,10 +60,10 @@ test('its metrics are refused by every agent, also those that were already autho
   expect(series.map((each) => each.points.map(([step, value]) => [step, value]))).toEqual([[[1, 1]]])
 })
 
-test('how it ended and what it left change nothing', () => {
+test('rejects status reports and outputs from a replaced attempt', () => {
   replace()
   const before = world.log.state
-  const kept = world.keep({ 'model.bin': 'of the first attempt' })
+  const output = world.keep({ 'model.bin': 'of the first attempt' })
   const of = { task, attempt: 1, node: 'node-2' } as const
   const late: Command[] = [
     { type: 'task.report', ...of, state: 'Running' },
@@ -72,9 +72,9 @@ test('how it ended and what it left change nothing', () => {
       ...of,
       state: 'Succeeded',
       exit_code: 0,
-      artifacts: kept,
-      log: kept,
-      metrics: kept,
+      artifacts: output,
+      log: output,
+      metrics: output,
     },
     { type: 'task.report', ...of, state: 'Failed', reason: because('exit_code', 'it failed') },
     { type: 'task.idle', task, attempt: 1, idle_seconds: 600 },

@@ -42,8 +42,8 @@ async function read(ref: string, query: Partial<LogQuery> = {}, limit = Infinity
 }
 const texts = (lines: readonly LogLine[]) => lines.map((line) => line.text)
 
-describe('a log', () => {
-  it('of several tasks is merged by time', async () => {
+describe('log reading', () => {
+  it('merges the logs of several tasks by time', async () => {
     const [a = '', b = ''] = world.submit('exp-1', { replicas: 2 })
     world.run('exp-1')
     await write(a, 1, record(1, 'a1'), record(4, 'a4', 'e'))
@@ -53,7 +53,7 @@ describe('a log', () => {
     expect(lines[3]).toMatchObject({ task: a, attempt: 1, stream: 'stderr', time: '2026-03-01T08:00:04.5Z' })
   })
 
-  it('is cut by tail, since and search', async () => {
+  it('filters a log by tail, since and search', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(
@@ -88,7 +88,7 @@ describe('a log', () => {
     ])
   })
 
-  it('resumes at the offset of a line without gap or repeat', async () => {
+  it('resumes a log at an offset without missing or repeated lines', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, ...Array.from({ length: 5 }, (_, at) => record(at, `line ${at}`)))
@@ -101,22 +101,22 @@ describe('a log', () => {
     })
   })
 
-  it('resumes several tasks by the id of the last event', async () => {
+  it('resumes the logs of several tasks from the last event ID', async () => {
     const [a = '', b = ''] = world.submit('exp-1', { replicas: 2 })
     world.run('exp-1')
     await write(a, 1, record(1, 'a1'), record(3, 'a3'))
     await write(b, 1, record(2, 'b2'), record(4, 'b4'))
-    const told: { id?: string; text: string }[] = []
+    const received: { id?: string; text: string }[] = []
     const open = await services.logs.open(admin, 'exp-1', { follow: false }, new AbortController().signal)
-    for await (const { id, data } of open) told.push({ text: data.text, ...(id ? { id } : {}) })
-    for (const [at, { id }] of told.entries())
+    for await (const { id, data } of open) received.push({ text: data.text, ...(id ? { id } : {}) })
+    for (const [at, { id }] of received.entries())
       expect(texts(await read('exp-1', { lastEventId: id }))).toEqual(
-        told.slice(at + 1).map(({ text }) => text),
+        received.slice(at + 1).map(({ text }) => text),
       )
     expect(await read('exp-1', { lastEventId: 'not one of ours' })).toHaveLength(4)
   })
 
-  it('of an earlier attempt is there by its number', async () => {
+  it('selects a log by attempt number, and rejects an unknown attempt or task', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'only'))
@@ -125,14 +125,14 @@ describe('a log', () => {
     await expect(read('exp-1', { task: 'exp-1-ps-0' })).rejects.toMatchObject({ code: 'not_found' })
   })
 
-  it('of a task that has not begun is empty', async () => {
+  it('returns an empty log for a task that has printed nothing yet', async () => {
     world.submit('exp-1')
     expect(await read('exp-1')).toEqual([])
     world.run('exp-1')
     expect(await read('exp-1')).toEqual([])
   })
 
-  it('that nobody reachable holds says so, after the lines of the others', async () => {
+  it('returns the available logs, then fails if one log has no reachable replica', async () => {
     const [a = '', b = ''] = world.submit('exp-1', { replicas: 2 })
     world.run('exp-1')
     await write(b, 1, record(1, 'b1'))
@@ -147,7 +147,7 @@ describe('a log', () => {
   })
 })
 
-describe('a followed log', () => {
+describe('log following', () => {
   /** Collects lines in the background. */
   function follow(ref: string, query: Partial<LogQuery> = {}) {
     const lines: string[] = []
@@ -165,7 +165,7 @@ describe('a followed log', () => {
     return { lines, control, ended, until }
   }
 
-  it('begins before the task does, and ends when the task has', async () => {
+  it('follows a log from before the task starts until it finishes', async () => {
     const [task = ''] = world.submit('exp-1')
     const { lines, ended, until } = follow('exp-1')
     world.run('exp-1')
@@ -178,7 +178,7 @@ describe('a followed log', () => {
     expect(lines).toEqual(['first', 'last'])
   })
 
-  it('waits between the seal of the log and the report of the end', async () => {
+  it('keeps following a sealed log until its task is reported as finished', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'only'))
@@ -190,7 +190,7 @@ describe('a followed log', () => {
     expect(lines).toEqual(['only'])
   })
 
-  it('tells what ended long ago and ends', async () => {
+  it('returns the logs of finished tasks in follow mode, then ends the stream', async () => {
     const [a = '', b = ''] = world.submit('exp-1', { replicas: 2 })
     world.run('exp-1')
     for (const task of [a, b]) {
@@ -203,7 +203,7 @@ describe('a followed log', () => {
     expect(lines.toSorted()).toEqual([a, b])
   })
 
-  it('ends for a task that was stopped before it began', async () => {
+  it('stops following a log when the task is stopped before it starts', async () => {
     world.submit('exp-1')
     const { lines, ended } = follow('exp-1')
     world.log.propose({ type: 'workload.stop', id: 'exp-1' }, admin)
@@ -211,7 +211,7 @@ describe('a followed log', () => {
     expect(lines).toEqual([])
   })
 
-  it('ends when the client leaves', async () => {
+  it('stops following a log when the client disconnects', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     const { lines, control, ended, until } = follow('exp-1')
@@ -223,7 +223,7 @@ describe('a followed log', () => {
     expect(lines).toEqual(['x'])
   })
 
-  it('waits for a node that comes back', async () => {
+  it('continues to follow a log when its node is reachable again', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'kept'))
@@ -235,7 +235,7 @@ describe('a followed log', () => {
     await ended
   })
 
-  it('gives up on a log nobody sealed some time after its task was over', async () => {
+  it('stops following an unsealed log about 10 seconds after its task finishes', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'before the node died'))

@@ -13,8 +13,8 @@ async function collect<T>(source: AsyncIterable<T>): Promise<T[]> {
 }
 const sources = fc.array(fc.array(fc.integer({ min: 0, max: 50 }), { maxLength: 20 }), { maxLength: 6 })
 
-describe('sources merged in order', () => {
-  it('give everything once, in order', async () => {
+describe('mergeInOrder', () => {
+  it('merges sorted streams into one sorted stream', async () => {
     await fc.assert(
       fc.asyncProperty(sources, async (lists) => {
         const sorted = lists.map((list) => list.toSorted((a, b) => a - b))
@@ -29,7 +29,7 @@ describe('sources merged in order', () => {
     )
   })
 
-  it('are closed when the reader stops', async () => {
+  it('closes all merged streams when the reader stops', async () => {
     const closed: string[] = []
     async function* endless(name: string) {
       try {
@@ -43,51 +43,51 @@ describe('sources merged in order', () => {
   })
 })
 
-describe('interleaved sources', () => {
-  it('give everything once, each source in its order', async () => {
+describe('interleave', () => {
+  it('interleaves streams and preserves the order within each stream', async () => {
     await fc.assert(
       fc.asyncProperty(sources, async (lists) => {
         const tagged = lists.map((list, source) => from(list.map((value) => ({ source, value }))))
-        const got = await collect(interleave(tagged, new AbortController().signal))
+        const received = await collect(interleave(tagged, new AbortController().signal))
         for (const [source, list] of lists.entries())
-          expect(got.filter((item) => item.source === source).map((item) => item.value)).toEqual(list)
+          expect(received.filter((item) => item.source === source).map((item) => item.value)).toEqual(list)
       }),
     )
   })
 
-  it('fail when one does, after the others have told all', async () => {
-    const got: number[] = []
+  it('throws the error of one stream after the other streams finish', async () => {
+    const received: number[] = []
     const reading = (async () => {
       const all = [from([1], new Error('lost')), from([2, 3])]
-      for await (const item of interleave(all, new AbortController().signal)) got.push(item)
+      for await (const item of interleave(all, new AbortController().signal)) received.push(item)
     })()
     await expect(reading).rejects.toThrow('lost')
-    expect(got.toSorted()).toEqual([1, 2, 3])
+    expect(received.toSorted()).toEqual([1, 2, 3])
   })
 
-  it('run ahead of a slow reader by a bounded number', async () => {
-    let made = 0
+  it('buffers a limited number of items for a slow reader', async () => {
+    let produced = 0
     async function* fast() {
-      for (;;) yield ++made
+      for (;;) yield ++produced
     }
     for await (const item of interleave([fast()], new AbortController().signal)) {
       for (let turn = 0; turn < 200; turn++) await Promise.resolve()
       if (item === 1) break
     }
-    expect(made).toBeLessThan(70)
+    expect(produced).toBeLessThan(70)
   })
 
-  it('end when the signal aborts', async () => {
+  it('stops interleaving streams when the signal aborts', async () => {
     const control = new AbortController()
     async function* waiting() {
       yield 1
       await new Promise((resolve) => control.signal.addEventListener('abort', resolve))
     }
-    const got: number[] = []
+    const received: number[] = []
     for await (const item of interleave([waiting()], control.signal)) {
-      got.push(item)
+      received.push(item)
       control.abort()
     }
-    expect(got).toEqual([1])
+    expect(received).toEqual([1])
   })
 })

@@ -20,7 +20,7 @@ const point = (key: string, value: number | 'NaN', step: number) => ({ key, valu
 const all = { max_points: 1000 }
 
 describe('metric points', () => {
-  it('are on every agent, whichever agent took them', async () => {
+  it('returns metric points that were logged through different agents', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1', 'node-2')
     for (const [at, each] of services.entries()) {
@@ -37,7 +37,7 @@ describe('metric points', () => {
     expect(series[0]?.points[0]?.[2]).toBe('2026-03-01T08:00:00.000Z')
   })
 
-  it('do not reveal a parameter to a token that may only write', async () => {
+  it("does not reveal a parameter's value to a write-only token", async () => {
     world.submit('exp-1')
     world.run('exp-1')
     const log = (actor: Actor, url: string) =>
@@ -48,7 +48,7 @@ describe('metric points', () => {
     )
   })
 
-  it('are apart from what the node measures of the task', async () => {
+  it('separates logged metrics from the system metrics that the node measures', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     const [first] = services as [Services]
@@ -63,7 +63,7 @@ describe('metric points', () => {
     expect(await keys({ key: 'system/cpu_cores' })).toEqual(['system/cpu_cores'])
   })
 
-  it('of resource usage are read only once', async () => {
+  it('caches system metrics, and reads only new records', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     const [first] = services as [Services]
@@ -79,19 +79,19 @@ describe('metric points', () => {
     const read = world.streams.read.bind(world.streams)
     world.streams.read = (stream, options) => (from.push(options.from), read(stream, options))
     await world.streams.append(key, records(0, 5000))
-    const look = async () =>
+    const readUsage = async () =>
       (await first.metrics.read(admin, 'exp-1', { ...all, source: 'node' })).series[0]?.points ?? []
-    const [one, same] = await Promise.all([look(), look()])
+    const [one, same] = await Promise.all([readUsage(), readUsage()])
     expect(same).toEqual(one)
     await world.streams.append(key, records(5000, 1))
-    expect((await look()).at(-1)?.[0]).toBe(5000)
+    expect((await readUsage()).at(-1)?.[0]).toBe(5000)
     expect(from[0]).toBe(0)
     expect(from.slice(1).every((at) => at > 5000 * 30)).toBe(true)
     world.streams.lost.add(`${task}/1.metrics`)
-    expect(await look()).not.toEqual([])
+    expect(await readUsage()).not.toEqual([])
   })
 
-  it('keep NaN and the infinities', async () => {
+  it('accepts NaN and infinite metric values', async () => {
     world.submit('exp-1')
     world.run('exp-1')
     const [first] = services as [Services]
@@ -102,7 +102,7 @@ describe('metric points', () => {
     expect(series.map((each) => [each.key, each.points[0]?.[1]])).toEqual([['b', '-Infinity']])
   })
 
-  it('of a task come by its own token, for itself, for its attempt', async () => {
+  it('lets a task token log metrics only for its own task and attempt', async () => {
     const [own = '', other = ''] = world.submit('exp-1', { replicas: 2 })
     world.run('exp-1')
     const [first] = services as [Services]
@@ -120,7 +120,7 @@ describe('metric points', () => {
     expect(series.map((each) => each.task)).toEqual([own])
   })
 
-  it('come too early, too late, or to a full disk', async () => {
+  it('rejects metrics before the task starts, after it finishes, or on a full disk', async () => {
     const [task = ''] = world.submit('exp-1')
     const [first] = services as [Services]
     const log = () => first.metrics.log(admin, 'exp-1', { points: [point('loss', 1, 1)] })
@@ -135,7 +135,7 @@ describe('metric points', () => {
   })
 })
 
-describe('a thinned series', () => {
+describe('Downsampler', () => {
   type Point = MetricSeries['points'][number]
   const value = fc.oneof(
     fc.integer({ min: -1000, max: 1000 }),
@@ -144,37 +144,37 @@ describe('a thinned series', () => {
   const numbers = (points: readonly Point[]) =>
     points.map((each) => Number(each[1])).filter((n) => !Number.isNaN(n))
 
-  it('keeps first and last, least and greatest, order and limit; a short one is untouched', () => {
+  it('preserves the first, last, minimum and maximum points when downsampling', () => {
     fc.assert(
       fc.property(
         fc.array(value, { minLength: 1, maxLength: 400 }),
         fc.integer({ min: 2, max: 60 }),
         (values, limit) => {
           const given = values.map((each, step): Point => [step, each, 't'])
-          const thinner = new Downsampler(limit)
-          for (const each of given) thinner.add(each)
-          const kept = thinner.points()
+          const downsampler = new Downsampler(limit)
+          for (const each of given) downsampler.add(each)
+          const sampled = downsampler.points()
           if (given.length <= limit) {
-            expect(kept).toEqual(given)
+            expect(sampled).toEqual(given)
             return
           }
-          expect(kept.length).toBeLessThanOrEqual(limit)
-          expect([kept[0], kept.at(-1)]).toEqual([given[0], given.at(-1)])
-          const steps = kept.map(([step]) => step)
+          expect(sampled.length).toBeLessThanOrEqual(limit)
+          expect([sampled[0], sampled.at(-1)]).toEqual([given[0], given.at(-1)])
+          const steps = sampled.map(([step]) => step)
           expect(steps).toEqual([...new Set(steps)].toSorted((a, b) => a - b))
           if (limit < 4 || !numbers(given).length) return
-          expect(Math.max(...numbers(kept))).toBe(Math.max(...numbers(given)))
-          expect(Math.min(...numbers(kept))).toBe(Math.min(...numbers(given)))
+          expect(Math.max(...numbers(sampled))).toBe(Math.max(...numbers(given)))
+          expect(Math.min(...numbers(sampled))).toBe(Math.min(...numbers(given)))
         },
       ),
       { numRuns: 300 },
     )
   })
 
-  it('of a million points takes a thousand, spread over all of it', () => {
-    const thinner = new Downsampler(1000)
-    for (let step = 0; step < 1_000_000; step++) thinner.add([step, Math.sin(step / 1000), 't'])
-    const steps = thinner.points().map(([step]) => step)
+  it('downsamples a million points to at most 1,000 evenly spread points', () => {
+    const downsampler = new Downsampler(1000)
+    for (let step = 0; step < 1_000_000; step++) downsampler.add([step, Math.sin(step / 1000), 't'])
+    const steps = downsampler.points().map(([step]) => step)
     expect(steps.length).toBeGreaterThan(400)
     expect(steps.length).toBeLessThanOrEqual(1000)
     const gaps = steps.slice(1).map((step, at) => step - (steps[at] ?? 0))

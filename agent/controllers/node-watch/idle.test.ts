@@ -28,7 +28,7 @@ const newWatch = () =>
   })
 
 const system = { kind: 'system' } as const
-/** A task that runs on the GPUs. */
+/** Starts a task on the given GPUs. */
 function run(gpus: string[], more: Partial<WorkloadSpec> = {}, attempt = 1): void {
   const resources = { cpu: 1, memory: GiB, gpu: gpus.length, disk: 0 }
   const roles = { worker: { replicas: 1, resources, command: ['true'], env: {} } }
@@ -47,7 +47,10 @@ function run(gpus: string[], more: Partial<WorkloadSpec> = {}, attempt = 1): voi
   )
 }
 
-/** The node is heard after so many minutes, with what its GPUs do; undefined: it is silent. */
+/**
+ * Sends a heartbeat with GPU utilization after `minutes`, and returns the new idle events. If `used` is undefined,
+ * the node is unreachable.
+ */
 async function after(
   minutes: number,
   used: Record<string, number | null> | undefined,
@@ -60,16 +63,16 @@ async function after(
   const usage = { gpus, tasks } as unknown as Usage
   const liveness = used ? ('ready' as const) : ('unreachable' as const)
   world.log.liveness.set('node-1', { liveness, silent_ms: 0, usage: used ? usage : null })
-  const before = told().length
+  const before = idleEvents().length
   await watch.reconcile()
-  return told().slice(before)
+  return idleEvents().slice(before)
 }
-const told = (): string[] =>
+const idleEvents = (): string[] =>
   world.log.events.filter(({ code }) => code === 'task.idle').map(({ text }) => render(text))
 const task = () => world.log.state.tasks.get('e-worker-0')
 
-describe('the watch over GPUs that do nothing', () => {
-  it('ignores the replicas of endpoints', async () => {
+describe('idle detection', () => {
+  it('never reports an endpoint replica as idle', async () => {
     run(['GPU-a'])
     const { state } = world.log
     world.log.state = { ...state, workloads: state.workloads.map((row) => ({ ...row, kind: 'replica' })) }
@@ -77,7 +80,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(await after(60, { 'GPU-a': 0 })).toEqual([])
   })
 
-  it('tells it once after ten minutes, and anew when they worked in between', async () => {
+  it('reports idle GPUs after ten minutes, once for each idle period', async () => {
     run(['GPU-a', 'GPU-b'])
     expect(await after(0, { 'GPU-a': 0, 'GPU-b': 2 })).toEqual([])
     expect(await after(9.9, { 'GPU-a': 1, 'GPU-b': 0 })).toEqual([])
@@ -91,7 +94,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(task()?.state).toBe('Running')
   })
 
-  it('holds nothing against a task that was not measured: a silent node, a GPU without figures', async () => {
+  it('does not count time without GPU measurements as idle time', async () => {
     run(['GPU-a', 'GPU-b'])
     expect(await after(0, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
     expect(await after(5, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
@@ -99,12 +102,12 @@ describe('the watch over GPUs that do nothing', () => {
     for (const used of unknown) expect(await after(20, used)).toEqual([])
     expect(await after(4, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
     expect(await after(1, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual(['e-worker-0: GPUs idle for 10m 0s.'])
-    // One that works is enough, whatever is known of the other.
+    // One busy GPU resets the idle time, even if the other has no measurement.
     expect(await after(1, { 'GPU-a': 50, 'GPU-b': null })).toEqual([])
     expect(await after(9, { 'GPU-a': 0, 'GPU-b': 0 })).toEqual([])
   })
 
-  it('stops it when its spec says so, also sooner than it would tell', async () => {
+  it('stops an idle task after idle_stop_seconds, even before the ten-minute warning', async () => {
     run(['GPU-a'], { idle_stop_seconds: 120 })
     await after(0, { 'GPU-a': 0 })
     expect(await after(1.9, { 'GPU-a': 0 })).toEqual([])
@@ -114,7 +117,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(await after(60, { 'GPU-a': 0 })).toEqual([])
   })
 
-  it('tells after ten minutes and stops later, where that is what its spec says', async () => {
+  it('warns about an idle task after ten minutes, and stops it at idle_stop_seconds', async () => {
     run(['GPU-a'], { idle_stop_seconds: 1800 })
     await after(0, { 'GPU-a': 0 })
     expect(await after(10, { 'GPU-a': 0 })).toHaveLength(1)
@@ -123,7 +126,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(task()?.evict).toMatchObject({ cause: 'idle' })
   })
 
-  it('tells again what the log did not take', async () => {
+  it('retries an idle report after a failed Raft proposal', async () => {
     run(['GPU-a'], { idle_stop_seconds: 600 })
     await after(0, { 'GPU-a': 0 })
     vi.spyOn(world.cluster, 'propose').mockRejectedValueOnce(new ProblemError('busy'))
@@ -132,7 +135,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(task()?.evict).toMatchObject({ cause: 'idle' })
   })
 
-  it('stops a gang when all its GPUs do nothing, whoever else waits for them', async () => {
+  it('stops a distributed job only when all its GPUs are idle', async () => {
     const one = (gpu: number) => ({
       ...{ replicas: gpu + 1, resources: { cpu: 1, memory: GiB, gpu, disk: 0 }, command: ['true'], env: {} },
     })
@@ -153,18 +156,18 @@ describe('the watch over GPUs that do nothing', () => {
         { type: 'task.report', ...at, task, state: 'Running' },
         { kind: 'node', node: 'node-1' },
       )
-    const leaving = () => [...world.log.state.tasks.values()].filter(({ evict }) => evict).length
-    const waits = [{ task: 'g-launcher-0', cpu: 0, memory: GiB }]
-    await after(0, { 'GPU-a': 0, 'GPU-b': 100 }, waits)
-    await after(60, { 'GPU-a': 0, 'GPU-b': 100 }, waits)
-    await after(0, { 'GPU-a': 0, 'GPU-b': 0 }, waits)
-    await after(19, { 'GPU-a': 0, 'GPU-b': 0 }, waits)
-    expect(leaving()).toBe(0)
-    await after(1, { 'GPU-a': 0, 'GPU-b': 0 }, waits)
-    expect(leaving()).toBe(3)
+    const evictedCount = () => [...world.log.state.tasks.values()].filter(({ evict }) => evict).length
+    const launcherUsage = [{ task: 'g-launcher-0', cpu: 0, memory: GiB }]
+    await after(0, { 'GPU-a': 0, 'GPU-b': 100 }, launcherUsage)
+    await after(60, { 'GPU-a': 0, 'GPU-b': 100 }, launcherUsage)
+    await after(0, { 'GPU-a': 0, 'GPU-b': 0 }, launcherUsage)
+    await after(19, { 'GPU-a': 0, 'GPU-b': 0 }, launcherUsage)
+    expect(evictedCount()).toBe(0)
+    await after(1, { 'GPU-a': 0, 'GPU-b': 0 }, launcherUsage)
+    expect(evictedCount()).toBe(3)
   })
 
-  it('looks at the cores of a task on a slice, whose load no driver measures', async () => {
+  it('detects an idle task by its CPU usage when its GPU slice reports no utilization', async () => {
     run(['GPU-a'])
     const use = (cpu: number) => [{ task: 'e-worker-0', cpu, memory: GiB }]
     await after(0, { 'GPU-a': null }, use(1))
@@ -173,7 +176,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(await after(10, { 'GPU-a': null }, use(0.001))).toEqual(['e-worker-0: GPUs idle for 10m 0s.'])
   })
 
-  it('leaves tasks without GPUs alone, and counts anew for a leader in office', async () => {
+  it('restarts idle timers after a leader change, and ignores tasks without measurements', async () => {
     run(['GPU-a'])
     await after(0, { 'GPU-a': 0 })
     await after(9, { 'GPU-a': 0 })
@@ -188,7 +191,7 @@ describe('the watch over GPUs that do nothing', () => {
     expect(await after(600, { 'GPU-a': 50 })).toEqual([])
   })
 
-  it('looks at the cores of a task that has no GPU, such as a notebook that somebody forgot', async () => {
+  it('detects an idle task without GPUs by its CPU usage', async () => {
     const [task = ''] = world.submit('notebook')
     world.run('notebook')
     const use = (cpu: number) => [{ task, cpu, memory: GiB }]
@@ -199,11 +202,11 @@ describe('the watch over GPUs that do nothing', () => {
     expect(await after(60, {}, use(0.002))).toEqual([])
   })
 
-  it('looks with every heartbeat', async () => {
+  it('checks for idle tasks on every heartbeat', async () => {
     run(['GPU-a'])
     await after(0, { 'GPU-a': 0 })
     now += 10 * minute
     world.cluster.peers.beat()
-    await expect.poll(() => told().length).toBe(1)
+    await expect.poll(() => idleEvents().length).toBe(1)
   })
 })

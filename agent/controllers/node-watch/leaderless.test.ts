@@ -8,11 +8,11 @@ let world: World
 
 /** 50 tasks run on three voters, half of them with a lease of ten minutes; they would run for a day. */
 beforeEach(() => {
-  let drawn = 0
-  world = new World(() => ((drawn = (drawn * 48271 + 11) % 2147483647), drawn / 2147483647))
+  let seed = 0
+  world = new World(() => ((seed = (seed * 48271 + 11) % 2147483647), seed / 2147483647))
   world.lasts = 86_400
   for (let at = 0; at < 50; at++) submit(`${at < 25 ? 'leased' : 'held'}${at}`)
-  pass(60)
+  advanceSeconds(60)
   expect(running()).toHaveLength(50)
   world.told.length = 0
 })
@@ -34,69 +34,69 @@ function submit(id: string): void {
 }
 
 const running = () => world.hosts.flatMap((host) => [...host.running.keys()])
-function pass(seconds: number): void {
+function advanceSeconds(seconds: number): void {
   for (let at = 0; at < seconds; at++) world.tick()
 }
-/** No voter hears another one. */
-const part = (link: 'up' | 'down') => world.hosts.forEach((host) => (host.link = link))
+/** Connects or disconnects all voters. */
+const setLinks = (link: 'up' | 'down') => world.hosts.forEach((host) => (host.link = link))
 
 describe('fifty tasks without a leader', () => {
-  it('go on for an hour, all of them, while a majority says that there is none; nothing is lost after it', () => {
+  it('keeps all tasks running for an hour while a majority confirms there is no leader', () => {
     world.leading = false
     submit('held99')
-    pass(hour)
+    advanceSeconds(hour)
     expect(running()).toHaveLength(50)
     world.leading = true
-    pass(60)
+    advanceSeconds(60)
     expect(world.told.filter((line) => !line.includes('held99'))).toEqual([])
     expect(running()).toHaveLength(51)
   })
 
-  it('go on while all voters are out of touch for less than the lease', () => {
+  it('keeps all tasks running during a network partition shorter than the lease', () => {
     world.leading = false
-    part('down')
-    pass(lease - 30)
-    part('up')
+    setLinks('down')
+    advanceSeconds(lease - 30)
+    setLinks('up')
     world.leading = true
-    pass(120)
+    advanceSeconds(120)
     expect(running()).toHaveLength(50)
     expect(world.told).toEqual([])
   })
 
-  it('past the lease exactly those with one end, and each end is told once', () => {
+  it('stops only leased tasks when a partition outlasts the lease, and reports each once', () => {
     world.leading = false
-    part('down')
-    pass(2 * lease)
+    setLinks('down')
+    advanceSeconds(2 * lease)
     expect(running().filter((task) => task.startsWith('leased'))).toEqual([])
     expect(running()).toHaveLength(25)
-    part('up')
+    setLinks('up')
     world.leading = true
-    pass(300)
+    advanceSeconds(300)
     const ends = world.told.filter((line) => /^task\.(queued|failed|stopped|succeeded)/.test(line))
     expect(ends.toSorted()).toEqual([...new Set(ends)].toSorted())
     expect(ends).toHaveLength(25)
     expect(ends.every((line) => line.includes('leased'))).toBe(true)
-    // Their node ended them so that they may start elsewhere, and they have.
+    // The stopped tasks have been restarted.
     expect(running()).toHaveLength(50)
   })
 
-  it('are taken over by agents that were killed and started again', () => {
+  it('adopts running tasks after all agents are killed and restarted', () => {
     const before = running().toSorted()
     for (const host of world.hosts) host.kill()
-    pass(20)
+    advanceSeconds(20)
     for (const host of world.hosts) host.revive()
-    pass(120)
+    advanceSeconds(120)
     expect(running().toSorted()).toEqual(before)
     expect(world.told).toEqual([])
   })
 
-  it('whose agents are dead and cut off: the watchdog ends those with a lease, in time', () => {
+  it('stops leased tasks through the watchdog when agents are dead and partitioned', () => {
     world.leading = false
-    part('down')
+    setLinks('down')
     for (const host of world.hosts) host.kill()
-    pass(lease - 10)
+    advanceSeconds(lease - 10)
     expect(running()).toHaveLength(50)
-    pass(30)
+    advanceSeconds(30)
     expect(running()).toHaveLength(25)
   })
 })

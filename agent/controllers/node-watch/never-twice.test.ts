@@ -3,30 +3,30 @@ import { afflicted, disturb, outOfTouch, run } from './testing/story.ts'
 import type { World } from './testing/world.ts'
 import type { Faults } from './testing/host.ts'
 
-// That nothing does is shown by `npm run simulate -- --check never-twice`.
-describe('a task would run twice at once', () => {
+// These tests plant bugs. `npm run simulate -- --check never-twice` checks the code without them.
+describe('the never-twice check', () => {
   it.each<[string, Faults, (world: World) => void]>([
     ['without the lease watchdog', { noWatchdog: true }, afflicted((host) => host.kill())],
     [
-      'with nodes that believe a deposed leader',
+      'if nodes trust a stale leader',
       { gullible: true },
       afflicted((host) => {
         host.link = 'deposed'
         host.deposedAt ||= 1_030
       }),
     ],
-    ['with a leader that asks no voter whether a lease was renewed', { forgetful: true }, outOfTouch],
-    ['for good, with hosts that go on with what was replaced', { stubborn: true }, disturb],
+    ['if the leader ignores lease renewals by other voters', { forgetful: true }, outOfTouch],
+    ['if nodes never stop replaced attempts', { stubborn: true }, disturb],
     [
-      'with a leader that waits for no lease to end',
+      'if the leader does not wait for leases to expire',
       { impatient: true },
       afflicted((host) => (host.link = 'down')),
     ],
   ])(
-    '%s: the check sees it',
-    (_, faults, happens) => {
+    'detects that a task runs twice at once %s',
+    (_, faults, scenario) => {
       const found = Array.from({ length: 400 }, (__, seed) => seed + 1).find(
-        (seed) => run(seed, faults, happens).overlaps.length > 0,
+        (seed) => run(seed, faults, scenario).overlaps.length > 0,
       )
       expect(found).toBeDefined()
     },

@@ -19,7 +19,7 @@ export function closedGateway(cluster: Cluster, { account }: Services): GatewayL
   return new GatewayListener(gateway, noSessions(cluster))
 }
 
-/** Creates links to sessions, and lets no user in. */
+/** Returns a gateway that creates session links but rejects every user. */
 export function noSessions(cluster: Cluster): SessionGateway {
   const refuse = () => Promise.reject(new Error('no session runs here'))
   return new SessionGateway({

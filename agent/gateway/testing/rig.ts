@@ -18,7 +18,7 @@ interface EndpointOptions extends Partial<EndpointSettings> {
   readonly team?: string
   readonly protocols?: readonly string[]
   readonly failure?: Failure
-  /** Revision 1 is stable. */
+  /** The target revision. The stable revision is always 1. */
   readonly target?: number
 }
 
@@ -29,7 +29,7 @@ export interface TestReplica {
   readonly sockets: Set<Socket>
 }
 
-/** Answers with what the replica received. */
+/** Responds with the method, URL, headers and body of the request. */
 export const echo: RequestListener = (request, response) => {
   const { method, url, headers } = request
   void text(request).then((body) => response.end(JSON.stringify({ method, url, headers, body })))
@@ -143,17 +143,17 @@ export class Rig {
     { revision = 1, node = 'node-2' } = {},
   ): Promise<TestReplica> {
     const id = `rep-${++this.#replicas}`
-    const made = { id, server: createServer(handler), requests: [], sockets: new Set() } as TestReplica
-    made.server.on('request', (request) => made.requests.push(request))
-    made.server.on('connection', (socket) =>
-      made.sockets.add(socket.once('close', () => made.sockets.delete(socket))),
+    const replica = { id, server: createServer(handler), requests: [], sockets: new Set() } as TestReplica
+    replica.server.on('request', (request) => replica.requests.push(request))
+    replica.server.on('connection', (socket) =>
+      replica.sockets.add(socket.once('close', () => replica.sockets.delete(socket))),
     )
     onTestFinished(() => {
-      made.server.close()
-      for (const socket of made.sockets) socket.destroy()
+      replica.server.close()
+      for (const socket of replica.sockets) socket.destroy()
     })
-    await once(made.server.listen(0, '127.0.0.1'), 'listening')
-    const server = { ready: true, port: (made.server.address() as AddressInfo).port }
+    await once(replica.server.listen(0, '127.0.0.1'), 'listening')
+    const server = { ready: true, port: (replica.server.address() as AddressInfo).port }
     const task = { id, workload: id, attempt: 1, node, state: 'Running', server } as unknown as TaskRow
     const workload = {
       ...{ id, tasks: [id], state: 'Running', spec: { roles: {} }, created_at: '2026-03-01T08:00:00.000Z' },
@@ -163,7 +163,7 @@ export class Rig {
       tasks: tasks.set(id, task),
       workloads: workloads.set(id, workload),
     }))
-    return made
+    return replica
   }
 
   drain({ id }: TestReplica): void {

@@ -86,13 +86,15 @@ export async function fetch2(
   try {
     return await new Promise((resolve, reject) => {
       const stream = session.request({ ':path': path, ...headers }, { endStream: body === undefined })
-      let got: Record<string, unknown> = {}
+      let responseHeaders: Record<string, unknown> = {}
       let text = ''
       session.on('error', reject)
-      stream.on('response', (answered) => (got = answered))
+      stream.on('response', (received) => (responseHeaders = received))
       stream.on('data', (chunk: Buffer) => (text += chunk.toString()))
       stream.on('error', reject)
-      stream.on('end', () => resolve({ status: Number(got[':status']), headers: got, text }))
+      stream.on('end', () =>
+        resolve({ status: Number(responseHeaders[':status']), headers: responseHeaders, text }),
+      )
       if (body !== undefined) stream.end(body)
     })
   } finally {

@@ -20,7 +20,7 @@ beforeEach(async () => {
 })
 afterEach(() => served.close())
 
-test('no share lets a member do more than read, and nobody reads the credentials', async () => {
+test('keeps a shared compute cluster read-only for members, and hides its credentials', async () => {
   await expect(computes.get(ana, 'big', strong)).rejects.toMatchObject({ code: 'not_found' })
   const { sharing } = await computes.share(ben, 'big', {
     visibility: 'private',
@@ -39,7 +39,7 @@ test('no share lets a member do more than read, and nobody reads the credentials
   for (const result of results) expect(result).toMatchObject({ reason: { code: 'forbidden' } })
 })
 
-test('a name is unique among all admins, and outlives its owner', async () => {
+test("keeps a compute cluster's name unique across admins, even after its owner is deleted", async () => {
   for (const name of ['admin/big', 'local', 'docker'])
     await expect(computes.put(admin, name, body())).rejects.toMatchObject({ code: 'conflict' })
   served.world.log.propose({ type: 'user.delete', name: 'ben' }, admin)
@@ -63,14 +63,14 @@ async function submit() {
   expect(response.ok, await response.text()).toBe(true)
 }
 
-test('a cluster in use cannot be deleted or moved, but can be edited', async () => {
+test('lets an admin edit a compute cluster in use, but not delete it or change its namespace', async () => {
   await submit()
   await expect(computes.delete(ben, 'big')).rejects.toThrow('in use')
   await expect(computes.put(ben, 'big', body({ namespace: 'other' }))).rejects.toThrow('in use')
   expect((await computes.put(ben, 'big', body({ default_image: 'a' }))).used_by).toHaveLength(1)
 })
 
-test("a learner gets the credentials only as a supervisor, or with an admin's token", async () => {
+test('gives compute credentials to a node only if it supervises a job or has an admin token', async () => {
   await submit()
   const { world } = served
   const [ofAna, ofBen] = ['ana', 'ben'].map((id) => world.apiToken(id, { id }))

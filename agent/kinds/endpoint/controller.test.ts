@@ -14,8 +14,8 @@ async function serving(fields: object = {}, nodes = 1): Promise<Simulation> {
 const live = (sim: Simulation) =>
   sim.view('chat').replicas.filter(({ state }) => ['pending', 'starting', 'ready'].includes(state))
 
-describe('a rollout', () => {
-  test('replaces one replica at a time, and never has fewer ready ones than before', async () => {
+describe('rollouts', () => {
+  test('rolls out one replica at a time without reducing the number of ready replicas', async () => {
     const sim = await serving({ min_replicas: 3 })
     await sim.serve('chat', v2)
     sim.until(
@@ -28,7 +28,7 @@ describe('a rollout', () => {
     expect(sim.serving('chat')).toEqual([2, 2, 2])
   })
 
-  test('does not start for the same deployment or for new settings', async () => {
+  test("starts no rollout when only the endpoint's settings change", async () => {
     const sim = await serving()
     const before = live(sim)
     await sim.serve('chat', { concurrency: 9 })
@@ -36,7 +36,7 @@ describe('a rollout', () => {
     expect([sim.view('chat').revision, live(sim)]).toEqual([1, before])
   })
 
-  test('that fails leaves the old revision serving, and is retried only by another deployment', async () => {
+  test('keeps the old revision serving after a failed rollout, and retries only on redeploy', async () => {
     const sim = await serving()
     await sim.serve('chat', broken)
     sim.requests.set('chat', 1)
@@ -48,7 +48,7 @@ describe('a rollout', () => {
     expect(sim.row('chat').status.created).toBe(3)
   })
 
-  test('takes the place of the old replica if there is no other GPU, and gives it back if it fails', async () => {
+  test('stops the old replica if a rollout needs its GPU, and restores it on failure', async () => {
     const gpu = { resources: 'gpu=1' }
     const sim = await serving(gpu)
     await sim.serve('chat', { ...gpu, ...v2 })
@@ -58,7 +58,7 @@ describe('a rollout', () => {
     expect([sim.serving('chat'), sim.view('chat').reason?.code]).toEqual([[2], 'update_failed'])
   })
 
-  test('with a canary splits the requests until it is promoted or rolled back', async () => {
+  test('splits traffic with a canary until it is promoted or rolled back', async () => {
     const sim = await serving()
     await sim.serve('chat', { ...v2, canary_percent: 10 })
     sim.run(60)
@@ -77,7 +77,7 @@ describe('a rollout', () => {
     expect([sim.view('chat').stable_revision, sim.serving('chat')]).toEqual([3, [3]])
   })
 
-  test('starts when the alias moves, but no longer after a rollback', async () => {
+  test('starts a rollout when the model alias moves, but not after a rollback', async () => {
     const sim = await Simulation.create()
     const register = (digest: string) => {
       const tree = { sha256: digest, files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
@@ -97,7 +97,7 @@ describe('a rollout', () => {
     expect([served(), sim.view('chat').model]).toEqual(['admin/net@1', 'admin/net@1'])
   })
 
-  test('can be rolled back to the last revision that served, however many have failed since', async () => {
+  test('rolls back to the last working revision, even after many failed revisions', async () => {
     const sim = await serving()
     for (const fields of [v2, ...[1, 2, 3, 4, 5, 6].map((n) => ({ command: `broken ${n}` }))]) {
       await sim.serve('chat', fields)
@@ -115,8 +115,8 @@ describe('a rollout', () => {
   })
 })
 
-describe('a failure', () => {
-  test('of a ready replica is followed by a restart, and by a back-off if it repeats', async () => {
+describe('replica failures', () => {
+  test('restarts a replica that exits, with back-off if it exits repeatedly', async () => {
     const sim = await serving()
     const downtimes = [1, 2, 3, 4].map(() => {
       sim.exit(live(sim)[0]?.id ?? '', 'Succeeded')
@@ -125,7 +125,7 @@ describe('a failure', () => {
     expect(downtimes).toEqual([3, 8, 13, 23])
   })
 
-  test('of a first deployment is final until the endpoint is started or gets a request', async () => {
+  test('retries a failed first deployment only on a manual start or a request', async () => {
     const sim = await serving(broken)
     sim.run(60)
     expect([sim.view('chat').state, sim.row('chat').status.created]).toEqual(['failed', 1])
@@ -137,7 +137,7 @@ describe('a failure', () => {
     expect(sim.view('chat').state).toBe('starting')
   })
 
-  test('to create a replica is reported, and retried', async () => {
+  test('reports and retries a failure to create a replica', async () => {
     const sim = await serving()
     const queue = (open: boolean) =>
       sim.propose({ type: 'queue.put', name: 'default', change: { open } }, admin)
@@ -153,7 +153,7 @@ describe('a failure', () => {
 describe('autoscaling', () => {
   const elastic = { min_replicas: 0, max_replicas: 4, concurrency: 2, idle_seconds: 60 }
 
-  test('follows sustained load up to the maximum, and shrinks to zero after the idle time', async () => {
+  test('scales up to max_replicas under load, and down to zero after the idle time', async () => {
     const sim = await serving(elastic)
     for (const [requests, replicas] of [
       [2, 1],
@@ -174,14 +174,14 @@ describe('autoscaling', () => {
     expect(sim.until(() => !sim.serving('chat').length)).toBe(60)
   })
 
-  test('waits a full idle time after a change of the leader', async () => {
+  test('waits a full idle period after a leader change before scaling to zero', async () => {
     const sim = await serving(elastic)
     sim.run(50)
     sim.changeLeader()
     expect(sim.until(() => !sim.serving('chat').length)).toBeGreaterThanOrEqual(60)
   })
 
-  test('does not wake a stopped endpoint, and leaves nothing of a deleted one', async () => {
+  test('does not wake a stopped endpoint, and removes all replicas of a deleted one', async () => {
     const sim = await serving()
     await sim.service.change(admin, 'chat', { type: 'endpoint.edit', patch: { stopped: true } })
     sim.requests.set('chat', 1)

@@ -5,7 +5,7 @@ import { Simulation } from './testing/simulation.ts'
 
 afterEach(() => vi.useRealTimers())
 
-test("the leader learns of a follower's first request at once, and that its last one has ended", async () => {
+test("reports to the leader when a follower's first request starts and its last one ends", async () => {
   const sim = await Simulation.create(2)
   await sim.serve('chat', { min_replicas: 0 })
   onTestFinished(() => sim.world.log.close())

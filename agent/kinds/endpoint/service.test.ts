@@ -16,7 +16,7 @@ beforeEach(async () => {
 const share = (level: Sharing['shares'][number]['level']) =>
   sim.service.share(admin, 'chat', { visibility: 'everyone', shares: [{ with: 'user:ben', level }] })
 
-test("a replica's log needs write access to the endpoint, and the replica cannot be changed by itself", async () => {
+test("requires write access to read a replica's log, and rejects direct edits of a replica", async () => {
   const id = sim.view('chat').replicas[0]?.id ?? ''
   const asBen = (action: 'log:read' | 'experiment:edit') =>
     findExperiment(sim.world.cluster, ben, action, id, 'local')
@@ -37,26 +37,31 @@ test.each([
   [{ template: { source: { secrets: ['token'] } } }, 'Only admin can add secrets'],
   [{ template: { source: { mounts: ['/data'] } } }, 'Only admin can add mounts'],
   [{ model: { id: 'admin/private', version: 1, file: null } }, 'is not shared with you'],
-])('another user cannot roll back to what the owner has removed (%#)', async (removed, refusal) => {
-  await sim.serve('chat', { command: 'second' })
-  sim.run(10)
-  await share('write')
-  const { log } = sim.world
-  const row = sim.row('chat')
-  const revisions = row.status.revisions.map((one) => (one.revision === 1 ? { ...one, ...removed } : one))
-  const changed = { ...row, status: { ...row.status, revisions } }
-  log.state = { ...log.state, resources: log.state.resources.set('endpoint:admin/chat', changed) }
-  await expect(sim.service.change(ben, 'admin/chat', { type: 'endpoint.rollback' })).rejects.toThrow(refusal)
-})
+])(
+  "refuses another user's rollback to a removed secret, mount or private model (%#)",
+  async (removed, refusal) => {
+    await sim.serve('chat', { command: 'second' })
+    sim.run(10)
+    await share('write')
+    const { log } = sim.world
+    const row = sim.row('chat')
+    const revisions = row.status.revisions.map((one) => (one.revision === 1 ? { ...one, ...removed } : one))
+    const changed = { ...row, status: { ...row.status, revisions } }
+    log.state = { ...log.state, resources: log.state.resources.set('endpoint:admin/chat', changed) }
+    await expect(sim.service.change(ben, 'admin/chat', { type: 'endpoint.rollback' })).rejects.toThrow(
+      refusal,
+    )
+  },
+)
 
-test('another user with write access can roll back', async () => {
+test('lets another user with write access roll back an endpoint', async () => {
   await sim.serve('chat', { command: 'second' })
   sim.run(10)
   await share('write')
   expect((await sim.service.change(ben, 'admin/chat', { type: 'endpoint.rollback' })).revision).toBe(1)
 })
 
-test('a token for endpoints alone cannot run code', async () => {
+test('requires the experiment:create scope to deploy an endpoint that runs code', async () => {
   await expect(sim.serve('other', {}, { ...ben, scopes: ['endpoint:*'] })).rejects.toThrow(
     'experiment:create',
   )

@@ -53,18 +53,18 @@ const roleOf = async (...args: Parameters<typeof deploy>) => (await deploy(...ar
 const pointerOf = (pointer: string) => ({ code: 'invalid_spec', errors: [{ pointer }] })
 const environment = { image: 'own:1' }
 
-describe('choosing a runtime', () => {
+describe('runtime selection', () => {
   test.each([
     ['gguf', 'llama.cpp'],
     ['transformers', 'vllm'],
     ['mlflow', 'mlflow'],
     ['triton', 'triton'],
     ['onnx', 'python'],
-  ] as const)('%s models use %s', async (format, runtime) => {
+  ] as const)('serves %s models with the %s runtime', async (format, runtime) => {
     expect(await deploy({ environment, resources: 'gpu=1' }, model(format))).toMatchObject({ runtime })
   })
 
-  test('a script or a command wins over the format', async () => {
+  test('chooses the runtime by the script or command before the model format', async () => {
     const code = { upload: world.uploadTree({ 'serve.py': '' }) }
     expect((await deploy({ environment, script: 'serve.py', code }, model('gguf'), admin)).runtime).toBe(
       'python',
@@ -85,7 +85,7 @@ describe('choosing a runtime', () => {
     [{ resources: { cpu: 'many' } }, 'gguf', '/resources/cpu'],
     [{ queue: 'none' }, 'gguf', '/queue'],
     [{ mounts: ['/etc'] }, 'gguf', '/mounts/0'],
-  ])('%j with the format %s is refused at %s', async (source, format, pointer) => {
+  ])('rejects the deployment %j with model format %s at the field %s', async (source, format, pointer) => {
     await expect(deploy(source, format ? model(format) : undefined)).rejects.toMatchObject(pointerOf(pointer))
   })
 })
@@ -113,7 +113,7 @@ test('a default environment supplies an image only if the runtime has none', asy
   expect(await roleOf({}, model('gguf'))).not.toHaveProperty('image')
 })
 
-test('an admin edits, adds and resets runtimes', async () => {
+test('lets an admin edit, add and reset serving runtimes', async () => {
   const { servingRuntimes: runtimes } = services
   expect(await runtimes.put(admin, 'llama.cpp', { image: 'mine:1' })).toMatchObject({ origin: 'edited' })
   expect((await roleOf({ resources: 'gpu=1' }, model('gguf')))?.image).toBe('mine:1')
@@ -137,22 +137,22 @@ test('a secret must be usable by the owner and by the user who deploys', async (
     )
 })
 
-test("a replica gets its queue's maximum time limit, and equal requests give equal templates", async () => {
+test("builds a deterministic replica template with the queue's maximum time limit", async () => {
   world.log.propose({ type: 'queue.put', name: 'default', change: { max_runtime_seconds: 600 } }, admin)
   const template = await deploy({}, model('gguf'))
   expect(template.spec.timeout_seconds).toBe(600)
   expect(JSON.stringify(await deploy({}, model('gguf')))).toBe(JSON.stringify(template))
 })
 
-describe('fit', () => {
-  test('the estimate is the default request, split over the GPUs', async () => {
+describe('memory estimates', () => {
+  test("requests a model's estimated memory by default, split across its GPUs", async () => {
     expect((await roleOf({ resources: 'cpu=2' }, model('gguf', 10)))?.resources.memory).toBe(13.5 * GiB)
     expect((await roleOf({ resources: 'gpu=2' }, model('transformers', 30)))?.gpu).toEqual({
       memory: 19 * GiB,
     })
   })
 
-  test('a model that fits no node or GPU is refused with the figures', async () => {
+  test('rejects a model that fits no node or GPU, and reports the sizes', async () => {
     await expect(deploy({}, model('gguf', 100))).rejects.toThrow(
       'Model ana/m@1 is 100 GiB and needs about 122 GiB of memory with runtime llama.cpp, but the largest node (host-1) has 64 GiB.',
     )
@@ -161,7 +161,7 @@ describe('fit', () => {
     )
   })
 
-  test('a set value wins, unless the weights cannot be loaded with it', async () => {
+  test('uses an explicit memory request unless it is too small for the model weights', async () => {
     const resources = 'mem=4Gi, gpu.memory=20Gi'
     expect(await roleOf({ resources }, model('gguf', 30))).toMatchObject({
       resources: { memory: 4 * GiB },
@@ -178,7 +178,7 @@ describe('the spec of a replica', () => {
     return { models: spec.models, ...spec.roles['server'] }
   }
 
-  test("has the revision's model, the endpoint's names and the CPU limit", async () => {
+  test('passes the model, endpoint names and CPU limit to a replica', async () => {
     const replica = replicaOf(await deploy({ resources: 'cpu=2.5', args: ['-v'] }, model('gguf')), 'v 2.gguf')
     expect(replica.models).toEqual([{ model: 'ana/m@2', target: '/model' }])
     expect(replica.command?.join('|')).toMatch(
@@ -187,7 +187,7 @@ describe('the spec of a replica', () => {
     expect(replica.env).toMatchObject({ LLAMA_ARG_THREADS: '2', LLAMA_ARG_ENDPOINT_SLOTS: '0' })
   })
 
-  test('limits how far placeholders expand', async () => {
+  test('limits the size of a command after placeholder expansion', async () => {
     const template = await deploy({ environment, command: ['serve', '{model}'.repeat(1000)] }, model('other'))
     expect(() => replicaOf(template, 'a'.repeat(200))).toThrow('expand to more than')
   })

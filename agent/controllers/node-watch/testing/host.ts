@@ -18,7 +18,7 @@ interface World {
   chance(probability: number): boolean
   propose(command: Command): boolean
   reportOf(node: string, boot: string): Command
-  confirmsLeaderless(asks: Host): boolean
+  confirmsLeaderless(requester: Host): boolean
   leaseOver(state: State, task: TaskRow, heard: number): boolean
 }
 
@@ -53,7 +53,7 @@ export class Host {
   #boot = 1
   #heard: number
   #known: State
-  /** Noted before a start, for the watchdog. */
+  /** The leases that the watchdog enforces. Each is recorded before its task starts. */
   #leases: TaskRow[] = []
   #reports: TaskReport[] = []
   readonly #begun = new Set<string>()
@@ -83,9 +83,9 @@ export class Host {
 
   /** Answers another node's question whether the cluster has no leader. */
   confirmsLeaderless(node: string): boolean {
-    const hears = (this.link === 'up' && this.#world.leading) || this.link === 'deposed'
-    if (!hears) this.told.tell(node, this.#world.now * 1000)
-    return !hears
+    const seesLeader = (this.link === 'up' && this.#world.leading) || this.link === 'deposed'
+    if (!seesLeader) this.told.tell(node, this.#world.now * 1000)
+    return !seesLeader
   }
 
   /** Whether the host follows a leader that has a quorum. */
@@ -164,8 +164,10 @@ export class Host {
 
   #begin(task: TaskRow, unwanted: boolean): void {
     const key = `${task.id} ${task.attempt}`
-    const told = this.#reports.some((report) => report.task === task.id && report.attempt === task.attempt)
-    if (told || this.#begun.has(key) || this.#world.chance(0.3)) return
+    const reported = this.#reports.some(
+      (report) => report.task === task.id && report.attempt === task.attempt,
+    )
+    if (reported || this.#begun.has(key) || this.#world.chance(0.3)) return
     const report = { type: 'task.report', task: task.id, attempt: task.attempt, node: this.id } as const
     const boot_id = `${this.id}-${this.#boot}`
     if (task.boot_id != null && task.boot_id !== boot_id) {
@@ -205,8 +207,8 @@ export class Host {
     const workload = task && workloadOf(this.#known, task.workload)
     const grace = Math.max(workload?.grace_seconds ?? 0, task?.evict?.grace_seconds ?? 0)
     container.stopped = { code, text: { key: code } }
-    const takes = 1 + Math.floor(this.#world.random() * (grace + 1))
-    container.endsAt = Math.min(container.endsAt, this.#world.now + takes)
+    const stopSeconds = 1 + Math.floor(this.#world.random() * (grace + 1))
+    container.endsAt = Math.min(container.endsAt, this.#world.now + stopSeconds)
   }
 
   #ended(id: string, { task, attempt, stopped }: Container): void {

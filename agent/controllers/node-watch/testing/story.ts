@@ -2,7 +2,7 @@
 import type { Faults, Host } from './host.ts'
 import { type Planning, World } from './world.ts'
 
-/** Small, fast, and the same everywhere (mulberry32). */
+/** A small, fast and portable random number generator (mulberry32). */
 function randomFrom(seed: number): () => number {
   let a = seed
   return () => {
@@ -38,10 +38,10 @@ export function disturb(world: World): void {
 }
 
 /** Applies a permanent fault to one host after 30 seconds, while submissions continue. */
-export const afflicted = (so: (host: Host) => void) => (world: World) => {
+export const afflicted = (fault: (host: Host) => void) => (world: World) => {
   if (world.chance(0.08)) world.submit()
   const [host] = world.hosts
-  if (host && world.now > 1_030) so(host)
+  if (host && world.now > 1_030) fault(host)
 }
 
 /** One host never reaches the leader, which sometimes loses its quorum without being replaced. */
@@ -58,10 +58,10 @@ function drain(world: World, node: string): void {
 /** The duration of fault injection, in virtual time. */
 const seconds = 400
 
-export function run(seed: number, faults: Faults = {}, happens = disturb, planning?: Planning): World {
+export function run(seed: number, faults: Faults = {}, scenario = disturb, planning?: Planning): World {
   const world = new World(randomFrom(seed), faults, planning)
   for (let at = 0; at < seconds; at++) {
-    happens(world)
+    scenario(world)
     world.tick()
   }
   return world
@@ -79,8 +79,8 @@ function heal(world: World): void {
 }
 
 /**
- * Throws when a task ran twice at once under `hold` or `lease`, or for too long under `replace-now`, or when one is
- * forgotten once all is well again.
+ * Throws if a task ran twice at once under `hold` or `lease`, or for too long under `replace-now`. Also throws if the
+ * state and the containers still disagree after all faults are fixed.
  */
 export function checkNeverTwice(seed: number, planning?: Planning): void {
   const world = run(seed, {}, disturb, planning)

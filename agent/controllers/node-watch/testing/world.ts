@@ -35,12 +35,12 @@ export type Planning = (
 ) => readonly Command[]
 
 /** The longest grace period of any workload or drain, in seconds. */
-const mostGrace = 4
+const maxGrace = 4
 /**
  * How long a replaced attempt may keep running under `replace-now` once its host is reachable. The host learns of the
  * replacement within a second, and its grace period ends at most a second late.
  */
-const mostReplacedSeconds = mostGrace + 3
+const maxReplacedSeconds = maxGrace + 3
 
 /** A deterministic, seeded simulation in steps of one second. */
 export class World {
@@ -51,7 +51,7 @@ export class World {
   now = 1_000
   /** Whether a leader has a quorum. Nothing can be written without one. */
   leading = true
-  /** When the present leader was elected, and which heartbeats it took since. */
+  /** When the current leader was elected. `heard` holds the time of each node's last heartbeat. */
   electedAt = 0
   readonly heard = new Map<string, number>()
   /** The run time of every task in seconds. By default it is random. */
@@ -97,10 +97,10 @@ export class World {
     return from[Math.floor(this.random() * from.length)]
   }
 
-  /** False when it was refused. The proposer's clock is wrong by up to ten minutes. */
+  /** Returns false if the command was rejected. The proposer's clock is off by up to ten minutes. */
   propose(command: Command): boolean {
-    const wrong = (this.random() - 0.5) * 1200
-    const at = new Date(Date.UTC(2026, 0, 1) + (this.now + wrong) * 1000).toISOString()
+    const skew = (this.random() - 0.5) * 1200
+    const at = new Date(Date.UTC(2026, 0, 1) + (this.now + skew) * 1000).toISOString()
     const { state, outcome, events } = apply(this.state, ++this.#index, { v: 1, at, actor: system, command })
     this.state = state
     for (const { code, subject } of events)
@@ -149,7 +149,7 @@ export class World {
     this.#check()
   }
 
-  /** What the leader does with each heartbeat. */
+  /** Runs the leader's liveness, task loss and drain checks. */
   #lead(): void {
     const table = new Map<string, NodeLiveness>()
     for (const { id } of this.hosts) {
@@ -177,10 +177,10 @@ export class World {
     return vouchedFor(confs, new Map(ages))
   }
 
-  /** Does a majority of the voters say that there is no leader? */
-  confirmsLeaderless(asks: Host): boolean {
-    const reached = this.hosts.filter((host) => host === asks || (host.alive && host.link !== 'down'))
-    const without = reached.filter((host) => host.confirmsLeaderless(asks.id))
+  /** Returns whether a majority of the voters confirms that there is no leader. */
+  confirmsLeaderless(requester: Host): boolean {
+    const reached = this.hosts.filter((host) => host === requester || (host.alive && host.link !== 'down'))
+    const without = reached.filter((host) => host.confirmsLeaderless(requester.id))
     return isMajority(confs, new Set(without.map((host) => this.hosts.indexOf(host))))
   }
 
@@ -239,7 +239,7 @@ export class World {
       this.#replaced.set(key, seconds)
       return seconds
     })
-    return times.some((seconds) => seconds > mostReplacedSeconds)
+    return times.some((seconds) => seconds > maxReplacedSeconds)
   }
 
   policyOf(task: string): LossPolicy['kind'] | undefined {
