@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { median, Meter } from './load/meter.ts'
 import { row, table } from './report.ts'
 
-test('a ratio above 1 means that ours is better, in either unit', () => {
+test('reports a ratio above 1 for a better result, for both throughput and latency', () => {
   expect(row('writes', 'writes/s', [300, 100, 200], [100])).toEqual({
     name: 'writes',
     unit: 'writes/s',
@@ -15,14 +15,14 @@ test('a ratio above 1 means that ours is better, in either unit', () => {
   expect(row('alone', 's', [1.23456], [])).toMatchObject({ ours: 1.235, peer: null, ratio: null })
 })
 
-test('the table has a line for each row, and a dash for what was not measured', () => {
+test('prints one line per benchmark, with a dash for a missing measurement', () => {
   const lines = table([row('a', 'ms', [1], [2], true), row('b', 's', [3], [])]).split('\n')
   expect(lines).toHaveLength(3)
   expect(lines[1]).toMatch(/^a +ms +1 +2 +2\.00 +1$/)
   expect(lines[2]).toMatch(/^b +s +3 +– +– +1$/)
 })
 
-test('a goal is told with whether it is reached, where there is one', () => {
+test('shows whether each benchmark goal was reached', () => {
   const rows = [
     row('pass of 9', 'ms', [3], []),
     row('starts', 'per second', [3], []),
@@ -36,11 +36,11 @@ test('a goal is told with whether it is reached, where there is one', () => {
   ])
 })
 
-test('the median of an even count lies between', () => {
+test('averages the two middle values for the median of an even count', () => {
   expect([median([5, 1, 3]), median([4, 1, 2, 3])]).toEqual([3, 2.5])
 })
 
-test('a meter counts what came back between begin and end, and errors at any time', () => {
+test('counts only the requests and errors of the measurement window', () => {
   const m = new Meter()
   m.add(1)
   m.begin()

@@ -21,7 +21,7 @@ function hour(
   })
 }
 
-test('steady memory, a short log and one leader are what is asked for', () => {
+test('passes a soak run with steady memory, a short log and no election', () => {
   expect(
     judge(
       hour(() => ({})),
@@ -31,7 +31,7 @@ test('steady memory, a short log and one leader are what is asked for', () => {
   ).toMatchObject({ ok: true, elections: 0, snapshots: 59, why: [] })
 })
 
-test('growth at the start is warm-up, growth all the time is a leak', () => {
+test('reports continuous memory growth as a leak, but ignores warm-up', () => {
   expect(
     judge(
       hour((m) => ({ rssMiB: Math.min(300, 100 + m * 20) })),
@@ -47,7 +47,7 @@ test('growth at the start is warm-up, growth all the time is a leak', () => {
   expect(leak.why).toEqual(['memory grows by 60 MiB an hour'])
 })
 
-test('an election, a long log and too few writes are each named', () => {
+test('reports an election, a long log or low throughput in a soak run', () => {
   expect(
     judge(
       hour((m) => ({ term: m > 30 ? 3 : 2 })),

@@ -17,14 +17,14 @@ const document = openApi('1.2.3') as {
 }
 
 describe('the OpenAPI document', () => {
-  it('is valid OpenAPI 3.1', async () => {
+  it('generates a valid OpenAPI 3.1 document', async () => {
     const validator = new Validator()
     const result = await validator.validate({ ...structuredClone(document) })
     expect(result.errors ?? []).toEqual([])
     expect(validator.version).toBe('3.1')
   })
 
-  it('has every route once, with its parameters and its failures', () => {
+  it('documents every route once, with its parameters and errors', () => {
     const operations = Object.values(document.paths).flatMap((path) => Object.values(path))
     expect(operations.map((each) => each.operationId).toSorted()).toEqual(Object.keys(routes).toSorted())
     for (const [id, route] of Object.entries<Route>(routes)) {
@@ -37,12 +37,12 @@ describe('the OpenAPI document', () => {
     }
   })
 
-  it('refers to nothing it does not hold', () => {
+  it('resolves every $ref in the OpenAPI document', () => {
     const refs = [...JSON.stringify(document).matchAll(/"\$ref":"([^"]+)"/g)].map(([, ref]) => ref ?? '')
     expect(refs.length).toBeGreaterThan(30)
-    const held = new Set(
+    const defined = new Set(
       Object.keys(document.components.schemas).map((name) => `#/components/schemas/${name}`),
     )
-    expect(refs.filter((ref) => !held.has(ref))).toEqual([])
+    expect(refs.filter((ref) => !defined.has(ref))).toEqual([])
   })
 })

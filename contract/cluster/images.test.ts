@@ -3,7 +3,7 @@ import { ImageName, normalImage, parseImage, RegistryHost, RegistryInput } from 
 
 const digest = `sha256:${'ab'.repeat(32)}`
 
-describe("an image's name", () => {
+describe('image names', () => {
   it.each([
     ['python', 'python:latest'],
     ['docker.io/library/python:3.12', 'python:3.12'],
@@ -15,36 +15,39 @@ describe("an image's name", () => {
     ['[::1]:5000/tool:v1', '[::1]:5000/tool:v1'],
     [`python@${digest}`, `python@${digest}`],
     [`python:3.12@${digest}`, `python:3.12@${digest}`],
-  ])('%s is %s', (given, normal) => {
+  ])('normalizes the image name %s to %s', (given, normal) => {
     expect(normalImage(given)).toBe(normal)
     expect(normalImage(normal)).toBe(normal)
   })
 
   it.each(['', 'Python', 'a//b', 'a:b:c', 'tool:', '-tool', 'a b', 'tool@sha256:12', `x${'y'.repeat(600)}`])(
-    '%j is none',
+    'rejects the image name %j',
     (name) => {
       expect(parseImage(name)).toBeUndefined()
       expect(ImageName.safeParse(name).success).toBe(false)
     },
   )
 
-  it('that can be given has no digest', () => {
+  it('rejects a digest in a name that is assigned to an image', () => {
     expect(ImageName.safeParse(`python@${digest}`).success).toBe(false)
     expect(ImageName.safeParse('python:3.12').success).toBe(true)
   })
 })
 
-describe('a registry', () => {
+describe('registry settings', () => {
   it.each(['registry.lab', 'registry.lab:5000', '10.0.0.5:5000', 'localhost', '[::1]:5000', 'docker.io'])(
-    'may be %s',
+    'accepts the registry host %s',
     (host) => {
       expect(RegistryHost.safeParse(host).success).toBe(true)
     },
   )
-  it.each(['', 'registry', 'https://registry.lab', 'registry.lab/team', 'a b.c'])('is not %j', (host) => {
-    expect(RegistryHost.safeParse(host).success).toBe(false)
-  })
-  it('has user and password or neither, and one way of trust', () => {
+  it.each(['', 'registry', 'https://registry.lab', 'registry.lab/team', 'a b.c'])(
+    'rejects the registry host %j',
+    (host) => {
+      expect(RegistryHost.safeParse(host).success).toBe(false)
+    },
+  )
+  it('rejects a registry user without a password, and a CA combined with insecure', () => {
     const host = 'registry.lab'
     expect(RegistryInput.safeParse({ host, user: 'ana' }).success).toBe(false)
     expect(RegistryInput.safeParse({ host, ca: 'PEM', insecure: true }).success).toBe(false)

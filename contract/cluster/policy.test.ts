@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { ContainerPolicy, type ContainerAsks, defaultContainerPolicy, policyFaults } from './policy.ts'
 import { parseSpec } from '../workload/spec.ts'
 
-const faultsIn = (spec: Record<string, unknown>) => {
+const errorPointers = (spec: Record<string, unknown>) => {
   const parsed = parseSpec({ name: 'x', command: 'true', ...spec })
   return 'errors' in parsed ? parsed.errors.map(({ pointer }) => pointer) : []
 }
@@ -12,8 +12,8 @@ const read = (spec: Record<string, unknown>) => {
   return parsed.spec
 }
 
-describe('what a spec asks of the host', () => {
-  it('is read in short and in long', () => {
+describe('host access in a spec', () => {
+  it('parses mounts in both string and object form', () => {
     const mounts = ['/data', '/a:/b', '/a/c:/d:rw', { path: '/e', target: '/f', read_only: false }]
     expect(read({ mounts, capabilities: ['cap_sys_ptrace'], user: 'root' })).toMatchObject({
       mounts: [
@@ -26,7 +26,7 @@ describe('what a spec asks of the host', () => {
       user: 'root',
     })
     expect(read({ mounts: [] })).not.toHaveProperty('mounts')
-    // A canonical spec is a spec.
+    // The normalized form is valid input too.
     const whole = read({ mounts, network: 'host' })
     expect(read({ mounts: whole.mounts, network: whole.network }).mounts).toEqual(whole.mounts)
   })
@@ -41,29 +41,33 @@ describe('what a spec asks of the host', () => {
 
   it.each<[string, Record<string, unknown>, string]>([
     ['a privileged container', { privileged: true }, '/privileged'],
-    ["the host's processes", { pid: 'host' }, '/pid'],
-    ["the host's memory", { ipc: 'host' }, '/ipc'],
-    ['a security profile of none', { security_opt: ['seccomp=unconfined'] }, '/security_opt'],
-    ['a folder with a way up', { mounts: ['/data/../etc'] }, '/mounts/0'],
-    ['a relative folder', { mounts: ['data'] }, '/mounts/0'],
-    ['another separator', { mounts: ['/data:/x:rw:z'] }, '/mounts/0'],
-    ['a place of the cluster’s own', { mounts: ['/data:/code'] }, '/mounts/0'],
-    ['a place that chooses GPUs', { mounts: ['/data:/var/run/nvidia-container-devices/all'] }, '/mounts/0'],
+    ["the host's PID namespace", { pid: 'host' }, '/pid'],
+    ["the host's IPC namespace", { ipc: 'host' }, '/ipc'],
+    ['seccomp disabled', { security_opt: ['seccomp=unconfined'] }, '/security_opt'],
+    ['".." in a host path', { mounts: ['/data/../etc'] }, '/mounts/0'],
+    ['a relative host path', { mounts: ['data'] }, '/mounts/0'],
+    ['an extra mount option', { mounts: ['/data:/x:rw:z'] }, '/mounts/0'],
+    ['a reserved mount target', { mounts: ['/data:/code'] }, '/mounts/0'],
+    [
+      'a mount target that selects GPUs',
+      { mounts: ['/data:/var/run/nvidia-container-devices/all'] },
+      '/mounts/0',
+    ],
     ['a target that leaves /code', { mounts: ['/data:../etc'] }, '/mounts/0'],
-    ['the working directory', { mounts: ['/data:.'] }, '/mounts/0'],
+    ['a mount over the working directory', { mounts: ['/data:.'] }, '/mounts/0'],
     ['a mode in place of the target', { mounts: ['/data:rw'] }, '/mounts/0'],
     ['a target inside another mount', { mounts: ['/a:/x', '/b:/x/y'] }, '/mounts/1'],
-    ['the list of users', { mounts: ['/data:/etc/passwd'] }, '/mounts/0'],
-    ['all of the root’s power', { capabilities: ['SYS_ADMIN'] }, '/capabilities/0'],
+    ['a mount over /etc/passwd', { mounts: ['/data:/etc/passwd'] }, '/mounts/0'],
+    ['the SYS_ADMIN capability', { capabilities: ['SYS_ADMIN'] }, '/capabilities/0'],
     ['all capabilities', { capabilities: ['ALL'] }, '/capabilities/0'],
     ['the network of another container', { network: 'container:abc' }, '/network'],
-    ['a user by number', { user: '0:0' }, '/user'],
-  ])('%s cannot even be asked for', (_what, spec, pointer) => {
-    expect(faultsIn(spec)).toEqual([pointer])
+    ['a numeric user ID', { user: '0:0' }, '/user'],
+  ])('rejects a spec with %s', (_what, spec, pointer) => {
+    expect(errorPointers(spec)).toEqual([pointer])
   })
 })
 
-describe('a policy', () => {
+describe('the container policy', () => {
   it.each([
     '/',
     '/var',
@@ -82,7 +86,7 @@ describe('a policy', () => {
     '/data/../etc',
     'data',
     '/data/',
-  ])('never gives %s', (path) => {
+  ])('rejects a policy that allows mounting %s', (path) => {
     expect(ContainerPolicy.safeParse({ mounts: [{ path, for: ['*'] }] }).success).toBe(false)
   })
   it.each([
@@ -94,10 +98,10 @@ describe('a policy', () => {
     '/dev/nvme0n1',
     '/dev/dm-0',
     '/etc/x',
-  ])('never gives the device %s', (path) => {
+  ])('rejects a policy that allows the device %s', (path) => {
     expect(ContainerPolicy.safeParse({ devices: [{ path, for: ['*'] }] }).success).toBe(false)
   })
-  it('gives no folder that lies in another one that it gives', () => {
+  it('rejects a policy with nested host paths', () => {
     const mounts = ['/data', '/data/ml'].map((path) => ({ path, for: ['*'] }))
     expect(ContainerPolicy.safeParse({ mounts }).success).toBe(false)
     expect(ContainerPolicy.safeParse({ mounts: [{ path: '/data-2', for: [] }, mounts[0]] }).success).toBe(
@@ -125,7 +129,7 @@ describe('a policy', () => {
     user: 'root',
   }
 
-  it('allows those it names, and says to the others what an admin would have to add', () => {
+  it('grants host access to listed users and names the missing rule for others', () => {
     expect(policyFaults(whole, policy, ana)).toEqual([])
     const others = policyFaults(whole, policy, { name: 'ben', teams: [] })
     expect(others.map(({ pointer }) => pointer)).toEqual([
@@ -139,19 +143,19 @@ describe('a policy', () => {
       'the container policy does not allow ben to mount the host path /data; ask an admin to add it to "mounts" (submarine policy set)',
     )
   })
-  it('allows nothing before an admin said so', () => {
+  it('allows no host access under the default policy', () => {
     expect(policyFaults(whole, defaultContainerPolicy, ana)).toHaveLength(6)
     expect(policyFaults({}, defaultContainerPolicy, ana)).toEqual([])
   })
-  it('covers the paths below a directory, read-only unless it says otherwise', () => {
-    const of = (asks: ContainerAsks) => policyFaults(asks, policy, ana).length
+  it('applies a mount rule to subdirectories, read-only by default', () => {
+    const of = (request: ContainerAsks) => policyFaults(request, policy, ana).length
     expect(of({ mounts: [mount('/data/inner')] })).toBe(0)
     expect(of({ mounts: [mount('/data/inner', false)] })).toBe(1)
     expect(of({ mounts: [mount('/data-2')] })).toBe(1)
     expect(of({ mounts: [mount('/data', false)] })).toBe(1)
     expect(of({ mounts: [mount('/scratch')] })).toBe(0)
   })
-  it('says that capabilities are for root', () => {
+  it('requires "user: root" for capabilities', () => {
     expect(policyFaults({ capabilities: ['SYS_PTRACE'] }, policy, ana)).toEqual([
       { pointer: '/capabilities/0', message: 'requires "user: root"' },
     ])

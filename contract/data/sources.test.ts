@@ -9,7 +9,7 @@ const errorOf = (fields: object) => {
   return 'errors' in parsed ? `${parsed.errors[0]?.pointer}: ${parsed.errors[0]?.message}` : 'accepted'
 }
 
-describe('code', () => {
+describe('code sources', () => {
   test.each([
     ['https://git.lab/a.git#v2', { url: 'https://git.lab/a.git', sync_mode: 'git', ref: 'v2' }],
     ['git@git.lab:team/a', { sync_mode: 'git' }],
@@ -17,7 +17,9 @@ describe('code', () => {
     ['https://files.lab/a.zip', { sync_mode: 'http' }],
     ['abfss://box@lab.dfs.core.windows.net/a.tar', { sync_mode: 'abfs' }],
     ['/data/a.tar', { sync_mode: 'local' }],
-  ])('reads %s', (url, code) => expect(read({ code: { url } })).toMatchObject({ spec: { code } }))
+  ])('parses the code URL %s', (url, code) =>
+    expect(read({ code: { url } })).toMatchObject({ spec: { code } }),
+  )
 
   test.each([
     ['https://ana:hunter2@git.lab/a.git', 'must not contain a password'],
@@ -33,7 +35,7 @@ describe('code', () => {
     ['http://169.254.169.254/latest', 'link-local'],
     ['/data/../etc/shadow', 'expected a path without'],
     ['nfs://../a.tar', 'expected s3://'],
-  ])('refuses %s', (url, cause) => {
+  ])('rejects the code URL %s', (url, cause) => {
     expect(errorOf({ code: { url } })).toMatch(new RegExp(`^/code/url: .*${cause}`))
     expect(errorOf({ code: { url } })).not.toMatch(/hunter2|ghp_/)
   })
@@ -45,7 +47,7 @@ describe('code', () => {
   })
 })
 
-test('a URL names its storage and key', () => {
+test('parses the storage and the key from a data URL', () => {
   expect(parseDataUrl('s3://bucket/a b/')).toEqual({ type: 's3', authority: 'bucket', key: 'bucket/a b' })
   expect(parseDataUrl('abfs://box@lab.dfs.core.windows.net/a')).toEqual({
     type: 'azure',
@@ -72,7 +74,7 @@ test('datasets and downloads need separate targets', () => {
   ).toContain('/localize_artifacts/0: the target /data/c overlaps /data')
 })
 
-test('a query needs no command, and can be submitted again', () => {
+test('accepts an SQL spec without a command and converts it back to input', () => {
   const parsed = parseSpec({ name: 'x', type: 'sql', query: 'SELECT 1', datasets: ['a@2'], storages: ['db'] })
   expect('spec' in parsed && parseSpec(specToInput(parsed.spec))).toEqual(parsed)
   expect(errorOf({ type: 'sql' })).toContain('/command: cannot be used with the type sql')

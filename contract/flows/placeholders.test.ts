@@ -50,7 +50,7 @@ it.each([
   expect(filled({ command }, { v: 3 }).errors).toEqual([])
 })
 
-it('retains types, splices lists, and drops what has no value', () => {
+it('preserves types, splices lists and drops null values when it fills placeholders', () => {
   const document = {
     nodes: '{{n}}',
     queue: '{{none}}',
@@ -64,7 +64,7 @@ it('retains types, splices lists, and drops what has no value', () => {
   })
 })
 
-it('restores escaped text, and bounds the result', () => {
+it('restores escaped placeholders and limits the expanded size', () => {
   const document = { command: ['{{question}}', '\\{{a}}'] }
   expect(filled(escapePlaceholders(document), {})).toMatchObject({ document, errors: [] })
   expect(filled({ name: '{{v}}'.repeat(5000) }, { v: 'x'.repeat(200_000) }).errors).toHaveLength(1)

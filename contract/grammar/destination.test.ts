@@ -6,7 +6,7 @@ test.each([
   ['10.0.0.5:2049', { family: 4, address: '10.0.0.5', prefix: 32, port: 2049 }],
   ['fd00::5:443', { family: 6, address: 'fd00::5:443', prefix: 128 }],
   ['[fd00::/8]:443', { family: 6, address: 'fd00::', prefix: 8, port: 443 }],
-])('parses %s', (text, expected) => expect(parseDestination(text)).toEqual(expected))
+])('parses the network destination %s', (text, expected) => expect(parseDestination(text)).toEqual(expected))
 
 test.each([
   '',
@@ -18,4 +18,4 @@ test.each([
   '::ffff:10.0.0.1',
   '::1\n-F',
   '::1 -j ACCEPT',
-])('rejects %j', (text) => expect(parseDestination(text)).toBeUndefined())
+])('rejects the network destination %j', (text) => expect(parseDestination(text)).toBeUndefined())

@@ -14,7 +14,7 @@ const spelling = fc.record({
 })
 
 describe('sizes', () => {
-  it('are binary however they are spelled', () => {
+  it('parses every spelling of a size unit as a power of 1024', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 1000 }), spelling, (count, { unit, tail, upper, space }) => {
         const suffix = unit === '' && tail.startsWith('i') ? '' : unit + tail
@@ -31,14 +31,14 @@ describe('sizes', () => {
     ['1.5g', 1.5 * 1024 ** 3],
     ['512', 512],
     [' 1k ', 1024],
-  ])('%s', (text, bytes) => expect(parseBytes(text)).toBe(bytes))
+  ])('parses the size %s', (text, bytes) => expect(parseBytes(text)).toBe(bytes))
 
   it.each(['', '-1', '1.', '.5g', '1,5g', '0x10', '1e3', '1 2g', 'Infinity', '1gg', '１g', '1g\n1'])(
-    '%j is refused',
+    'rejects the size %j',
     (text) => expect(parseBytes(text)).toHaveProperty('error'),
   )
 
-  it('are shown so that a person reads the same size', () => {
+  it('formats a size to within 5 percent of its value', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 1024 ** 5 }), (bytes) => {
         const shown = parseBytes(formatBytes(bytes))
@@ -49,8 +49,8 @@ describe('sizes', () => {
   })
 })
 
-describe('cores and devices', () => {
-  it('cores have thousandths, and m means them', () => {
+describe('CPU and GPU counts', () => {
+  it('parses CPUs as a decimal number or as millicores', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 4_096_000 }), (milli) => {
         expect(parseCpu(`${milli}m`)).toBe(milli / 1000)
@@ -58,16 +58,16 @@ describe('cores and devices', () => {
       }),
     )
   })
-  it.each(['0', '0.0001', '4097', '-1', '1.5.2', 'm', '1k', 'NaN'])('%j cores are refused', (text) =>
+  it.each(['0', '0.0001', '4097', '-1', '1.5.2', 'm', '1k', 'NaN'])('rejects the CPU count %j', (text) =>
     expect(parseCpu(text)).toHaveProperty('error'),
   )
-  it.each(['-1', '1.0', '65', '999', 'all', ''])('%j devices are refused', (text) =>
+  it.each(['-1', '1.0', '65', '999', 'all', ''])('rejects the GPU count %j', (text) =>
     expect(parseGpu(text)).toHaveProperty('error'),
   )
 })
 
-describe('resource texts', () => {
-  it('mean the same in both spellings, in any order', () => {
+describe('resource strings', () => {
+  it("parses resources in any order, in our syntax and in Apache Submarine's", () => {
     const amounts = fc.record({
       cpu: fc.integer({ min: 1, max: 4096 }),
       memory: fc.integer({ min: 1, max: 1000 }),
@@ -75,23 +75,23 @@ describe('resource texts', () => {
       disk: fc.integer({ min: 0, max: 1000 }),
     })
     fc.assert(
-      fc.property(amounts, fc.boolean(), ({ cpu, memory, gpu, disk }, turn) => {
+      fc.property(amounts, fc.boolean(), ({ cpu, memory, gpu, disk }, reversed) => {
         const design = [`mem=${memory}gb`, `vcore=${cpu}`, `gpu=${gpu}`, `disk=${disk}gb`]
         const ours = `cpu=${cpu},memory=${memory}Gi,nvidia.com/gpu=${gpu},disk=${disk}G`
         const expected = { resources: { cpu, memory: memory * 1024 ** 3, gpu, disk: disk * 1024 ** 3 } }
-        expect(parseResourceRequest((turn ? design.toReversed() : design).join(', '))).toEqual(expected)
+        expect(parseResourceRequest((reversed ? design.toReversed() : design).join(', '))).toEqual(expected)
         expect(parseResourceRequest(ours)).toEqual(expected)
         expect(parseResourceRequest({ cpu, memory: `${memory}Gi`, gpu, disk: `${disk}G` })).toEqual(expected)
       }),
     )
   })
 
-  it('leave what is not said at its default', () => {
+  it('uses the default for each omitted resource', () => {
     expect(parseResourceRequest('gpu=2')).toEqual({ resources: { ...defaultResources, gpu: 2 } })
     expect(parseResourceRequest({})).toEqual({ resources: defaultResources })
   })
 
-  it('give resources or errors for any text, and never throw', () => {
+  it('never throws on an arbitrary resource string', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         const parsed = parseResourceRequest(text)
@@ -112,7 +112,7 @@ describe('durations', () => {
     ['1 hour 15 minutes', 4500],
     ['1.5h', 5400],
     [' 10 MIN ', 600],
-  ])('%j', (text, seconds) => expect(parseDuration(text)).toBe(seconds))
+  ])('parses the duration %j', (text, seconds) => expect(parseDuration(text)).toBe(seconds))
 
   it.each([
     '',
@@ -129,9 +129,9 @@ describe('durations', () => {
     '400 days',
     '1e3',
     'Infinity',
-  ])('%j is refused', (text) => expect(parseDuration(text)).toHaveProperty('error'))
+  ])('rejects the duration %j', (text) => expect(parseDuration(text)).toHaveProperty('error'))
 
-  it('add their parts up', () => {
+  it('sums the hours, minutes and seconds of a duration', () => {
     const amount = fc.integer({ min: 0, max: 59 })
     fc.assert(
       fc.property(amount, amount, amount, (h, m, s) => {
@@ -143,7 +143,7 @@ describe('durations', () => {
     )
   })
 
-  it('are shown by their two largest units, and never as more than they are', () => {
+  it('formats a duration with its two largest units, rounded down', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 366 * 86_400 }), (seconds) => {
         const shown = parseDuration(formatDuration(seconds))
@@ -154,7 +154,7 @@ describe('durations', () => {
   })
 })
 
-it('times are shown in UTC, to the second, whichever zone they were given in', () => {
+it('formats a time from any time zone as UTC, in whole seconds', () => {
   expect(formatUtc('2026-01-31T13:00:00.900+01:00')).toBe('2026-01-31 12:00:00 UTC')
   expect(formatUtc(0)).toBe('1970-01-01 00:00:00 UTC')
 })

@@ -4,7 +4,7 @@ import { nearest } from './nearest.ts'
 import { fieldErrors } from '../api/problem-schema.ts'
 import { parseSpec } from '../workload/spec.ts'
 
-describe('the word that was meant', () => {
+describe('spelling suggestions', () => {
   const known = ['command', 'env', 'environment', 'image', 'replicas', 'timeout']
   it.each([
     ['comand', 'command'],
@@ -13,19 +13,19 @@ describe('the word that was meant', () => {
     ['enviroment', 'environment'],
     ['replica', 'replicas'],
     ['evn', 'env'],
-  ])('%s: %s', (word, meant) => expect(nearest(word, known)).toBe(meant))
-  it.each(['x', 'en', 'colour', 'constructor', ''])('nothing is near to %j', (word) =>
+  ])('corrects %s to %s', (word, meant) => expect(nearest(word, known)).toBe(meant))
+  it.each(['x', 'en', 'colour', 'constructor', ''])('suggests no correction for %j', (word) =>
     expect(nearest(word, known)).toBeUndefined(),
   )
 })
 
-describe('fields that nobody knows', () => {
+describe('unknown fields', () => {
   const faultsOf = (input: unknown) => {
     const parsed = parseSpec(input)
     return 'errors' in parsed ? parsed.errors.map(({ pointer, message }) => `${pointer} ${message}`) : []
   }
 
-  it('are told with the one that was meant, at any depth', () => {
+  it('suggests the closest name for an unknown spec field at any depth', () => {
     expect(faultsOf({ name: 'a', comand: 'x', coffee: 1, command: 'x' })).toEqual([
       '/comand unknown field; did you mean "command"?',
       '/coffee unknown field',
@@ -38,7 +38,7 @@ describe('fields that nobody knows', () => {
     )
   })
 
-  it('also in bodies of requests, below a prefix', () => {
+  it('suggests the closest name for an unknown field in a request body', () => {
     const Body = z.strictObject({ reason: z.string(), at: z.array(z.strictObject({ node: z.string() })) })
     const { error } = Body.safeParse({ reson: '', reason: '', at: [{ node: 'a', nod: 'b' }] })
     expect(error && fieldErrors(error, ['body'], Body)).toEqual([

@@ -5,7 +5,7 @@ import { ArtifactPath, line, Name } from './text.ts'
 
 describe('artifact paths', () => {
   it.each(['model.json', 'a/b/c.txt', '.hidden', 'a/..b', '…/ünïcode', 'a b/c d', '-rf'])(
-    '%j is one',
+    'accepts the artifact path %j',
     (path) => expect(ArtifactPath.safeParse(path).success).toBe(true),
   )
   it.each([
@@ -26,9 +26,9 @@ describe('artifact paths', () => {
     'a\nb',
     'a\u007f',
     'x'.repeat(32 * 1024 + 1),
-  ])('%j is none', (path) => expect(ArtifactPath.safeParse(path).success).toBe(false))
+  ])('rejects the artifact path %j', (path) => expect(ArtifactPath.safeParse(path).success).toBe(false))
 
-  it('never leave the folder they are put below, on any system', () => {
+  it('accepts no artifact path that escapes its directory on POSIX or Windows', () => {
     const part = fc.constantFrom('..', '.', '', 'a', 'b.txt', '\\', 'C:', '/', ' ', '...', 'é')
     fc.assert(
       fc.property(fc.array(part, { minLength: 1, maxLength: 6 }), (parts) => {
@@ -42,7 +42,7 @@ describe('artifact paths', () => {
 })
 
 describe('names', () => {
-  it('are safe in URLs, shells and file names', () => {
+  it('accepts only names that are safe in URLs, shells and file names', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 70 }), (text) => {
         fc.pre(Name.safeParse(text).success)
@@ -54,7 +54,7 @@ describe('names', () => {
   })
 })
 
-describe('lines', () => {
+describe('single-line text', () => {
   it.each([
     '\u0000',
     '\u001b',
@@ -67,10 +67,10 @@ describe('lines', () => {
     '\u202e',
     '\u2066',
     '\u200f',
-  ])('hold no %j, with which a name would show as another', (mark) =>
+  ])('rejects the control character %j in single-line text', (mark) =>
     expect(line(20).safeParse(`a${mark}b`).success).toBe(false),
   )
-  it.each(['Zoë', '名前', 'שלום', 'مرحبا', 'a\u00a0b', '👩‍🔬'])('may be %j', (text) =>
+  it.each(['Zoë', '名前', 'שלום', 'مرحبا', 'a\u00a0b', '👩‍🔬'])('accepts %j as single-line text', (text) =>
     expect(line(20).safeParse(text).success).toBe(true),
   )
 })

@@ -17,6 +17,6 @@ it.each([
   ['node.cordoned', true],
   ['node-2 user:ana', true],
   ['gpu-2 drained', false],
-])('events are found by %j: %s', (text, found) => {
+])('matches an event against the search %j: %s', (text, found) => {
   expect(eventSearch(text)(event)).toBe(found)
 })

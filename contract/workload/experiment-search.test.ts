@@ -9,7 +9,7 @@ const experiment = {
   tags: { lr: '0.1' },
 }
 
-test('its tags are those it was submitted with and those set since', () => {
+test("combines an experiment's submitted tags with those added later", () => {
   expect(tagsOf(experiment)).toEqual(['nightly', 'lr=0.1'])
   expect(tagsOf({ spec: experiment.spec })).toEqual(['nightly'])
 })
@@ -19,4 +19,6 @@ test.each([
   ['ANA lr=0.1', true],
   ['nightly', true],
   ['nightly bert', false],
-])('%j finds it: %s', (text, found) => expect(experimentSearch(text)(experiment)).toBe(found))
+])('matches an experiment against the search %j: %s', (text, found) =>
+  expect(experimentSearch(text)(experiment)).toBe(found),
+)

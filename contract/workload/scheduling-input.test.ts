@@ -17,8 +17,8 @@ const fault = (more: object) => {
     : ''
 }
 
-describe('what a spec says to the scheduler', () => {
-  it('is read from words, and what is absent stays absent', () => {
+describe('scheduling fields', () => {
+  it('parses the scheduling fields and adds no defaults for omitted ones', () => {
     const spec = read({
       team: 'vision',
       queue: 'nightly',
@@ -54,7 +54,7 @@ describe('what a spec says to the scheduler', () => {
     expect(Object.keys(read({})).toSorted()).toEqual(['name', 'roles', 'tags', 'type'])
   })
 
-  it('reads what it stores: the canonical fields mean themselves', () => {
+  it('accepts normalized scheduling fields as input', () => {
     const spec = read({
       grace: 5,
       retries: { limit: 2, backoff: '1 min' },
@@ -68,7 +68,7 @@ describe('what a spec says to the scheduler', () => {
     expect(read(fields)).toEqual(spec)
   })
 
-  it('is refused at its place, in words', () => {
+  it('reports the path and the reason for an invalid scheduling field', () => {
     expect(fault({ grace: '1h', grace_seconds: 5 })).toContain('/grace_seconds is an alias of "grace"')
     expect(fault({ grace: '2h' })).toContain('/grace expected 0 to 3600 seconds')
     expect(fault({ priority: 'urgent' })).toContain('/priority ')
@@ -101,7 +101,7 @@ describe('what a spec says to the scheduler', () => {
     expect(fault({ experiment: { name: 'x', command: 'y', array: 'a' } })).toContain('/experiment')
   })
 
-  it('has an array beside one role of one replica only', () => {
+  it('requires exactly one role with one replica for a job array', () => {
     expect(read({ array: '0-30:10' }).array).toEqual({ indices: [0, 10, 20, 30] })
     expect(read({ array: '1-4%2', roles: { worker: {} } }).array).toEqual({ indices: [1, 2, 3, 4], limit: 2 })
     expect(fault({ array: '1-4', roles: { worker: {}, ps: {} } })).toBe(
@@ -111,8 +111,8 @@ describe('what a spec says to the scheduler', () => {
   })
 })
 
-describe('GPUs of a task', () => {
-  it('are told in a text, by keys, or as an object of their own', () => {
+describe('GPU requests', () => {
+  it('parses a GPU request from a string, dotted keys or a nested object', () => {
     const expected = {
       resources: { cpu: 4, memory: GiB, gpu: 2, disk: 0 },
       gpu: { model: 'A100', memory: 40 * GiB },
@@ -130,7 +130,7 @@ describe('GPUs of a task', () => {
     expect(read({ resources: 'gpu=1' }).roles.worker).not.toHaveProperty('gpu')
   })
 
-  it('are a role’s own where it names resources', () => {
+  it('does not inherit GPU options in a role that sets its own resources', () => {
     const spec = read({ resources: 'gpu.model=A100', roles: { worker: {}, ps: { resources: 'cpu=2' } } })
     expect(spec.roles.worker?.gpu).toEqual({ model: 'A100' })
     expect(spec.roles.ps).not.toHaveProperty('gpu')
@@ -144,9 +144,9 @@ describe('GPUs of a task', () => {
     ['gpu.memory=lots', '/resources expected a size'],
     ['gpu.model=', '/resources expected part'],
     ['gpu.model=a, gpu.model=b', '/resources gpu.model is specified twice'],
-  ])('%s is refused', (resources, message) => expect(fault({ resources })).toContain(message))
+  ])('rejects the GPU request %s', (resources, message) => expect(fault({ resources })).toContain(message))
 
-  it('are refused at their key', () => {
+  it('reports an invalid resource at the path of its key', () => {
     expect(fault({ resources: { gpu: { model: 'A100', memory: 'lots' } } })).toContain(
       '/resources/gpu/memory expected a size',
     )
@@ -165,7 +165,7 @@ describe('constraints', () => {
     ['gpu.driver>=535.104.05', { attribute: 'gpu.driver', operator: '>=', values: ['535.104.05'] }],
     ['label.zone not in (a,b)', { attribute: 'label.zone', operator: 'not in', values: ['a', 'b'] }],
     ['label.ssd not exists', { attribute: 'label.ssd', operator: 'not exists', values: [] }],
-  ])('%s', (text, constraint) => {
+  ])('parses and formats the constraint %s', (text, constraint) => {
     expect(parseConstraint(text)).toEqual(constraint)
     expect(parseConstraint(formatConstraint(parseConstraint(text) as never))).toEqual(constraint)
   })
@@ -186,9 +186,9 @@ describe('constraints', () => {
     'constructor = a',
     'arch exists b',
     'arch in (a) b',
-  ])('%j is refused', (text) => expect(parseConstraint(text)).toHaveProperty('error'))
+  ])('rejects the constraint %j', (text) => expect(parseConstraint(text)).toHaveProperty('error'))
 
-  it('never throw, and read what they write', () => {
+  it('parses formatted constraints back and never throws on arbitrary text', () => {
     fc.assert(
       fc.property(fc.string(), (text) => void [parseConstraint(text), parseAffinity(text), parseArray(text)]),
     )
@@ -206,8 +206,8 @@ describe('constraints', () => {
   })
 })
 
-describe('array texts', () => {
-  it('name each index once', () => {
+describe('job array ranges', () => {
+  it('parses a list of array indexes in sorted order, with its concurrency limit', () => {
     fc.assert(
       fc.property(
         fc.uniqueArray(fc.nat(100_000), { minLength: 1, maxLength: 50 }),
@@ -220,7 +220,7 @@ describe('array texts', () => {
     )
   })
   it.each(['', '%4', '1-', '-1', '5-1', '1-4%0', '1-4:0', '1,1', '1-3,2', '1-9999', 'all', '1-4%', '1e3'])(
-    '%j is refused',
+    'rejects the array range %j',
     (text) => expect(parseArray(text)).toHaveProperty('error'),
   )
 })

@@ -66,10 +66,10 @@ const Input = fc.record({
     ),
   ),
 })
-/** As YAML or JSON would bring it. */
+/** Drops undefined fields, as serializing to YAML or JSON would. */
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value))
 
-it('what is stored is written so that it is read back into the same', () => {
+it('converts any stored spec to input that parses to the same spec', () => {
   fc.assert(
     fc.property(Input, (given) => {
       const spec = read(plain(given))
@@ -79,7 +79,7 @@ it('what is stored is written so that it is read back into the same', () => {
   )
 })
 
-it('is short, and in the words of people', () => {
+it('converts a spec to its short, human-readable input form', () => {
   const written: ExperimentInput = {
     name: 'sweep',
     command: 'python train.py',
@@ -93,7 +93,7 @@ it('is short, and in the words of people', () => {
   expect(read(specToInput(read(array)))).toEqual(read(array))
 })
 
-it('spells sizes and durations exactly and short', () => {
+it('formats sizes and durations compactly without rounding', () => {
   expect([2 ** 31, 512 * 2 ** 20, 1000].map(bytesText)).toEqual(['2Gi', '512Mi', '1000'])
   expect([600, 60, 90, 0].map(secondsText)).toEqual(['10 mins', '1 min', '90s', '0'])
 })

@@ -59,7 +59,7 @@ async function after(days: number, rules: RetentionChange = everything): Promise
 }
 
 describe('retention', () => {
-  it('is off by default, and expires live and archived data by age', async () => {
+  it('expires live and archived data by age only after retention is configured', async () => {
     finished('old')
     archiveAll()
     finished('live')
@@ -94,7 +94,7 @@ describe('retention', () => {
     expect(await Promise.all(ids.map(expired))).toEqual(['outputs', '', '', ''])
   })
 
-  it('attack: one output above the size limit does not expire all older ones', async () => {
+  it('does not expire older outputs because one new output exceeds the size limit', async () => {
     for (const [at, id] of ['small', 'huge'].entries()) {
       const [task = ''] = world.submit(id, { owner: 'ana' })
       world.run(id)
@@ -105,7 +105,7 @@ describe('retention', () => {
     expect([await expired('small'), await expired('huge')]).toEqual(['', 'outputs'])
   })
 
-  it('retains inputs until their reader ends, and honours a pin that arrives after the plan', async () => {
+  it('retains outputs that are in use as inputs, or pinned just before they expire', async () => {
     finished('source')
     const { id } = await submit({ command: 'true', inputs: ['source:/in'] })
     archiveAll()
@@ -118,7 +118,7 @@ describe('retention', () => {
     expect([await expired('source'), await expired(id)]).toEqual(['logs,metrics,outputs', ''])
   })
 
-  it('retains the steps and future inputs of an active pipeline, and the steps of a pinned one', async ({
+  it('retains the step outputs of an active or pinned pipeline, and its pending inputs', async ({
     onTestFinished,
   }) => {
     const runner = new ControllerRunner({
@@ -182,8 +182,8 @@ describe('retention', () => {
   })
 })
 
-describe('teams', () => {
-  it('cannot submit at their storage quota, while accepted jobs still save outputs', async () => {
+describe('team storage', () => {
+  it("rejects new jobs at a team's storage quota, but saves the outputs of accepted jobs", async () => {
     propose({ type: 'quota.put', subject: 'team:*', change: { limits: { storage: GiB } } })
     const job = { command: 'true', team: 'vision' }
     const { id } = await submit(job)
@@ -199,7 +199,7 @@ describe('teams', () => {
     await submit(job)
   })
 
-  it('share their disk usage among members, who see no other data', async () => {
+  it("shows members their team's disk usage, but not other users' private usage", async () => {
     finished('shared', { owner: 'ben', team: 'vision' })
     finished('private', { owner: 'ben' })
     await services.blobs.create(ana, Readable.from([Buffer.from('code')]), {})

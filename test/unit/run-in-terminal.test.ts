@@ -26,7 +26,7 @@ async function interruptRun() {
   return screen
 }
 
-it('asks at Ctrl-C, and detaches at the second', async () => {
+it('prompts on the first Ctrl-C and detaches on the second', async () => {
   const screen = await interruptRun()
   screen.type(ctrlC)
   expect(await screen.ended).toBe(130)
@@ -35,7 +35,7 @@ it('asks at Ctrl-C, and detaches at the second', async () => {
   expect(wasStopped()).toBe(false)
 })
 
-it('stops the experiment if the user says so', async () => {
+it('stops the experiment when the user answers "s" after Ctrl-C', async () => {
   const screen = await interruptRun()
   screen.type('s\r')
   await screen.sees('Stopping exp-1.')

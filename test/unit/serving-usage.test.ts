@@ -56,7 +56,7 @@ function call(at: number, user: string, status = 200): void {
 const recorded = () => [...world.log.state.calls.values()].map(({ requests }) => requests)
 
 describe('token accounting', () => {
-  it('shows requests through any gateway at once, to the caller and the endpoint’s owner', async () => {
+  it("reports usage from all gateways to the caller and the endpoint's owner", async () => {
     call(1, 'ben')
     call(2, 'ben')
     call(0, 'ana')
@@ -68,7 +68,7 @@ describe('token accounting', () => {
     expect((await cli('ben', 'usage', '--by', 'detail', '--csv')).stdout).toContain(',ana/chat,2,20,40\r\n')
   })
 
-  it('retains requests while there is no leader, and records them at shutdown', async () => {
+  it('buffers usage while there is no leader, and records it at shutdown', async () => {
     world.log.setLeader(null)
     call(0, 'ben')
     await meter(0).flushAll()
@@ -146,7 +146,7 @@ it('reports an endpoint to Prometheus until it is deleted', async () => {
 })
 
 describe('API keys', () => {
-  it('are created, listed and revoked by name, and cannot use the rest of the API', async () => {
+  it('creates, lists and revokes an API key that cannot call the management API', async () => {
     const key = clientOf((await cli('ana', 'api-key', 'create', 'laptop')).stdout.trim())
     expect((await cli('ana', 'api-key', 'list')).stdout).toMatch(/^ID.*\n\S+ +ana +laptop .*\n$/)
     const refused = { code: 'forbidden' }
@@ -159,7 +159,7 @@ describe('API keys', () => {
     await expect(key.call('me.get', {})).rejects.toMatchObject({ code: 'unauthenticated' })
   })
 
-  it('of `submarine serve` do not pile up, and replace no other key', async () => {
+  it('retains at most 20 API keys from `submarine serve` and revokes no other key', async () => {
     await cli('ana', 'api-key', 'create', 'laptop')
     const client = as('ana')
     for (let times = 0; times < 22; times++) await createTrialKey(client)

@@ -13,7 +13,7 @@ function run({ ci }: { ci: boolean }, ...files: string[]) {
   return { status, lines: stdout.trim().split('\n') }
 }
 
-test('a skipped test is named with its reason and the way to have it run, and the counts come last', () => {
+test('reports a skipped test with its reason and fix, followed by the totals', () => {
   const { status, lines } = run({ ci: true }, 'allowed')
   expect(lines.slice(-4)).toEqual([
     'Skipped, missing a ship (fix: run where it can be reached):',
@@ -24,7 +24,7 @@ test('a skipped test is named with its reason and the way to have it run, and th
   expect(status).toBe(0)
 })
 
-test('in CI alone, a skip without a good reason fails the run', () => {
+test('fails the run for an unapproved skip only in CI', () => {
   const inCi = run({ ci: true }, 'forbidden')
   expect(inCi.status).toBe(1)
   expect(inCi.lines.slice(-5)).toEqual([
@@ -34,13 +34,13 @@ test('in CI alone, a skip without a good reason fails the run', () => {
     '',
     '0 passed, 0 failed, 2 skipped',
   ])
-  const atHome = run({ ci: false }, 'forbidden')
-  expect(atHome.status).toBe(0)
-  expect(atHome.lines.join('\n')).toContain('Skipped, missing the moon')
-  expect(atHome.lines.at(-1)).toBe('0 passed, 0 failed, 2 skipped')
+  const local = run({ ci: false }, 'forbidden')
+  expect(local.status).toBe(0)
+  expect(local.lines.join('\n')).toContain('Skipped, missing the moon')
+  expect(local.lines.at(-1)).toBe('0 passed, 0 failed, 2 skipped')
 })
 
-test('failures are counted, also of files that cannot be loaded', () => {
+test('counts a test file that cannot be loaded as a failure', () => {
   const { status, lines } = run({ ci: false }, 'broken', 'unloadable', 'allowed')
   expect(lines.at(-1)).toBe('2 passed, 2 failed, 1 skipped')
   expect(status).toBe(1)

@@ -84,7 +84,7 @@ it('passes Python floats in a form that PyYAML reads as floats', needs.python, a
   expect(trials('sdk')).toEqual(['1.0', '1.0e-07', '2.5e-07', '18446744073709551616', 'a"1e-7'])
 })
 
-it('gives a drawn float a decimal point', () => {
+it('formats a sampled float with a decimal point', () => {
   const parameters = { a: 'loguniform:1e-7:1', b: 'uniform:0:1', c: 'int:1:2' }
   const sweep = { command: 'echo {{a}} {{b}} {{c}}', sweep: { parameters } }
   expect(trialDocument(sweep, { a: 1e-7, b: 1, c: 1 }).document.command).toBe('echo 1.0e-7 1.0 1')
@@ -98,7 +98,7 @@ worker: { replicas: *one, env: { A: *one, TRUE: 3.10 } }`)
   expect(worker('plain')).toMatchObject({ command: ['echo', ...inYaml], env: { A: '1.0', TRUE: '3.10' } })
 })
 
-it.each(['json', 'yaml'])("passes variables and parameters of Apache Submarine's API in %s", async (type) => {
+it.each(['json', 'yaml'])('passes values as written through the Apache Submarine API in %s', async (type) => {
   const meta = `{"name": "v1-${type}", "cmd": "echo {{a}} {{b}}", "envVars": {"A": 3.10, "B": "\\\\\\"1.0"}}`
   const parameters = '[{"name": "a", "value": 1.0}, {"name": "b"}]'
   const spec = `{"meta": ${meta}, "spec": {"Worker": {"replicas": 1}}}`
@@ -134,7 +134,7 @@ experiment: { command: 'echo {{a}} {{b}} {{c}} {{d}}', worker: { replicas: '{{e}
   await expect(cli('template run copy -d --set a=2.0')).rejects.toThrow('expected one of 0.5, 1.0')
 })
 
-it('gives a notebook floats, long integers and text with their types', async () => {
+it('preserves the types of notebook parameters', async () => {
   const runs = "type: notebook, notebook: a.ipynb, parameters: { x: '{{x}}' }"
   await cli(
     'template set notebook -f in.yaml',

@@ -63,7 +63,7 @@ async function uploadTree(actor: Actor, files: Record<string, string>): Promise<
 }
 
 describe('storage usage', () => {
-  it('follows uploads and outputs through archiving and deletion', async () => {
+  it('tracks the storage usage of uploads and outputs through archiving and deletion', async () => {
     expect(used('ana')).toBe(0)
     for (const actor of [ana, ana, ben]) await upload(actor, '12345')
     finished('small', 'ana', 100)
@@ -79,7 +79,7 @@ describe('storage usage', () => {
     expect([used('ana'), used('ben')]).toEqual([105, 45])
   })
 
-  it('of other users is visible only to admins', async () => {
+  it("shows other users' storage usage only to admins", async () => {
     finished('other', 'ben', 40)
     expect((await cli('admin', 'storage', 'usage', '--all')).stdout).toMatch(
       /USER.*\nben +40 B.*\nadmin.*\nana/,
@@ -91,7 +91,7 @@ describe('storage usage', () => {
 })
 
 describe('the storage quota', () => {
-  it('is the user’s own, else that of user:*, else 1 TiB', async () => {
+  it("falls back from a user's storage quota to that of user:*, then to 1 TiB", async () => {
     const limit = () => storageOf(served.world.log.state, 'ana').limit
     await cli('admin', 'quota', 'set', 'user:ana', '--gpu', '2')
     expect(limit()).toBe(2 ** 40)
@@ -106,12 +106,12 @@ describe('the storage quota', () => {
     expect(limit()).toBe(2 ** 30)
   })
 
-  it('cannot be set for the cluster', async () => {
+  it('rejects a storage quota for the whole cluster', async () => {
     const { stderr } = await cli('admin', 'quota', 'set', 'cluster', '--storage', '1Gi')
     expect(stderr).toContain('storage quotas are supported only for users')
   })
 
-  it('refuses uploads and submissions once it is reached, until something is deleted', async () => {
+  it('rejects uploads and submissions at the storage quota until data is deleted', async () => {
     setQuota('user:*', 100)
     finished('old', 'ana', 100)
     await expect(upload(ana, 'x')).rejects.toMatchObject({
@@ -126,7 +126,7 @@ describe('the storage quota', () => {
     await submit()
   })
 
-  it('ends an upload that does not fit without waiting for the rest of it', async () => {
+  it('aborts an upload as soon as it exceeds the storage quota', async () => {
     setQuota('user:ana', 100)
     const { blobs } = served.services
     await expect(blobs.create(ana, new PassThrough(), { bytes: 101 })).rejects.toMatchObject(exceeded)
@@ -135,7 +135,7 @@ describe('the storage quota', () => {
     await expect(blobs.create(ana, endless, {})).rejects.toMatchObject(exceeded)
   })
 
-  it('is reported by `run` with the figures and the remedy', async () => {
+  it('`run` reports an exceeded storage quota with the usage and a fix', async () => {
     setQuota('user:ana', 1024 ** 2)
     const cwd = await mkdtemp(join(tmpdir(), 'submarine-quota-'))
     await writeFile(join(cwd, 'data.bin'), randomBytes(8 * 1024 ** 2))
@@ -145,7 +145,7 @@ describe('the storage quota', () => {
     expect(stderr).toMatch(/ana uses 0 B of the 1 MiB storage quota[^]*submarine storage prune/)
   })
 
-  it('cannot be exceeded by uploads at the same time, and allows repeating an upload', async () => {
+  it('enforces the storage quota on concurrent uploads, but allows a repeated upload', async () => {
     setQuota('user:ana', 100)
     const first = await upload(ana, 'x'.repeat(60))
     await served.services.blobs.create(ana, bodyOf('x'.repeat(60)), first)
@@ -170,7 +170,7 @@ describe('pruning', () => {
     expect(used('ana')).toBe(before)
   })
 
-  it('leaves an upload to another user who uploaded the same bytes', async () => {
+  it('retains a pruned upload for another user who uploaded the same bytes', async () => {
     for (const actor of [ana, ben]) await upload(actor, '12345')
     await served.services.storage.prune(ana, 'ana')
     expect([used('ana'), used('ben'), blobs().size]).toEqual([0, 5, 1])

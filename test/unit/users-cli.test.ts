@@ -9,20 +9,20 @@ beforeAll(async () => {
 })
 afterAll(() => served.close())
 
-/** The command line of somebody. */
+/** Returns a function that runs the CLI as this user. */
 function as(user: string, input?: string) {
   const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn(user) }
   return (...args: string[]) => runCli(args, { env, ...(input === undefined ? {} : { input }) })
 }
-const ended = { code: 0, stderr: '' }
+const succeeded = { code: 0, stderr: '' }
 
-describe('the command line of people', () => {
-  it('gives accounts, which begin with a one-time password', async () => {
+describe('user, team and token commands', () => {
+  it('creates a user with a one-time password that must be changed', async () => {
     const admin = as('admin')
-    const made = await admin('user', 'create', 'ana', '--display-name', 'Ana Li', '--role', 'member')
-    expect(made).toMatchObject(ended)
-    expect(made.stdout).toMatch(/One-time password \(shown only once\): \S{10,}\n/)
-    const password = /once\): (\S+)/.exec(made.stdout)?.[1] ?? ''
+    const created = await admin('user', 'create', 'ana', '--display-name', 'Ana Li', '--role', 'member')
+    expect(created).toMatchObject(succeeded)
+    expect(created.stdout).toMatch(/One-time password \(shown only once\): \S{10,}\n/)
+    const password = /once\): (\S+)/.exec(created.stdout)?.[1] ?? ''
     const ana = as('ana', `${password}\nmy own long password\n`)
     expect(await ana('experiment', 'list')).toMatchObject({
       code: 4,
@@ -39,7 +39,7 @@ describe('the command line of people', () => {
     expect(await as('ana', 'one line\n')('passwd', '--password-stdin')).toMatchObject({ code: 2 })
   })
 
-  it('changes them, and takes them away only when that is meant', async () => {
+  it('edits and disables a user, and requires --yes to delete one', async () => {
     const admin = as('admin')
     expect((await admin('user', 'edit', 'ana', '--role', 'viewer')).stdout).toMatch(/role +viewer/)
     expect((await admin('user', 'edit', 'ana', '--groups', '2001,2002')).stdout).toMatch(/groups +2001, 2002/)
@@ -52,43 +52,43 @@ describe('the command line of people', () => {
     expect((await admin('user', 'reset-password', 'ana')).stdout).toContain('One-time password')
     expect(await admin('user', 'delete', 'ana')).toMatchObject({ code: 2 })
     expect(await admin('user', 'delete', 'ana', '--yes')).toMatchObject({
-      ...ended,
+      ...succeeded,
       stdout: 'Deleted user ana.\n',
     })
     expect(await admin('user', 'get', 'ana')).toMatchObject({ code: 3 })
     expect(await as('otto')('user', 'create', 'eve')).toMatchObject({ code: 4 })
   })
 
-  it('puts them into teams', async () => {
+  it('adds and removes team members', async () => {
     const admin = as('admin')
     await admin('team', 'set', 'bio', '--description', 'biologists', '--group', 'cn=bio')
     expect((await admin('team', 'add', 'bio', 'otto', '--role', 'admin')).stdout).toMatch(
       /members +otto \(admin\)\ngroups +cn=bio/,
     )
     expect((await as('otto')('team', 'list')).stdout).toMatch(/bio +1 +otto +biologists/)
-    expect(await as('otto')('team', 'remove', 'bio', 'otto')).toMatchObject(ended)
-    expect(await admin('team', 'delete', 'bio', '--yes')).toMatchObject(ended)
+    expect(await as('otto')('team', 'remove', 'bio', 'otto')).toMatchObject(succeeded)
+    expect(await admin('team', 'delete', 'bio', '--yes')).toMatchObject(succeeded)
     expect(await admin('team', 'get', 'bio')).toMatchObject({ code: 3 })
   })
 
-  it('makes tokens for programs, which may do no more than is said', async () => {
+  it('creates and revokes an API token that is limited to its scopes', async () => {
     const otto = as('otto')
-    const made = await otto('token', 'create', 'dashboard', '--scope', 'node:read', '--days', '7')
-    expect(made).toMatchObject({
+    const created = await otto('token', 'create', 'dashboard', '--scope', 'node:read', '--days', '7')
+    expect(created).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('will not be shown again') as string,
     })
-    const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: made.stdout.trim() }
+    const env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: created.stdout.trim() }
     expect(await runCli(['node', 'list'], { env })).toMatchObject({ code: 0 })
     expect(await runCli(['experiment', 'list'], { env })).toMatchObject({ code: 4 })
     const [, id = ''] =
       /(tok-\w+) +api +otto +dashboard +node:read/.exec((await otto('token', 'list')).stdout) ?? []
-    expect(await otto('token', 'delete', id)).toMatchObject(ended)
+    expect(await otto('token', 'delete', id)).toMatchObject(succeeded)
     expect(await runCli(['node', 'list'], { env })).toMatchObject({ code: 4 })
     expect(await otto('token', 'create', 'x', '--scope', 'nodes')).toMatchObject({ code: 2 })
   })
 
-  it('shares an experiment, and says what one may do', async () => {
+  it('shares an experiment and reports the permissions with `can-i`', async () => {
     served.world.submit('exp-1', { owner: 'admin' })
     const [admin, otto] = [as('admin'), as('otto')]
     const may = (action: string) => otto('can-i', action, 'experiment', 'exp-1')
@@ -126,5 +126,5 @@ it.each([
   for (const name of ['vision', 'speech'])
     expect(await admin(kind, ...create, name)).toMatchObject({ code: 0 })
   expect(await admin(kind, 'delete', 'vision', part, '--yes')).toMatchObject({ code: 3, stdout: '' })
-  expect(await admin(kind, 'delete', 'vision', 'speech', '--yes')).toMatchObject(ended)
+  expect(await admin(kind, 'delete', 'vision', 'speech', '--yes')).toMatchObject(succeeded)
 })

@@ -10,7 +10,7 @@ import { Simulation } from '../../simulate/simulation.ts'
 const mix = (seed: number): Job[] => generate({ seed, days: 1, gpus: 24, ...usualMix, limited: 0.5 })
 
 describe('the planner in virtual time', () => {
-  it('places whole gangs, gives no device twice, and is never refused', () => {
+  it('places whole gangs without allocating a GPU twice or proposing an invalid placement', () => {
     const simulation = new Simulation({
       hosts: hostsFor(24),
       jobs: mix(1),
@@ -22,7 +22,7 @@ describe('the planner in virtual time', () => {
     expect(figures.unfinished).toBe(0)
   }, 120_000)
 
-  it('keeps at least ten points more of the GPUs busy than one queue in order of arrival', () => {
+  it('beats FIFO by at least 10 percentage points of GPU utilization', () => {
     const jobs = generate({ seed: 3, days: 2, gpus: 64, ...usualMix })
     const busy = (policy: typeof planner) =>
       new Simulation({ hosts: hostsFor(64), jobs, policy }).run().figures().utilisation
@@ -30,20 +30,20 @@ describe('the planner in virtual time', () => {
   }, 120_000)
 })
 
-describe('one planner for everything', () => {
-  it('finds the same on an index that followed the state as on one made anew, and leaves it as it was', () => {
+describe('incremental planning', () => {
+  it('computes the same plan from an incremental index as from a rebuilt one', () => {
     const simulation = new Simulation({
       hosts: hostsFor(24),
       jobs: mix(9),
       policy: (lab) => {
         const surroundings = calm(lab.now)
-        const followed = finish(planSteps(lab.index, lab.state, surroundings))
+        const incremental = finish(planSteps(lab.index, lab.state, surroundings))
         const again = finish(planSteps(lab.index, lab.state, surroundings))
-        const anew = plan(lab.state, surroundings)
-        for (const other of [again, anew]) {
-          expect(other.place).toEqual(followed.place)
-          expect(other.preempt).toEqual(followed.preempt)
-          expect(other.wait).toEqual(followed.wait)
+        const rebuilt = plan(lab.state, surroundings)
+        for (const other of [again, rebuilt]) {
+          expect(other.place).toEqual(incremental.place)
+          expect(other.preempt).toEqual(incremental.preempt)
+          expect(other.wait).toEqual(incremental.wait)
         }
         return planner(lab)
       },
