@@ -5,11 +5,11 @@ import { CallAround } from './call-around.ts'
 const nodes = Array.from({ length: 20 }, (_, at) => `node-${at + 1}`)
 const voters = nodes.slice(0, 3)
 
-/** Whom a node asks in each of so many rounds; node-9 is down. */
-async function rounds(self: string, count: number): Promise<{ calls: CallAround; asked: string[][] }> {
-  const asked: string[][] = []
+/** Returns the nodes that `self` probes in each of `count` rounds. node-9 is down. */
+async function rounds(self: string, count: number): Promise<{ calls: CallAround; probed: string[][] }> {
+  const probed: string[][] = []
   const isThere = (node: string) => {
-    asked.at(-1)?.push(node)
+    probed.at(-1)?.push(node)
     return Promise.resolve(node !== 'node-9')
   }
   const calls = new CallAround({
@@ -19,25 +19,25 @@ async function rounds(self: string, count: number): Promise<{ calls: CallAround;
     voters: () => voters,
     isThere,
   })
-  while (asked.length < count) {
-    asked.push([])
+  while (probed.length < count) {
+    probed.push([])
     calls.ask()
     await setImmediate()
   }
-  return { calls, asked }
+  return { calls, probed }
 }
 
-test('a node without a leader asks the voters and one learner at a time, until it has asked everybody', async () => {
-  const { calls, asked } = await rounds('node-7', 16)
-  for (const round of asked) expect(round).toEqual([...voters, expect.any(String)])
+test('probes all voters and one more learner per round while there is no leader', async () => {
+  const { calls, probed } = await rounds('node-7', 16)
+  for (const round of probed) expect(round).toEqual([...voters, expect.any(String)])
   expect(nodes.filter((node) => calls.answered(node) !== true)).toEqual(['node-7', 'node-9'])
   expect(calls.answered('node-9')).toBe(false)
   calls.forget()
   expect(calls.answered('node-9')).toBeUndefined()
 })
 
-test('no learner is asked by many at once', async () => {
-  const first = await Promise.all(nodes.map(async (self) => (await rounds(self, 1)).asked.flat()))
+test('spreads probes so that at most three nodes probe the same learner in a round', async () => {
+  const first = await Promise.all(nodes.map(async (self) => (await rounds(self, 1)).probed.flat()))
   for (const learner of nodes.slice(3))
-    expect(first.filter((asked) => asked.includes(learner)).length).toBeLessThanOrEqual(3)
+    expect(first.filter((probed) => probed.includes(learner)).length).toBeLessThanOrEqual(3)
 })

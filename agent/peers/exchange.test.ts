@@ -11,7 +11,7 @@ import { cleanUp, later } from './testing/agent.ts'
 afterEach(cleanUp)
 
 /** A server that answers the first request of each connection and resets the connection on the second. */
-async function forgetful() {
+async function resettingServer() {
   const requests: string[] = []
   const seen = new WeakSet<Socket>()
   const server = createServer((request, response) => {
@@ -31,40 +31,40 @@ async function forgetful() {
     server.closeAllConnections()
     server.close()
   })
-  const ask = async (request: Pick<PeerRequest, 'method' | 'body'>) =>
+  const send = async (request: Pick<PeerRequest, 'method' | 'body'>) =>
     text((await exchange(agent, 'host', 'node-2', { path: '/', ...request })).body)
-  return { ask, requests }
+  return { send, requests }
 }
 
 test.each([{ method: 'GET' }, { method: 'DELETE' }, { method: 'PUT', body: 'all of it' }] as const)(
-  'on a kept connection that ends as it is used again, $method is sent once more',
+  'retries $method when a keep-alive connection is reset',
   async (request) => {
-    const { ask, requests } = await forgetful()
-    expect([await ask(request), await ask(request)]).toEqual(['answer', 'answer'])
+    const { send, requests } = await resettingServer()
+    expect([await send(request), await send(request)]).toEqual(['answer', 'answer'])
     expect(requests).toHaveLength(3)
   },
 )
 
 test.each([
   ['a POST', () => ({ method: 'POST', body: 'add one' }) as const],
-  ['a stream that cannot be read again', () => ({ method: 'PUT', body: Readable.from(['x']) }) as const],
-])('%s is not: it may have been done', async (_, request) => {
-  const { ask, requests } = await forgetful()
-  await ask(request())
-  await expect(ask(request())).rejects.toMatchObject({ code: 'node_unreachable' })
+  ['a PUT with a streamed body', () => ({ method: 'PUT', body: Readable.from(['x']) }) as const],
+])('does not retry %s after a connection reset', async (_, request) => {
+  const { send, requests } = await resettingServer()
+  await send(request())
+  await expect(send(request())).rejects.toMatchObject({ code: 'node_unreachable' })
   expect(requests).toHaveLength(2)
 })
 
-test('a text is read whole, cut at its limit, or as far as it came before it broke or its time was over', async () => {
-  const begun = (...parts: string[]) => {
+test('reads a response body until its end, the size limit, a timeout or an error', async () => {
+  const streamOf = (...parts: string[]) => {
     const body = new PassThrough()
     for (const part of parts) body.write(part)
     return body
   }
-  expect(await readWhole(begun('one ', 'two').end(), 100)).toBe('one two')
-  expect(await readWhole(begun('too long'), 3)).toBe('too long')
-  expect(await readWhole(begun('half'), 100, 5)).toBe('half')
-  const broken = begun('half')
+  expect(await readWhole(streamOf('one ', 'two').end(), 100)).toBe('one two')
+  expect(await readWhole(streamOf('too long'), 3)).toBe('too long')
+  expect(await readWhole(streamOf('half'), 100, 5)).toBe('half')
+  const broken = streamOf('half')
   const read = readWhole(broken, 100)
   await once(broken, 'data')
   broken.destroy(new Error('reset'))

@@ -26,14 +26,17 @@ test.each([
   [8_000, false, 'unreachable'],
   [100, true, 'suspect'],
   [50_000, true, 'suspect'],
-] as const)('silent for %i ms, restarting %s: %s', (silent, restarting, expected) => {
-  expect(judge(silent, restarting)).toBe(expected)
-})
+] as const)(
+  'classifies a node with no heartbeat for %i ms (restarting: %s) as %s',
+  (elapsedMs, restarting, expected) => {
+    expect(judge(elapsedMs, restarting)).toBe(expected)
+  },
+)
 
 const livenessIn = (table: ReadonlyMap<string, NodeLiveness>) =>
   Object.fromEntries([...table].map(([node, row]) => [node, row.liveness]))
 
-test('a ledger begins with everybody ready, and counts a joiner from its first sight', () => {
+test("starts all nodes as ready, and starts a new node's timeout when it first appears", () => {
   const none = new Map<string, number>()
   const ledger = new Ledger(
     new Map([['a', { liveness: 'unreachable', silent_ms: 99_000, usage: usageOf(1) }]]),
@@ -53,39 +56,40 @@ test('a ledger begins with everybody ready, and counts a joiner from its first s
   expect(ledger.table(['b'], 9_000, none).get('b')?.silent_ms).toBe(8_000)
 })
 
-/** How many of twenty nodes are unreachable, second by second, while `isHeard` says who is. */
-function lostOfTwenty(seconds: number, isHeard: (node: number, second: number) => boolean): number[] {
+/** Returns how many of 20 nodes are unreachable in each second. `sendsHeartbeat` selects the live ones. */
+function lostOfTwenty(seconds: number, sendsHeartbeat: (node: number, second: number) => boolean): number[] {
   const nodes = Array.from({ length: 20 }, (_, at) => String(at))
   const ledger = new Ledger(new Map())
   return Array.from({ length: seconds + 1 }, (_, second) => {
-    for (const node of nodes) if (isHeard(Number(node), second)) ledger.heard(node, second * 1000, null)
+    for (const node of nodes)
+      if (sendsHeartbeat(Number(node), second)) ledger.heard(node, second * 1000, null)
     const table = ledger.table(nodes, second * 1000, new Map())
     return [...table.values()].filter(({ liveness }) => liveness === 'unreachable').length
   })
 }
 
-test('most nodes that fall silent together and come back one by one are never lost', () => {
+test('marks no node unreachable during a short outage of most nodes', () => {
   expect(Math.max(...lostOfTwenty(40, (node, second) => node < 5 || second > 5 + node))).toBe(0)
 })
 
-test('those that stay away are lost after 30 s, and the next one alone after 8 s again', () => {
+test('marks nodes unreachable after 30 s in a mass outage, and a single node after 8 s', () => {
   const lost = lostOfTwenty(50, (node, second) => node < 4 || (node === 4 && second <= 40))
   expect([lost[29], lost[30], lost[47], lost[48]]).toEqual([0, 15, 15, 16])
 })
 
-test('half of the nodes are lost after 8 s like one', () => {
+test('uses the normal 8 s timeout when only half of the nodes stop responding', () => {
   expect(lostOfTwenty(8, (node) => node < 10).slice(7)).toEqual([0, 10])
 })
 
-/** Agents whose requests go straight to each other's handlers, on one clock that the test moves. */
+/** Agents that call each other's handlers directly and share a fake clock. */
 class World {
   now = 0
   leader: string | null = 'a'
   readonly down = new Set<string>()
-  /** Vanished without a word: what is asked of them waits for as long as whoever asks. */
-  readonly mute = new Set<string>()
+  /** Requests to these nodes hang until the caller aborts them. */
+  readonly hanging = new Set<string>()
   readonly tables = new Map<string, ReadonlyMap<string, NodeLiveness>>()
-  readonly asked: string[] = []
+  readonly requests: string[] = []
   readonly learned = new Map<string, ReadonlyMap<number, string>>()
   readonly hints: string[] = []
   readonly #handlers = new Map<string, PeerHandler>()
@@ -98,7 +102,7 @@ class World {
         self,
         new Heartbeat({
           peers: {
-            request: (to, request) => this.#carry(self, to, request),
+            request: (to, request) => this.#deliver(self, to, request),
             serve: (_, handler) => void this.#handlers.set(self, handler),
             setLiveness: (table) => void this.tables.set(self, table),
           },
@@ -118,7 +122,7 @@ class World {
     )
   }
 
-  /** A second passes, and every agent that is not down beats. */
+  /** Advances one second and sends a heartbeat from each running agent. */
   async second(): Promise<void> {
     this.now += 1_000
     for (const [node, heartbeat] of Object.entries(this.beats))
@@ -133,10 +137,10 @@ class World {
     return livenessIn(this.tables.get(node) ?? new Map<string, NodeLiveness>())
   }
 
-  async #carry(from: string, to: string, request: PeerRequest): Promise<PeerResponse> {
-    this.asked.push(`${from}→${to}`)
+  async #deliver(from: string, to: string, request: PeerRequest): Promise<PeerResponse> {
+    this.requests.push(`${from}→${to}`)
     const handler = this.#handlers.get(to)
-    if (this.mute.has(to))
+    if (this.hanging.has(to))
       await new Promise((_, reject) => request.signal?.addEventListener('abort', reject, { once: true }))
     if (this.down.has(to) || !handler) throw new ProblemError('node_unreachable')
     let answer = ''
@@ -149,14 +153,14 @@ class World {
 
 const all = (liveness: string) => ({ a: liveness, b: liveness, c: liveness })
 
-test('every node sees the table of the leader, with the figures of all', async () => {
+test("distributes the leader's liveness and usage table to every node", async () => {
   const world = new World((node) => usageOf(node.charCodeAt(0)))
   await world.seconds(3)
   for (const node of ['a', 'b', 'c']) expect(world.seenBy(node)).toEqual(all('ready'))
   expect(world.tables.get('c')?.get('b')?.usage?.load1).toBe('b'.charCodeAt(0))
 })
 
-test('a silent node becomes suspect, then unreachable, and is ready again when it is back', async () => {
+test('marks a node without heartbeats as suspect, then unreachable, and ready on its return', async () => {
   const world = new World()
   await world.seconds(2)
   world.down.add('c')
@@ -172,7 +176,7 @@ test('a silent node becomes suspect, then unreachable, and is ready again when i
   expect(world.seenBy('b')).toEqual(all('ready'))
 })
 
-test('without a leader all is unknown at once, but the last figures stay; a new leader begins with all ready', async () => {
+test('reports liveness as unknown without a leader, and resets it to ready after an election', async () => {
   const world = new World()
   await world.seconds(3)
   world.leader = null
@@ -192,19 +196,19 @@ test('without a leader all is unknown at once, but the last figures stay; a new 
   expect(world.seenBy('c')).toEqual({ a: 'unreachable', b: 'ready', c: 'ready' })
 })
 
-test('a leader that does not answer is believed for 4 s; meanwhile the others are told where this node is', async () => {
+test("trusts an unresponsive leader's liveness table for 4 s and contacts other nodes", async () => {
   const world = new World()
   await world.seconds(2)
   world.down.add('a')
-  world.asked.length = 0
+  world.requests.length = 0
   await world.seconds(3)
   expect(world.seenBy('b')).toEqual(all('ready'))
-  expect(world.asked).toContain('b→c')
+  expect(world.requests).toContain('b→c')
   await world.second()
   expect(world.seenBy('b')).toEqual(all('unknown'))
 })
 
-test('an announced restart is suspect for a minute, not lost, even when the leader changes meanwhile', async () => {
+test('keeps a restarting node suspect for a minute, even across a leader change', async () => {
   const world = new World()
   await world.seconds(2)
   await world.beats['c']?.announceRestart()
@@ -222,7 +226,7 @@ test('an announced restart is suspect for a minute, not lost, even when the lead
   expect(world.seenBy('a').c).toBe('ready')
 })
 
-test('a leader that stood still does not take its own sleep for the silence of others', async () => {
+test('does not mark nodes unreachable after the leader itself was paused', async () => {
   const world = new World()
   await world.seconds(2)
   world.now += 30_000
@@ -230,7 +234,7 @@ test('a leader that stood still does not take its own sleep for the silence of o
   expect(world.seenBy('a')).toEqual(all('ready'))
 })
 
-test('a usage that cannot be measured does not stop the heartbeat', async () => {
+test('sends heartbeats even when measuring usage fails', async () => {
   const world = new World(() => {
     throw new Error('no tool')
   })
@@ -239,17 +243,17 @@ test('a usage that cannot be measured does not stop the heartbeat', async () => 
   expect(world.tables.get('c')?.get('b')?.usage).toBeNull()
 })
 
-test('what a node and its leader learned of addresses is passed on to each other', async () => {
+test('exchanges learned peer addresses in heartbeats', async () => {
   const world = new World()
   world.learned.set('a', new Map([[3, '10.0.0.3:1']])).set('b', new Map([[4, '10.0.0.4:1']]))
   await world.second()
   expect(world.hints.toSorted()).toEqual(['a: 4 at 10.0.0.4:1', 'b: 3 at 10.0.0.3:1', 'c: 3 at 10.0.0.3:1'])
 })
 
-test('the clocks of a new leader begin with its election, though its heartbeat still waits for the one before', async () => {
+test('starts liveness timeouts at the election, even if a heartbeat to the old leader hangs', async () => {
   const world = new World()
   await world.seconds(2)
-  world.mute.add('a')
+  world.hanging.add('a')
   world.now += 1_000
   const { b } = world.beats
   const waiting = b?.beat()

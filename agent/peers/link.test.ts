@@ -20,7 +20,7 @@ const message = (commit: number): Message => ({
   read: 0,
 })
 
-/** A socket that takes everything at once and shows what it was given. */
+/** A socket that accepts every write immediately and counts the frames. */
 class FakeSocket extends EventEmitter {
   destroyed = false
   writableLength = 0
@@ -47,14 +47,14 @@ function linkWith(connect: LinkOptions['connect']) {
 
 const settled = () => vi.advanceTimersByTimeAsync(0)
 
-test('the back-off doubles from 50 ms to 2 s, and its jitter takes at most half', () => {
+test('doubles the reconnect backoff from 50 ms to 2 s, with up to 50 % jitter', () => {
   expect([0, 1, 2, 5, 6, 100].map((n) => backoffMs(n, () => 0.999_999))).toEqual([
     50, 100, 200, 1600, 2000, 2000,
   ])
   expect([0, 6].map((n) => backoffMs(n, () => 0))).toEqual([25, 1000])
 })
 
-test('a member that is down is tried ever more rarely, and only while there is something to say', async () => {
+test('reconnects to an unreachable member with backoff until the link is closed', async () => {
   const tries: number[] = []
   const { link, downs } = linkWith(async () => {
     tries.push(Date.now())
@@ -70,7 +70,7 @@ test('a member that is down is tried ever more rarely, and only while there is s
   expect(tries).toHaveLength(10)
 })
 
-test('sending does not shorten the back-off, a new address does', async () => {
+test('resets the reconnect backoff on a new address, but not on a new message', async () => {
   let tries = 0
   const { link } = linkWith(async () => {
     tries++
@@ -90,7 +90,7 @@ test('sending does not shorten the back-off, a new address does', async () => {
   link.close()
 })
 
-test('without a connection only the newest messages are kept, and they go first when there is one', async () => {
+test('queues at most 64 messages while disconnected and sends them on connect', async () => {
   const gate = Promise.withResolvers<TLSSocket>()
   const { link } = linkWith(() => gate.promise)
   for (let i = 0; i < 1000; i++) link.send(message(i))
@@ -108,7 +108,7 @@ const pulse = () => {
   return frame(payload.length, (w) => w.raw(payload))
 }
 
-test('a connection whose other end shows no life for 5 s is given up; one with a pulse is kept', async () => {
+test('closes a connection after 5 s without a keep-alive from the peer', async () => {
   const sockets: FakeSocket[] = []
   const { link, downs } = linkWith(async () => {
     const socket = new FakeSocket()
@@ -128,7 +128,7 @@ test('a connection whose other end shows no life for 5 s is given up; one with a
   link.close()
 })
 
-test('a connection to a member that announced another address has two seconds to show life', async () => {
+test('shortens the keep-alive timeout to 2 s when a member announces a new address', async () => {
   const sockets: FakeSocket[] = []
   const { link } = linkWith(async () => {
     const socket = new FakeSocket()

@@ -18,15 +18,19 @@ interface Arrival {
   readonly protocol: string
 }
 
-/** A listener whose wire protocols only note who got through. */
+/** Starts a listener whose protocol handlers only record the accepted connections. */
 async function openPort(more: Partial<ConstructorParameters<typeof Listener>[0]> = {}) {
   const arrivals = new Inbox<Arrival>()
   const bytes = new Inbox<Buffer>()
-  const note = (protocol: string) => (socket: TLSSocket, member: number) => {
+  const record = (protocol: string) => (socket: TLSSocket, member: number) => {
     arrivals.add({ member, protocol })
     socket.on('data', bytes.add)
   }
-  const wire = { [alpn.raft]: note('raft'), [alpn.snapshot]: note('snapshot'), [alpn.peer]: note('peer') }
+  const wire = {
+    [alpn.raft]: record('raft'),
+    [alpn.snapshot]: record('snapshot'),
+    [alpn.peer]: record('peer'),
+  }
   const lines = new Lines()
   const listener = new Listener({
     credentials: await credentialsOf(1),
@@ -42,19 +46,19 @@ async function openPort(more: Partial<ConstructorParameters<typeof Listener>[0]>
   return { port, listener, arrivals, bytes, lines }
 }
 
-/** Connects, says something, and tells how it ended: a socket that is dropped closes, one that is taken stays. */
-async function knock(port: number, options: ConnectionOptions, say = 'x'): Promise<TLSSocket> {
+/** Opens a TLS connection and sends `data`. The socket closes if the listener rejects it. */
+async function dial(port: number, options: ConnectionOptions, data = 'x'): Promise<TLSSocket> {
   const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false, ...options })
   socket.on('error', () => undefined)
   later(() => void socket.destroy())
   await once(socket, 'secureConnect')
-  socket.write(say)
+  socket.write(data)
   return socket
 }
 
-test('a member of the cluster gets through, on the protocol it asked for', async () => {
+test("routes a member's connection by its ALPN protocol", async () => {
   const { port, arrivals, bytes } = await openPort()
-  await knock(port, { ...(await credentialsOf(7)), ALPNProtocols: [alpn.snapshot] })
+  await dial(port, { ...(await credentialsOf(7)), ALPNProtocols: [alpn.snapshot] })
   expect(await arrivals.first()).toEqual({ member: 7, protocol: 'snapshot' })
   expect(String(await bytes.first())).toBe('x')
 })
@@ -63,7 +67,7 @@ const yearAgo = new Date(Date.now() - 400 * 86_400_000)
 test.each([
   ['no certificate', () => Promise.resolve({}), 'the peer presented no certificate'],
   [
-    'a certificate of another authority',
+    'a certificate from another CA',
     async () => credentialsOf(2, { ca: await createCa('lab') }),
     'not signed by this cluster’s CA',
   ],
@@ -75,49 +79,49 @@ test.each([
     'CERT_NOT_YET_VALID',
   ],
   [
-    "the authority's own certificate",
+    "the CA's own certificate",
     async () => {
       const { cert, key } = await theCa()
       return { ca: cert, cert, key }
     },
     '',
   ],
-])('%s: dropped on every wire protocol before a byte is read', async (_, credentials, reason) => {
+])('rejects a peer with %s on every protocol before reading data', async (_, credentials, reason) => {
   const { port, arrivals, bytes, lines } = await openPort()
-  const shown = await credentials()
+  const presented = await credentials()
   for (const protocol of Object.values(alpn))
-    await closed(await knock(port, { ...shown, ALPNProtocols: [protocol] }))
+    await closed(await dial(port, { ...presented, ALPNProtocols: [protocol] }))
   expect(await lines.with('rejected a connection')).toContain(reason)
   expect([arrivals.all, bytes.all]).toEqual([[], []])
 })
 
-test('a removed member is dropped, however good its certificate; the peer wire tells it why', async () => {
+test('rejects Raft and snapshot connections from a removed member, but not peer requests', async () => {
   const { port, arrivals, lines } = await openPort({ admits: (member) => member !== 3 })
-  await closed(await knock(port, { ...(await credentialsOf(3)), ALPNProtocols: [alpn.raft] }))
+  await closed(await dial(port, { ...(await credentialsOf(3)), ALPNProtocols: [alpn.raft] }))
   await lines.with('member 3 is not in the cluster')
-  await closed(await knock(port, { ...(await credentialsOf(3)), ALPNProtocols: [alpn.snapshot] }))
+  await closed(await dial(port, { ...(await credentialsOf(3)), ALPNProtocols: [alpn.snapshot] }))
   expect(arrivals.all).toEqual([])
-  await knock(port, { ...(await credentialsOf(3)), ALPNProtocols: [alpn.peer] })
+  await dial(port, { ...(await credentialsOf(3)), ALPNProtocols: [alpn.peer] })
   await arrivals.count(1)
 })
 
-test('a member may not open connections without end, and gets the place of a closed one', async () => {
+test('limits the number of open connections per member', async () => {
   const { port, arrivals, lines } = await openPort({ maxSocketsPerMember: 2 })
   const options = { ...(await credentialsOf(3)), ALPNProtocols: [alpn.peer] }
-  const [first] = [await knock(port, options), await knock(port, options)]
+  const [first] = [await dial(port, options), await dial(port, options)]
   await arrivals.count(2)
-  await closed(await knock(port, options))
+  await closed(await dial(port, options))
   await lines.with('member 3 has 2 connections open')
   first.destroy()
-  // The server may see the end of the first a moment later: knock until it has.
+  // The server may notice the closed connection late, so retry until it does.
   for (let tries = 0; tries < 100 && arrivals.all.length < 3; tries++) {
-    const socket = await knock(port, options)
+    const socket = await dial(port, options)
     await Promise.race([closed(socket), arrivals.count(3)])
   }
   expect(arrivals.all).toHaveLength(3)
 })
 
-test('HTTP/1.1, HTTP/2 and no ALPN at all answer on the same port, through one fastify', async () => {
+test('serves HTTP/1.1, HTTP/2 and clients without ALPN on one port', async () => {
   const app = fastify()
   later(() => app.close())
   app.get('/hello', (request) => ({ version: request.raw.httpVersion }))
@@ -162,40 +166,40 @@ async function post2(port: number, path: string, ca: string, body: object | unde
   return answer
 }
 
-test('the chain that is shown holds the CA', async () => {
+test('includes the CA in the TLS certificate chain', async () => {
   const { port } = await openPort()
-  const socket = await knock(port, { ALPNProtocols: ['http/1.1'] })
+  const socket = await dial(port, { ALPNProtocols: ['http/1.1'] })
   const issuer = socket.getPeerX509Certificate()?.issuerCertificate
   expect(fingerprint(String(issuer))).toBe(fingerprint((await theCa()).cert))
 })
 
-test('a renewed certificate is shown to new connections', async () => {
+test('presents a renewed certificate to new connections', async () => {
   const { port, listener } = await openPort()
   const renewed = await credentialsOf(1)
   listener.reload(renewed)
-  const socket = await knock(port, { ALPNProtocols: ['http/1.1'] })
+  const socket = await dial(port, { ALPNProtocols: ['http/1.1'] })
   expect(fingerprint(String(socket.getPeerX509Certificate()))).toBe(fingerprint(renewed.cert))
 })
 
-test('older TLS is refused', async () => {
+test('rejects TLS 1.2', async () => {
   const { port } = await openPort()
-  await expect(knock(port, { maxVersion: 'TLSv1.2' })).rejects.toThrow(/protocol version/)
+  await expect(dial(port, { maxVersion: 'TLSv1.2' })).rejects.toThrow(/protocol version/)
 })
 
-test('who does not finish the handshake, or an HTTP head, is dropped', async () => {
+test('drops clients that do not finish the TLS handshake or the HTTP headers in time', async () => {
   const http1 = createServer({ headersTimeout: 50, connectionsCheckingInterval: 20 })
   const { port } = await openPort({ handshakeTimeoutMs: 50, http1 })
-  const silent = connectTcp(port, '127.0.0.1')
-  silent.on('error', () => undefined)
-  await closed(silent)
-  const slow = await knock(port, { ALPNProtocols: ['http/1.1'] }, 'GET / HTTP/1.1\r\n')
+  const idle = connectTcp(port, '127.0.0.1')
+  idle.on('error', () => undefined)
+  await closed(idle)
+  const slow = await dial(port, { ALPNProtocols: ['http/1.1'] }, 'GET / HTTP/1.1\r\n')
   await closed(slow)
 })
 
-test('a port that is taken is an error, and close ends every connection', async () => {
+test('fails on a port that is in use, and closes all connections on shutdown', async () => {
   const agent = await startAgent(1)
   await expect(startAgent(2, { port: agent.port })).rejects.toThrow(/EADDRINUSE/)
-  const socket = await knock(agent.port, { ALPNProtocols: ['http/1.1'] })
+  const socket = await dial(agent.port, { ALPNProtocols: ['http/1.1'] })
   await agent.listener.close()
   await closed(socket)
 })

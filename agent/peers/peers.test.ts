@@ -9,7 +9,7 @@ import { cleanUp, Inbox, startAgent, type TestAgent } from './testing/agent.ts'
 
 afterEach(cleanUp)
 
-/** One calls, two serves. */
+/** Starts two agents: `one` is the client and `two` is the server. */
 async function pair(): Promise<{ one: TestAgent; two: TestAgent }> {
   const two = await startAgent(2)
   const one = await startAgent(1, { state: new Map([[2, `127.0.0.1:${two.port}`]]) })
@@ -21,7 +21,7 @@ const echo: PeerHandler = async (from, request, response) => {
   response.end(`${request.method} ${request.url} ${await text(request)}`)
 }
 
-test('a request is answered, and the caller is who its certificate says', async () => {
+test('serves a peer request and identifies the caller by its certificate', async () => {
   const { one, two } = await pair()
   two.peers.serve('/echo', echo)
   for (const body of ['hello', Buffer.from('hello'), Readable.from(['hel', 'lo'])]) {
@@ -36,70 +36,66 @@ test('a request is answered, and the caller is who its certificate says', async 
   }
 })
 
-test('a removed member is told so on every request, and what is open to it ends', async () => {
+test('rejects requests from a removed member and ends its open responses', async () => {
   const members = new Set([1, 2])
   const two = await startAgent(2, { admits: (member) => members.has(member) })
   const one = await startAgent(1, { state: new Map([[2, `127.0.0.1:${two.port}`]]) })
   two.peers.serve('/echo', echo)
   two.peers.serve('/endless', async (_, _request, response) => void response.write('begun'))
-  let told = 0
-  one.peers.onRemoved(() => told++)
-  const ask = () => one.peers.request('node-2', { method: 'GET', path: '/echo' })
-  await text((await ask()).body)
+  let removals = 0
+  one.peers.onRemoved(() => removals++)
+  const send = () => one.peers.request('node-2', { method: 'GET', path: '/echo' })
+  await text((await send()).body)
   const { body } = await one.peers.request('node-2', { method: 'GET', path: '/endless' })
   const end = once(body, 'error')
   body.resume()
 
   members.delete(1)
-  await expect(ask()).rejects.toMatchObject({ code: 'removed' })
-  expect(told).toBe(1)
+  await expect(send()).rejects.toMatchObject({ code: 'removed' })
+  expect(removals).toBe(1)
   two.peers.forget(1)
   await end
-  await expect(ask()).rejects.toMatchObject({ code: 'removed' })
+  await expect(send()).rejects.toMatchObject({ code: 'removed' })
 })
 
-test.each(['GET', 'HEAD'] as const)(
-  'connections are kept: one %s after the other uses the same',
-  async (method) => {
-    const { one, two } = await pair()
-    const ports = new Set<number | undefined>()
-    two.peers.serve('/port', async (_, request, response) => {
-      ports.add(request.socket.remotePort)
-      response.writeHead(200, { 'x-size': 1 }).end()
-    })
-    for (let i = 0; i < 3; i++)
-      await text((await one.peers.request('node-2', { method, path: '/port' })).body)
-    expect(ports.size).toBe(1)
-  },
-)
+test.each(['GET', 'HEAD'] as const)('reuses one connection for consecutive %s requests', async (method) => {
+  const { one, two } = await pair()
+  const ports = new Set<number | undefined>()
+  two.peers.serve('/port', async (_, request, response) => {
+    ports.add(request.socket.remotePort)
+    response.writeHead(200, { 'x-size': 1 }).end()
+  })
+  for (let i = 0; i < 3; i++) await text((await one.peers.request('node-2', { method, path: '/port' })).body)
+  expect(ports.size).toBe(1)
+})
 
-test('each request tells where its sender is', async () => {
+test("learns the sender's address from a peer request", async () => {
   const { one, two } = await pair()
   two.peers.serve('/echo', echo)
   await one.peers.request('node-2', { method: 'GET', path: '/echo' })
   expect(await two.book.of(1)).toEqual([`127.0.0.1:${one.port}`])
 })
 
-test('the longest prefix serves; a prefix ends where a path segment ends', async () => {
+test('routes a peer request by the longest prefix of whole path segments', async () => {
   const { one, two } = await pair()
-  const say =
-    (what: string): PeerHandler =>
+  const respondWith =
+    (body: string): PeerHandler =>
     async (_, _request, response) =>
-      void response.end(what)
-  two.peers.serve('/a', say('a'))
-  two.peers.serve('/a/b/', say('b'))
-  const ask = async (path: string) => text((await one.peers.request('node-2', { method: 'GET', path })).body)
-  expect([await ask('/a'), await ask('/a/x'), await ask('/a/b/c'), await ask('/a?q')]).toEqual([
+      void response.end(body)
+  two.peers.serve('/a', respondWith('a'))
+  two.peers.serve('/a/b/', respondWith('b'))
+  const send = async (path: string) => text((await one.peers.request('node-2', { method: 'GET', path })).body)
+  expect([await send('/a'), await send('/a/x'), await send('/a/b/c'), await send('/a?q')]).toEqual([
     'a',
     'a',
     'b',
     'a',
   ])
-  await expect(ask('/ab')).rejects.toMatchObject({ code: 'not_found' })
-  expect(() => two.peers.serve('/a', say('c'))).toThrow(/already has a handler/)
+  await expect(send('/ab')).rejects.toMatchObject({ code: 'not_found' })
+  expect(() => two.peers.serve('/a', respondWith('c'))).toThrow(/already has a handler/)
 })
 
-test('a problem travels with its code, hint and fields, also where there is no body', async () => {
+test("returns a peer's error with its code, hint and fields, and the code for HEAD", async () => {
   const { one, two } = await pair()
   two.peers.serve('/stale', async () => {
     throw new ProblemError('stale_attempt', 'attempt 2 runs', {
@@ -119,7 +115,7 @@ test('a problem travels with its code, hint and fields, also where there is no b
   })
 })
 
-test('an unexpected failure answers internal, and is logged where it happened', async () => {
+test('returns "internal" for an unexpected handler error and logs it on the server', async () => {
   const { one, two } = await pair()
   two.peers.serve('/bug', async () => {
     throw new TypeError('oops')
@@ -130,7 +126,7 @@ test('an unexpected failure answers internal, and is logged where it happened', 
   expect(await two.lines.with('request from another agent failed')).toContain('oops')
 })
 
-test('a problem in the middle of an upload reaches the caller, and the upload stops', async () => {
+test('aborts an upload and returns the error when the peer rejects it', async () => {
   const { one, two } = await pair()
   two.peers.serve('/full', async () => {
     throw new ProblemError('disk_low')
@@ -146,7 +142,7 @@ test('a problem in the middle of an upload reaches the caller, and the upload st
   expect(endless.destroyed).toBe(true)
 })
 
-test('a handler that fails after the head breaks the body, so that nobody takes it for whole', async () => {
+test('aborts the response body when a handler fails after sending the headers', async () => {
   const { one, two } = await pair()
   two.peers.serve('/half', async (_, _request, response) => {
     response.write('half')
@@ -157,27 +153,27 @@ test('a handler that fails after the head breaks the body, so that nobody takes 
   await expect(text(body)).rejects.toThrow()
 })
 
-test('a reader that stops makes the sender wait, not memory grow', async () => {
+test('applies backpressure when the caller stops reading a response', async () => {
   const { one, two } = await pair()
-  let made = 0
+  let produced = 0
   two.peers.serve('/much', async (_, _request, response) => {
     const source = Readable.from(
       (function* () {
-        for (; made < 2000; made++) yield Buffer.alloc(65_536)
+        for (; produced < 2000; produced++) yield Buffer.alloc(65_536)
       })(),
     )
     source.pipe(response)
   })
   const { body } = await one.peers.request('node-2', { method: 'GET', path: '/much' })
-  // Until the source has not moved for a while: only back-pressure can stop it before its end.
-  for (let last = -1; last !== made; await pause(100)) last = made
-  expect(made).toBeLessThan(1000)
+  // Wait until the source stalls. Only backpressure can stop it before its end.
+  for (let last = -1; last !== produced; await pause(100)) last = produced
+  expect(produced).toBeLessThan(1000)
   let bytes = 0
   for await (const chunk of body as AsyncIterable<Buffer>) bytes += chunk.length
   expect(bytes).toBe(2000 * 65_536)
 })
 
-test("the caller's abort ends the request here and there, before and after the head", async () => {
+test('aborts a peer request on both sides, before or after the response headers', async () => {
   const { one, two } = await pair()
   const ended = new Inbox<string>()
   const began = new Inbox<string>()
@@ -205,7 +201,7 @@ test("the caller's abort ends the request here and there, before and after the h
   expect(began.all).toEqual(['/before', '/after'])
 })
 
-test('a caller that reads half and leaves ends the handler', async () => {
+test("closes the server's response when the caller destroys the body", async () => {
   const { one, two } = await pair()
   const ended = new Inbox<null>()
   two.peers.serve('/log', async (_, _request, response) => {
@@ -218,22 +214,22 @@ test('a caller that reads half and leaves ends the handler', async () => {
   await ended.first()
 })
 
-test('no answer in time, nobody there, and no such node are node_unreachable', async () => {
+test('throws node_unreachable for a timeout, an unknown node or a stopped node', async () => {
   const { one, two } = await pair()
   two.peers.serve('/slow', () => new Promise(() => undefined))
-  const ask = (node: string, timeoutMs = 5_000) =>
+  const send = (node: string, timeoutMs = 5_000) =>
     one.peers.request(node, { method: 'GET', path: '/slow', timeoutMs })
-  await expect(ask('node-2', 50)).rejects.toMatchObject({
+  await expect(send('node-2', 50)).rejects.toMatchObject({
     code: 'node_unreachable',
     message: 'Node node-2 is unreachable: no response within 50 ms.',
   })
-  await expect(ask('node-3')).rejects.toMatchObject({ code: 'node_unreachable' })
-  await expect(ask('node-x')).rejects.toMatchObject({ code: 'node_unreachable' })
+  await expect(send('node-3')).rejects.toMatchObject({ code: 'node_unreachable' })
+  await expect(send('node-x')).rejects.toMatchObject({ code: 'node_unreachable' })
   await two.stop()
-  await expect(ask('node-2')).rejects.toMatchObject({ code: 'node_unreachable' })
+  await expect(send('node-2')).rejects.toMatchObject({ code: 'node_unreachable' })
 })
 
-test('another member at the address gets no request', async () => {
+test('sends no request when the address belongs to a different member', async () => {
   const two = await startAgent(2)
   const seen = new Inbox<string>()
   two.peers.serve('/', async (from, _request, response) => {
@@ -248,7 +244,7 @@ test('another member at the address gets no request', async () => {
   expect(seen.all).toEqual([])
 })
 
-test('a kept connection that the other side closed does not fail a request that may be repeated', async () => {
+test('retries an idempotent request after the peer restarts', async () => {
   const { one, two } = await pair()
   two.peers.serve('/echo', echo)
   const get = async () => text((await one.peers.request('node-2', { method: 'GET', path: '/echo' })).body)
@@ -260,14 +256,14 @@ test('a kept connection that the other side closed does not fail a request that 
   expect(await get()).toBe('GET /echo ')
 })
 
-test('the table of the heartbeat is what everybody sees, and listeners hear of a new one', async () => {
+test('publishes the liveness table and notifies listeners of updates', async () => {
   const { one } = await pair()
-  let heard = 0
-  const stop = one.peers.onLiveness(() => heard++)
+  let notifications = 0
+  const stop = one.peers.onLiveness(() => notifications++)
   const table = new Map([['node-1', { liveness: 'ready', silent_ms: 0, usage: null } as const]])
   one.peers.setLiveness(table)
-  expect([one.peers.liveness(), heard]).toEqual([table, 1])
+  expect([one.peers.liveness(), notifications]).toEqual([table, 1])
   stop()
   one.peers.setLiveness(new Map())
-  expect(heard).toBe(1)
+  expect(notifications).toBe(1)
 })

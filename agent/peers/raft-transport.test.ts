@@ -35,7 +35,7 @@ function inboxOf(agent: TestAgent): Inbox<Message> {
   return inbox
 }
 
-/** Two agents; the state of both knows where 2 is, and 2 learns where 1 is when it is called. */
+/** Starts two agents. Agent 1 knows the address of 2, and 2 learns the address of 1 from its connection. */
 async function pair() {
   const two = await startAgent(2)
   const state = new Map([[2, `127.0.0.1:${two.port}`]])
@@ -43,7 +43,7 @@ async function pair() {
   return { one, two, state }
 }
 
-test('messages arrive in order, both ways, and the one who was called learned where the caller is', async () => {
+test("delivers Raft messages in order in both directions, and learns the caller's address", async () => {
   const { one, two } = await pair()
   const [atOne, atTwo] = [inboxOf(one), inboxOf(two)]
   one.transport.send([heartbeat(1, 2, 1), heartbeat(1, 2, 2), append(100_000)])
@@ -53,7 +53,7 @@ test('messages arrive in order, both ways, and the one who was called learned wh
   expect(await atOne.first()).toEqual(heartbeat(2, 1, 9))
 })
 
-test('a message in the name of another member never arrives', async () => {
+test('drops a Raft message with a forged sender', async () => {
   const { one, two } = await pair()
   const atTwo = inboxOf(two)
   one.transport.send([heartbeat(3, 2)])
@@ -61,7 +61,7 @@ test('a message in the name of another member never arrives', async () => {
   expect(atTwo.all).toEqual([])
 })
 
-test('another member at the address is refused and logged', async () => {
+test('refuses and logs a Raft connection that reaches the wrong member', async () => {
   const two = await startAgent(2)
   const one = await startAgent(1, { state: new Map([[3, `127.0.0.1:${two.port}`]]) })
   const atTwo = inboxOf(two)
@@ -70,7 +70,7 @@ test('another member at the address is refused and logged', async () => {
   expect(atTwo.all).toEqual([])
 })
 
-/** A caller with a good certificate, speaking by hand. */
+/** Opens a raw Raft connection with a valid certificate and sends `hello`. */
 async function call(agent: TestAgent, hello: object | Buffer): Promise<TLSSocket> {
   const socket = connect({
     host: '127.0.0.1',
@@ -90,14 +90,14 @@ async function call(agent: TestAgent, hello: object | Buffer): Promise<TLSSocket
 const goodHello = { protocol: 1, cluster: 'c1', member: 2, address: '127.0.0.1:1' }
 test.each([
   ['another protocol version', { ...goodHello, protocol: 2 }, 'protocol version mismatch (2 and 1)'],
-  ['another cluster', { ...goodHello, cluster: 'c2' }, 'cluster ID mismatch (c2 and c1)'],
+  ['another cluster ID', { ...goodHello, cluster: 'c2' }, 'cluster ID mismatch (c2 and c1)'],
   [
-    'another member than the certificate',
+    'a member ID that differs from the certificate',
     { ...goodHello, member: 3 },
     'the peer claims to be member 3, but its certificate is for member 2',
   ],
-  ['something that is no hello', { a: 1 }, 'invalid hello message'],
-])('a hello of %s is refused, and both sides learn why', async (_, hello, reason) => {
+  ['an invalid hello message', { a: 1 }, 'invalid hello message'],
+])('rejects a Raft handshake with %s, and reports why on both sides', async (_, hello, reason) => {
   const agent = await startAgent(1)
   const inbox = inboxOf(agent)
   const socket = await call(agent, hello)
@@ -109,7 +109,7 @@ test.each([
   expect(inbox.all).toEqual([])
 })
 
-test('a newer agent that still speaks our version is understood, and one that does not is told', async () => {
+test('accepts a newer agent only if it still supports this protocol version', async () => {
   const agent = await startAgent(1)
   const inbox = inboxOf(agent)
   const socket = await call(agent, { ...goodHello, protocol: 3, since: 1 })
@@ -124,9 +124,9 @@ const yearAgo = new Date(Date.now() - 400 * 86_400_000)
 test.each([
   ['of another member', () => credentialsOf(3), 'expected member 2, but reached member 3'],
   ['of another cluster', () => credentialsOf(2, { cluster: 'c2' }), 'another cluster (c2)'],
-  ['of another authority', async () => credentialsOf(2, { ca: await createCa('lab') }), 'self-signed'],
+  ['from another CA', async () => credentialsOf(2, { ca: await createCa('lab') }), 'self-signed'],
   ['that has expired', () => credentialsOf(2, { now: yearAgo }), 'expired'],
-])('who answers with a certificate %s is sent nothing', async (_, credentials, reason) => {
+])('sends nothing to a peer with a certificate %s', async (_, credentials, reason) => {
   const other = await startAgent(2, { credentials: await credentials() })
   const one = await startAgent(1, { state: new Map([[2, `127.0.0.1:${other.port}`]]) })
   const [messages, snapshots] = [inboxOf(other), new Inbox<SnapshotMessage>()]
@@ -139,12 +139,12 @@ test.each([
   expect([messages.all, snapshots.all]).toEqual([[], []])
 })
 
-test('an agent that from one day on shows another member’s certificate is not heard', async () => {
+test("rejects a known peer that reconnects with another member's certificate", async () => {
   const { one, two } = await pair()
   const atTwo = inboxOf(two)
   one.transport.send([heartbeat(1, 2)])
   await atTwo.first()
-  // From here on agent 1 shows what agent 3 was given; the hello still says 1.
+  // Agent 1 now presents the certificate of agent 3, but its hello still claims member 1.
   const swapped = await startAgent(1, {
     credentials: await credentialsOf(3),
     state: new Map([[2, `127.0.0.1:${two.port}`]]),
@@ -157,19 +157,19 @@ test('an agent that from one day on shows another member’s certificate is not 
 test.each([
   ['that is too long', Buffer.alloc(5000, 0xff)],
   ['that is damaged', Buffer.from([2, 0, 0, 0, 0, 0, 0, 0, 0x7b, 0x7d])],
-])('a hello %s ends the connection', async (_, bytes) => {
+])('closes the connection on a hello message %s', async (_, bytes) => {
   const agent = await startAgent(1)
   await closed(await call(agent, bytes))
   await agent.lines.with('dropped a connection from a member')
 })
 
-test('a caller that never says hello is dropped', async () => {
+test('drops a peer that sends no hello message in time', async () => {
   const agent = await startAgent(1, { transport: { timeouts: { helloMs: 50 } } })
   await closed(await call(agent, Buffer.from([1])))
   await agent.lines.with('no hello message within 50 ms')
 })
 
-test('a hello that comes byte by byte, and a message in the same packet, are both understood', async () => {
+test('parses a split hello followed by a Raft message in the same packet', async () => {
   const agent = await startAgent(1)
   const inbox = inboxOf(agent)
   const text = Buffer.from(JSON.stringify(goodHello))
@@ -181,7 +181,7 @@ test('a hello that comes byte by byte, and a message in the same packet, are bot
   expect(await inbox.first()).toEqual(heartbeat(2, 1, 5))
 })
 
-test('a member that comes back on another port is found by its own call', async () => {
+test("learns a restarted member's new port from its incoming connection", async () => {
   const { one, two } = await pair()
   const first = inboxOf(two)
   one.transport.send([heartbeat(1, 2)])
@@ -193,7 +193,7 @@ test('a member that comes back on another port is found by its own call', async 
   expect(again.port).not.toBe(two.port)
   const atAgain = inboxOf(again)
   const atOne = inboxOf(one)
-  // It still knows where 1 is, and by calling tells where it is now.
+  // Agent 2 still knows the address of 1, and its connection announces its own new address.
   again.transport.send([heartbeat(2, 1)])
   await atOne.first()
   one.transport.send([heartbeat(1, 2, 7)])
@@ -201,14 +201,14 @@ test('a member that comes back on another port is found by its own call', async 
   expect((await one.book.of(2))[0]).toBe(`127.0.0.1:${again.port}`)
 })
 
-test('set-peer on one node repairs it when every address changed', async () => {
+test('reconnects after all addresses change when set-peer runs on one node', async () => {
   const { one, two } = await pair()
   const before = inboxOf(two)
   one.transport.send([heartbeat(1, 2)])
   await before.first()
   await Promise.all([one.stop(), two.stop()])
 
-  // Both come back elsewhere; what they know of each other is old.
+  // Both agents restart on new ports, with stale addresses for each other.
   const old = new Map([
     [1, `127.0.0.1:${one.port}`],
     [2, `127.0.0.1:${two.port}`],
@@ -224,12 +224,12 @@ test('set-peer on one node repairs it when every address changed', async () => {
   expect([atOne.all, atTwo.all]).toEqual([[], []])
 
   await setPeer(newOne.data, 2, `127.0.0.1:${newTwo.port}`)
-  // Nothing else is done: the next attempt of the back-off reads the file, and its hello repairs the other side.
+  // The next reconnect reads the file, and its hello updates the address on the other side.
   expect(await atTwo.first()).toEqual(heartbeat(1, 2))
   expect(await atOne.first()).toEqual(heartbeat(2, 1))
 })
 
-test('a snapshot streams while messages go on, and is sent only when it is stored', async () => {
+test('streams a snapshot alongside messages, and completes only after it is stored', async () => {
   const { one, two } = await pair()
   const atTwo = inboxOf(two)
   const during = Promise.withResolvers<void>()
@@ -246,7 +246,7 @@ test('a snapshot streams while messages go on, and is sent only when it is store
   const gate = Promise.withResolvers<void>()
   async function* data() {
     for (let i = 0; i < 64; i++) {
-      // Half of it waits until messages came through beside it.
+      // Hold back the second half until a message has arrived during the transfer.
       if (i === 32) await gate.promise
       yield new Uint8Array(64 << 10)
     }
@@ -282,7 +282,7 @@ async function* oneOf(bytes: Uint8Array) {
   yield bytes
 }
 
-test('a snapshot fails when the receiver refuses it, or it is in the name of another', async () => {
+test('fails a snapshot that the receiver rejects or that has a forged sender', async () => {
   const { one: sender, two } = await pair()
   const seen = new Inbox<SnapshotMessage>()
   two.transport.onSnapshot(async (m) => {
@@ -295,7 +295,7 @@ test('a snapshot fails when the receiver refuses it, or it is in the name of ano
   expect(seen.all.map((m) => m.from)).toEqual([1])
 })
 
-test('a snapshot goes on from where the receiver says', async () => {
+test('resumes a snapshot transfer at the offset that the receiver requests', async () => {
   const { one, two } = await pair()
   const text = Buffer.from('the first half, the second half')
   const got: string[] = []
@@ -306,7 +306,7 @@ test('a snapshot goes on from where the receiver says', async () => {
   expect(got).toEqual(['the second half'])
 })
 
-test('a snapshot whose receiver stalls fails instead of waiting for ever', async () => {
+test('times out a snapshot transfer when the receiver stalls', async () => {
   const { one: sender, two } = await pair()
   two.transport.onSnapshot(() => new Promise(() => undefined))
   const stalling = await startAgent(1, {
@@ -317,7 +317,7 @@ test('a snapshot whose receiver stalls fails instead of waiting for ever', async
   await expect(stalling.transport.sendSnapshot(snapshot(), () => oneOf(new Uint8Array(10)))).rejects.toThrow()
 })
 
-test('a receiver that does not read makes nothing grow, and gets the newest when it reads again', async () => {
+test('bounds the send queue for a stalled receiver, and delivers the newest messages later', async () => {
   const limits = { maxQueuedBytes: 4 << 20, maxBufferedBytes: 1 << 20 }
   const sockets = new Inbox<TLSSocket>()
   const two = await startAgent(2)
@@ -339,7 +339,7 @@ test('a receiver that does not read makes nothing grow, and gets the newest when
     one.transport.send([append(256 << 10, i)])
     await new Promise(setImmediate)
     const { bytes } = one.transport.waiting().get(2) ?? { bytes: 0 }
-    // The queue, what the socket was handed, and one batch with its last message over the limit.
+    // The bound covers the queue, the socket buffer and one batch whose last message exceeds the limit.
     expect(bytes).toBeLessThan((4 << 20) + (2 << 20) + (2 << 20))
   }
   socket.resume()

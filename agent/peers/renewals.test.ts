@@ -5,7 +5,7 @@ import type { ClusterStatus, PeerHandler, PeerRequest, PeerResponse } from '../c
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { isMajority, Renewals, Told, vouchedFor } from './renewals.ts'
 
-test('a majority is one of each configuration', () => {
+test('requires a majority in each voter configuration', () => {
   expect(isMajority([[1, 2, 3]], new Set([1, 3]))).toBe(true)
   expect(isMajority([[1, 2, 3]], new Set([1, 4, 5]))).toBe(false)
   expect(
@@ -29,7 +29,7 @@ test('a majority is one of each configuration', () => {
   expect(isMajority([], new Set([1]))).toBe(false)
 })
 
-test('what a majority vouches for is the longest time that so many agree on', () => {
+test('returns the largest lease age that a majority of voters confirms', () => {
   const ages = new Map([
     [1, 50],
     [2, 10],
@@ -48,15 +48,15 @@ test('what a majority vouches for is the longest time that so many agree on', ()
   expect(vouchedFor([[1]], ages)).toBe(50)
 })
 
-test('what was told before a restart counts as told at the restart', () => {
-  const told = new Told(1_000)
-  expect(told.age('node-4', 5_000)).toBe(4_000)
-  told.tell('node-4', 4_500)
-  expect(told.age('node-4', 5_000)).toBe(500)
-  expect(told.age('node-5', 5_000)).toBe(4_000)
+test('assumes that every lease was renewed at the time of a restart', () => {
+  const confirmations = new Told(1_000)
+  expect(confirmations.age('node-4', 5_000)).toBe(4_000)
+  confirmations.tell('node-4', 4_500)
+  expect(confirmations.age('node-4', 5_000)).toBe(500)
+  expect(confirmations.age('node-5', 5_000)).toBe(4_000)
 })
 
-/** Members whose requests go straight to each other's handlers, on one clock that the test moves. */
+/** Members that call each other's handlers directly and share a fake clock. */
 class World {
   now = 1_000
   readonly down = new Set<number>()
@@ -65,24 +65,24 @@ class World {
   readonly #listeners = new Map<number, (status: ClusterStatus) => void>()
   readonly #handlers = new Map<string, PeerHandler>()
 
-  /** These have heard the leader since they started. */
-  constructor(led = [1, 2, 3, 4]) {
+  /** The members in `withLeader` have seen a leader since they started. */
+  constructor(withLeader = [1, 2, 3, 4]) {
     this.members = [1, 2, 3, 4].map((member) => this.#start(member))
-    for (const member of led) this.becomes(member, { leader: 'node-1' })
+    for (const member of withLeader) this.setStatus(member, { leader: 'node-1' })
   }
 
-  becomes(member: number, change: Partial<ClusterStatus>): void {
+  setStatus(member: number, change: Partial<ClusterStatus>): void {
     const status = { ...(this.#statuses.get(member) as ClusterStatus), ...change }
     this.#statuses.set(member, status)
     this.#listeners.get(member)?.(status)
   }
 
-  /** Nobody leads, as far as these know. */
+  /** Makes these members lose their leader. */
   leaderless(...members: number[]): void {
-    for (const member of members) this.becomes(member, { leader: null, isLeader: false })
+    for (const member of members) this.setStatus(member, { leader: null, isLeader: false })
   }
 
-  asks(member: number): Promise<number | undefined> {
+  renew(member: number): Promise<number | undefined> {
     return (this.members[member - 1] as Renewals).ask()
   }
 
@@ -111,7 +111,7 @@ class World {
           return () => this.#listeners.delete(member)
         },
         peers: {
-          request: (to, request) => this.#carry(member, to, request),
+          request: (to, request) => this.#deliver(member, to, request),
           serve: (path, handler) => void this.#handlers.set(`node-${member}${path}`, handler),
         },
       },
@@ -119,7 +119,7 @@ class World {
     })
   }
 
-  async #carry(from: number, to: string, request: PeerRequest): Promise<PeerResponse> {
+  async #deliver(from: number, to: string, request: PeerRequest): Promise<PeerResponse> {
     const handler = this.#handlers.get(`${to}${request.path}`)
     if (!handler || this.down.has(Number(to.slice(5)))) throw new ProblemError('node_unreachable')
     let answer = ''
@@ -130,29 +130,29 @@ class World {
   }
 }
 
-test('a node renews its leases as of its asking when a majority of the voters knows no leader', async () => {
+test('renews leases without a leader only if a majority of voters also has none', async () => {
   const world = new World()
   world.leaderless(4)
   world.now = 9_000
-  expect(await world.asks(4)).toBeUndefined()
+  expect(await world.renew(4)).toBeUndefined()
   world.leaderless(2)
-  expect(await world.asks(4)).toBeUndefined()
+  expect(await world.renew(4)).toBeUndefined()
   world.leaderless(3)
-  expect(await world.asks(4)).toBe(9_000)
+  expect(await world.renew(4)).toBe(9_000)
   world.down.add(1)
-  expect(await world.asks(4)).toBe(9_000)
+  expect(await world.renew(4)).toBe(9_000)
   world.down.add(2)
-  expect(await world.asks(4)).toBeUndefined()
+  expect(await world.renew(4)).toBeUndefined()
 })
 
-test('a leader that was out of touch hears of the renewal from whatever majority it asks', async () => {
+test('lets a reconnected leader learn about lease renewals from any majority', async () => {
   const world = new World()
   world.now = 60_000
   world.leaderless(2, 3, 4)
-  await world.asks(4)
+  await world.renew(4)
   world.now = 70_000
-  // In office all the while: it takes up again with one of them.
-  world.becomes(2, { leader: 'node-1' })
+  // Member 1 stayed leader throughout, and now reconnects to one voter.
+  world.setStatus(2, { leader: 'node-1' })
   world.down.add(3)
   expect(await world.sinceRenewed(1, 'node-4')).toBe(10_000)
   expect(await world.sinceRenewed(1, 'node-3')).toBe(69_000)
@@ -160,23 +160,23 @@ test('a leader that was out of touch hears of the renewal from whatever majority
   expect(await world.sinceRenewed(1, 'node-4')).toBe(0)
 })
 
-test('voters that were just changed vouch for nothing before the change, and who knows of it asks both halves', async () => {
+test('resets lease ages on a voter change, and renews only with both joint majorities', async () => {
   const world = new World()
   world.now = 60_000
-  world.becomes(1, { voters: [1, 2, 4] })
+  world.setStatus(1, { voters: [1, 2, 4] })
   world.now = 65_000
   expect(await world.sinceRenewed(1, 'node-3')).toBe(5_000)
   world.leaderless(2, 3, 4)
-  world.becomes(2, { voters: [1, 2, 4], leaving: [1, 2, 3] })
+  world.setStatus(2, { voters: [1, 2, 4], leaving: [1, 2, 3] })
   world.down.add(1)
-  // The asker, who is behind, counts 2 and 3 of [1, 2, 3]; 2 knows of [1, 2, 4] too.
-  expect(await world.asks(3)).toBeUndefined()
+  // The lagging requester counts 2 and 3 as a majority of [1, 2, 3], but member 2 also knows [1, 2, 4].
+  expect(await world.renew(3)).toBeUndefined()
 })
 
-test('a voter that has heard of no leader since its start confirms nothing', async () => {
+test('does not confirm a lease renewal on a voter that has seen no leader since startup', async () => {
   const world = new World([1, 2, 4])
   world.leaderless(2, 4)
-  expect(await world.asks(4)).toBeUndefined()
+  expect(await world.renew(4)).toBeUndefined()
   world.leaderless(1)
-  expect(await world.asks(4)).toBe(1_000)
+  expect(await world.renew(4)).toBe(1_000)
 })

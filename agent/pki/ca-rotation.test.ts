@@ -26,12 +26,12 @@ const system: Actor = { kind: 'system' }
 const row = (log: LogDouble) =>
   log.state.cluster.get(theCluster) as NonNullable<ReturnType<typeof log.state.cluster.get>>
 const codes = (log: LogDouble) => log.events.map(({ code }) => code).filter((code) => code.includes('.ca_'))
-/** Of a busy machine too. */
-const soon = <T>(look: () => T | Promise<T>) => vi.waitFor(look, 15_000)
+/** Waits for a check to pass, with a timeout long enough for a busy machine. */
+const soon = <T>(check: () => T | Promise<T>) => vi.waitFor(check, 15_000)
 const retired = (log: LogDouble) => soon(() => expect(row(log).former_ca).toBeUndefined())
 
-/** Trusts this authority and nothing else, and has a certificate of it, in memory and on its disk. */
-function expectMoved(log: LogDouble, one: Certified): void {
+/** Asserts that the member trusts only the current CA and has a certificate from it, in memory and on disk. */
+function expectOnNewCa(log: LogDouble, one: Certified): void {
   const ca = row(log).ca
   for (const { ca: trusted, cert, key } of [one.certificates.current, one.disk()]) {
     expect(certificatesIn(trusted).map(fingerprint)).toEqual([fingerprint(ca)])
@@ -39,22 +39,22 @@ function expectMoved(log: LogDouble, one: Certified): void {
   }
 }
 
-async function expectAllTalk(all: readonly Certified[]): Promise<void> {
+async function expectAllConnected(all: readonly Certified[]): Promise<void> {
   for (const from of all)
     for (const to of all)
       if (from !== to)
         expect([from.member, to.member, await reaches(from, to)]).toEqual([from.member, to.member, true])
 }
 
-describe('a new certificate authority', () => {
-  it('is had by all members without a break, and with the last one the old one goes', async () => {
+describe('CA rotation', () => {
+  it('rotates the CA without downtime and retires the old CA after the last member switches', async () => {
     const { log, ca, all } = await certified(3)
     const keys = all.map((one) => one.disk().key)
     await all[0]?.rotation.rotate(admin)
-    await expectAllTalk(all)
+    await expectAllConnected(all)
     await retired(log)
-    await soon(() => all.forEach((one) => expectMoved(log, one)))
-    await expectAllTalk(all)
+    await soon(() => all.forEach((one) => expectOnNewCa(log, one)))
+    await expectAllConnected(all)
     expect(fingerprint(row(log).ca)).not.toBe(fingerprint(ca.cert))
     expect(all.map((one) => one.disk().key)).toEqual(keys)
     expect(codes(log)).toEqual(['cluster.ca_replaced', 'cluster.ca_retired'])
@@ -64,41 +64,41 @@ describe('a new certificate authority', () => {
     })
   })
 
-  it('is asked for at any agent, and again and again; who trusts the first one follows all of them', async () => {
+  it('rotates the CA repeatedly from any agent, and retains four cross-signed certificates', async () => {
     const { log, ca, all } = await certified(3)
     for (const one of [...all, ...all]) {
       await one.rotation.rotate(admin)
       await retired(log)
-      await soon(() => all.forEach((other) => expectMoved(log, other)))
+      await soon(() => all.forEach((other) => expectOnNewCa(log, other)))
     }
-    await expectAllTalk(all)
-    // Four steps back, and not further: what is shown does not grow for ever.
+    await expectAllConnected(all)
+    // Only four cross-signed certificates are retained, so the chain does not grow forever.
     expect(row(log).ca_links).toHaveLength(4)
     expect(await verifies(all[0] as Certified, ca.cert)).toBe(false)
   })
 
-  it('is trusted by clients that know the old one alone, also over two steps', async () => {
+  it('stays trusted by clients with only the original CA after two rotations', async () => {
     const { log, ca, all } = await certified(2)
     for (let step = 0; step < 2; step++) {
       await all[0]?.rotation.rotate(admin)
       await retired(log)
-      await soon(() => all.forEach((other) => expectMoved(log, other)))
+      await soon(() => all.forEach((other) => expectOnNewCa(log, other)))
     }
     expect(await verifies(all[1] as Certified, ca.cert)).toBe(true)
     expect(await verifies(all[1] as Certified, row(log).ca)).toBe(true)
-    const { ca: stranger } = await succeedCa(ca)
-    expect(await verifies(all[1] as Certified, stranger.cert)).toBe(false)
+    const { ca: unrelated } = await succeedCa(ca)
+    expect(await verifies(all[1] as Certified, unrelated.cert)).toBe(false)
   })
 
-  it('is not had twice at once, and nothing is left behind by a leader that dies before the command', async () => {
+  it('rejects concurrent CA rotations, and changes nothing when a rotation fails to commit', async () => {
     const { log, all } = await certified(3)
     const [first, second, third] = all as [Certified, Certified, Certified]
     third.behind = log.state
-    const dies = vi.spyOn(first.cluster, 'propose').mockRejectedValue(new ProblemError('outcome_unknown'))
+    const failing = vi.spyOn(first.cluster, 'propose').mockRejectedValue(new ProblemError('outcome_unknown'))
     const before = log.state
     await expect(first.rotation.rotate(admin)).rejects.toMatchObject({ code: 'outcome_unknown' })
     expect(log.state).toBe(before)
-    dies.mockRestore()
+    failing.mockRestore()
     log.setLeader('node-2')
     await first.rotation.rotate(admin)
     await expect(second.rotation.rotate(admin)).rejects.toMatchObject({
@@ -111,7 +111,7 @@ describe('a new certificate authority', () => {
     await expect(second.rotation.finish(admin)).rejects.toMatchObject({ code: 'conflict' })
   })
 
-  it('ends join tokens of before, and waits no longer for a node that is removed', async () => {
+  it('revokes join tokens on CA rotation, and does not wait for a removed node', async () => {
     const { log, all } = await certified(3)
     const [first, , third] = all as [Certified, Certified, Certified]
     log.propose({ type: 'joinToken.create', sha256: 'old', expires_at: '2030-01-01T00:00:00.000Z' }, admin)
@@ -124,7 +124,7 @@ describe('a new certificate authority', () => {
     expect(row(log).former_ca).toBeUndefined()
   })
 
-  it('is refused where another one came in between, and a node keeps its key', async () => {
+  it("rejects a rotation from an outdated CA, and a change of a node's key", async () => {
     const { log } = await certified(2)
     const command = {
       type: 'authority.rotate',
@@ -140,7 +140,7 @@ describe('a new certificate authority', () => {
   })
 })
 
-/** What a client says of the member's certificate that trusts this authority alone. */
+/** Returns whether a client that trusts only `ca` accepts the member's certificate. */
 async function verifies(of: Certified, ca: string): Promise<boolean> {
   const socket = connect({
     host: '127.0.0.1',
@@ -156,8 +156,8 @@ async function verifies(of: Certified, ca: string): Promise<boolean> {
   )
 }
 
-describe('a node that was away while the authority was replaced', () => {
-  async function cameBack(times: number) {
+describe('a node that was offline during a CA rotation', () => {
+  async function missRotations(times: number) {
     const { log, all } = await certified(3)
     const [first, second, third] = all as [Certified, Certified, Certified]
     third.behind = log.state
@@ -165,30 +165,30 @@ describe('a node that was away while the authority was replaced', () => {
       await first.rotation.rotate(admin)
       await soon(() => expect(log.state.nodes.get('node-2')?.certificate?.ca).toBe(fingerprint(row(log).ca)))
       await first.rotation.finish(admin)
-      await soon(() => [first, second].forEach((one) => expectMoved(log, one)))
+      await soon(() => [first, second].forEach((one) => expectOnNewCa(log, one)))
     }
     return { log, first, second, third }
   }
 
-  it.each([1, 2])('is let in again by its key, %i replaced', async (times) => {
-    const { log, first, second, third } = await cameBack(times)
+  it.each([1, 2])('readmits a node by its key after it missed %i CA rotation(s)', async (times) => {
+    const { log, first, second, third } = await missRotations(times)
     expect(await reaches(first, third)).toBe(false)
-    // It trusts what it meets, is not trusted, and asks for a new certificate.
+    // The node trusts its peer but is rejected, so it requests a new certificate.
     expect(await reaches(third, first)).toBe(false)
 
     await soon(async () => expect(await reaches(third, first)).toBe(true))
     expect(await reaches(second, third)).toBe(true)
-    // What it knows by itself is still the old state: the folder opens all the same.
+    // The node's state is still stale, but its saved credentials are consistent.
     expect(belongTogether(third.disk())).toBe(true)
     third.behind = undefined
     await third.certificates.look()
-    expectMoved(log, third)
+    expectOnNewCa(log, third)
     expect(row(log).former_ca).toBeUndefined()
   })
 
-  it('signs for nobody meanwhile: what it would sign is not taken', async () => {
-    const { log, first, second, third } = await cameBack(1)
-    // Both have the cluster key; the second knows nothing of the new authority either.
+  it('obtains a certificate from the new CA even when one voter has stale state', async () => {
+    const { log, first, second, third } = await missRotations(1)
+    // Both voters have the cluster key, but the second does not know the new CA either.
     second.behind = third.behind
     third.certificates.metNewer()
     await soon(async () => expect(await reaches(third, first)).toBe(true))
@@ -196,21 +196,21 @@ describe('a node that was away while the authority was replaced', () => {
   })
 })
 
-describe('attack: the key of the former authority, stolen', () => {
+describe('attack: a stolen key of the old CA', () => {
   async function thief(): Promise<{ log: LogDouble; first: Certified; ca: Pair; fake: Credentials }> {
     const { log, ca, all } = await certified(3)
     return { log, first: all[0] as Certified, ca, fake: await forged(ca, 2) }
   }
-  async function dialled(
+  async function dial(
     to: Certified,
-    shown: Credentials,
+    credentials: Credentials,
     protocol: string,
     session?: Buffer,
   ): Promise<TLSSocket> {
     const socket = connect({
       host: '127.0.0.1',
       port: to.agent.port,
-      ...shown,
+      ...credentials,
       ALPNProtocols: [protocol],
       rejectUnauthorized: false,
       ...(session ? { session } : {}),
@@ -221,53 +221,53 @@ describe('attack: the key of the former authority, stolen', () => {
     return socket
   }
   const hello = 'GET /hello HTTP/1.1\r\nhost: x\r\n\r\n'
-  async function heard(to: Certified, shown: Credentials, session?: Buffer): Promise<boolean> {
-    const socket = await dialled(to, shown, alpn.peer, session)
+  async function isAccepted(to: Certified, credentials: Credentials, session?: Buffer): Promise<boolean> {
+    const socket = await dial(to, credentials, alpn.peer, session)
     socket.write(hello)
     return Promise.race([once(socket, 'data').then(() => true), closed(socket).then(() => false)])
   }
-  const replaced = async (log: LogDouble, { rotation }: Certified) => {
+  const rotateCa = async (log: LogDouble, { rotation }: Certified) => {
     await rotation.rotate(admin)
     await retired(log)
   }
 
-  it('opens everything before, so that what follows proves something', async () => {
+  it('accepts a certificate forged with the CA key before rotation (control case)', async () => {
     const { first, fake } = await thief()
-    expect(await heard(first, fake)).toBe(true)
-    expect(JSON.parse(await text(await dialled(first, fake, alpn.renew)))).toHaveProperty('certificate')
+    expect(await isAccepted(first, fake)).toBe(true)
+    expect(JSON.parse(await text(await dial(first, fake, alpn.renew)))).toHaveProperty('certificate')
   })
 
-  it('opens nothing after: no door, no connection of before, no session resumed', async () => {
+  it('rejects a forged certificate after CA rotation on new, open and resumed connections', async () => {
     const { log, first, fake } = await thief()
-    const open = await dialled(first, fake, alpn.peer)
+    const open = await dial(first, fake, alpn.peer)
     const session = once(open, 'session') as Promise<[Buffer]>
     open.write(hello)
     await once(open, 'data')
     const [ticket] = await session
-    expect((await dialled(first, fake, alpn.peer, ticket)).isSessionReused()).toBe(true)
-    await replaced(log, first)
+    expect((await dial(first, fake, alpn.peer, ticket)).isSessionReused()).toBe(true)
+    await rotateCa(log, first)
     await closed(open)
-    expect(await heard(first, fake)).toBe(false)
-    expect(await heard(first, fake, ticket)).toBe(false)
-    expect(JSON.parse(await text(await dialled(first, fake, alpn.renew)))).toEqual({
+    expect(await isAccepted(first, fake)).toBe(false)
+    expect(await isAccepted(first, fake, ticket)).toBe(false)
+    expect(JSON.parse(await text(await dial(first, fake, alpn.renew)))).toEqual({
       refused: 'the peer presented no certificate of this cluster',
     })
   })
 
-  it('makes no authority of its own: one that the old one vouches for is trusted by nobody who knows the new one', async () => {
+  it("rejects an attacker's CA that is cross-signed by the retired CA", async () => {
     const { log, first, ca } = await thief()
     const { ca: own, link } = await succeedCa(ca)
-    await replaced(log, first)
-    expect(await heard(first, await forged(own, 2, [link]))).toBe(false)
+    await rotateCa(log, first)
+    expect(await isAccepted(first, await forged(own, 2, [link]))).toBe(false)
   })
 
-  it('renews the true certificate of a member for whoever has that one’s key, and for nobody else', async () => {
+  it("refuses to renew a member's certificate for a different key", async () => {
     const { log, first, ca } = await thief()
     const before = log.state.nodes.get(nodeIdOf(2))?.certificate?.key
-    await replaced(log, first)
+    await rotateCa(log, first)
     const { cert, key } = await forged(ca, 3)
-    const inTheNameOfTwo = { ca: ca.cert, cert: await resigned(ca, cert, 2), key }
-    expect(JSON.parse(await text(await dialled(first, inTheNameOfTwo, alpn.renew)))).toHaveProperty('refused')
+    const impersonation = { ca: ca.cert, cert: await resigned(ca, cert, 2), key }
+    expect(JSON.parse(await text(await dial(first, impersonation, alpn.renew)))).toHaveProperty('refused')
     expect(log.state.nodes.get(nodeIdOf(2))?.certificate?.key).toBe(before)
   })
 })

@@ -13,7 +13,7 @@ afterEach(cleanUp)
 const day = 24 * 3_600_000
 const longAgo = new Date(Date.now() - 400 * day)
 
-/** A replica that knows these members. */
+/** Returns a cluster state with these members. */
 async function stateOf(members: readonly number[]): Promise<State> {
   const { cert: ca } = await theCa()
   const row = { id: cluster, ca } as unknown as NonNullable<ReturnType<State['cluster']['get']>>
@@ -24,10 +24,10 @@ async function stateOf(members: readonly number[]): Promise<State> {
   return { ...emptyState, cluster: ImmutableMap([['self', row]]), nodes: ImmutableMap(nodes) }
 }
 
-interface Made {
+interface Fixture {
   certificates: Certificates
   gate: RenewalGate
-  kept: Credentials[]
+  saved: Credentials[]
   lines: Lines
 }
 
@@ -40,17 +40,17 @@ async function certificatesOf(
     at = '',
     ca,
   }: { credentials?: Credentials; hasKey?: boolean; members?: number[]; at?: string; ca?: Pair },
-): Promise<Made> {
-  const authority = ca ?? (await theCa())
+): Promise<Fixture> {
+  const issuer = ca ?? (await theCa())
   const state = await stateOf(members)
-  const kept: Credentials[] = []
+  const saved: Credentials[] = []
   const lines = new Lines()
   const shared = {
     self: { cluster, member },
     state: () => state,
     signer: {
       renew: async (cert: string, of: { member: number; name: string }) =>
-        hasKey ? renewNode(cert, { ca: authority, cluster, ...of, hosts: [] }) : undefined,
+        hasKey ? renewNode(cert, { ca: issuer, cluster, ...of, hosts: [] }) : undefined,
     },
     log: lines.log,
   }
@@ -59,13 +59,13 @@ async function certificatesOf(
     credentials: credentials ?? (await credentialsOf(member)),
     voters: () => [1],
     addresses: { of: async () => [at] },
-    keep: async (next) => void kept.push(next),
+    keep: async (next) => void saved.push(next),
   })
   later(() => certificates.stop())
-  return { certificates, gate: new RenewalGate(shared), kept, lines }
+  return { certificates, gate: new RenewalGate(shared), saved, lines }
 }
 
-/** A voter with the cluster key, at its door. */
+/** Starts a voter that has the cluster key and serves renewal requests. */
 async function voter(members = [1, 2]) {
   const { gate, lines } = await certificatesOf(1, { hasKey: true, members })
   const agent = await startAgent(1, { listener: { renew: (socket) => gate.answer(socket) } })
@@ -75,25 +75,25 @@ async function voter(members = [1, 2]) {
 const expires = ({ cert }: Credentials) => new X509Certificate(cert).validToDate.getTime()
 
 describe('certificates', () => {
-  it('are renewed by a voter for itself, with the same key, also when they have expired', async () => {
+  it('lets a voter renew its own expired certificate with the same key', async () => {
     const credentials = await credentialsOf(1, { now: longAgo })
-    const { certificates, kept } = await certificatesOf(1, { credentials, hasKey: true })
+    const { certificates, saved } = await certificatesOf(1, { credentials, hasKey: true })
     await certificates.look()
-    expect(kept).toEqual([certificates.current])
+    expect(saved).toEqual([certificates.current])
     expect(certificates.current.key).toBe(credentials.key)
     expect(expires(certificates.current)).toBeGreaterThan(Date.now() + 360 * day)
   })
 
-  it('are left as they are while more than a third of their life is left', async () => {
-    const { certificates, kept } = await certificatesOf(1, {
+  it('does not renew a certificate with more than a third of its lifetime left', async () => {
+    const { certificates, saved } = await certificatesOf(1, {
       credentials: await credentialsOf(1, { now: new Date(Date.now() - 200 * day) }),
       hasKey: true,
     })
     await certificates.look()
-    expect(kept).toEqual([])
+    expect(saved).toEqual([])
   })
 
-  it('are had from a voter by a member whose own has expired, and open the wire again', async () => {
+  it("renews a member's expired certificate through a voter and reconnects", async () => {
     const { at, agent } = await voter()
     const credentials = await credentialsOf(2, { now: longAgo })
     const { certificates } = await certificatesOf(2, { credentials, at })
@@ -107,32 +107,32 @@ describe('certificates', () => {
     expect(status).toBe(200)
   })
 
-  it('of a removed member are not renewed, however good they are', async () => {
+  it('does not renew the certificate of a removed member', async () => {
     const { at } = await voter([1])
-    const { certificates, kept, lines } = await certificatesOf(2, {
+    const { certificates, saved, lines } = await certificatesOf(2, {
       credentials: await credentialsOf(2, { now: longAgo }),
       at,
     })
     await certificates.look()
-    expect(kept).toEqual([])
+    expect(saved).toEqual([])
     expect(await lines.with('failed to renew')).toContain('member 2 is not in the cluster')
   })
 
-  it('of another authority, or another cluster, get nothing at that door', async () => {
+  it('does not renew a certificate from another CA or cluster', async () => {
     const { at } = await voter()
     const foreign = await createCa('lab')
     for (const more of [{ ca: foreign }, { cluster: 'c2' }]) {
       const { ca, key, cert } = await credentialsOf(2, { ...more, now: longAgo })
-      // It trusts the voter all the same, so that it hears the answer.
+      // The client must trust the voter to receive its response.
       const trusting = { ca: 'ca' in more ? (await theCa()).cert : ca, key, cert }
-      const { certificates, kept, lines } = await certificatesOf(2, { credentials: trusting, at })
+      const { certificates, saved, lines } = await certificatesOf(2, { credentials: trusting, at })
       await certificates.look()
-      expect(kept).toEqual([])
+      expect(saved).toEqual([])
       expect(await lines.with('failed to renew')).toContain('no certificate of this cluster')
     }
   })
 
-  it('signed by a host whose clock is far ahead are good for hosts whose clocks are right', async () => {
+  it("issues a renewed certificate that is already valid when the signer's clock is ahead", async () => {
     const { cert } = await credentialsOf(1, { now: longAgo })
     const ahead = new Date(Date.now() + 400 * day)
     const renewed = await renewNode(cert, {

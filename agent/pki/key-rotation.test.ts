@@ -18,7 +18,7 @@ interface Voter {
   readonly rotation: KeyRotation
   readonly handover: KeyHandover
   readonly keys: KeyRing
-  /** What lies on its disk. */
+  /** The keys saved on the voter's disk. */
   disk: readonly Buffer[]
 }
 
@@ -65,13 +65,13 @@ afterEach(() => log.close())
 
 function voter(node: string): Voter {
   const cluster = log.agent(node)
-  const made: { disk: readonly Buffer[] } = { disk: [old] }
+  const saved: { disk: readonly Buffer[] } = { disk: [old] }
   const inUse = () => log.state.cluster.get(theCluster)?.key
-  const keys = new KeyRing([old], inUse, async (all) => void (made.disk = all))
+  const keys = new KeyRing([old], inUse, async (all) => void (saved.disk = all))
   const handover = new KeyHandover(cluster, keys)
   keepCurrent(cluster, keys, { warn: (fields) => expect.fail(JSON.stringify(fields)) })
   const rotation = new KeyRotation({ cluster, keys, handover, alone: (work) => work() })
-  return Object.assign(made, { cluster, keys, handover, rotation })
+  return Object.assign(saved, { cluster, keys, handover, rotation })
 }
 
 function putSecret(name: string, text: string, key = old, version = 1): void {
@@ -96,7 +96,7 @@ const opened = (key: Buffer) =>
   [...sealedIn(log.state)].map(({ sealed, context }) => openEnvelope(key, sealed, context)).toSorted()
 const secrets = ['before there were envelopes', 'bind password', 'hunter2', 'the key of the CA']
 
-/** Every voter has one key, the same; everything opens by it and nothing by the old one. */
+/** Asserts that all voters have only the same new key, and that it alone decrypts every secret. */
 async function expectRotated(texts = secrets): Promise<void> {
   await vi.waitFor(() => expect(voters.map(({ disk }) => disk.length)).toEqual([1, 1, 1]))
   const [key] = voters[0].disk as [Buffer]
@@ -107,12 +107,12 @@ async function expectRotated(texts = secrets): Promise<void> {
     expect(() => openEnvelope(old, sealed, context)).toThrow()
 }
 
-it('everything that the old key protected opens by the new one, which all voters have, and the old one is gone', async () => {
+it('re-encrypts all secrets with a new cluster key and deletes the old key on all voters', async () => {
   const [before] = log.state.resources.values()
   await voters[0].rotation.rotate(admin)
   await expectRotated()
   const [after] = log.state.resources.values()
-  // The data key is the same, so its body is too, and nothing else of the row has changed.
+  // The data key is unchanged, so the ciphertext and the rest of the row are unchanged too.
   expect(after?.sealed?.split('~')[3]).toBe(before?.sealed?.split('~')[3])
   expect({ ...after, sealed: '', resource_version: 0 }).toEqual({
     ...before,
@@ -123,7 +123,7 @@ it('everything that the old key protected opens by the new one, which all voters
   expect(log.audit.at(-1)).toMatchObject({ action: 'clusterKey.rotate', decision: 'allowed' })
 })
 
-it('can be asked of any agent, and again and again', async () => {
+it('rotates the cluster key repeatedly from any agent', async () => {
   await voters[2].rotation.rotate(admin)
   const first = voters[1].keys.current()
   await voters[1].rotation.rotate(admin)
@@ -131,7 +131,7 @@ it('can be asked of any agent, and again and again', async () => {
   expect(voters[1].keys.current()?.equals(first ?? old)).toBe(false)
 })
 
-it('is refused while a voter is away, and changes nothing', async () => {
+it('refuses to rotate the cluster key while a voter is unreachable', async () => {
   voters[2].cluster.peers.unreachable = true
   const before = log.state
   await expect(voters[0].rotation.rotate(admin)).rejects.toMatchObject({
@@ -146,21 +146,23 @@ it('is refused while a voter is away, and changes nothing', async () => {
   await expectRotated()
 })
 
-it('a leader that dies between handing over and the command leaves all as it was; the next one does it again', async () => {
-  const dies = vi.spyOn(voters[0].cluster, 'propose').mockRejectedValue(new ProblemError('outcome_unknown'))
+it('keeps the old cluster key if the leader fails mid-rotation, and allows a retry', async () => {
+  const failing = vi
+    .spyOn(voters[0].cluster, 'propose')
+    .mockRejectedValue(new ProblemError('outcome_unknown'))
   await expect(voters[0].rotation.rotate(admin)).rejects.toMatchObject({ code: 'outcome_unknown' })
-  dies.mockRestore()
+  failing.mockRestore()
   expect(voters.map(({ disk }) => disk.length)).toEqual([2, 2, 2])
   expect(opened(voters[1].keys.current() as Buffer)).toEqual(secrets)
   log.setLeader('node-2')
   putSecret('git', 'in between')
-  const left = voters[0].disk[1] as Buffer
+  const abandoned = voters[0].disk[1] as Buffer
   await voters[1].rotation.rotate(admin)
   await expectRotated([...secrets, 'in between'].toSorted())
-  expect(voters[0].disk[0]?.equals(left)).toBe(false)
+  expect(voters[0].disk[0]?.equals(abandoned)).toBe(false)
 })
 
-it('a secret that is set while the key is replaced is neither lost nor sealed by the old key', async () => {
+it('re-encrypts a secret that is written during a key rotation', async () => {
   const [{ cluster, rotation }] = voters
   const propose = cluster.propose.bind(cluster)
   vi.spyOn(cluster, 'propose').mockImplementationOnce(async (command, actor) => {
@@ -173,7 +175,7 @@ it('a secret that is set while the key is replaced is neither lost nor sealed by
   putSecret('late', 'x', voters[0].keys.current())
 })
 
-it('what cannot be opened stops it by its name, and keys come from the leader alone', async () => {
+it('names an undecryptable secret that blocks rotation, and accepts keys only from the leader', async () => {
   const lost = newClusterKey()
   putSecret('lost', 'x', lost)
   await expect(voters[0].rotation.rotate(admin)).rejects.toMatchObject({
@@ -186,7 +188,7 @@ it('what cannot be opened stops it by its name, and keys come from the leader al
   await expectRotated()
 })
 
-it('a member without the key in use has none to seal by, whatever old ones it kept', () => {
+it('does not fall back to an old cluster key when the current key is missing', () => {
   const key = newClusterKey()
   const keys = new KeyRing(
     [old],

@@ -16,12 +16,12 @@ beforeEach(() => {
 })
 afterEach(() => network.close())
 
-/** Members 1 and 2 vote and have the key, 3 learns. */
+/** Creates two voters that have the cluster key, and one learner that does not. */
 async function sealers(tables: object = {}): Promise<Sealer[]> {
   const ids = ['node-1', 'node-2', 'node-3']
   const row = (id: string, at: number) => [id, { id, member: at + 1 } as NodeRow] as const
   const state = { ...emptyState, ...tables, nodes: ImmutableMap(ids.map(row)) }
-  const made: Sealer[] = []
+  const created: Sealer[] = []
   for (const [at, node] of ids.entries()) {
     const peers = await network.join(node)
     const status = () => ({
@@ -34,7 +34,7 @@ async function sealers(tables: object = {}): Promise<Sealer[]> {
       learners: [3],
       leaving: [],
     })
-    made.push(
+    created.push(
       new Sealer(
         { self: { node, member: at + 1 }, peers, status, state: () => state },
         new KeyRing(
@@ -45,10 +45,10 @@ async function sealers(tables: object = {}): Promise<Sealer[]> {
       ),
     )
   }
-  return made
+  return created
 }
 
-it('a member without the cluster key has a voter seal and open for it, whichever answers', async () => {
+it('encrypts and decrypts for a learner through any reachable voter', async () => {
   const [first, , learner] = await sealers()
   const sealed = (await learner?.seal('a password', context)) ?? ''
   expect(openEnvelope(key, sealed, context)).toBe('a password')
@@ -59,14 +59,14 @@ it('a member without the cluster key has a voter seal and open for it, whichever
   await expect(learner?.open(sealed, context)).rejects.toMatchObject({ code: 'node_unreachable' })
 })
 
-it('nothing else is opened for others: not what is bound to another context, nor the CA’s key', async () => {
+it('refuses to decrypt the CA key for a learner, even under another context', async () => {
   const [voter, , learner] = await sealers()
   const sealed = (await voter?.seal('a key', 'ca-key:c-1')) ?? ''
   await expect(learner?.open(sealed, 'ca-key:c-1')).rejects.toThrow()
   await expect(learner?.open(sealed, context)).rejects.toThrow()
 })
 
-it('opens a user’s secret for a learner only with a token that may use it, or for the output storage', async () => {
+it('decrypts a secret for a learner only with an authorized token or for output storage', async () => {
   const secret = (name: string) => ({
     kind: 'secret',
     id: `ana/${name}`,

@@ -52,11 +52,11 @@ describe('a hostile helper', () => {
     [file('/output', { type: 'symlink', target: '/' })],
     [file('/output/setuid', { mode: 0o4755 })],
     [directory('/output/twice'), file('/output/twice', { type: 'symlink', target: '../host' })],
-  ])('cannot list $path', async (...entries) => {
+  ])('rejects a remote file listing with the unsafe entry $path', async (...entries) => {
     await expect(pullFrom(entries)).rejects.toThrow('invalid file')
   })
 
-  it('cannot write, append or delete through a symlink', async () => {
+  it('does not write, append or delete through a symlink from a remote helper', async () => {
     await pullFrom([
       file('/output/link', { type: 'symlink', target: '../host' }),
       file('/output/link/key'),
@@ -70,7 +70,7 @@ describe('a hostile helper', () => {
     expect(await fs.readFile(join(root, 'host/key'), 'utf8')).toBe('k')
   })
 
-  it('cannot exceed the quota, the size that it listed, or the limit of a response', async () => {
+  it('enforces the quota, listed file sizes and response limit on a remote helper', async () => {
     expect(await pullFrom([file('/output/a', { bytes: 101 }), file('/output/b', { bytes: 1 })])).toEqual([
       'Not saved: /output/a (over the storage quota)',
       'Not saved: /output/b (changed while it was read)',
@@ -86,7 +86,7 @@ it('keeps a synced checkpoint that a truncated listing omits', async () => {
   expect(await outputs()).toEqual(['checkpoint', 'sample'])
 })
 
-it('leaves a new directory for a later sync while one of its files changes', async () => {
+it('postpones syncing a new directory while one of its files is changing', async () => {
   const entries = [
     file('/output/done'),
     directory('/output/new'),
@@ -97,7 +97,7 @@ it('leaves a new directory for a later sync while one of its files changes', asy
   expect(await outputs()).toEqual(['done'])
 })
 
-it('does not drop final outputs because the disk is full', async () => {
+it('throws disk_low instead of dropping final outputs when the disk is full', async () => {
   const check = () => {
     throw new ProblemError('disk_low')
   }

@@ -11,13 +11,13 @@ beforeEach(async () => {
 })
 afterEach(() => rm(data, { recursive: true, force: true }))
 
-test('an attempt that begins while the one before is cleaned up keeps its folders', async () => {
+test("preserves a new attempt's directories while the previous attempt is cleaned up", async () => {
   const folders = new AttemptFolders(data)
   await folders.open()
   for (let attempt = 1; attempt <= 300; attempt++) {
     if (attempt === 1) await folders.make('t', 1, undefined)
     const removed = folders.remove('t', attempt)
-    // At every moment of it, in turn.
+    // Vary the delay to hit each step of the cleanup.
     for (let wait = (attempt * 7) % 900; wait > 0; wait--) await immediate()
     const next = await folders.make('t', attempt + 1, undefined)
     await removed

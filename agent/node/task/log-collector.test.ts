@@ -35,7 +35,7 @@ function print(recorder: Recorder, from: number, to: number): void {
   for (const line of numbers(from, to)) recorder.write([{ stream: 'o', payload: Buffer.from(`${line}\n`) }])
 }
 
-test('notes before, during and after a run do not disturb resuming', async () => {
+test('resumes log collection correctly when agent notes are mixed into the log', async () => {
   const recorder = new Recorder(directory)
   const notes = numbers(1, 40)
   const noted = notes.map((note) => `[submarine] ${note}`)
@@ -50,7 +50,7 @@ test('notes before, during and after a run do not disturb resuming', async () =>
   expect(streams.lines()).toEqual([...noted, '1', '2', '3', ...noted, '4', '5', '6', ...noted])
 })
 
-test('a full buffer drops its oldest lines, the log says how many, and stored files are deleted', async () => {
+test('drops the oldest lines of a full log buffer, logs the count and deletes stored segments', async () => {
   const recorder = new Recorder(directory, { segmentBytes: 2000, segments: 3 })
   print(recorder, 1, 1000)
   await recorder.end()
@@ -61,7 +61,7 @@ test('a full buffer drops its oldest lines, the log says how many, and stored fi
   expect((await readdir(directory)).length).toBeLessThanOrEqual(1)
 })
 
-test('beyond its limit, a log says how many lines were dropped and still has its end', async () => {
+test('retains the last 100 lines of an oversized log and reports how many were dropped', async () => {
   const recorder = new Recorder(directory, { segmentBytes: 2000, segments: 1000 })
   print(recorder, 1, 1000)
   await recorder.end()
@@ -77,7 +77,7 @@ test('beyond its limit, a log says how many lines were dropped and still has its
   ])
 })
 
-test('a finished bar on stderr comes before the next line on stdout', async () => {
+test('logs a finished progress bar on stderr before the next line on stdout', async () => {
   const recorder = new Recorder(directory)
   recorder.write([{ stream: 'e', payload: Buffer.from('\r1/2\r2/2\n') }])
   recorder.write([{ stream: 'o', payload: Buffer.from('done\n') }])
@@ -86,7 +86,7 @@ test('a finished bar on stderr comes before the next line on stdout', async () =
   expect(streams.lines()).toEqual(['2/2', 'done'])
 })
 
-test('the last state of a bar is stored once if its recorder never ends the log', async () => {
+test('stores the last state of a progress bar once when the log is never closed', async () => {
   const recorder = new Recorder(directory)
   recorder.write([{ stream: 'o', payload: Buffer.from('start\n\r1/2') }])
   await collect()

@@ -3,7 +3,7 @@ import { proxyVariables } from './proxy.ts'
 
 const launch = { clusterHosts: ['gpu-1'], peers: { hostname: 'a', hosts: ['b:fd00::2'] } }
 
-it("keeps the user's proxy, and adds to the exempt hosts", () => {
+it("preserves the user's proxy settings and adds cluster hosts to NO_PROXY", () => {
   const site = { https_proxy: 'http://site:3128', no_proxy: '.site' }
   const exempt = 'x,y,.site,gpu-1,b,fd00::2'
   expect(proxyVariables(launch, { HTTPS_PROXY: '', NO_PROXY: 'x, y' }, site)).toEqual({
@@ -16,6 +16,9 @@ it("keeps the user's proxy, and adds to the exempt hosts", () => {
   })
 })
 
-it.each(['http://user:secret@site:3128', 'localhost:3128'])('does not pass on %s', (https_proxy) => {
-  expect(proxyVariables(launch, {}, { https_proxy })).not.toHaveProperty('https_proxy')
-})
+it.each(['http://user:secret@site:3128', 'localhost:3128'])(
+  "does not pass the host's proxy %s to a task",
+  (https_proxy) => {
+    expect(proxyVariables(launch, {}, { https_proxy })).not.toHaveProperty('https_proxy')
+  },
+)

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { pullProgressReporter } from './pull-progress.ts'
 
-it('keeps reporting a pull whose total grows after its first layer', () => {
-  const told: unknown[] = []
+it('keeps reporting image pull progress when the total size grows', () => {
+  const reported: unknown[] = []
   let now = 0
   const report = pullProgressReporter(
-    ({ text }) => told.push(text.args?.['bytes']),
+    ({ text }) => reported.push(text.args?.['bytes']),
     () => now,
   )
   for (const [at, bytes, total] of [
@@ -17,5 +17,5 @@ it('keeps reporting a pull whose total grows after its first layer', () => {
     now = at
     report('pytorch', { bytes, total })
   }
-  expect(told).toEqual([10, 300])
+  expect(reported).toEqual([10, 300])
 })

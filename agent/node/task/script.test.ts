@@ -32,16 +32,16 @@ test.each([
   ['if seq 999999 | grep -q 1; then echo found; fi', 0, 'found'],
   ['false || true\nset +e\nfalse\necho next', 0, 'next'],
   ['no-such-program', 127, ''],
-])('the text %j exits with %i', async (script, code, output) => {
+])('runs the script %j and exits with %i', async (script, code, output) => {
   expect(await run(script)).toEqual([code, output])
 })
 
-test('a list keeps its own shell and settings', async () => {
+test('runs a command given as a list without changing its shell or options', async () => {
   expect(await run(['/bin/sh', '-c', 'false; echo $0 $#'])).toEqual([0, '/bin/sh 0'])
 })
 
 test.each(['env', 'sh -c', 'bash -c'])(
-  'text with arguments runs behind the entrypoint %s',
+  'runs a script with arguments through the entrypoint %s',
   async (entrypoint) => {
     const command = scriptWith('[[ $1 ]] && echo "$1"\nfalse\necho', ['a  b'])
     expect(await run(command, entrypoint.split(' '))).toEqual([1, 'a  b'])
@@ -52,7 +52,7 @@ const saver = `sh -c 'trap "sleep 0.2; echo saved; exit 7" 15; sleep 0.1; echo u
 test.each([
   ['in the foreground', `${saver}\necho next`],
   ['in the background', `${saver} &\nsleep 60\necho next`],
-  ['behind a trap of the script', `trap 'kill $!' TERM\n${saver} &\nwait $!\nwait $!`],
-])('a program %s has its grace period', async (_, script) => {
+  ['that the script signals from a trap', `trap 'kill $!' TERM\n${saver} &\nwait $!\nwait $!`],
+])('gives the stop grace period to a program %s', async (_, script) => {
   expect(await run(script)).toEqual([143, 'up\nsaved'])
 })

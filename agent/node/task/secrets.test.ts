@@ -13,10 +13,14 @@ beforeEach(async () => {
 })
 afterEach(() => rm(root, { recursive: true, force: true }))
 
-type Asked = Parameters<NonNullable<RunnerContext['secretFor']>>[0]
+type SecretRequest = Parameters<NonNullable<RunnerContext['secretFor']>>[0]
 
-/** Opens the secrets of an attempt in a folder; `answer` is the cluster's. */
-function given(secrets: readonly SecretUse[], answer: (asked: Asked) => Promise<string>, folder = root) {
+/** Writes the secrets of an attempt to a directory. `answer` fakes the cluster's response. */
+function openSecrets(
+  secrets: readonly SecretUse[],
+  answer: (request: SecretRequest) => Promise<string>,
+  folder = root,
+) {
   const attempt = {
     task: { id: 'exp-1-worker-0', attempt: 2 },
     workload: { owner: 'ana', spec: { secrets } },
@@ -27,45 +31,47 @@ function given(secrets: readonly SecretUse[], answer: (asked: Asked) => Promise<
 
 const base64 = async (text: string) => Buffer.from(text).toString('base64')
 
-it('asks for its owner’s, and gives files in memory and variables', needsMemory, async () => {
-  const asked: Asked[] = []
+it('provides secrets to a task as in-memory files and environment variables', needsMemory, async () => {
+  const requests: SecretRequest[] = []
   const uses = [
     { name: 's3', file: 'key' },
     { name: 'ben/git', env: 'GIT' },
   ]
-  const found = await given(uses, (one) => (asked.push(one), base64(`of ${one.id}`)))
+  const found = await openSecrets(uses, (one) => (requests.push(one), base64(`of ${one.id}`)))
   expect(found?.env).toEqual({ GIT: 'of ben/git' })
   expect(await readFile(path.join(found?.folder ?? '', 'key'), 'utf8')).toBe('of ana/s3')
-  expect(asked).toEqual(['ana/s3', 'ben/git'].map((id) => ({ task: 'exp-1-worker-0', attempt: 2, id })))
+  expect(requests).toEqual(['ana/s3', 'ben/git'].map((id) => ({ task: 'exp-1-worker-0', attempt: 2, id })))
 })
 
-it('what its owner may not use any more fails the start for good', needsMemory, async () => {
+it('fails with secret_refused when the owner has lost access to the secret', needsMemory, async () => {
   const refuse = () => Promise.reject(new ProblemError('forbidden', 'the secret ana/s3: it is gone'))
-  await expect(given([{ name: 's3', file: 's3' }], refuse)).rejects.toMatchObject({
+  await expect(openSecrets([{ name: 's3', file: 's3' }], refuse)).rejects.toMatchObject({
     code: 'secret_refused',
     message: 'the secret ana/s3: it is gone',
   })
 })
 
-it('a cluster that cannot be asked just now is no refusal', needsMemory, async () => {
-  const silent = () => Promise.reject(new ProblemError('node_unreachable'))
-  await expect(given([{ name: 's3', file: 's3' }], silent)).rejects.toMatchObject({
+it('does not report secret_refused when the cluster is only unreachable', needsMemory, async () => {
+  const unreachable = () => Promise.reject(new ProblemError('node_unreachable'))
+  await expect(openSecrets([{ name: 's3', file: 's3' }], unreachable)).rejects.toMatchObject({
     code: 'node_unreachable',
   })
 })
 
-it('bytes that are no text are refused as a variable, and given as a file', needsMemory, async () => {
+it('accepts a binary secret as a file but not as an environment variable', needsMemory, async () => {
   const bytes = async () => Buffer.from([0, 255, 1]).toString('base64')
-  await expect(given([{ name: 'k', env: 'K' }], bytes)).rejects.toMatchObject({ code: 'secret_refused' })
-  const found = await given([{ name: 'k', file: 'k' }], bytes)
+  await expect(openSecrets([{ name: 'k', env: 'K' }], bytes)).rejects.toMatchObject({
+    code: 'secret_refused',
+  })
+  const found = await openSecrets([{ name: 'k', file: 'k' }], bytes)
   expect([...(await readFile(path.join(found?.folder ?? '', 'k')))]).toEqual([0, 255, 1])
 })
 
-it('nothing is put where it would lie on a disk', needsMemory, async () => {
+it('refuses to write secrets to a disk-backed directory', needsMemory, async () => {
   const disk = await mkdtemp('/var/tmp/secrets-test-')
   try {
-    const putting = given([{ name: 's3', file: 's3' }], () => base64('hunter2'), disk)
-    await expect(putting).rejects.toMatchObject({ code: 'secret_refused' })
+    const opening = openSecrets([{ name: 's3', file: 's3' }], () => base64('hunter2'), disk)
+    await expect(opening).rejects.toMatchObject({ code: 'secret_refused' })
     expect(await readdir(path.join(disk, 'node'))).toEqual([])
   } finally {
     await rm(disk, { recursive: true, force: true })

@@ -31,13 +31,13 @@ require('http').createServer(({ url }, response) => {
   response.end([process.env.URL, process.env.PORT].join(' '))
 }).listen({port}, '{host}')`
 
-interface Given extends Partial<Server> {
+interface ServeOptions extends Partial<Server> {
   readonly command?: string[]
   readonly timing?: Partial<RunnerTiming>
 }
 
 /** Runs a replica as a real process. */
-async function serve({ command = [process.execPath, '-e', program], timing, ...given }: Given = {}) {
+async function serve({ command = [process.execPath, '-e', program], timing, ...given }: ServeOptions = {}) {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), 'server-'))
   const runtime = new ProcessRuntime({ folder: path.join(dataDir, 'processes') })
   later(async () => {
@@ -93,7 +93,7 @@ async function otherService(port = 0): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-test('a server gets a port, and stays reachable after a restart of the agent without a leader', async () => {
+test('assigns a server a port that stays reachable after an agent restart without a leader', async () => {
   const { cluster, reconciler, startAgent, connect, get, until } = await serve()
   await until(true)
   const port = cluster.task()?.server?.port
@@ -106,7 +106,7 @@ test('a server gets a port, and stays reachable after a restart of the agent wit
   expect(await vi.waitFor(() => get('/'), 10_000)).toContain(port)
 })
 
-test('a busy server stays ready, a failing one becomes unready, and fails if that lasts', async () => {
+test('keeps a busy server ready, but marks an unhealthy one unready and later failed', async () => {
   const { cluster, get, until, ended } = await serve({ timing: { probeTimeout: 200, unready: 1500 } })
   await until(true)
   await get('/busy')
@@ -122,7 +122,7 @@ test('a busy server stays ready, a failing one becomes unready, and fails if tha
   })
 })
 
-test('a stop refuses new connections, and lets the open ones finish', async () => {
+test('refuses new connections to a stopping server and lets open ones finish', async () => {
   const { connect, get, until, stop, ended } = await serve()
   await until(true)
   const open = await connect()
@@ -133,9 +133,9 @@ test('a stop refuses new connections, and lets the open ones finish', async () =
 })
 
 test.each([
-  ['its deadline', { drain_seconds: 1 }, false],
-  ['a kill', {}, true],
-])('a drain ends at %s', async (_, given, kill) => {
+  ['the drain timeout', { drain_seconds: 1 }, false],
+  ['a kill request', {}, true],
+])('stops draining a server after %s', async (_, given, kill) => {
   const { connect, until, stop, ended } = await serve(given)
   await until(true)
   ;(await connect()).write('GET')
@@ -162,7 +162,7 @@ test('a server that never listens fails at its deadline, with a hint', async () 
   expect((await ended()).reason?.message).toMatch(/within 1 s.*connection refused.*0\.0\.0\.0.*: loading$/)
 })
 
-test("another process's answer on the port does not make a server ready", async () => {
+test('fails a server with port_taken when another process listens on its port', async () => {
   const command = ['sleep', '600']
   const before = await serve({ command, port: await otherService() })
   expect(await before.ended()).toMatchObject({ reason: { code: 'port_taken' }, started_at: null })

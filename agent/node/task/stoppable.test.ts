@@ -4,7 +4,7 @@ import { stoppable } from './stoppable.ts'
 const sh = (script: string) => ['/bin/sh', '-c', script]
 
 test.each(['python train.py --part $SUBMARINE_INDEX', './run > log 2>&1', 'python train.py \\\n  --lr 0.1'])(
-  'the shell makes way for %j',
+  'runs the simple command %j with exec',
   (script) => expect(stoppable(sh(script))).toEqual({ command: sh(`exec ${script}`), toAll: false }),
 )
 
@@ -17,11 +17,15 @@ test.each([
   'exit 3',
   '. ./run',
   'exec 2>&1; a',
-])('the shell waits for %j', (script) => expect(stoppable(sh(script))).toMatchObject({ toAll: true }))
+])('signals the whole process group to stop the script %j', (script) =>
+  expect(stoppable(sh(script))).toMatchObject({ toAll: true }),
+)
 
 test.each([
   [['python', '-c', 'print(1)']],
   [['sh', 'run.sh']],
   [sh('trap "save" TERM; python a & wait')],
   [sh('cd a && exec python b')],
-])('%j is run as it is', (command) => expect(stoppable(command)).toEqual({ command, toAll: false }))
+])('leaves the command %j unchanged', (command) =>
+  expect(stoppable(command)).toEqual({ command, toAll: false }),
+)

@@ -8,7 +8,9 @@ import { beganAt, stopWhenDue } from './stopper.ts'
 
 afterEach(() => void vi.useRealTimers())
 
-/** Why it was ended. `limit`: seconds, each time it is asked for; `stop` is somebody's wish. */
+/**
+ * Returns why the attempt was stopped. `limit` returns the time limit in seconds; `stop` simulates a user's request.
+ */
 async function cause(record: Partial<AttemptRecord>, limit: (stop: () => void) => number): Promise<unknown> {
   const requested = new AbortController()
   const saved: unknown[] = []
@@ -30,19 +32,19 @@ async function cause(record: Partial<AttemptRecord>, limit: (stop: () => void) =
   return saved[0]
 }
 
-test('a time limit that was raised meanwhile does not end it at the first one', async () => {
-  let asked = 0
+test('does not stop a task at its old time limit after the limit is raised', async () => {
+  let calls = 0
   const raised = (stop: () => void) => {
-    // Due at once when it is asked first; somebody raises it, and stops the task later.
-    if (++asked > 1) stop()
-    return asked > 1 ? 3600 : 0.02
+    // The first limit expires almost immediately. Then a user raises it and stops the task.
+    if (++calls > 1) stop()
+    return calls > 1 ? 3600 : 0.02
   }
   expect(await cause({}, raised)).toBe('requested')
 })
 
-test('a clock that is set ahead uses up nobody’s time, nor does it when the agent starts again', async () => {
+test('does not count a clock jump towards the time limit, even after an agent restart', async () => {
   const startedAt = new Date().toISOString()
-  const noted = { startedAt, bootId: bootId(), beganAt: beganAt(startedAt) }
+  const recorded = { startedAt, bootId: bootId(), beganAt: beganAt(startedAt) }
   vi.useFakeTimers({ toFake: ['Date'] })
   const hour = (stop: () => void) => {
     vi.setSystemTime(Date.parse(startedAt) + 8 * 3600_000)
@@ -50,6 +52,6 @@ test('a clock that is set ahead uses up nobody’s time, nor does it when the ag
     return 3600
   }
   expect(await cause({ startedAt }, hour)).toBe('requested')
-  expect(await cause(noted, hour)).toBe('requested')
-  expect(await cause({ ...noted, beganAt: noted.beganAt - 3600_000 }, hour)).toBe('timeout')
+  expect(await cause(recorded, hour)).toBe('requested')
+  expect(await cause({ ...recorded, beganAt: recorded.beganAt - 3600_000 }, hour)).toBe('timeout')
 })

@@ -24,13 +24,13 @@ const pathBefore = process.env['PATH']
 
 beforeEach(async () => {
   root = await mkdtemp(path.join(os.tmpdir(), 'ticket-'))
-  // The programs run as somebody else.
+  // The programs run as another user.
   await chmod(root, 0o755)
   await program(
     'kinit',
     `echo >>${root}/asked; cat ${root}/says >&2 2>/dev/null && exit 1; head -c 16 /dev/urandom >ticket`,
   )
-  await lasting('10 hours')
+  await setTicketLifetime('10 hours')
   await writeFile(path.join(root, 'asked'), '')
   await chmod(path.join(root, 'asked'), 0o666)
   process.env['PATH'] = `${root}:${pathBefore}`
@@ -60,18 +60,18 @@ function experiment() {
   return { ...row, spec: { ...row.spec, secrets: [{ name: 'hdfs', ticket: true as const }] } }
 }
 
-/** In place of the host's. */
+/** Writes a script that replaces a Kerberos program of the host. */
 async function program(name: string, script: string): Promise<void> {
   await writeFile(path.join(root, name), `#!/bin/sh\n${script}\n`)
   await chmod(path.join(root, name), 0o755)
 }
-const lasting = (time: string) =>
+const setTicketLifetime = (time: string) =>
   program(
     'klist',
     `form='+%m/%d/%y %H:%M:%S'; echo "$(date -u "$form")  $(date -u -d '${time}' "$form")  krbtgt/LAB.EXAMPLE@LAB.EXAMPLE"`,
   )
-const kinitSays = (text: string) => writeFile(path.join(root, 'says'), `kinit: ${text}\n`)
-const asked = async () => (await readFile(path.join(root, 'asked'))).length
+const failKinitWith = (text: string) => writeFile(path.join(root, 'says'), `kinit: ${text}\n`)
+const kinitCalls = async () => (await readFile(path.join(root, 'asked'))).length
 const folders = () => new AttemptFolders(path.join(root, 'data')).of('exp-1-worker-0', 1)
 const ticket = () => readFile(path.join(folders().secrets, 'krb5cc'), 'hex')
 
@@ -97,15 +97,15 @@ async function agent(): Promise<void> {
 }
 
 const isRunning = () => cluster.untilTask(({ state }) => state === 'Running')
-const isOver = () => cluster.untilTask(({ state }) => isFinal(state))
-const isTold = (code: string | undefined) => cluster.untilTask(({ reason }) => reason?.code === code)
-/** Polls what no event tells; the test's own time limit ends a wait in vain. */
-async function isAnother(before: string): Promise<void> {
+const isFinished = () => cluster.untilTask(({ state }) => isFinal(state))
+const hasReason = (code: string | undefined) => cluster.untilTask(({ reason }) => reason?.code === code)
+/** Polls until the ticket changes. The test timeout ends the wait if it never does. */
+async function isRenewed(before: string): Promise<void> {
   while ((await ticket()) === before) await new Promise((resolve) => setTimeout(resolve, 5))
 }
 
-describe('a task with a ticket', { skip: process.platform !== 'linux' }, () => {
-  it('starts with it, and without the keytab', async () => {
+describe('tasks with a Kerberos ticket', { skip: process.platform !== 'linux' }, () => {
+  it('gives a task its Kerberos ticket but not the keytab', async () => {
     await agent()
     await isRunning()
     const { secrets, kinit } = folders()
@@ -114,43 +114,43 @@ describe('a task with a ticket', { skip: process.platform !== 'linux' }, () => {
     expect(await readFile(path.join(secrets, 'krb5.conf'), 'utf8')).toContain('kdc = kdc\n')
     await expect(stat(kinit)).rejects.toMatchObject({ code: 'ENOENT' })
     runtime.get().end()
-    await isOver()
+    await isFinished()
     while (await stat(secrets).catch(() => undefined)) await new Promise((resolve) => setTimeout(resolve, 5))
   })
 
-  it('waits for its realm and says so, and fails by that in the end', async () => {
-    await kinitSays("Cannot contact any KDC for realm 'LAB.EXAMPLE' while getting initial credentials")
+  it('retries an unreachable KDC, then fails the task with kerberos_unreachable', async () => {
+    await failKinitWith("Cannot contact any KDC for realm 'LAB.EXAMPLE' while getting initial credentials")
     await agent()
-    await isTold('kerberos_unreachable')
-    await isOver()
+    await hasReason('kerberos_unreachable')
+    await isFinished()
     expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'kerberos_unreachable' } })
-    expect(await asked()).toBeGreaterThan(1)
+    expect(await kinitCalls()).toBeGreaterThan(1)
     expect(runtime.started).toEqual([])
   })
 
-  it('does not wait for what time does not heal', async () => {
-    await kinitSays('Preauthentication failed while getting initial credentials')
+  it('fails a task without retries when its keytab is rejected', async () => {
+    await failKinitWith('Preauthentication failed while getting initial credentials')
     await agent()
-    await isOver()
+    await isFinished()
     expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'kerberos_keytab' } })
-    expect(await asked()).toBe(1)
+    expect(await kinitCalls()).toBe(1)
   })
 
-  it('is not started where it was taken away since: the right to the secret, its principal, the realm', async () => {
+  it('fails a task whose Kerberos realm was removed after submission', async () => {
     cluster.change({ state: { kerberos: Rows() } })
     await agent()
-    await isOver()
+    await isFinished()
     expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'kerberos_realm' } })
-    expect(await asked()).toBe(0)
+    expect(await kinitCalls()).toBe(0)
   })
 
-  it('gets new ones while it runs, and is told when it gets none, and when it does again', async () => {
-    await lasting('1 second')
+  it('renews the ticket of a running task, and reports a failed renewal until it succeeds', async () => {
+    await setTicketLifetime('1 second')
     await agent()
     await isRunning()
-    await isAnother(await ticket())
+    await isRenewed(await ticket())
     allowed = false
-    await isTold('secret_refused')
+    await hasReason('secret_refused')
     expect({ ...cluster.task(), reason: reasonView(cluster.task()?.reason) }).toMatchObject({
       state: 'Running',
       reason: {
@@ -161,31 +161,31 @@ describe('a task with a ticket', { skip: process.platform !== 'linux' }, () => {
     })
     const last = await ticket()
     allowed = true
-    await isTold(undefined)
+    await hasReason(undefined)
     expect(await ticket()).not.toBe(last)
     expect(cluster.task()?.state).toBe('Running')
   })
 
-  it('gets a new one at once from an agent that was started anew and knows nothing of the old one', async () => {
+  it('renews a Kerberos ticket immediately after an agent restart', async () => {
     await agent()
     await isRunning()
     const before = await ticket()
     await reconciler?.stop()
     await agent()
-    await isAnother(before)
+    await isRenewed(before)
     expect(runtime.started).toHaveLength(1)
   })
 
-  it('is not said to lack one for ever when another agent process gets it', async () => {
-    await lasting('1 second')
+  it('clears a ticket renewal error when a restarted agent renews the ticket', async () => {
+    await setTicketLifetime('1 second')
     await agent()
     await isRunning()
     allowed = false
-    await isTold('secret_refused')
+    await hasReason('secret_refused')
     await reconciler?.stop()
     allowed = true
     await agent()
-    await isTold(undefined)
+    await hasReason(undefined)
     expect(cluster.task()?.state).toBe('Running')
   })
 })

@@ -4,7 +4,7 @@ import { withConsoleLinks, withTracking } from './tracking.ts'
 const api = 'https://host.docker.internal:7443'
 const task = { SUBMARINE_API: api, SUBMARINE_TOKEN: 'task-1', SUBMARINE_CA: '/ca.pem' }
 
-test('a task gets the variables of MLflow and the path of the SDK', () => {
+test('sets the MLflow variables and the SDK path for a task', () => {
   expect(withTracking(task, '/sdk')).toEqual({
     ...task,
     MLFLOW_TRACKING_URI: `${api}/mlflow`,
@@ -16,20 +16,23 @@ test('a task gets the variables of MLflow and the path of the SDK', () => {
   })
 })
 
-test.each(['MLFLOW_TRACKING_URI', 'MLFLOW_REGISTRY_URI'])('a server in %s does not get the token', (name) => {
-  const own = { [name]: 'http://mlflow.example' }
-  expect(withTracking({ ...task, ...own }, '/sdk')).toEqual({ ...task, ...own, PYTHONPATH: '/sdk' })
-  expect(withTracking(task, '/sdk', own)).toEqual({ ...task, PYTHONPATH: '/sdk' })
-})
+test.each(['MLFLOW_TRACKING_URI', 'MLFLOW_REGISTRY_URI'])(
+  'does not send the task token to an external server set in %s',
+  (name) => {
+    const own = { [name]: 'http://mlflow.example' }
+    expect(withTracking({ ...task, ...own }, '/sdk')).toEqual({ ...task, ...own, PYTHONPATH: '/sdk' })
+    expect(withTracking(task, '/sdk', own)).toEqual({ ...task, PYTHONPATH: '/sdk' })
+  },
+)
 
-test('the PYTHONPATH of the user, or else of the image, comes first', () => {
+test('appends the SDK to the PYTHONPATH of the user or the image', () => {
   const image = { PYTHONPATH: '/image' }
   expect(withTracking({}, '/sdk', image)).toEqual({ PYTHONPATH: '/image:/sdk' })
   expect(withTracking({ PYTHONPATH: '/user' }, '/sdk', image)).toEqual({ PYTHONPATH: '/user:/sdk' })
   expect(withTracking({ PYTHONPATH: '' }, '/sdk', image)).toEqual({ PYTHONPATH: '/sdk' })
 })
 
-test("only links to the console get the node's address", () => {
+test("rewrites only console links in a log to the node's address", () => {
   const rewrite = (line: string) => withConsoleLinks(line, api, 'gpu-1:7443')
   expect(rewrite(`at: ${api}/mlflow/#/experiments/1`)).toBe('at: https://gpu-1:7443/mlflow/#/experiments/1')
   expect(rewrite(`${api}/mlflow/api/2.0 failed`)).toBe(`${api}/mlflow/api/2.0 failed`)

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { TreeCache } from './tree-cache.ts'
 
-test('an entry expires a day after the end of its last use', async () => {
+test('expires a cached tree a day after its last use ended', async () => {
   const data = await mkdtemp(path.join(tmpdir(), 'tree-cache-'))
   onTestFinished(() => rm(data, { recursive: true }))
   const root = path.join(data, 'trees')
@@ -20,7 +20,7 @@ test('an entry expires a day after the end of its last use', async () => {
   expect(await readdir(root)).toEqual(['served'])
 })
 
-test('nothing is evicted for a dataset that is larger than the disk', async () => {
+test('evicts no cached data for a dataset that is larger than the disk', async () => {
   const data = await mkdtemp(path.join(tmpdir(), 'tree-cache-'))
   onTestFinished(() => rm(data, { recursive: true }))
   const root = path.join(data, 'trees')

@@ -19,7 +19,7 @@ interface Crafted {
   mode?: number
 }
 
-/** A tar file with exactly these entries, however wrong they are. */
+/** Builds a tar file with exactly these entries, even invalid ones. */
 function archive(entries: readonly Crafted[]): Buffer {
   const blocks = entries.flatMap(({ path: name, type = 'File', linkpath, content = '', mode = 0o644 }) => {
     const header = new Header({
@@ -50,12 +50,12 @@ beforeEach(async () => {
 })
 afterEach(() => rm(root, { recursive: true }))
 
-/** Everything below the root, to see that nothing came out elsewhere. */
+/** Lists everything below the root, to detect files written outside the target. */
 const tree = async () => (await readdir(root, { recursive: true })).toSorted()
 const limits = { files: 100, bytes: 10_000 }
 const ample = { check: () => undefined }
 
-describe('an archive', () => {
+describe('archive extraction', () => {
   const good = archive([
     { path: './', type: 'Directory', mode: 0o700 },
     { path: 'train.py', content: 'print(1)\n', mode: 0o600 },
@@ -69,7 +69,7 @@ describe('an archive', () => {
   test.each([
     ['plain', good],
     ['with gzip', gzipSync(good)],
-  ])('%s is unpacked, and its digest is that of what was read', async (_, bytes) => {
+  ])('unpacks an archive (%s) and returns its SHA-256', async (_, bytes) => {
     const digest = await unpack(
       Readable.from([bytes.subarray(0, 700), bytes.subarray(700)]),
       code,
@@ -83,7 +83,7 @@ describe('an archive', () => {
     expect(await readFile(path.join(code, 'data/deep/up'), 'utf8')).toBe('print(1)\n')
   })
 
-  test('leaves files that any user of a container can read, and no set-user-id program', async () => {
+  test('makes unpacked files world-readable and clears the setuid bit', async () => {
     await unpack(Readable.from([good]), code, ample, limits)
     const mode = async (name: string) => (await stat(path.join(code, name))).mode & 0o7777
     expect(await mode('.')).toBe(0o777)
@@ -92,7 +92,7 @@ describe('an archive', () => {
     expect((await stat(path.join(code, 'run.sh'))).uid).toBe(process.getuid?.())
   })
 
-  test('replaces what an earlier try left', async () => {
+  test('removes files left by an earlier extraction', async () => {
     await unpack(Readable.from([archive([{ path: 'old' }])]), code, ample, limits)
     await unpack(Readable.from([archive([{ path: 'new' }])]), code, ample, limits)
     expect(await readdir(code)).toEqual(['new'])
@@ -100,13 +100,17 @@ describe('an archive', () => {
 
   const refused: [string, Crafted[], RegExp][] = [
     ['an absolute path', [{ path: '/tmp/evil' }], /outside/],
-    ['a climbing path', [{ path: '../evil' }], /outside/],
-    ['a path that climbs in its middle', [{ path: 'a/../../evil' }], /outside/],
+    ['a path that starts with ..', [{ path: '../evil' }], /outside/],
+    ['a path that escapes through .. in the middle', [{ path: 'a/../../evil' }], /outside/],
     ['an absolute link', [{ path: 'l', type: 'SymbolicLink', linkpath: '/etc/passwd' }], /outside/],
-    ['a climbing link', [{ path: 'a/l', type: 'SymbolicLink', linkpath: '../../evil' }], /outside/],
+    [
+      'a symlink that escapes through ..',
+      [{ path: 'a/l', type: 'SymbolicLink', linkpath: '../../evil' }],
+      /outside/,
+    ],
     ['an empty link', [{ path: 'l', type: 'SymbolicLink', linkpath: '' }], /linkpath required/],
     [
-      'a link whose way leads through another and up again',
+      'a symlink that escapes through another symlink',
       [
         { path: 'x', type: 'SymbolicLink', linkpath: '.' },
         { path: 'd/e/y', type: 'SymbolicLink', linkpath: '../../x/..' },
@@ -114,7 +118,7 @@ describe('an archive', () => {
       /outside/,
     ],
     [
-      'a file behind a link',
+      'a file below a symlink',
       [
         { path: 'l', type: 'SymbolicLink', linkpath: 'd' },
         { path: 'l/file', content: 'x' },
@@ -122,7 +126,7 @@ describe('an archive', () => {
       /inside a symlink/,
     ],
     [
-      'a link behind a link',
+      'a symlink below a symlink',
       [
         { path: 'x', type: 'SymbolicLink', linkpath: '.' },
         { path: './x/./y', type: 'SymbolicLink', linkpath: '../z' },
@@ -130,17 +134,17 @@ describe('an archive', () => {
       /inside a symlink/,
     ],
     [
-      'a file in place of a link',
+      'a file that overwrites a symlink',
       [
         { path: 'l', type: 'SymbolicLink', linkpath: 'target' },
         { path: 'l', content: 'x' },
       ],
       /inside a symlink/,
     ],
-    ['a hard link to outside', [{ path: 'l', type: 'Link', linkpath: '../../evil' }], /outside/],
+    ['a hard link to an outside file', [{ path: 'l', type: 'Link', linkpath: '../../evil' }], /outside/],
     ['an absolute hard link', [{ path: 'l', type: 'Link', linkpath: '/etc/passwd' }], /outside/],
     [
-      'a second name for a link',
+      'a hard link to a symlink',
       [
         { path: 'd/e/l', type: 'SymbolicLink', linkpath: '../../f' },
         { path: 'm', type: 'Link', linkpath: 'd/e/l' },
@@ -160,7 +164,7 @@ describe('an archive', () => {
       /more than 10000 bytes/,
     ],
   ]
-  test.each(refused)('with %s is refused whole', async (_, entries, message) => {
+  test.each(refused)('rejects an entire archive that contains %s', async (_, entries, message) => {
     const before = [{ path: 'harmless', content: 'x' }, ...entries]
     await expect(unpack(Readable.from([archive(before)]), code, ample, limits)).rejects.toThrow(message)
     expect(await tree()).toEqual(['a'])
@@ -171,16 +175,16 @@ describe('an archive', () => {
   })
 
   test.each([
-    ['that is none', Buffer.from('not a tar file'.repeat(100))],
-    ['that is cut off', good.subarray(0, 1500)],
-    ['with gzip that is cut off', gzipSync(good).subarray(0, 100)],
-    ['with broken gzip', Buffer.concat([gzipSync(good).subarray(0, 40), Buffer.alloc(50, 7)])],
-  ])('%s is refused and leaves nothing', async (_, bytes) => {
+    ['a file that is not an archive', Buffer.from('not a tar file'.repeat(100))],
+    ['a truncated archive', good.subarray(0, 1500)],
+    ['a truncated gzip archive', gzipSync(good).subarray(0, 100)],
+    ['a corrupt gzip archive', Buffer.concat([gzipSync(good).subarray(0, 40), Buffer.alloc(50, 7)])],
+  ])('rejects %s and leaves no files', async (_, bytes) => {
     await expect(unpack(Readable.from([bytes]), code, ample, limits)).rejects.toThrow()
     expect(await tree()).toEqual(['a'])
   })
 
-  test('that breaks off on its way leaves nothing', async () => {
+  test('leaves no files when the download of an archive is interrupted', async () => {
     async function* broken() {
       yield good.subarray(0, 1500)
       throw new Error('connection lost')
@@ -190,9 +194,9 @@ describe('an archive', () => {
   })
 })
 
-describe('attack: an archive that is small on its way and fills the disk', () => {
+describe('attack: a decompression bomb', () => {
   const floor = 64 * 1024
-  /** What is free of a disk of 1 MiB that holds nothing else. */
+  /** Returns the free bytes of a simulated 1 MiB disk that holds only the unpacked files. */
   const free = () => {
     const names = readdirSync(code, { recursive: true, encoding: 'utf8' })
     return names.reduce((left, name) => left - lstatSync(path.join(code, name)).size, 1024 ** 2)
@@ -200,8 +204,8 @@ describe('attack: an archive that is small on its way and fills the disk', () =>
 
   test.each([
     ['one file', [{ path: 'one', content: randomBytes(9000).toString('hex') + '\0'.repeat(4 * 1024 ** 2) }]],
-    ['many', Array.from({ length: 80 }, (_, i) => ({ path: `z${i}`, content: '\0'.repeat(100_000) }))],
-  ])('%s: is given up at the floor, and nothing of it stays', async (_, entries) => {
+    ['many files', Array.from({ length: 80 }, (_, i) => ({ path: `z${i}`, content: '\0'.repeat(100_000) }))],
+  ])('aborts and deletes a decompression bomb with %s when disk space is low', async (_, entries) => {
     let least = Infinity
     const check = () => {
       least = Math.min(least, free())
@@ -209,19 +213,19 @@ describe('attack: an archive that is small on its way and fills the disk', () =>
     }
     const bomb = gzipSync(archive(entries))
     expect(bomb.length).toBeLessThan(floor)
-    // As from a slow wire: what comes at once is unpacked at once.
+    // Small chunks simulate a slow network, because each chunk is unpacked in one step.
     const pieces = Array.from({ length: Math.ceil(bomb.length / 32) }, (_, i) =>
       bomb.subarray(i * 32, i * 32 + 32),
     )
     await expect(unpack(Readable.from(pieces), code, { check })).rejects.toMatchObject({ code: 'disk_low' })
-    // It went on to the floor, and not far beyond.
+    // Unpacking stopped soon after the free space fell below the minimum.
     expect(least).toBeLessThan(floor)
     expect(least).toBeGreaterThan(-floor)
     expect(await tree()).toEqual(['a'])
   })
 })
 
-test('whatever links an accepted archive has, none of its paths leads outside', async () => {
+test('never accepts an archive whose symlinks lead outside the target directory', async () => {
   const part = fc.constantFrom('a', 'b', 'c', '..', '.')
   const route = fc.array(part, { minLength: 1, maxLength: 5 }).map((parts) => parts.join('/'))
   const entry = fc.record({
@@ -235,7 +239,7 @@ test('whatever links an accepted archive has, none of its paths leads outside', 
         entries.map((e) => (e.type === 'SymbolicLink' ? e : { path: e.path, type: e.type })),
       )
       if (!(await unpack(Readable.from([bytes]), code, ample, limits).catch(() => undefined))) return
-      // Write through every name: a file that came out elsewhere would be seen.
+      // Write through every symlink, so that an escape leaves a file outside.
       for (const name of await readdir(code, { recursive: true }))
         if ((await lstat(path.join(code, name))).isSymbolicLink())
           await writeFile(path.join(code, name, 'probe'), 'x').catch(() =>
@@ -250,7 +254,7 @@ test('whatever links an accepted archive has, none of its paths leads outside', 
   )
 })
 
-test('a checker counts from the first entry on', () => {
+test('applies the file and byte limits to the total of all archive entries', () => {
   const checker = new EntryChecker({ files: 2, bytes: 10 })
   expect(checker.check({ path: 'a', type: 'File', size: 5 })).toBeUndefined()
   expect(checker.check({ path: 'b', type: 'File', size: 6 })).toMatch('more than 10 bytes')

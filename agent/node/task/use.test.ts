@@ -6,15 +6,15 @@ import type { Attempt } from './attempt.ts'
 import { keepUse, pauseAfter } from './use.ts'
 import type { TaskUses } from './context.ts'
 
-it('keeps what an attempt uses with its metrics, and tells it while it runs', async () => {
+it('stores the CPU, memory, network and GPU usage of an attempt as metrics', async () => {
   const streams = new StreamsDouble()
   const uses: TaskUses = new Map()
   const over = new AbortController()
-  let looks = 0
+  let samples = 0
   const counters = async (): Promise<TaskCounters> => {
-    looks++
-    // Half a core since the look before, which was two seconds ago.
-    return { cpuSeconds: looks, memory: 1000 * looks, received: 4_000_000 * looks }
+    samples++
+    // One CPU second per two-second interval is half a core.
+    return { cpuSeconds: samples, memory: 1000 * samples, received: 4_000_000 * samples }
   }
   const attempt = {
     task: { id: 't', attempt: 1, gpus: ['GPU-7'] },
@@ -45,20 +45,20 @@ it('keeps what an attempt uses with its metrics, and tells it while it runs', as
   ])
   expect(values.get('system/memory_bytes')).toBe(2000)
   expect(values.get('system/gpu_0_percent')).toBe(93)
-  // A busy machine looks later than it meant to, never sooner.
+  // A busy machine may sample late, but never early.
   expect(values.get('system/cpu_cores')).toBeGreaterThan(0)
   expect(values.get('system/cpu_cores')).toBeLessThanOrEqual(0.51)
   expect(uses.size).toBe(0)
 })
 
-it('looks often at first and seldom in the end, so that weeks are a few thousand points', () => {
-  let [looks, seconds] = [0, 0]
-  for (; seconds < 14 * 86_400; looks++) seconds += pauseAfter(seconds)
+it('samples usage less often over time, so two weeks need under 12,000 points', () => {
+  let [samples, seconds] = [0, 0]
+  for (; seconds < 14 * 86_400; samples++) seconds += pauseAfter(seconds)
   expect(pauseAfter(0)).toBe(2)
-  expect(looks).toBeLessThan(12_000)
+  expect(samples).toBeLessThan(12_000)
 })
 
-it('drops the last sample when the task cannot be measured', async () => {
+it('drops the last usage sample when the task cannot be measured', async () => {
   const uses = new Map([['t', { cpu: 0, memory: 0 }]])
   const over = new AbortController()
   const context = { runtime: { counters: async () => undefined }, uses }

@@ -8,14 +8,14 @@ import { workloadRow, taskRow } from './rows.ts'
 
 type Listener = (applied: Applied) => void
 
-/** One replica that applies task reports by the rules of the state machine; a leader may be taken away. */
+/** A fake cluster that applies task reports like the state machine. Tests can remove its leader. */
 export class DoubleCluster implements Pick<
   Cluster,
   'self' | 'state' | 'propose' | 'barrier' | 'onApplied' | 'onStatus'
 > {
   readonly self = { node: 'node-1', member: 1 }
   leader = true
-  /** Answers `outcome_unknown` to so many proposals although they are applied. */
+  /** The number of further proposals that are applied but fail with `outcome_unknown`. */
   forget = 0
   /** Every report that changed something. */
   readonly applied: TaskReport[] = []
@@ -74,8 +74,8 @@ export class DoubleCluster implements Pick<
     })
   }
 
-  setLeader(there: boolean): void {
-    this.leader = there
+  setLeader(hasLeader: boolean): void {
+    this.leader = hasLeader
     for (const listener of this.#statusListeners) listener(this.status())
   }
 
@@ -128,10 +128,10 @@ export class DoubleCluster implements Pick<
     if (!task) throw new ProblemError('not_found')
     if (task.attempt !== report.attempt || task.node !== report.node) throw new ProblemError('stale_attempt')
     if (isFinal(task.state)) return
-    const { type: _type, task: _task, attempt: _attempt, node: _node, ...told } = report
+    const { type: _type, task: _task, attempt: _attempt, node: _node, ...fields } = report
     const state = report.state === task.state || isLegal(task.state, report.state) ? report.state : task.state
     this.applied.push(report)
-    this.change({ task: { ...task, ...told, reason: report.reason ?? null, state } })
+    this.change({ task: { ...task, ...fields, reason: report.reason ?? null, state } })
   }
 
   async barrier(): Promise<void> {

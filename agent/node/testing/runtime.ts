@@ -2,16 +2,16 @@ import type { LogRecord } from '../../store/store.ts'
 import type { LogBatch } from '../log/spool.ts'
 import type { Exit, Found, Launch, Runtime } from '../runtime.ts'
 
-/** Attempts that run until a test ends them. */
+/** A fake runtime whose attempts run until the test ends them. */
 export class DoubleRuntime implements Runtime {
   readonly name = 'process' as const
   /** The launches that created a new attempt. */
   readonly started: Launch[] = []
   readonly removed: string[] = []
   readonly stopped: { task: string; attempt: number; grace: number }[] = []
-  /** What `start` throws, once. */
+  /** The error that the next `start` throws. */
   startError: Error | undefined
-  /** Does the engine answer? */
+  /** Whether the engine responds. */
   answers = true
   readonly #attempts = new Map<string, Held>()
 
@@ -93,7 +93,7 @@ export class Held {
       const t = `2026-01-01T00:00:00.${String(this.#lines.length).padStart(9, '0')}Z`
       this.#lines.push({ t, s: 'o', l, n: this.#lines.length + 1 })
     }
-    this.#tell()
+    this.#notify()
   }
 
   end(exit: Partial<Exit> = {}): void {
@@ -105,7 +105,7 @@ export class Held {
       ...exit,
     }
     this.found = { ...this.found, exit: this.found.exit ?? whole }
-    this.#tell()
+    this.#notify()
   }
 
   async ended(signal: AbortSignal): Promise<Exit> {
@@ -121,7 +121,7 @@ export class Held {
     return this.#lines[at]
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#changed.resolve()
     this.#changed = Promise.withResolvers()
   }

@@ -1,4 +1,4 @@
-/** A program that takes a second for its checkpoint when it is asked to end, and scripts that run it. */
+/** A program that takes a second to save a checkpoint on SIGTERM, and scripts that run it. */
 export const saver = {
   env: {
     SAVER: `import signal, sys, time

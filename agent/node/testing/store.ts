@@ -13,10 +13,10 @@ import type {
   Streams,
 } from '../../store/store.ts'
 
-/** Two nodes that hold every blob, unless the second is away. */
+/** A fake blob store that replicates to two nodes, or to one if `second` is false. */
 export class DoubleBlobs implements Blobs {
   readonly held = new Map<string, Buffer>()
-  /** What `put` throws, while it is set. */
+  /** While set, `put` throws this error. */
   putError: Error | undefined
   second = true
 
@@ -63,7 +63,7 @@ export class DoubleBlobs implements Blobs {
 export class DoubleStreams implements Streams {
   readonly held = new Map<string, object[]>()
   readonly sealed = new Set<string>()
-  /** What `append` throws, so many times. */
+  /** The number of further `append` calls that fail. */
   fail = 0
 
   records(kind: StreamKey['kind'] = 'log', task = 'exp-1-worker-0', attempt = 1): object[] {

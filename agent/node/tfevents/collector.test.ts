@@ -21,7 +21,7 @@ function write(directory: string, ...records: Buffer[]): void {
   appendFileSync(`${directory}/${name}`, Buffer.concat(records))
 }
 
-test('reads each record once, when it is complete, and skips huge ones', async () => {
+test('reads each complete TensorBoard record once and skips oversized ones', async () => {
   const { folder, collector, points } = await collectorRig()
   const all = Buffer.concat([loss(1), framed(Buffer.alloc(2 ** 20)), loss(2)])
   for (const [from, to, steps] of [
@@ -36,7 +36,7 @@ test('reads each record once, when it is complete, and skips huge ones', async (
   }
 })
 
-test("the first new directory is the task's own run, and uploaded files are ignored", async () => {
+test("maps the first new event directory to the task's run, and ignores uploaded event files", async () => {
   const { folder, collector, points } = await collectorRig()
   write(`${folder.code}/logs/version_0`, loss(0))
   await writeBaseline(folder, signal)
@@ -50,7 +50,7 @@ test("the first new directory is the task's own run, and uploaded files are igno
   ])
 })
 
-test('does not follow a known file that becomes a symlink or a pipe', async () => {
+test('stops reading an event file that is replaced by a symlink or a pipe', async () => {
   const {
     root,
     folder: { output },
@@ -68,7 +68,7 @@ test('does not follow a known file that becomes a symlink or a pipe', async () =
   expect(points).toEqual([])
 })
 
-test('retains the scalars before a bad record, and limits the number of files', async () => {
+test('retains the scalars before a corrupt record, and limits the number of event files', async () => {
   const { folder, collector, points, notes } = await collectorRig()
   for (const [step, bad] of [header(2n ** 64n - 1n), Buffer.alloc(20), framed(Buffer.of(255))].entries())
     write(`${folder.code}/${step}`, loss(step), bad, loss(9))
@@ -78,7 +78,7 @@ test('retains the scalars before a bad record, and limits the number of files', 
   expect(notes.join()).toMatch(/more than 1000 event files.*code\/1.*corrupt.*code\/2.*corrupt/)
 })
 
-test('retries without a leader, but not after a refusal and not forever', async () => {
+test('retries storing scalars for a limited time without a leader, but not after a rejection', async () => {
   const { folder, collector, points, notes, log } = await collectorRig({}, 1000)
   const outcomes = [
     () => Promise.reject(new ProblemError('no_leader')),
@@ -94,7 +94,7 @@ test('retries without a leader, but not after a refusal and not forever', async 
   expect(notes.join()).toMatch(/archived.*could not be stored in time/)
 })
 
-test('a damaged event is decoded or throws RangeError', () => {
+test('throws only RangeError when decoding a corrupt TensorBoard event', () => {
   fc.assert(
     fc.property(fc.nat(16), fc.uint8Array({ maxLength: 12 }), (at, bytes) => {
       const record = event(1)

@@ -5,7 +5,7 @@ import { createServices } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import { collectorRig, framed } from '../testing/event-files.ts'
 
-/** Events in the order of time, as "WRITER TAG STEP VALUE", or "WRITER purge STEP". Tags have one letter. */
+/** Events in time order, as "WRITER TAG STEP VALUE" or "WRITER purge STEP". Tags have one letter. */
 type Events = readonly string[]
 
 function recordOf([tag = '', step, value]: string[], ms: number): Buffer {
@@ -53,14 +53,14 @@ const x = '0:1 1:1 2:1 3:1 4:1 5:1 6:0.25 7:0.125'
 
 describe.for([true, false])('event files (read while they grow: %s)', (isLive) => {
   test.for<[string, Events, object]>([
-    // The y is that of TensorBoard's EventAccumulator. Its server waits for the tag's next value.
+    // The y curve follows TensorBoard's EventAccumulator. The TensorBoard server waits for the tag's next value.
     [
       'purge_step',
       [...diverged, 'a y 4 1', 'a y 8 99', 'a z 8 99', 'b purge 6', ...resumed],
       { x, y: '4:1' },
     ],
     ['a new writer that repeats steps', [...diverged, 'a y 8 99', ...resumed], { x, y: '8:99' }],
-    ['a writer that goes back', [...diverged, 'a x 6 0.25', 'a x 7 0.125'], { x }],
+    ['a writer that returns to an earlier step', [...diverged, 'a x 6 0.25', 'a x 7 0.125'], { x }],
     ['values without steps', ['a x 0 3', 'a x 0 2', 'a x 0 1'], { x: '0:1' }],
     ['ranks that log the same steps', ['a x 0 1', 'b x 0 2', 'a x 1 1', 'b x 1 2'], { x: '0:2 1:2' }],
     [
@@ -70,7 +70,7 @@ describe.for([true, false])('event files (read while they grow: %s)', (isLive) =
     ],
     // As with --load_fast=false. The fast loader drops step 2 if it reads the files after the end.
     ['writers that take turns', ['a x 0 1', 'b x 1 2', 'a x 2 1', 'b x 3 2'], { x: '0:1 1:2 2:1 3:2' }],
-  ])("give TensorBoard's curves for %s, also when read again", async ([, events, curves]) => {
+  ])("matches TensorBoard's curves for %s, also on a second read", async ([, events, curves]) => {
     const { collect, usage } = await cluster()
     expect(await collect(events, { isLive })).toEqual(curves)
     const before = await usage()
@@ -78,7 +78,7 @@ describe.for([true, false])('event files (read while they grow: %s)', (isLive) =
     expect(await usage()).toEqual(before)
   })
 
-  test('are rolled back within one millisecond', async () => {
+  test('rolls back steps when all events have the same timestamp', async () => {
     const { collect } = await cluster()
     expect(await collect([...diverged, 'b purge 6', ...resumed], { isLive, tickMs: 0 })).toEqual({ x })
   })
@@ -92,7 +92,7 @@ test('a retry replaces the steps after its checkpoint, even without the earlier 
   expect(metrics['x']).toMatchObject({ count: 8, step: 7, last: 0.125, min: 0.125, max: 1 })
 })
 
-test('nothing is rolled back while a node runs an older version', async () => {
+test('rolls back no metrics while a node runs an older version', async () => {
   const { collect } = await cluster(1)
   expect(await collect(['a x 6 99', 'b purge 6', ...resumed])).toEqual({ x: '6:99 6:0.25 7:0.125' })
 })

@@ -72,7 +72,7 @@ test.for([
   ['its size', 6 * MiB, undefined, /^Volume data is full: 7 MiB used of 6 MiB/],
   ["its owner's quota", 50 * MiB, 6 * MiB, /exceeds your storage quota/],
 ] as const)(
-  'a task that grows a volume beyond %s is stopped, and its files stay',
+  'stops a task that grows a volume beyond %s, and retains its files',
   async ([, size, quota, reason]) => {
     const { watch, task, write, files } = await watched(size, quota)
     await write('new.bin', 1)
@@ -98,7 +98,7 @@ test('a task may shrink a full volume, but not grow it again', async () => {
   expect(task.isStopped).toBe(true)
 })
 
-test('the disk guard stops a task that fills the disk through a large volume, and deletes only what it wrote', async () => {
+test('stops a task that fills the disk through a volume, and deletes only its new files', async () => {
   const { task, write, diskGuard, files } = await watched(1024 * MiB)
   await write('flood.bin', 60)
   await diskGuard.check()

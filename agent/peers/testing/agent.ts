@@ -33,10 +33,10 @@ export async function credentialsOf(
   member: number,
   more: { ca?: Pair; cluster?: string; now?: Date } = {},
 ): Promise<Credentials> {
-  const authority = more.ca ?? (await theCa())
+  const issuer = more.ca ?? (await theCa())
   const { key, request } = await createKeyAndRequest()
   const cert = await signNode({
-    ca: authority,
+    ca: issuer,
     request,
     cluster: more.cluster ?? cluster,
     member,
@@ -44,7 +44,7 @@ export async function credentialsOf(
     hosts: [],
     ...(more.now ? { now: more.now } : {}),
   })
-  return { ca: authority.cert, cert, key }
+  return { ca: issuer.cert, cert, key }
 }
 
 /** Collects log lines, and lets a test wait for one that contains a text. */
@@ -95,10 +95,10 @@ export class Inbox<T> {
     return this.all
   }
 
-  async until(holds: () => boolean): Promise<void> {
+  async until(condition: () => boolean): Promise<void> {
     await new Promise<void>((resolve) => {
       const check = () => {
-        if (!holds()) return
+        if (!condition()) return
         this.#waiting.delete(check)
         resolve()
       }

@@ -28,7 +28,7 @@ async function signed(more: Partial<Parameters<typeof signNode>[0]> = {}) {
   return { ca, key, cert: await signNode({ ...fields, ...more }) }
 }
 
-test('the authority names the cluster, whatever is in its name, and holds ten years', async () => {
+test('creates a ten-year CA named after the cluster, even with special characters', async () => {
   const now = new Date('2026-01-01T00:00:00Z')
   for (const name of ['lab', 'Lab 3, "Vision" = ü']) {
     const { cert, key } = await createCa(name, now)
@@ -41,7 +41,7 @@ test('the authority names the cluster, whatever is in its name, and holds ten ye
   }
 })
 
-test('serial numbers are random, positive and long', async () => {
+test('generates random, positive 16-byte certificate serial numbers', async () => {
   const [a, b] = [await createCa('lab'), await createCa('lab')].map(
     (ca) => new X509Certificate(ca.cert).serialNumber,
   )
@@ -49,7 +49,7 @@ test('serial numbers are random, positive and long', async () => {
   expect(a).toMatch(/^[4-7][0-9A-F]{31}$/)
 })
 
-test('a node certificate names the member, the host and its addresses, for a year from an hour ago', async () => {
+test('signs a one-year node certificate with the member ID, host names and addresses', async () => {
   const now = new Date('2026-01-01T00:00:00Z')
   const { cert, ca, key } = await signed({ now })
   const parsed = new X509Certificate(cert)
@@ -65,7 +65,7 @@ test('a node certificate names the member, the host and its addresses, for a yea
   expect(belongTogether({ ca: ca.cert, cert, key })).toBe(true)
 })
 
-test('certificate, key and authority of different hands do not belong together', async () => {
+test('detects a mismatched certificate, key or CA', async () => {
   const [one, other] = [await signed(), await signed()]
   const { ca, cert, key } = one
   expect(belongTogether({ ca: other.ca.cert, cert, key })).toBe(false)
@@ -75,7 +75,7 @@ test('certificate, key and authority of different hands do not belong together',
   expect(belongTogether({ ca: ca.cert, cert, key: 'x' })).toBe(false)
 })
 
-test('who has no name, or two, is no member', async () => {
+test('reads a member ID only from a certificate with exactly one valid member URI', async () => {
   const { ca } = await signed()
   expect(memberOf(ca.cert)).toBeUndefined()
   expect(memberOf('nonsense')).toBeUndefined()
@@ -100,11 +100,11 @@ test.each([
   ['member', { member: 0 }],
   ['member', { member: 1.5 }],
   ['host name', { name: 'a, URI:urn:submarine:cluster:c:member:1' }],
-])('no certificate is signed for a %s that could say something else', async (_, wrong) => {
+])('refuses to sign a certificate with an invalid %s', async (_, wrong) => {
   await expect(signed(wrong)).rejects.toThrow(/invalid .* for a certificate/)
 })
 
-test('requests that are damaged, signed by another key, or of a weak key are refused', async () => {
+test('rejects signing requests that are malformed, badly signed or use an unsupported curve', async () => {
   const { request } = await createKeyAndRequest()
   await checkRequest(request)
   const flipped = Buffer.from(request.split('\n').slice(1, -1).join(''), 'base64')
@@ -124,7 +124,7 @@ test('requests that are damaged, signed by another key, or of a weak key are ref
     await expect(checkRequest(bad)).rejects.toMatchObject({ code: 'invalid_request' })
 })
 
-test('the fingerprint is the SHA-256 that openssl prints', async () => {
+test('computes the same SHA-256 certificate fingerprint as OpenSSL', async () => {
   const { cert } = await createCa('lab')
   const printed = new X509Certificate(cert).fingerprint256.replaceAll(':', '').toLowerCase()
   expect(fingerprint(cert)).toBe(printed)

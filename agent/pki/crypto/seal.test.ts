@@ -11,7 +11,7 @@ import {
   verifyPassword,
 } from './seal.ts'
 
-test('a sealed text opens with its key and in its place, and never looks the same twice', () => {
+test('encrypts with a fresh nonce, and decrypts only with the same key and context', () => {
   const key = newClusterKey()
   const text = '-----BEGIN PRIVATE KEY-----\nü\n'
   const sealed = seal(key, text, 'ca-key:c1')
@@ -23,7 +23,7 @@ test('a sealed text opens with its key and in its place, and never looks the sam
   expect(open(key, seal(key, '', 'x'), 'x')).toBe('')
 })
 
-test('one flipped bit anywhere, or a cut, does not open', () => {
+test('rejects ciphertext that is truncated or has a flipped bit', () => {
   const key = newClusterKey()
   const [version, iv, body] = seal(key, 'secret', 'x').split('.') as [string, string, string]
   const bytes = Buffer.from(body, 'base64url')
@@ -36,7 +36,7 @@ test('one flipped bit anywhere, or a cut, does not open', () => {
     expect(() => open(key, bad, 'x')).toThrow('invalid encrypted value')
 })
 
-test('a password is verified against its hash, and two hashes of one differ', async () => {
+test('hashes a password with a random salt and verifies it', async () => {
   const hashed = await hashPassword('correct horse')
   expect(hashed).toMatch(/^\$argon2id\$v=19\$m=19456,t=2,p=1\$[A-Za-z0-9+/]{22}\$[A-Za-z0-9+/]{43}$/)
   expect(await verifyPassword('correct horse', hashed)).toBe(true)
@@ -45,11 +45,11 @@ test('a password is verified against its hash, and two hashes of one differ', as
   expect(await hashPassword('correct horse')).not.toBe(hashed)
 })
 
-test('letters that can be written in two ways are the same password', async () => {
+test('normalizes Unicode in passwords', async () => {
   expect(await verifyPassword('scho\u0308n', await hashPassword('sch\u00f6n'))).toBe(true)
 })
 
-test('a hash of other costs, as an older version made, is still verified', async () => {
+test('verifies a password hash with different Argon2 cost parameters', async () => {
   const nonce = Buffer.from('somesaltsomesalt')
   const options = { message: 'pw', nonce, memory: 64, passes: 3, parallelism: 2, tagLength: 24 }
   const tag = argon2Sync('argon2id', options)
@@ -58,13 +58,13 @@ test('a hash of other costs, as an older version made, is still verified', async
   expect([await verifyPassword('pw', hashed), await verifyPassword('px', hashed)]).toEqual([true, false])
 })
 
-test('nobody signs in as a user that does not exist, and what is no hash is an error', async () => {
+test('rejects the password of an unknown user, and throws on a malformed hash', async () => {
   expect(await verifyPassword('x', undefined)).toBe(false)
   for (const bad of ['', 'x', '$argon2i$v=19$m=64,t=3,p=2$c29tZXNhbHQ$c29tZXNhbHRzb21lc2FsdA', '$2b$10$abc'])
     await expect(verifyPassword('x', bad)).rejects.toThrow('not an argon2id password hash')
 })
 
-test('a token is unguessable, recognisable, and known by its digest', () => {
+test('generates a random token with the sdc_ prefix and its SHA-256', () => {
   const { token, sha256 } = newToken()
   expect(token).toMatch(/^sdc_[A-Za-z0-9_-]{43}$/)
   expect(sha256).toBe(sha256Of(token))
@@ -72,7 +72,7 @@ test('a token is unguessable, recognisable, and known by its digest', () => {
   expect(newToken().token).not.toBe(token)
 })
 
-test('a first password can be read from a screen', () => {
+test('generates initial passwords without ambiguous characters', () => {
   const all = new Set(Array.from({ length: 200 }, newPassword))
   expect(all.size).toBe(200)
   for (const password of all) expect(password).toMatch(/^([a-km-np-z2-9]{4}-){3}[a-km-np-z2-9]{4}$/)
