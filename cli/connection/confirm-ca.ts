@@ -4,7 +4,7 @@ import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { confirm } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
-import { isLoopback } from './address.ts'
+import { isLoopback } from '../../onboarding/connection/address.ts'
 import {
   type CaCertificate,
   fetchPublicCa,
@@ -12,7 +12,7 @@ import {
   formatFingerprint,
   readCa,
   readFingerprint,
-} from './trust.ts'
+} from '../../onboarding/connection/trust.ts'
 
 export interface TrustOptions {
   ca?: string

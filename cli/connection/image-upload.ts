@@ -7,7 +7,7 @@ import type { Image } from '../../contract/cluster/images.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
-import type { Transport } from './transport.ts'
+import type { Transport } from '../../onboarding/connection/transport.ts'
 
 /** How long the agent that has the upload is waited for, in ms. */
 const patienceMs = 60_000

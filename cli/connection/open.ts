@@ -3,10 +3,10 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
-import { isLoopback, originOf } from './address.ts'
+import { isLoopback, originOf } from '../../onboarding/connection/address.ts'
 import { type Config, type Context, findContext, loadConfig } from './config.ts'
-import { Transport } from './transport.ts'
-import { readCa } from './trust.ts'
+import { Transport } from '../../onboarding/connection/transport.ts'
+import { readCa } from '../../onboarding/connection/trust.ts'
 
 export interface Connection {
   readonly client: Client

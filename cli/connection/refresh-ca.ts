@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import type { Terminal } from '../terminal.ts'
 import { loadConfig, saveConfig } from './config.ts'
 import type { Connection } from './open.ts'
-import { type CaCertificate, readCa } from './trust.ts'
+import { type CaCertificate, readCa } from '../../onboarding/connection/trust.ts'
 
 /**
  * Saves the cluster's new CA certificate after a rotation, in every context of that cluster. The new certificate

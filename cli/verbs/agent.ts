@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import type { AgentOptions, PeerAddress } from '../agent-module.ts'
-import { isHostPort } from '../connection/address.ts'
+import { isHostPort } from '../../onboarding/connection/address.ts'
 import { UsageError } from '../failure.ts'
 import type { Tool } from '../tool.ts'
 import {

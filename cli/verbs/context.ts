@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { originOf } from '../connection/address.ts'
+import { originOf } from '../../onboarding/connection/address.ts'
 import {
   type Config,
   type Context,
@@ -10,7 +10,7 @@ import {
 } from '../connection/config.ts'
 import { connect } from '../connection/open.ts'
 import { trustedCa, type TrustOptions, withTrustOptions } from '../connection/confirm-ca.ts'
-import { readCa } from '../connection/trust.ts'
+import { readCa } from '../../onboarding/connection/trust.ts'
 import { print } from '../output/print.ts'
 import { plain, table } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
 import { memberOrigins } from '../connection/open.ts'
-import { systemCas } from '../../onboarding/tls.ts'
+import { systemCas } from '../../onboarding/connection/pool.ts'
 import { print } from '../output/print.ts'
 import { saveCa, verifiedOrigin } from '../serving/gateway.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { originOf } from '../connection/address.ts'
+import { originOf } from '../../onboarding/connection/address.ts'
 import {
   type Context,
   findContext,
@@ -12,7 +12,7 @@ import {
 } from '../connection/config.ts'
 import { trustedCa, type TrustOptions, withTrustOptions } from '../connection/confirm-ca.ts'
 import { connect, memberOrigins, type Target } from '../connection/open.ts'
-import { type CaCertificate, readCa } from '../connection/trust.ts'
+import { type CaCertificate, readCa } from '../../onboarding/connection/trust.ts'
 import { Exit, exitCodeOf, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { originOf } from '../connection/address.ts'
+import { originOf } from '../../onboarding/connection/address.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { print } from '../output/print.ts'

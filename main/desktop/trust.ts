@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { Agent, request } from 'undici'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { systemCas } from '../../onboarding/tls.ts'
+import { systemCas } from '../../onboarding/connection/pool.ts'
 
 interface CaCertificate {
   pem: string

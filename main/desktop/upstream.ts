@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Dispatcher, request } from 'undici'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { pinnedAgent } from '../../onboarding/tls.ts'
+import { pinnedAgent } from '../../onboarding/connection/pool.ts'
 import type { Body } from './body.ts'
 import type { Profile } from './profiles.ts'
 

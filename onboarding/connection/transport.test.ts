@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { createClient } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { DoubleAgent, DoubleCluster } from '../testing/double-agent.ts'
+import { DoubleAgent, DoubleCluster } from '../../cli/testing/double-agent.ts'
 import { Transport, type TransportOptions } from './transport.ts'
 
 let cluster: DoubleCluster

@@ -1,5 +1,5 @@
 import net from 'node:net'
-import { UsageError } from '../failure.ts'
+import { UsageError } from '../../cli/failure.ts'
 
 export const defaultPort = 7460
 

@@ -1,7 +1,7 @@
 // How the CLI and the desktop app verify a cluster's servers.
 import { getCACertificates } from 'node:tls'
 import { Agent, Pool } from 'undici'
-import { connectThrough } from './ssh/tunnel.ts'
+import { connectThrough } from '../ssh/tunnel.ts'
 
 export const systemCas = () => [...getCACertificates('default'), ...getCACertificates('system')]
 

@@ -5,7 +5,7 @@ import { type Agent, fetch } from 'undici'
 import type { Send } from '../../contract/api/client.ts'
 import { imagePartBytes } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { pinnedAgent } from '../../onboarding/tls.ts'
+import { pinnedAgent } from './pool.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { Agent, fetch } from 'undici'
-import { connectThrough } from '../../onboarding/ssh/tunnel.ts'
-import { systemCas } from '../../onboarding/tls.ts'
+import { connectThrough } from '../ssh/tunnel.ts'
+import { systemCas } from './pool.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { UsageError } from '../failure.ts'
+import { UsageError } from '../../cli/failure.ts'
 
 /** A CA certificate as PEM with its SHA-256 in lower-case hex. */
 export interface CaCertificate {
