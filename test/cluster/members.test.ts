@@ -26,19 +26,19 @@ async function roles(cluster: Lab): Promise<Record<string, string>> {
 }
 
 /** Starts an agent that is expected to fail. Returns its exit code and stderr. */
-async function failedStart(agent: Agent, how: string[] = []): Promise<{ code: number; said: string }> {
+async function failedStart(agent: Agent, how: string[] = []): Promise<{ code: number; output: string }> {
   const child = agent.spawn(how)
-  let said = ''
-  child.stderr?.on('data', (chunk: Buffer) => (said += chunk.toString()))
+  let output = ''
+  child.stderr?.on('data', (chunk: Buffer) => (output += chunk.toString()))
   const [code] = (await once(child, 'close')) as [number]
-  return { code, said }
+  return { code, output }
 }
 
 /** Connects with the stolen certificate and key of another node. Returns the response for each protocol. */
 async function probeWithStolenKey(thief: Agent, at: Agent): Promise<Record<string, string>> {
   const file = (name: string) => readFile(join(thief.data, 'tls', name))
   const credentials = { ca: await file('ca.pem'), cert: await file('node.pem'), key: await file('node.key') }
-  const said = async (protocol: string, line = '') => {
+  const probe = async (protocol: string, line = '') => {
     const socket = connect({
       port: at.tls,
       host: '127.0.0.1',
@@ -51,10 +51,10 @@ async function probeWithStolenKey(thief: Agent, at: Agent): Promise<Record<strin
     return text(socket).catch((error: unknown) => String((error as NodeJS.ErrnoException).code))
   }
   return {
-    raft: await said(alpn.raft),
-    snapshot: await said(alpn.snapshot),
-    peer: await said(alpn.peer, 'GET /blobs/x HTTP/1.1\r\nhost: node-1\r\nconnection: close\r\n\r\n'),
-    renewal: await said(alpn.renew),
+    raft: await probe(alpn.raft),
+    snapshot: await probe(alpn.snapshot),
+    peer: await probe(alpn.peer, 'GET /blobs/x HTTP/1.1\r\nhost: node-1\r\nconnection: close\r\n\r\n'),
+    renewal: await probe(alpn.renew),
   }
 }
 
@@ -103,8 +103,8 @@ describe('node removal', () => {
     expect(processes.map(isAlive)).toEqual([false])
     const again = await failedStart(agent)
     expect(again.code).toBe(5)
-    expect(again.said).toContain('was removed from cluster lab')
-    expect(again.said).toContain(`mv ${agent.data} ${agent.data}.old`)
+    expect(again.output).toContain('was removed from cluster lab')
+    expect(again.output).toContain(`mv ${agent.data} ${agent.data}.old`)
     await eventually('three others vote', async () => {
       const now = await roles(testLab)
       return Object.keys(now).length === 3 && Object.values(now).every((role) => role === 'voter')
@@ -136,9 +136,9 @@ describe('node removal', () => {
     const offline = (await testLab.leader()) === first ? second : first
     await offline.kill()
     await remove(testLab, offline)
-    const { code, said } = await failedStart(offline)
+    const { code, output } = await failedStart(offline)
     expect(code).toBe(5)
-    expect(said).toContain(`${offline.name} (${offline.node}) was removed from cluster lab`)
+    expect(output).toContain(`${offline.name} (${offline.node}) was removed from cluster lab`)
     // The last node keeps working alone.
     await testLab.submit(endless('alone'))
     await expect(remove(testLab, await testLab.leader(), '1')).rejects.toMatchObject({
@@ -192,7 +192,7 @@ describe('a node with a corrupt Raft log', () => {
     for (const name of await readdir(log))
       if (/\.(log|ldb)$/.test(name)) await writeFile(join(log, name), 'garbage')
 
-    const { code, said } = await failedStart(damaged)
+    const { code, output } = await failedStart(damaged)
     expect(code).not.toBe(0)
     for (const command of [
       `submarine node remove ${damaged.name}    #`,
@@ -200,13 +200,13 @@ describe('a node with a corrupt Raft log', () => {
       `mv ${damaged.data} ${damaged.data}.old`,
       `submarine agent start --data ${damaged.data} --name ${damaged.name} --join TOKEN    #`,
     ])
-      expect(said).toContain(command)
+      expect(output).toContain(command)
 
     await rename(damaged.data, `${damaged.data}.old`)
     const { token } = await testLab.client().call('joinTokens.create', {})
     const taken = await failedStart(damaged, ['--join', token])
-    expect(taken.said).toContain(`A node named ${damaged.name} already exists`)
-    expect(taken.said).toContain(`submarine node remove ${damaged.name}`)
+    expect(taken.output).toContain(`A node named ${damaged.name} already exists`)
+    expect(taken.output).toContain(`submarine node remove ${damaged.name}`)
 
     const before = damaged.node
     await remove(testLab, damaged)

@@ -12,13 +12,13 @@ afterEach(async () => {
 })
 
 /** Starts an agent that is expected to fail. Returns its exit code and output. */
-async function failedStart(agent: Agent, how: string[] = []): Promise<{ code: number; said: string }> {
+async function failedStart(agent: Agent, how: string[] = []): Promise<{ code: number; output: string }> {
   const child = agent.spawn(how)
-  let said = ''
-  child.stderr?.on('data', (chunk: Buffer) => (said += chunk.toString()))
-  child.stdout?.on('data', (chunk: Buffer) => (said += chunk.toString()))
+  let output = ''
+  child.stderr?.on('data', (chunk: Buffer) => (output += chunk.toString()))
+  child.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()))
   const [code] = (await once(child, 'close')) as [number]
-  return { code, said }
+  return { code, output }
 }
 
 describe('agent startup checks', () => {
@@ -27,7 +27,7 @@ describe('agent startup checks', () => {
     const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')
     await agent.kill('SIGTERM')
-    expect((await failedStart(agent, ['--create'])).said).toContain('already belongs to a cluster')
+    expect((await failedStart(agent, ['--create'])).output).toContain('already belongs to a cluster')
 
     const intact = `${agent.data}.whole`
     await cp(agent.data, intact, { recursive: true })
@@ -40,15 +40,15 @@ describe('agent startup checks', () => {
     await rm(join(log, 'CURRENT'))
     const lost = await failedStart(agent)
     expect(lost.code).not.toBe(0)
-    expect(lost.said).toMatch(/CURRENT|missing|damaged/i)
+    expect(lost.output).toMatch(/CURRENT|missing|damaged/i)
 
     await restore()
     for (const name of await readdir(log))
       if (/\.(log|ldb)$/.test(name)) await writeFile(join(log, name), 'garbage')
     const damaged = await failedStart(agent)
     expect(damaged.code).not.toBe(0)
-    expect(damaged.said).toMatch(/cannot be opened|damaged|gap/)
-    expect(damaged.said).toContain('hint: Move the data directory away and join again')
+    expect(damaged.output).toMatch(/cannot be opened|damaged|gap/)
+    expect(damaged.output).toContain('hint: Move the data directory away and join again')
 
     await restore()
     await rm(join(agent.data, 'log'), { recursive: true })
@@ -62,7 +62,7 @@ describe('agent startup checks', () => {
     }
     const foreign = await failedStart(agent)
     expect(foreign.code).not.toBe(0)
-    expect(foreign.said).toMatch(/another|foreign|belongs/i)
+    expect(foreign.output).toMatch(/another|foreign|belongs/i)
 
     await restore()
     await agent.start()
@@ -77,18 +77,20 @@ describe('agent startup checks', () => {
     const taken = createServer().listen(agent.tls, '127.0.0.1')
     await once(taken, 'listening')
     try {
-      const { code, said } = await failedStart(agent)
+      const { code, output } = await failedStart(agent)
       // The service restarts after exit code 1, which helps because the port may soon be free.
       expect(code).toBe(1)
-      expect(said).toContain(`error: Address 127.0.0.1:${agent.tls} is already in use.\nhint: Stop the agent`)
+      expect(output).toContain(
+        `error: Address 127.0.0.1:${agent.tls} is already in use.\nhint: Stop the agent`,
+      )
     } finally {
       taken.close()
     }
     await rename(agent.data, `${agent.data}.away`)
     await writeFile(agent.data, 'not a folder')
-    const { code, said } = await failedStart(agent)
+    const { code, output } = await failedStart(agent)
     expect(code).toBe(5)
-    expect(said).toContain(
+    expect(output).toContain(
       `error: Cannot use ${agent.data} as the data directory: not a directory.\nhint: Set --data to a directory`,
     )
   })
@@ -113,7 +115,7 @@ describe('agent startup checks', () => {
     await second.kill('SIGTERM')
     await rm(second.data, { recursive: true })
     const taken = await failedStart(second, ['--join', token])
-    expect(taken.said).toContain('host-2')
-    expect((await failedStart(second, ['--join', 'nonsense'])).said).toContain('sdcj1')
+    expect(taken.output).toContain('host-2')
+    expect((await failedStart(second, ['--join', 'nonsense'])).output).toContain('sdcj1')
   })
 })

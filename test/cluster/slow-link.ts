@@ -15,7 +15,7 @@ export class SlowLink {
 
   private constructor(target: number, rate: number) {
     this.rate = rate
-    const [out, into] = [new Turnstile(() => this.rate), new Turnstile(() => this.rate)]
+    const [out, into] = [new RateLimiter(() => this.rate), new RateLimiter(() => this.rate)]
     this.#server = createServer((client) => {
       const host = connect(target, '127.0.0.1')
       for (const socket of [client, host]) {
@@ -57,7 +57,7 @@ export class SlowLink {
 }
 
 /** Applies one shared bandwidth limit to any number of connections. */
-class Turnstile {
+class RateLimiter {
   readonly #rate: () => number
   #free = performance.now()
 
