@@ -19,7 +19,7 @@ import { type Screen, startInTerminal } from './terminal.ts'
 const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 const ctrlC = '\u0003'
 
-describe('a shell in a running task', needs.engine, () => {
+describe('exec, interactive runs and cp', needs.engine, () => {
   let root: string
   let engine: Engine
   let lab: Lab
@@ -46,7 +46,7 @@ describe('a shell in a running task', needs.engine, () => {
     await builder.commit({ repo: 'bare', tag: '1', changes: 'ENTRYPOINT ["env", "ACTIVATED=yes"]' })
     lab = await Lab.start({ docker: { socket: engine.socket, image: tag } })
     experiment = await submit('train')
-    // Another agent than the one that runs the task, so that all goes over the wire between them.
+    // Log in through another agent, so that all traffic is forwarded to the task's node.
     const other = lab.agents.find(({ node }) => node !== experiment.tasks[0]?.node)
     await submarine(
       config('admin'),
@@ -87,28 +87,28 @@ describe('a shell in a running task', needs.engine, () => {
     return Processes.map((columns) => columns.at(-1) ?? '')
   }
 
-  it('runs a command as its user within its limits: stdout and stderr apart, exit code and all', async () => {
+  it('runs an exec command unprivileged and returns its stdout, stderr and exit code', async () => {
     const { code, out, err } = await run([
       'sh',
       '-c',
       'id -u; pwd; grep -E "CapEff|NoNewPrivs" /proc/self/status; echo oops >&2; exit 7',
     ])
     expect(err).toBe('oops\n')
-    const [uid, folder, ...status] = out.toString().trim().split('\n')
+    const [uid, workdir, ...status] = out.toString().trim().split('\n')
     expect(Number(uid)).toBeGreaterThanOrEqual(20_000)
-    expect(folder).toBe('/code')
+    expect(workdir).toBe('/code')
     expect(status.map((line) => line.split('\t')[1])).toEqual(['0000000000000000', '1'])
     expect(code).toBe(7)
   })
 
-  it('takes and gives files byte for byte', async () => {
+  it("passes binary data through exec's stdin and stdout unchanged", async () => {
     const bytes = randomBytes(5 * 1024 ** 2)
     const { out, err } = await run(['sh', '-c', 'cat > /output/blob; cat /output/blob'], bytes)
     expect(err).toBe('')
     expect(hash('sha256', out)).toBe(hash('sha256', bytes))
   })
 
-  it('is a terminal: keys, window size, Ctrl-C, its exit code', async () => {
+  it('forwards keys, window size, Ctrl-C and the exit code in an exec terminal', async () => {
     const screen = await open()
     await screen.sees(/[$#] $/)
     screen.type('stty size\r')
@@ -127,19 +127,19 @@ describe('a shell in a running task', needs.engine, () => {
     expect(screen.shown()).not.toMatch(/^not reached/m)
   })
 
-  it('leaves nothing running when its caller is interrupted', async () => {
+  it('kills the exec command and its children when the CLI is interrupted', async () => {
     const child = start(['sh', '-c', 'echo up; sleep 501 & sleep 502'])
     await once(child.stdout, 'data')
     child.kill('SIGINT')
     const [code] = (await once(child, 'close')) as [number]
     expect(code).toBe(130)
-    await eventually('all has ended', async () => {
-      const left = await processes(experiment)
-      return !left.some((command) => /sleep 50[12]/.test(command))
+    await eventually('both processes have exited', async () => {
+      const remaining = await processes(experiment)
+      return !remaining.some((command) => /sleep 50[12]/.test(command))
     })
   })
 
-  it('ends with its task, and says so', async () => {
+  it('closes an exec shell with a message when its task ends', async () => {
     const name = `short-${randomBytes(3).toString('hex')}`
     const short = await submit(name)
     const screen = await open(name)
@@ -152,7 +152,7 @@ describe('a shell in a running task', needs.engine, () => {
     expect(code).toBe(2)
   })
 
-  it('ends with the share that allowed it; the audit log knows who, where and how long, and nothing of what was typed', async () => {
+  it('closes a shell when access is revoked, and audits it without logging keystrokes', async () => {
     const client = lab.client()
     await client.call('users.create', { body: { name: 'mia', password: 'a password of mia' } })
     await submarine(
@@ -183,7 +183,7 @@ describe('a shell in a running task', needs.engine, () => {
       const { items } = await client.call('audit.list', { query: { actor: 'mia' } })
       return items.filter(({ action }) => action.startsWith('experiment.exec')).toReversed()
     }
-    await eventually('its end is told', async () => (await records()).length === 3)
+    await eventually('the end of the shell is audited', async () => (await records()).length === 3)
     expect(await records()).toMatchObject([
       { action: 'experiment.exec', decision: 'refused', code: 'forbidden' },
       {
@@ -201,9 +201,9 @@ describe('a shell in a running task', needs.engine, () => {
     expect(logs.join('')).not.toContain('my-secret-word')
   })
 
-  it('says that a program is not in the image', async () => {
+  it('reports that an exec program is not found in the image', async () => {
     const missing = await run(['no-such-program'])
-    // Engines differ: shells say 127.
+    // The exit code depends on the Docker version. Shells use 127.
     expect([126, 127]).toContain(missing.code)
     expect(missing.err + missing.out.toString()).toMatch(/no-such-program.*not found/)
   })
@@ -225,7 +225,7 @@ describe('a shell in a running task', needs.engine, () => {
     startInTerminal(root, [findNode(), ...runArgs(name, '-it', ...rest)], env())
   const get = (name: string) => lab.client().call('experiments.get', { params: { experiment: name } })
 
-  it('run -it: gives the command a terminal, ends with its exit code, and saves its outputs', async () => {
+  it('gives a `run -it` command a terminal, returns its exit code and saves its outputs', async () => {
     const script = 'echo "first $ACTIVATED"; exec bash --norc'
     const screen = await runIt('shell', '--image', 'bare:1', '--', 'sh', '-c', script)
     await screen.sees(/first yes.*[$#] $/s)
@@ -254,7 +254,7 @@ describe('a shell in a running task', needs.engine, () => {
     expect(await cli('cp', 'shell:/etc/passwd', '.')).toMatchObject({ code: 3 })
   })
 
-  it('run -i: passes piped input', async () => {
+  it('passes piped input to a `run -i` command', async () => {
     const child = spawn(findNode(), runArgs('piped', '-i', '--', 'tr', 'a-z', 'A-Z'), { env: env() })
     child.stdin.end('hello')
     const [out, err, [code]] = await Promise.all([
@@ -265,7 +265,7 @@ describe('a shell in a running task', needs.engine, () => {
     expect({ out, code: code as number }, err).toEqual({ out: 'HELLO', code: 0 })
   })
 
-  it('run -it: gives the command its grace period when the experiment is stopped', async () => {
+  it('gives a `run -it` command its grace period when the experiment is stopped', async () => {
     const screen = await runIt(
       'graceful',
       '--',
@@ -279,7 +279,7 @@ describe('a shell in a running task', needs.engine, () => {
     expect(screen.shown()).toMatch(/checkpoint.*Stopped/s)
   })
 
-  it('cp: copies a tree in and out as the task’s user, in an image without tar', async () => {
+  it('copies a directory to and from a task as its user, even if the image has no tar', async () => {
     const { id } = await lab.submit({
       name: 'copy',
       command: 'sleep 600',
@@ -313,7 +313,7 @@ describe('a shell in a running task', needs.engine, () => {
     expect(missing).toMatchObject({ code: 1, stderr: expect.stringContaining('No such file or directory') })
   })
 
-  it('cp: gives a user with read access the saved outputs, and nothing else', async () => {
+  it('lets a user with read access copy only the saved outputs of a task', async () => {
     const client = lab.client()
     await client.call('users.create', { body: { name: 'noa', password: 'a password of noa' } })
     await submarine(

@@ -1,5 +1,5 @@
-// A host with GPUs where there are none: doubles of nvidia-smi and of NVIDIA's container hook, which tell and show what
-// a test says. The agent, the engine and the containers are real; the device files lead to /dev/null.
+// Simulates a GPU host with fakes of nvidia-smi and NVIDIA's container hook, which the test controls. The
+// agent, the engine and the containers are real. The device files are copies of /dev/null.
 import { chmod, mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 
@@ -10,10 +10,10 @@ export interface DoubleGpu {
 }
 
 export interface GpuHost {
-  /** To stand first on the search path of the agent and of the engine. */
+  /** The directory to put first on the PATH of the agent and the engine. */
   readonly bin: string
   show(gpus: readonly DoubleGpu[]): Promise<void>
-  /** The hook shows every device to whoever asks for one, as a toolkit set up wrongly does. */
+  /** Makes the hook expose all devices to every GPU container, like a misconfigured toolkit. */
   misconfigure(wrong: boolean): Promise<void>
 }
 
@@ -28,7 +28,7 @@ export async function gpuHost(root: string, all: readonly DoubleGpu[]): Promise<
     'nvidia-smi',
     `case "$*" in "-q -x") cat '${root}/log.xml' ;; "topo -m") cat '${root}/topology' ;; *) exit 2 ;; esac`,
   )
-  // The engine calls it with the container's state before the container's first process: it makes the device files.
+  // The engine runs this hook before the container's first process. It creates the device files.
   await program(
     'nvidia-container-runtime-hook',
     `state=$(cat)

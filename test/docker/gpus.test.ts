@@ -1,4 +1,4 @@
-// With doubles of nvidia-smi and of NVIDIA's hook, since no GPU is at hand: see gpu-host.ts for what of it is real.
+// These tests use fakes of nvidia-smi and NVIDIA's hook instead of a GPU. See gpu-host.ts.
 import { spawn } from 'node:child_process'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import path from 'node:path'
@@ -15,7 +15,7 @@ const [first, second]: [DoubleGpu, DoubleGpu] = [
   { uuid: 'GPU-22222222-aaaa-4bbb-8ccc-000000000002', minor: 1 },
 ]
 
-describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)', needs.engine, () => {
+describe('a GPU host (fake nvidia-smi and container hook, real Docker Engine)', needs.engine, () => {
   const before = process.env['PATH']
   let root: string
   let host: GpuHost
@@ -27,7 +27,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     root = await mkdtemp('/tmp/g-')
     await mkdir(path.join(root, 'gpus'))
     host = await gpuHost(path.join(root, 'gpus'), [first, second])
-    // Both look for NVIDIA's programs on their search path, and get it from this process.
+    // The engine and the agent inherit this PATH, and find the fake NVIDIA programs on it.
     process.env['PATH'] = `${host.bin}:${before}`
     engine = await startEngine({ root })
     image = (await loadBaseImage(engine.docker)).tag
@@ -52,7 +52,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     eventually(what, async () => is(await node()))
   const resources = (gpus: number) => `cpu=0.5, memory=64Mi${gpus ? `, gpu=${gpus}` : ''}`
 
-  it('is known with its devices, their driver and the links between them', async () => {
+  it('detects GPUs, their driver and their NVLink topology', async () => {
     const { inventory, allocatable } = await node()
     expect(inventory?.gpus).toMatchObject([
       {
@@ -68,7 +68,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(allocatable?.gpu).toBe(2)
   })
 
-  it('shows no device to a task without GPUs, whatever the task asks for, and says so in its log', async () => {
+  it('hides GPUs from a CPU task that sets CUDA_VISIBLE_DEVICES, and logs a warning', async () => {
     const { id } = await lab.submit({
       name: 'none',
       command: 'echo "$NVIDIA_VISIBLE_DEVICES [$CUDA_VISIBLE_DEVICES]"; ls /dev | grep nvidia || true',
@@ -81,12 +81,12 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(notes.join()).toContain('CUDA_VISIBLE_DEVICES in the spec was ignored')
   })
 
-  it('shows none either where the image itself asks for all, and its own to a task that holds some', async () => {
+  it('overrides NVIDIA_VISIBLE_DEVICES=all in an image with the allocated GPUs', async () => {
     const container = await engine.docker.createContainer({ Image: image })
     await container.commit({ repo: 'greedy', tag: 'v1', changes: 'ENV NVIDIA_VISIBLE_DEVICES=all' })
     await container.remove()
-    const made = await engine.docker.getImage('greedy:v1').inspect()
-    expect(made.Config.Env).toContain('NVIDIA_VISIBLE_DEVICES=all')
+    const inspected = await engine.docker.getImage('greedy:v1').inspect()
+    expect(inspected.Config.Env).toContain('NVIDIA_VISIBLE_DEVICES=all')
     const seenWith = async (gpus: number) => {
       const { id } = await lab.submit({
         name: `greedy-${gpus}`,
@@ -104,7 +104,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(log).toEqual([own?.uuid, `nvidia${own?.minor}`])
   })
 
-  it('shows a task exactly the devices it holds', async () => {
+  it('exposes exactly the allocated GPUs to a task', async () => {
     const { id } = await lab.submit({
       name: 'one',
       command: 'echo "$NVIDIA_VISIBLE_DEVICES"; ls /dev | grep nvidia',
@@ -112,8 +112,8 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     })
     const done = await lab.ended(id)
     expect(done).toMatchObject({ state: 'Succeeded' })
-    const given = [first, second].find(({ uuid }) => uuid === done.tasks[0]?.gpus[0])
-    expect(await lab.logOf(id)).toEqual([given?.uuid, `nvidia${given?.minor}`])
+    const assigned = [first, second].find(({ uuid }) => uuid === done.tasks[0]?.gpus[0])
+    expect(await lab.logOf(id)).toEqual([assigned?.uuid, `nvidia${assigned?.minor}`])
   })
 
   /** Returns an environment whose nvidia-smi runs a script. */
@@ -127,7 +127,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     return { image: `${repo}:v1` }
   }
 
-  it('lets every task succeed that exits while its GPUs are checked', async () => {
+  it('does not fail a task that exits during the GPU check', async () => {
     // The probe fails, as it does in a container that is exiting. The second command always exits at that moment.
     const environment = await withNvidiaSmi('quick', '[ "$1" != -L ] || { touch /tmp/probed; exit 128; }')
     const commands = ['nvidia-smi', 'until [ -e /tmp/probed ]; do sleep 0.05; done; sleep 0.1']
@@ -158,7 +158,7 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(await lab.ended(id)).toMatchObject({ state: 'Stopped' })
   })
 
-  it('ends a task that sees others too, and says what to look at', async () => {
+  it('fails a task with gpu_mismatch when it can see unallocated GPUs', async () => {
     await host.misconfigure(true)
     const { id } = await lab.submit({
       name: 'too-many',
@@ -170,38 +170,38 @@ describe('a host with GPUs (doubles of nvidia-smi and its hook, a real engine)',
     expect(done.reason?.message).toMatch(/unexpected: (?!none)/)
   })
 
-  it('keeps from tasks what somebody else computes on, and shows who', async () => {
-    const stranger = spawn('sleep', ['600'], { stdio: 'ignore' })
+  it('does not allocate a GPU that an external process uses, and reports that process', async () => {
+    const external = spawn('sleep', ['600'], { stdio: 'ignore' })
     try {
-      const processes = [{ pid: stranger.pid ?? 0, memory: '2048 MiB', type: 'C' as const }]
+      const processes = [{ pid: external.pid ?? 0, memory: '2048 MiB', type: 'C' as const }]
       await host.show([
         { ...first, processes },
         { ...second, processes: [{ pid: 1, memory: '9 MiB', type: 'G' }] },
       ])
-      await untilNode('it is seen', (found) => blocked(found).length === 1)
+      await untilNode('the external process is detected', (found) => blocked(found).length === 1)
       expect(blocked(await node())).toMatchObject([
-        { pid: stranger.pid, user: 'root', task: null, kind: 'compute', memory: 2 * 1024 ** 3 },
+        { pid: external.pid, user: 'root', task: null, kind: 'compute', memory: 2 * 1024 ** 3 },
       ])
       const { id } = await lab.submit({ name: 'beside', command: 'true', resources: resources(1) })
       expect((await lab.ended(id)).tasks[0]?.gpus).toEqual([second.uuid])
-      const waits = await lab.submit({ name: 'both', command: 'true', resources: resources(2) })
-      const queued = await lab.until(waits.id, ({ reason }) => reason !== null)
+      const pending = await lab.submit({ name: 'both', command: 'true', resources: resources(2) })
+      const queued = await lab.until(pending.id, ({ reason }) => reason !== null)
       expect(queued.state).toBe('Queued')
       await host.show([first, second])
-      expect(await lab.ended(waits.id)).toMatchObject({ state: 'Succeeded' })
+      expect(await lab.ended(pending.id)).toMatchObject({ state: 'Succeeded' })
     } finally {
-      stranger.kill('SIGKILL')
+      external.kill('SIGKILL')
     }
   })
 
-  it('gives up a device that vanished, and fails the task on it with the reason', async () => {
+  it('stops allocating a GPU that disappears, and fails its task with device_lost', async () => {
     const { id } = await lab.submit({ name: 'on-both', command: 'sleep 600', resources: resources(2) })
     await lab.until(id, ({ state }) => state === 'Running')
     await host.show([first])
     const done = await lab.ended(id)
     expect(done).toMatchObject({ state: 'Failed', reason: { code: 'device_lost' } })
     expect(done.reason?.message).toContain(second.uuid)
-    await untilNode('it is offered no more', ({ allocatable }) => allocatable?.gpu === 1)
+    await untilNode('the lost GPU is no longer allocatable', ({ allocatable }) => allocatable?.gpu === 1)
     expect((await node()).faults?.join()).toContain('no longer detected')
   })
 })

@@ -124,13 +124,19 @@ describe('image archives', needs.engine, () => {
     return { id: Id, layers: RootFS.Layers ?? [] }
   }
 
-  test.each(Object.entries(accepted))('%s gives the same image as docker load', async (_, archive) => {
-    expect(await imported(archive())).toEqual(await loaded(archive()))
-  })
-  test.each(Object.entries(versionDependent))('%s is imported', async (_, archive) => {
-    expect((await imported(archive())).layers).toEqual([diffId])
-  })
-  test.each(Object.entries(refused))('%s is refused by both', async (_, archive) => {
+  test.each(Object.entries(accepted))(
+    'imports the same image as `docker load` from an archive: %s',
+    async (_, archive) => {
+      expect(await imported(archive())).toEqual(await loaded(archive()))
+    },
+  )
+  test.each(Object.entries(versionDependent))(
+    'imports an archive that only some Docker versions load: %s',
+    async (_, archive) => {
+      expect((await imported(archive())).layers).toEqual([diffId])
+    },
+  )
+  test.each(Object.entries(refused))('rejects %s, as `docker load` does', async (_, archive) => {
     await expect(imported(archive())).rejects.toThrow('Invalid image archive')
     await expect(loaded(archive())).rejects.toThrow()
   })

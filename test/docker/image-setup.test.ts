@@ -33,7 +33,7 @@ echo 'jovyan:x:1000:100::/home/jovyan:/bin/sh' >> /etc/passwd; give $(find /home
 mkdir -p /opt/shared /store/db; give /opt/shared; chmod 770 /opt/shared
 ln -s /app /link`
 
-describe('the set-up of an image', needs.engine, () => {
+describe('image configuration', needs.engine, () => {
   let root: string
   let engine: Engine
   let runtime: DockerRuntime
@@ -109,7 +109,7 @@ describe('the set-up of an image', needs.engine, () => {
     return { lines: (await Array.fromAsync(logRecords(runtime, found))).map(({ l }) => l), notes }
   }
 
-  test('an ordinary image runs in /code without notes, with threads for its CPUs', async () => {
+  test('runs a plain image in /code without warnings, and sets OMP_NUM_THREADS to its CPUs', async () => {
     const command = sh('echo "$PWD $HOME $OMP_NUM_THREADS"')
     expect(await run(baseImageTag, { command, withoutCode: true })).toEqual({
       lines: ['/code /home/u20007 1'],
@@ -117,7 +117,7 @@ describe('the set-up of an image', needs.engine, () => {
     })
   })
 
-  test('the ENTRYPOINT runs before the command or the CMD, unless it is replaced', async () => {
+  test('runs the ENTRYPOINT before the command or CMD, unless it is overridden', async () => {
     expect(await run('activate', { command: sh('tool $OMP_NUM_THREADS') })).toEqual({
       lines: ['tool 7'],
       notes: [],
@@ -130,7 +130,7 @@ describe('the set-up of an image', needs.engine, () => {
   })
 
   test.each(['activate', 'parent'])(
-    'a program behind the entrypoint %s has its grace period',
+    'gives a program its grace period when the "%s" entrypoint starts it',
     async (image) => {
       const { found } = await start(image, { command: sh(saver.scripts[0] ?? ''), env: saver.env })
       const lines = []
@@ -143,24 +143,24 @@ describe('the set-up of an image', needs.engine, () => {
   )
 
   test.each([baseImageTag, 'activate', 'parent'])(
-    'text runs in bash and stops at a failure in %s',
+    'runs a multi-line command in bash and stops at the first failure (image %s)',
     async (image) => {
       const command = sh('source <(echo LR=5)\necho $LR\nfalse\necho registered')
       expect((await run(image, { command })).lines).toEqual(['5'])
     },
   )
 
-  test('text stops at a failure in an image without bash', async () => {
+  test('stops a multi-line command at the first failure in an image without bash', async () => {
     const entrypoint = ['sh', '-c', 'rm -f /bin/bash /usr/bin/bash; exec "$@"', 'sh']
     const command = sh('echo $0 | cat\nfalse\necho registered')
     expect((await run(baseImageTag, { entrypoint, command, asks: { user: 'root' } })).lines).toEqual(['sh'])
   })
 
-  test("an image's own CMD continues after a failure, as in Docker", async () => {
+  test("lets an image's own CMD continue after a failure, as Docker does", async () => {
     expect((await run('lenient', {})).lines).toEqual(['continued'])
   })
 
-  test('an ENTRYPOINT that needs root is named, with a remedy that works', async () => {
+  test('suggests --user root when the ENTRYPOINT needs root', async () => {
     const { notes } = await run('as-root', { command: ['true'] })
     expect(notes).toEqual([expect.stringMatching(/as-root\.sh\) runs chown, which needs root.*--user root/)])
     expect(await run('as-root', { command: ['echo', 'ok'], asks: { user: 'root' } })).toEqual({
@@ -169,19 +169,19 @@ describe('the set-up of an image', needs.engine, () => {
     })
   })
 
-  test('an environment below /root is used', async () => {
+  test('lets a non-root task use a conda environment under /root', async () => {
     const command = sh('python3; touch ~/new && echo "$HOME $(id -u)"')
     expect(await run('conda', { command })).toEqual({ lines: ['conda', '/root 20007'], notes: [] })
   })
 
-  test('without code, the WORKDIR is used; it and the VOLUMEs are writable', async () => {
+  test("uses the image's WORKDIR when no code is uploaded, and makes it and VOLUMEs writable", async () => {
     expect(await run('app', { command: sh('sh train.sh && touch /store/db/x'), withoutCode: true })).toEqual({
       lines: ['started', 'trained'],
       notes: [expect.stringMatching(/working directory is \/app\. Files written there are not saved/)],
     })
   })
 
-  test("with code, /code is used, and a script that only the image's WORKDIR has is named", async () => {
+  test("runs uploaded code in /code, and suggests --workdir for a script in the image's WORKDIR", async () => {
     const command = ['sh', 'train.sh']
     expect((await run('app', { command })).notes).toEqual([
       expect.stringMatching(/^train\.sh is in.*--workdir \/app/),
@@ -192,12 +192,12 @@ describe('the set-up of an image', needs.engine, () => {
     expect(elsewhere).toEqual({ lines: ['started', '/output/a/b'], notes: [] })
   })
 
-  test("the task has the home and the groups of the image's USER", async () => {
+  test("gives a task the home directory and groups of the image's USER", async () => {
     const command = sh('mine; touch ~/.local/new /opt/shared/new && echo "$HOME $(id -u)"')
     expect(await run('jovyan', { command })).toEqual({ lines: ['mine', '/home/jovyan 20007'], notes: [] })
   })
 
-  test('an image gains no access to a host path through its groups or its symlinks', async () => {
+  test('prevents an image from gaining access to a host path through groups or symlinks', async () => {
     const host = path.join(root, 'host')
     await mkdir(host, { mode: 0o750 })
     const mountedAt = (target: string) => [{ source: host, target, readOnly: false }]

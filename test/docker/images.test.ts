@@ -55,7 +55,7 @@ describe('images without a registry', needs.engine, () => {
     const response = await lab.client().raw('images.import', { query }, body)
     return ((await response.json()) as { items: Image[] }).items
   }
-  /** The command as people type it; answers what it printed. */
+  /** Runs the CLI and returns its stdout. */
   const cli = async (...args: string[]) => (await cliOutput(...args)).stdout
   async function cliOutput(...args: string[]) {
     const env = {
@@ -74,7 +74,7 @@ describe('images without a registry', needs.engine, () => {
   const pull = (image: string, nodes: string[]) =>
     lab.client().call('images.pull', { body: { image, nodes } })
 
-  /** As it was in the beginning: a second try of a test finds what the first one left. */
+  /** Resets the cluster, so that a retried test does not see the leftovers of its first run. */
   async function clear(): Promise<void> {
     const client = lab.client()
     for (const link of links) link.rate = Infinity
@@ -91,7 +91,7 @@ describe('images without a registry', needs.engine, () => {
     await eventually('no image is known', async () => !(await client.call('images.list', {})).items.length)
   }
 
-  it('resume an interrupted import on the agent that has it, and run by digest without a name', async () => {
+  it('resumes an interrupted image import, and runs the untagged image by digest', async () => {
     await clear()
     const file = path.join(root, 'untagged.tar')
     await buildBaseImage({ out: file })
@@ -100,10 +100,10 @@ describe('images without a registry', needs.engine, () => {
     await appendFile(file, tarOf({ 'manifest.json': '[{"Config":"config.json","Layers":["layer.tar"]}]' }))
     const blob = await openAsBlob(file)
     const params = { upload: await imageUploadId(blob, (await stat(file)).mtimeMs) }
-    const holder = lab.agents.at(-1)!
-    await lab.client(holder).raw('imageUploads.write', { params }, blob.slice(0, 5 * 1024 ** 2))
-    await holder.kill()
-    await holder.start()
+    const receiver = lab.agents.at(-1)!
+    await lab.client(receiver).raw('imageUploads.write', { params }, blob.slice(0, 5 * 1024 ** 2))
+    await receiver.kill()
+    await receiver.start()
     await lab.ready()
     const { stdout, stderr } = await cliOutput('image', 'import', file)
     expect(stderr).toMatch(/^Resuming the upload at 5 MiB of /m)
@@ -117,15 +117,15 @@ describe('images without a registry', needs.engine, () => {
     expect(await lab.logOf(id)).toContain('by digest')
   })
 
-  it('are imported once and run on every node, from the same digest', async () => {
+  it('imports an image once and runs it on every node with the same digest', async () => {
     await clear()
     const file = path.join(root, 'base.tar')
     await buildBaseImage({ out: file })
     expect(await cli('image', 'import', file, '--name', 'lab/base:v1')).toMatch(
       /^lab\/base:v1 .* in 1 layer on 2 nodes\n/,
     )
-    const made = await get('lab/base:v1')
-    expect(made).toMatchObject({ names: ['lab/base:v1'], imported: true, copies: 2, layers: 1 })
+    const created = await get('lab/base:v1')
+    expect(created).toMatchObject({ names: ['lab/base:v1'], imported: true, copies: 2, layers: 1 })
     for (const { docker } of engines) expect(await imagesOf(docker)).toEqual([])
     const ids = new Set<string | null | undefined>()
     for (const { name } of lab.agents) {
@@ -139,8 +139,8 @@ describe('images without a registry', needs.engine, () => {
       ids.add(running.tasks[0]?.image_id)
     }
     expect([...ids]).toEqual([expect.stringMatching(/^sha256:/)])
-    // That a pull is over is told by the next heartbeat only.
-    await eventually('every engine is said to have it', async () =>
+    // A node reports a finished pull only with its next heartbeat.
+    await eventually('every node reports the image', async () =>
       (await get('lab/base:v1')).nodes.every(({ engine, pull }) => engine && !pull),
     )
     expect((await get('lab/base:v1')).last_used_at).not.toBeNull()
@@ -159,7 +159,7 @@ describe('images without a registry', needs.engine, () => {
     }
   })
 
-  it('share layers: one that a node has is not sent to it again', async () => {
+  it('does not transfer an image layer to a node that already has it', async () => {
     const [common, own] = [layerOf(randomBytes(8 * MB)), layerOf(randomBytes(1 * MB))]
     await send(archive('lab/one:v1', [common]))
     await send(archive('lab/two:v1', [common, own]))
@@ -172,22 +172,22 @@ describe('images without a registry', needs.engine, () => {
       await eventually(`${name} is everywhere`, async () =>
         (await get(name)).nodes.every(({ engine, job }) => engine && !job),
       )
-      // Two nodes keep the layers, so one more transfer brings them to all three.
+      // Two nodes store the layers, so only the third needs a transfer.
       const after = links.reduce((sum, { sent }) => sum + sent, 0)
       expect(after - before).toBeLessThan(name === 'lab/one:v1' ? 12 * MB : 4 * MB)
     }
   })
 
-  it('a source that is killed half-way is replaced by another one', async () => {
-    const [made] = await send(archive('lab/large:v1', [layerOf(randomBytes(16 * MB))]))
+  it('resumes an image pull from another node when the source node is killed', async () => {
+    const [created] = await send(archive('lab/large:v1', [layerOf(randomBytes(16 * MB))]))
     for (const agent of lab.agents) if (!agent.running) await agent.start()
     await lab.ready()
-    const third = made?.nodes.findIndex(({ layers }) => !layers) ?? -1
+    const third = created?.nodes.findIndex(({ layers }) => !layers) ?? -1
     const from = links.map(({ sent }) => sent)
     for (const link of links) link.rate = 4 * MB
     await pull('lab/large:v1', [`host-${third + 1}`])
     let source = -1
-    await eventually('it is on its way', () => {
+    await eventually('the transfer has started', () => {
       source = links.findIndex(({ sent }, at) => sent - (from[at] ?? 0) > 4 * MB)
       return source >= 0
     })
@@ -197,14 +197,14 @@ describe('images without a registry', needs.engine, () => {
     await eventually('it is there', async () => (await get('lab/large:v1')).nodes[third]?.engine)
     expect(killed?.running).toBe(false)
     expect(source).not.toBe(third)
-    // What came before is not sent again: both together gave little more than the layer.
-    const given = links.reduce((sum, { sent }, at) => sum + sent - (from[at] ?? 0), 0)
-    expect(given).toBeLessThan(26 * MB)
+    // The transfer resumed, so both sources together sent little more than the layer's size.
+    const bytesSent = links.reduce((sum, { sent }, at) => sum + sent - (from[at] ?? 0), 0)
+    expect(bytesSent).toBeLessThan(26 * MB)
     await killed?.start()
     await lab.ready()
   })
 
-  it('are removed from engines and freed when nobody uses them; the name of none is forgotten meanwhile', async () => {
+  it('evicts and removes an unused image, but does not evict an image in use', async () => {
     const client = lab.client()
     await send(archive('lab/two:v1', [layerOf(randomBytes(1 * MB))]))
     await pull(
@@ -223,7 +223,7 @@ describe('images without a registry', needs.engine, () => {
       return nodes.every(({ engine, job }) => !engine && !job)
     })
     await client.call('images.evict', { body: { image: 'lab/base:v1', nodes: ['host-1'] } })
-    await eventually('it says why not', async () => {
+    await eventually('the eviction fails with image_in_use', async () => {
       const { nodes } = await get('lab/base:v1')
       return nodes[0]?.job?.reason?.code === 'image_in_use'
     })
@@ -231,7 +231,7 @@ describe('images without a registry', needs.engine, () => {
     await expect(get('lab/two:v1')).rejects.toMatchObject({ code: 'not_found' })
   })
 
-  it('are for a task what its name meant when it was submitted, on every node', async () => {
+  it('pins an image tag to its digest when the job is submitted', async () => {
     const one = (name: string, cpu: number) =>
       lab.submit({
         name,
@@ -241,11 +241,11 @@ describe('images without a registry', needs.engine, () => {
       })
     const [engine] = engines
     if (!engine) throw new Error('expected an engine')
-    /** The base image with one more variable, so that it is another image. */
-    const another = async (value: string) => {
-      const made = await engine.docker.createContainer({ Image: 'lab/base:v1' })
-      await made.commit({ repo: 'lab/moving', tag: 'v1', changes: `ENV VALUE=${value}` })
-      await made.remove()
+    /** Imports the base image with one more variable, which changes its ID. */
+    const importVariant = async (value: string) => {
+      const created = await engine.docker.createContainer({ Image: 'lab/base:v1' })
+      await created.commit({ repo: 'lab/moving', tag: 'v1', changes: `ENV VALUE=${value}` })
+      await created.remove()
       const chunks = await buffer(await engine.docker.getImage('lab/moving:v1').get())
       await engine.docker.getImage('lab/moving:v1').remove()
       const [image] = await send(new Blob([new Uint8Array(chunks)]))
@@ -257,11 +257,11 @@ describe('images without a registry', needs.engine, () => {
           .client()
           .call('experiments.stop', { params: { experiment: id } })
           .then(() => lab.ended(id))
-    const first = await another(randomBytes(4).toString('hex'))
+    const first = await importVariant(randomBytes(4).toString('hex'))
     for (const { name } of lab.agents)
       await lab.client().call('nodes.cordon', { params: { node: name }, body: { reason: '' } })
     const before = [await one('before-1', 2), await one('before-2', 2)]
-    const second = await another(randomBytes(4).toString('hex'))
+    const second = await importVariant(randomBytes(4).toString('hex'))
     expect(second).not.toBe(first)
     const after = await one('after', 2)
     for (const { name } of lab.agents) await lab.client().call('nodes.uncordon', { params: { node: name } })
@@ -278,11 +278,11 @@ describe('images without a registry', needs.engine, () => {
   })
 
   it(
-    'come from a private registry with the credentials that the cluster was told',
+    "pulls from a private registry with the cluster's stored credentials",
     { ...needs.registry, ...quarantined('private registry') },
     async () => {
-      const authority = await makeAuthority('a registry')
-      const registry = await startRegistry(path.join(root, 'registry'), await authority.issue('localhost'))
+      const ca = await makeAuthority('a registry')
+      const registry = await startRegistry(path.join(root, 'registry'), await ca.issue('localhost'))
       try {
         const image = `${registry.host}/lab/private:v1`
         await registry.push(engines[0] as Engine, image)
@@ -291,23 +291,23 @@ describe('images without a registry', needs.engine, () => {
           const found = items.find(({ names }) => names.includes(image))
           return found?.nodes.map(({ job, engine }) => (engine ? 'there' : job?.reason?.message))
         }
-        const elsewhere = ['host-2', 'host-3']
+        const otherNodes = ['host-2', 'host-3']
         const refused = async (why: string) =>
           (await reasons())?.slice(1).every((reason) => reason?.includes(why))
-        await pull(image, elsewhere)
+        await pull(image, otherNodes)
         await eventually('refused without a password', () => refused('could not be pulled'))
         const add = (password: string) =>
           lab.client().call('registries.add', {
-            body: { host: registry.host, user: 'ana', password, ca: authority.ca },
+            body: { host: registry.host, user: 'ana', password, ca: ca.ca },
           })
         await add('another password')
-        await pull(image, elsewhere)
+        await pull(image, otherNodes)
         await eventually('refused with a wrong one', () =>
           refused('denied access to lab/private for user ana'),
         )
         const added = await add(registry.password)
         expect(added).toMatchObject({ host: registry.host, user: 'ana', ca: true, insecure: false })
-        // One after the other: two nodes that start within the same few milliseconds may both ask the registry.
+        // Pull in sequence, because two nodes that start at the same moment may both contact the registry.
         await pull(image, ['host-2'])
         await eventually('host-2 has it', async () => (await reasons())?.[1] === 'there')
         await pull(image, ['host-3'])
@@ -315,7 +315,7 @@ describe('images without a registry', needs.engine, () => {
         expect(registry.largeAnswers()).toHaveLength(1)
         const [, second] = await Promise.all(engines.map(({ docker }) => docker.getImage(image).inspect()))
         expect(second?.RepoTags).toEqual([image])
-        // The tag moves, and two hosts have what it meant: tasks that work together run what it means now.
+        // Move the tag while two hosts have the old image. All tasks of a gang must use the new one.
         await registry.push(engines[0] as Engine, image)
         const [now = ''] = (await engines[0]?.docker.getImage(image).inspect())?.RepoDigests ?? []
         const digest = now.slice(now.indexOf('@') + 1)
@@ -327,17 +327,17 @@ describe('images without a registry', needs.engine, () => {
         }
         const { spec } = await lab.submit({ ...gang, resources: 'cpu=1, memory=64Mi' })
         expect(spec.roles['worker']?.image_digest).toBe(digest)
-        await pull(pinnedImage(image, digest), elsewhere)
-        const hasIt = async ({ docker }: Engine) =>
+        await pull(pinnedImage(image, digest), otherNodes)
+        const hasDigest = async ({ docker }: Engine) =>
           (await docker.listImages()).some(({ RepoDigests }) =>
             RepoDigests?.some((name) => name.endsWith(digest)),
           )
-        const all = async () => (await Promise.all(engines.map(hasIt))).every(Boolean)
+        const all = async () => (await Promise.all(engines.map(hasDigest))).every(Boolean)
         await eventually('all of them have it', all)
         const { items } = await lab.client().call('events.list', {})
-        const told = JSON.stringify([items, await lab.client().call('registries.list', {})])
+        const responses = JSON.stringify([items, await lab.client().call('registries.list', {})])
         const logs = await Promise.all(lab.agents.map((agent) => agent.log()))
-        for (const text of [told, ...logs]) expect(text).not.toContain(registry.password)
+        for (const text of [responses, ...logs]) expect(text).not.toContain(registry.password)
       } finally {
         await registry.stop()
       }
@@ -345,12 +345,12 @@ describe('images without a registry', needs.engine, () => {
   )
 })
 
-/** All but the one that agents make for themselves. */
+/** Lists an engine's images, except the agent's internal idle image. */
 const imagesOf = async (docker: Engine['docker']) =>
   (await docker.listImages()).filter(({ RepoTags }) => !RepoTags?.includes(idleImage))
 
 async function clearEngine(docker: Engine['docker']): Promise<void> {
-  // Its agent clears them away.
+  // The agent removes the task containers.
   const filters = { label: ['submarine.task'] }
   await eventually(
     'no task is left',
@@ -360,10 +360,10 @@ async function clearEngine(docker: Engine['docker']): Promise<void> {
 }
 
 /** Debian's docker-registry, with TLS and a password for ana. */
-async function startRegistry(folder: string, { key, cert }: { key: string; cert: string }) {
+async function startRegistry(prefix: string, { key, cert }: { key: string; cert: string }) {
   const [port] = await freePorts(1)
   const password = 'a password of the lab'
-  const at = (name: string) => `${folder}-${name}`
+  const at = (name: string) => `${prefix}-${name}`
   await writeFile(at('key.pem'), key)
   await writeFile(at('cert.pem'), cert)
   // bcrypt of the password above.
@@ -386,10 +386,10 @@ async function startRegistry(folder: string, { key, cert }: { key: string; cert:
   return {
     host,
     password,
-    /** Layers that it gave to somebody, by its access log. */
+    /** Returns the layer downloads in the registry's access log. */
     largeAnswers: () =>
       log.split('\n').filter((line) => /"GET \S+\/blobs\/\S+ HTTP[^"]*" 20\d \d{7}/.test(line)),
-    /** Put a small image there through an engine, which then has it too. */
+    /** Loads a small image into an engine and pushes it to the registry. */
     push: async ({ docker }: Engine, image: string) => {
       const archive = savedArchive([{ layers: [layerOf(randomBytes(3_000_000))], names: [image] }])
       const load = await docker.loadImage(Readable.from([archive]))

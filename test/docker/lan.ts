@@ -1,5 +1,5 @@
-// A network of our own on one machine: a bridge, and hosts on it in network namespaces of their own. The
-// machine itself is on it too, as .1, so that a test can reach every host. Nothing of it touches a real network.
+// A simulated LAN on one machine: a bridge, and one network namespace per host. The machine itself has the
+// address .1, so that tests can reach every host. No real network is affected.
 import { execFile, execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
@@ -9,7 +9,7 @@ const exec = promisify(execFile)
 
 export interface Bridge {
   name: string
-  /** The first three numbers of its addresses; the machine is `${prefix}.1`. */
+  /** The first three octets of the subnet. The machine is `${prefix}.1`. */
   prefix: string
   remove(): Promise<void>
 }
@@ -17,11 +17,11 @@ export interface Bridge {
 export interface Host {
   name: string
   address: string
-  /** The command line that runs another one on this host. */
+  /** Wraps a command line so that it runs on this host. */
   command(line: string[]): string[]
-  /** Gives the host another address in place of its own. */
+  /** Changes the host's address. */
   setAddress(address: string): Promise<void>
-  /** Pulls the network cable, or puts it back. */
+  /** Disconnects the host from the network until `plug` is called. */
   unplug(): Promise<void>
   plug(): Promise<void>
 }
@@ -32,20 +32,22 @@ export interface Lan {
   stop(): Promise<void>
 }
 
-/** Makes a bridge under the first free name. Its name decides its addresses, so two never share any. */
+/**
+ * Creates a bridge with the first free name. The subnet is derived from the name, so subnets never overlap.
+ */
 export async function claimBridge(): Promise<Bridge> {
   await removeAbandoned()
   for (let number = 0; number < 250; number++) {
     const name = `subm${number}`
     if (!(await ip('link', 'add', name, 'type', 'bridge').then(yes, isTaken))) continue
-    const giveUp = () => execFileSync('ip', ['link', 'del', name], { stdio: 'ignore' })
-    process.once('exit', giveUp)
+    const removeOnExit = () => execFileSync('ip', ['link', 'del', name], { stdio: 'ignore' })
+    process.once('exit', removeOnExit)
     await ip('link', 'set', name, 'alias', `${process.pid}`)
     const prefix = `10.213.${number}`
     await ip('addr', 'add', `${prefix}.1/24`, 'dev', name)
     await ip('link', 'set', name, 'up')
     const remove = async () => {
-      process.removeListener('exit', giveUp)
+      process.removeListener('exit', removeOnExit)
       await ip('link', 'del', name)
     }
     return { name, prefix, remove }
@@ -64,36 +66,34 @@ async function removeAbandoned() {
   }
 }
 
-/** Starts a network with so many hosts; the first is `${prefix}.11`. */
+/** Starts a network with `size` hosts. The first has the address `${prefix}.11`. */
 export async function startLan(size: number): Promise<Lan> {
   const bridge = await claimBridge()
-  const made: { host: Host; remove: () => Promise<void> }[] = []
+  const created: { host: Host; remove: () => Promise<void> }[] = []
   const stop = async () => {
-    for (const { remove } of made) await remove()
+    for (const { remove } of created) await remove()
     await bridge.remove()
   }
   try {
-    for (let number = 1; number <= size; number++) made.push(await addHost(bridge, number))
+    for (let number = 1; number <= size; number++) created.push(await addHost(bridge, number))
   } catch (error) {
     await stop()
     throw error
   }
-  return { bridge, hosts: made.map(({ host }) => host), stop }
+  return { bridge, hosts: created.map(({ host }) => host), stop }
 }
 
-/**
- * From now on nothing that its hosts send beyond this network gets there. Answers how many packets that would have been so far,
- * of each host.
- */
+/** Blocks all traffic that leaves the LAN. Returns a function that counts each host's dropped packets. */
 export async function cutOff({ bridge, hosts }: Lan): Promise<() => Promise<number[]>> {
   const run = async (host: Host, ...args: string[]) => {
     const [command = '', ...rest] = host.command(['iptables', '--wait', '--table', 'mangle', ...args])
     return (await exec(command, rest)).stdout
   }
-  // What its containers send, too: it passes here before it bears the host's own address.
+  // Container traffic also passes this chain, before NAT.
   const outward = ['--out-interface', 'eth0', '!', '--destination', `${bridge.prefix}.0/24`]
-  const toOne = ['--match', 'addrtype', '--dst-type', 'UNICAST']
-  for (const host of hosts) await run(host, '--append', 'POSTROUTING', ...outward, ...toOne, '--jump', 'DROP')
+  const unicast = ['--match', 'addrtype', '--dst-type', 'UNICAST']
+  for (const host of hosts)
+    await run(host, '--append', 'POSTROUTING', ...outward, ...unicast, '--jump', 'DROP')
   const count = async (host: Host) => {
     const rules = await run(host, '--list', 'POSTROUTING', '--verbose', '--exact', '--numeric')
     return Number(/^ *(\d+) +\d+ +DROP /m.exec(rules)?.[1])
@@ -103,16 +103,16 @@ export async function cutOff({ bridge, hosts }: Lan): Promise<() => Promise<numb
 
 async function addHost(bridge: Bridge, number: number) {
   const name = `${bridge.name}-${number}`
-  const cable = `${bridge.name}h${number}`
+  const veth = `${bridge.name}h${number}`
   await ip('netns', 'add', name)
-  const giveUp = () => execFileSync('ip', ['netns', 'del', name], { stdio: 'ignore' })
-  process.once('exit', giveUp)
+  const removeOnExit = () => execFileSync('ip', ['netns', 'del', name], { stdio: 'ignore' })
+  process.once('exit', removeOnExit)
   const inside = (...args: string[]) => ip('-n', name, ...args)
 
-  // The bridge's name is ours, so a cable of this name is of a killed run, kept by a process that outlived it.
-  if (existsSync(`/sys/class/net/${cable}`)) await ip('link', 'del', cable).catch(() => undefined)
-  await ip('link', 'add', cable, 'master', bridge.name, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name)
-  await ip('link', 'set', cable, 'up')
+  // We own the bridge's name, so an existing link with this name is a leftover of a killed run.
+  if (existsSync(`/sys/class/net/${veth}`)) await ip('link', 'del', veth).catch(() => undefined)
+  await ip('link', 'add', veth, 'master', bridge.name, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name)
+  await ip('link', 'set', veth, 'up')
   await inside('link', 'set', 'lo', 'up')
 
   const host: Host = {
@@ -127,13 +127,13 @@ async function addHost(bridge: Bridge, number: number) {
       await inside('route', 'replace', 'default', 'via', `${bridge.prefix}.1`)
       host.address = address
     },
-    unplug: () => ip('link', 'set', cable, 'down'),
-    plug: () => ip('link', 'set', cable, 'up'),
+    unplug: () => ip('link', 'set', veth, 'down'),
+    plug: () => ip('link', 'set', veth, 'up'),
   }
   const remove = async () => {
-    process.removeListener('exit', giveUp)
-    // The cable goes by itself only when the last process in the namespace has.
-    await ip('link', 'del', cable)
+    process.removeListener('exit', removeOnExit)
+    // The kernel would remove the link only after the last process in the namespace exits.
+    await ip('link', 'del', veth)
     await ip('netns', 'del', name)
   }
   await host.setAddress(`${bridge.prefix}.${10 + number}`)

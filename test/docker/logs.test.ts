@@ -44,7 +44,7 @@ describe('the log of a container', needs.engine, () => {
     return { id, container, touch, agent: lab.agentOf(task?.node ?? null) }
   }
 
-  it('shows a bar before its line ends, also after the agent was killed, and stores its last state', async () => {
+  it('streams a progress bar across an agent restart, and stores only its final state', async () => {
     const steps = [1, 2, 3].map((step) => `printf '\\rstep ${step}/3'; ${waitFor(String(step))}`)
     const { id, touch, agent } = await start('bar', `echo Start; ${steps.join('; ')}`)
     const config = path.join(root, 'config.json')
@@ -66,7 +66,7 @@ describe('the log of a container', needs.engine, () => {
     expect(await lab.logOf(id)).toEqual(['Start', 'step 3/3'])
   })
 
-  it('has each of 1,500,000 fast lines once, although the agent is killed and the task ends without it', async () => {
+  it('stores 1,500,000 log lines exactly once when the task ends while its agent is down', async () => {
     const { id, container, touch, agent } = await start(
       'fast',
       `${waitFor('go')}; seq -f "%099.0f" 1 1500000`,

@@ -48,7 +48,7 @@ describe('a model in a container', needs.engine, () => {
   })
   const on = (host: number) => ({ constraints: [`node = host-${host}`] })
 
-  it('outlives its experiment and the node that trained it, and is mounted read-only from the cache', async () => {
+  it('mounts a model read-only after its experiment is deleted and its training node is lost', async () => {
     const script = `cd /output; mkdir best; umask 077; head -c 3000000 /dev/urandom > step-9.bin
       ln -s ../step-9.bin best/weights.bin; echo labels > best/labels.txt`
     const trained = await run(lab, script, on(2))
@@ -68,7 +68,7 @@ describe('a model in a container', needs.engine, () => {
 })
 
 describe('a model on a node without Docker', () => {
-  it('is linked below the working directory, and is not saved as an output', async () => {
+  it('links a model into the working directory without saving it as an output', async () => {
     const lab = await Lab.start({ agents: 1 })
     onTestFinished(() => lab.stop())
     await mkdir(path.join(root, 'local'))

@@ -52,7 +52,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await site.as('mallory').call('mounts.list', {})).toEqual({ items: [] })
   })
 
-  it('is listed and mounted with the CLI', async () => {
+  it('lists and mounts a host path with the CLI', async () => {
     const env = { SUBMARINE_ADDRESS: site.lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: site.tokens.ana }
     expect((await runCli(['mount', 'list'], { env })).stdout).toMatch(/data +read-write +host-1/)
     const run = (...args: string[]) =>
@@ -63,7 +63,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect((await run('--mount', '/srv/other')).stderr).toMatch(/--mount: .*does not allow ana/)
   })
 
-  it('saves a checkpoint that the disk cannot hold twice', async () => {
+  it('saves a checkpoint when the disk has no space for a second copy', async () => {
     const { id } = await site.submit('ana', 'fallocate -l 1200M model.pt')
     const { state, tasks } = await site.lab.ended(id)
     expect([state, tasks[0]?.artifacts?.bytes]).toEqual(['Succeeded', 1200 * 1024 ** 2])
@@ -72,7 +72,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     await exec('find', [blobs, '-size', '+1000M', '-delete'])
   })
 
-  it('lets a script create ../data, and names results outside the saved directories', async () => {
+  it('lets a script write to ../data, and warns that those files are not saved', async () => {
     const script =
       'mkdir ../data; fallocate -l 2M ../data/model.pt; fallocate -l 1M ~/best.pt; fallocate -l 3M ~/.hidden'
     expect(await output(script)).toEqual([
@@ -90,7 +90,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await output(script, { inputs })).toEqual(['weights', 'weights', '0.9', 'read-only'])
   })
 
-  it('mounts subdirectories and files, also below /code, and leaves no pin behind', async () => {
+  it('mounts subdirectories and files, also under /code, and unmounts them afterwards', async () => {
     const mounts = [
       `${at('data/wiki')}:sets/wiki`,
       `${at('data/wiki/page')}:page`,
@@ -106,7 +106,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await readFile(at('nfs/wiki/page'), 'utf8')).toBe('text\n')
   })
 
-  it('waits with the reason until a path appears, and never follows a symlink out', async () => {
+  it('keeps a task pending until its host path is valid, and rejects an escaping symlink', async () => {
     await symlink('/etc', at('nfs/late'))
     const { id } = await site.submit('ana', 'true', undefined, { mounts: [at('data/late')] })
     await pendingFor(id, 'symlink that leaves the allowed directory')
@@ -115,7 +115,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await site.lab.ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
   })
 
-  it("reaches a group's directory, and what is below it, only as a member of the group", async () => {
+  it("mounts a group's directory and its subdirectories only for members of the group", async () => {
     const mounts = [`${at('data/lab/inner')}:/inner`, `${at('data/lab')}:/lab`]
     const script = 'cat /lab/inner/notes /etc/group; while [ ! -e /tmp/end ]; do sleep 0.1; done'
     const { id } = await site.submit('ana', script, undefined, { mounts })
@@ -136,7 +136,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await site.lab.logOf(id)).toEqual(expect.arrayContaining(['of the lab', `g4242:x:4242:u${uid}`]))
   })
 
-  it('does not reach a closed directory through the working directory', async () => {
+  it('does not let the working directory bypass the permissions of a host directory', async () => {
     await exec('sh', [
       '-c',
       'mkdir -m 700 "$0"; mkdir -m 755 "$0/open"; echo secret > "$0/open/page"',
@@ -164,7 +164,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect((await site.lab.ended(id)).tasks[0]?.reason?.message).toContain('inodes are free')
   })
 
-  it("keeps a user's cache between tasks, apart from other users and from root's", async () => {
+  it('retains a cache between tasks, separately for each user and for root', async () => {
     const script = 'cat "$XDG_CACHE_HOME/wheel" 2>/dev/null || echo empty; echo cached > ~/.cache/wheel'
     expect(await output(script)).toEqual(['empty'])
     const others = [output(script), site.output('mallory', script), output(script, { user: 'root' })]

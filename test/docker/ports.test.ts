@@ -85,7 +85,7 @@ describe('ports of containers', needs.engine, () => {
     ['joined', 'gpu-2', {}],
     ['own', 'gpu-1', { user: 'root' }],
   ])(
-    "a container with a network (%s) is reached on its loopback, but its host isn't",
+    "forwards ports to a container's loopback, but not to its host (%s network)",
     async (name, node, options) => {
       await run(name, node, options)
       const { cli, ask } = await forward(name, 6001, 6002, 7460)
@@ -101,7 +101,7 @@ describe('ports of containers', needs.engine, () => {
     },
   )
 
-  test("a container on the host's network gives only its own ports", async () => {
+  test("forwards only the task's own ports when a container uses the host network", async () => {
     await run('shared', 'gpu-2', { network: 'host' })
     const { cli, ask } = await forward('shared', 6002, 7460)
     expect([await ask(6002), await ask(7460)]).toEqual(['hello THERE', ''])
@@ -110,7 +110,7 @@ describe('ports of containers', needs.engine, () => {
     await hosts.cli(['stop', '--force', 'shared'])
   })
 
-  test('a replica becomes ready, and one that listens only on its loopback gets a hint', async () => {
+  test('marks a reachable replica ready, and suggests 0.0.0.0 when one binds to loopback', async () => {
     const serve = (name: string, host: string, seconds: number) => {
       const options = `--name ${name} --image ${baseImageTag} --health-path / --start-timeout ${seconds}s --constraint node=gpu-2`
       const line = `serve ${options} --cpu 1 --memory 128Mi -- python3 -m http.server {port} --bind ${host}`
@@ -124,7 +124,7 @@ describe('ports of containers', needs.engine, () => {
     await hosts.cli(['endpoint', 'delete', 'good', 'bad', '-y'])
   })
 
-  test('an agent gets its ports back from tasks that took them while it restarted', async () => {
+  test("fails tasks that took the agent's ports during a restart, and reclaims the ports", async () => {
     const takes = (...args: string[]) => ({ network: 'host', command: ['python3', '-c', squatter, ...args] })
     const get = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
     await run('takes-7460', 'gpu-2', takes('7460'))
@@ -146,7 +146,7 @@ describe('ports of containers', needs.engine, () => {
     expect((await get('bystander')).state).toBe('Running')
   })
 
-  test('a connection ends when the host of its task is lost', async () => {
+  test("closes a forwarded connection when the task's host is lost", async () => {
     await run('lost', 'gpu-2', {})
     const { cli, open, ask } = await forward('lost', 6001)
     const socket = open(6001)

@@ -1,5 +1,5 @@
-// The only test that needs a GPU: with containers where this machine has Docker and NVIDIA's container toolkit, as plain
-// processes otherwise. What it looks at comes from the driver, inside the task.
+// The only test that needs a GPU. It uses containers if Docker and NVIDIA's container toolkit are installed,
+// and plain processes otherwise. Each task gets its GPU list from the driver.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -12,8 +12,8 @@ const hasToolkit = () =>
   spawnSync('nvidia-container-runtime-hook', ['--help'], { stdio: 'ignore' }).error === undefined
 const inContainers = !needs.gpu.skip && !needs.engine.skip && hasToolkit()
 
-/** Plain processes see every device with nvidia-smi: what counts there is what CUDA finds. */
-const askCuda = `python3 -c '
+/** Lists GPUs through CUDA, because nvidia-smi shows all devices to a plain process. */
+const listWithCuda = `python3 -c '
 import ctypes, uuid
 cuda = ctypes.CDLL("libcuda.so.1")
 assert cuda.cuInit(0) == 0
@@ -25,7 +25,7 @@ for at in range(count.value):
     assert cuda.cuDeviceGetUuid(of, device) == 0
     print("GPU-" + str(uuid.UUID(bytes=bytes(of))))
 '`
-const look = inContainers ? 'nvidia-smi --query-gpu=uuid --format=csv,noheader' : askCuda
+const listGpus = inContainers ? 'nvidia-smi --query-gpu=uuid --format=csv,noheader' : listWithCuda
 
 describe(
   `a real GPU, in ${inContainers ? 'containers' : 'plain processes'}`,
@@ -49,15 +49,17 @@ describe(
       await rm(root, { recursive: true, force: true, maxRetries: 10 })
     })
 
-    it('is found, and a task on it sees its own and no other', async () => {
-      const there = execFileSync('nvidia-smi', ['--query-gpu=uuid', '--format=csv,noheader'], {
+    it('detects real GPUs and exposes only the allocated one to a task', async () => {
+      const hostGpus = execFileSync('nvidia-smi', ['--query-gpu=uuid', '--format=csv,noheader'], {
         encoding: 'utf8',
       })
       const { inventory } = await lab.client().call('nodes.get', { params: { node: 'host-1' } })
-      expect(inventory?.gpus.map(({ uuid }) => uuid).toSorted()).toEqual(there.trim().split('\n').toSorted())
+      expect(inventory?.gpus.map(({ uuid }) => uuid).toSorted()).toEqual(
+        hostGpus.trim().split('\n').toSorted(),
+      )
       const { id } = await lab.submit({
         name: 'own',
-        command: look,
+        command: listGpus,
         resources: 'cpu=0.5, memory=512Mi, gpu=1',
       })
       const done = await lab.ended(id, 120)
@@ -67,10 +69,10 @@ describe(
       expect(log).toEqual(done.tasks[0]?.gpus)
     })
 
-    it('is not seen by a task without any', async () => {
+    it('hides real GPUs from a task that requests none', async () => {
       const { id } = await lab.submit({
         name: 'none',
-        command: `${look} || true`,
+        command: `${listGpus} || true`,
         resources: 'cpu=0.5, memory=512Mi',
       })
       await lab.ended(id, 120)

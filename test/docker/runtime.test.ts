@@ -37,7 +37,7 @@ const owner = { cluster: 'cluster-1', node: 'node-1' }
 describe('containers on a real engine', needs.engine, () => {
   let root: string
   let engine: Engine
-  let folder: string
+  let directory: string
   let number = 0
 
   beforeAll(async () => {
@@ -50,8 +50,8 @@ describe('containers on a real engine', needs.engine, () => {
     await rm(root, { recursive: true })
   })
   beforeEach(async () => {
-    folder = path.join(root, `attempt-${++number}`)
-    for (const name of ['code', 'output']) await mkdir(path.join(folder, name), { recursive: true })
+    directory = path.join(root, `attempt-${++number}`)
+    for (const name of ['code', 'output']) await mkdir(path.join(directory, name), { recursive: true })
   })
   afterEach(async () => {
     // A runtime may still be creating or removing a network holder in the background.
@@ -59,7 +59,7 @@ describe('containers on a real engine', needs.engine, () => {
       await engine.docker.getContainer(Id).remove({ force: true }).catch(gone)
   })
 
-  /** A runtime as an agent makes it at its start; two of them know nothing of each other. */
+  /** Creates a runtime as a starting agent does. Runtimes share no state. */
   const newRuntime = (of = owner) =>
     new DockerRuntime({ engine: new DockerEngine(engine.socket), owner: of, defaultImage: baseImageTag })
 
@@ -74,15 +74,15 @@ describe('containers on a real engine', needs.engine, () => {
     gpus: [],
     person: { name: 'ana', uid: 20_007 },
     asks: {},
-    codeFolder: path.join(folder, 'code'),
-    outputFolder: path.join(folder, 'output'),
-    ownFolder: path.join(folder, 'own'),
+    codeFolder: path.join(directory, 'code'),
+    outputFolder: path.join(directory, 'output'),
+    ownFolder: path.join(directory, 'own'),
     caFile: null,
     ...change,
   })
 
   const inspect = (found: Found) => engine.docker.getContainer(found.handle).inspect()
-  const whole = (runtime: DockerRuntime, found: Found) => Array.fromAsync(logRecords(runtime, found))
+  const readLog = (runtime: DockerRuntime, found: Found) => Array.fromAsync(logRecords(runtime, found))
   const lines = (records: readonly LogRecord[]) => records.map(({ l }) => l)
 
   async function untilLine(runtime: DockerRuntime, found: Found, line: string): Promise<LogRecord[]> {
@@ -94,7 +94,7 @@ describe('containers on a real engine', needs.engine, () => {
     throw new Error(`it ended without the line ${line}: ${lines(seen).join('|')}`)
   }
 
-  test('the engine is detected as it is', async () => {
+  test('detects the Docker version and cgroup driver', async () => {
     const inventory = await detectInventory({
       dataDir: root,
       engine: new DockerEngine(engine.socket),
@@ -109,11 +109,11 @@ describe('containers on a real engine', needs.engine, () => {
     expect(inventory.runtimes).toEqual(['docker'])
   })
 
-  test('without an engine there is none, and no error', async () => {
-    const nobody = new DockerEngine(path.join(root, 'no.sock'))
+  test('reports only the process runtime when Docker is unavailable', async () => {
+    const missingEngine = new DockerEngine(path.join(root, 'no.sock'))
     const options = {
       dataDir: root,
-      engine: nobody,
+      engine: missingEngine,
       processRuntime: true,
       defaultImage: null,
       agentVersion: '0',
@@ -122,9 +122,9 @@ describe('containers on a real engine', needs.engine, () => {
     expect(await detectInventory(options)).toMatchObject({ docker: null, runtimes: ['process'] })
   })
 
-  test('an attempt gets its limits, folders, environment and our defaults, and they hold inside', async () => {
-    await writeFile(path.join(folder, 'code', 'hello.txt'), 'from the code folder')
-    await writeFile(path.join(folder, 'ca.pem'), 'a certificate')
+  test('applies limits, mounts, environment variables and secure defaults to a container', async () => {
+    await writeFile(path.join(directory, 'code', 'hello.txt'), 'from the code folder')
+    await writeFile(path.join(directory, 'ca.pem'), 'a certificate')
     const runtime = newRuntime()
     const script = [
       'pwd; cat hello.txt; echo',
@@ -135,7 +135,7 @@ describe('containers on a real engine', needs.engine, () => {
       'echo result > /output/file; touch /code/made',
     ].join('; ')
     const found = await runtime.start(
-      launch(script, { env: { GREETING: 'hello' }, caFile: path.join(folder, 'ca.pem') }),
+      launch(script, { env: { GREETING: 'hello' }, caFile: path.join(directory, 'ca.pem') }),
     )
     expect((await runtime.wait(found, never)).exitCode).toBe(0)
 
@@ -160,24 +160,24 @@ describe('containers on a real engine', needs.engine, () => {
       'submarine.task': `exp-1-worker-${number}`,
       'submarine.attempt': '1',
     })
-    const told = lines(await whole(runtime, found))
-    expect(told.slice(0, 4)).toEqual([
+    const output = lines(await readLog(runtime, found))
+    expect(output.slice(0, 4)).toEqual([
       '/code',
       'from the code folder',
       'a certificate at /run/submarine/ca.pem',
       'hello 1 void /output',
     ])
-    expect(told[4]).toMatch(/^shm +32768/)
-    expect(told.slice(5)).toEqual([expect.stringMatching(/init|tini/), String(64 * MiB)])
-    expect(await readFile(path.join(folder, 'output', 'file'), 'utf8')).toBe('result\n')
+    expect(output[4]).toMatch(/^shm +32768/)
+    expect(output.slice(5)).toEqual([expect.stringMatching(/init|tini/), String(64 * MiB)])
+    expect(await readFile(path.join(directory, 'output', 'file'), 'utf8')).toBe('result\n')
   })
 
-  test('an image of some other user runs as its owner all the same, who may write to /output', async () => {
-    // As the reconciler makes the folders.
+  test("runs a task as its owner instead of the image's USER, with a writable /output", async () => {
+    // Create the directories in the same way as the reconciler.
     const { AttemptFolders } = await import('../../agent/node/task/folders.ts')
-    const folders = new AttemptFolders(folder)
-    await folders.open()
-    const made = await folders.make('t', 1, undefined)
+    const directories = new AttemptFolders(directory)
+    await directories.open()
+    const created = await directories.make('t', 1, undefined)
     await engine.docker
       .createContainer({ Image: baseImageTag, Cmd: ['true'] })
       .then((container) => container.commit({ repo: 'other-user', changes: 'USER 1234' }))
@@ -185,17 +185,17 @@ describe('containers on a real engine', needs.engine, () => {
     const found = await runtime.start(
       launch('id -u; echo x > /output/file; echo y > /code/file', {
         image: 'other-user:latest',
-        codeFolder: made.code,
-        outputFolder: made.output,
-        ownFolder: made.own,
+        codeFolder: created.code,
+        outputFolder: created.output,
+        ownFolder: created.own,
       }),
     )
     expect((await runtime.wait(found, never)).exitCode).toBe(0)
-    expect(lines(await whole(runtime, found))).toEqual(['20007'])
+    expect(lines(await readLog(runtime, found))).toEqual(['20007'])
     await engine.docker.getImage('other-user:latest').remove({ force: true })
   })
 
-  test('a task reaches its agent on the host, through the bridge and without one', async () => {
+  test('lets a task reach its agent from both the bridge network and the host network', async () => {
     const server = http.createServer((_, reply) => reply.end('the agent'))
     server.listen(0, '0.0.0.0')
     await once(server, 'listening')
@@ -209,44 +209,48 @@ describe('containers on a real engine', needs.engine, () => {
       const bridged = newRuntime()
       const first = await bridged.start(launch('', { command: fetch }))
       await bridged.wait(first, never)
-      expect(lines(await whole(bridged, first))).toEqual(['the agent'])
+      expect(lines(await readLog(bridged, first))).toEqual(['the agent'])
       const options = { engine: new DockerEngine(engine.socket), owner, defaultImage: baseImageTag }
-      const near = new DockerRuntime({ ...options, network: 'host' })
-      const second = await near.start(launch('', { command: fetch, attempt: 2 }))
-      await near.wait(second, never)
-      expect(lines(await whole(near, second))).toEqual(['the agent'])
+      const onHost = new DockerRuntime({ ...options, network: 'host' })
+      const second = await onHost.start(launch('', { command: fetch, attempt: 2 }))
+      await onHost.wait(second, never)
+      expect(lines(await readLog(onHost, second))).toEqual(['the agent'])
       expect((await inspect(second)).HostConfig.NetworkMode).toBe('host')
     } finally {
       server.close()
     }
   })
 
-  test('an image that nobody has is missing, and it is said what to do', async () => {
+  test('fails with image_missing and suggests an import when an image cannot be found', async () => {
     const starting = newRuntime().start(launch('true', { image: '127.0.0.1:9/nobody/has:this' }))
     await expect(starting).rejects.toMatchObject({ name: 'StartFailure', code: 'image_missing' })
     await expect(starting).rejects.toThrow(
       /127\.0\.0\.1:9\/nobody\/has:this is not on the node.*submarine image import/,
     )
-    const nothing = new DockerRuntime({ engine: new DockerEngine(engine.socket), owner, defaultImage: null })
-    await expect(nothing.start(launch('true'))).rejects.toMatchObject({ code: 'image_missing' })
+    const withoutDefault = new DockerRuntime({
+      engine: new DockerEngine(engine.socket),
+      owner,
+      defaultImage: null,
+    })
+    await expect(withoutDefault.start(launch('true'))).rejects.toMatchObject({ code: 'image_missing' })
   })
 
-  test('a command that is not in the image ends as shells say it, and its log says which', async () => {
+  test('exits with 127 and logs the program name when a command is not found', async () => {
     const runtime = newRuntime()
     const found = await runtime.start(launch('', { command: ['no-such-program'] }))
     expect((await runtime.wait(found, never)).exitCode).toBe(127)
-    expect(lines(await whole(runtime, found)).join()).toContain('no-such-program')
+    expect(lines(await readLog(runtime, found)).join()).toContain('no-such-program')
   })
 
-  test('a container that the engine refuses cannot start, and nothing is left of it', async () => {
+  test('fails with start_failed and cleans up when Docker rejects a container', async () => {
     const runtime = newRuntime()
-    const starting = runtime.start(launch('true', { codeFolder: path.join(folder, 'not-there') }))
+    const starting = runtime.start(launch('true', { codeFolder: path.join(directory, 'not-there') }))
     await expect(starting).rejects.toMatchObject({ name: 'StartFailure', code: 'start_failed' })
     await expect(starting).rejects.toThrow('not-there')
     expect(await runtime.list()).toEqual([])
   })
 
-  test('without an answer of the engine nothing is known to fail', async () => {
+  test('does not treat an unreachable Docker Engine as a task failure', async () => {
     const runtime = new DockerRuntime({
       engine: new DockerEngine(path.join(root, 'no.sock')),
       owner,
@@ -256,7 +260,7 @@ describe('containers on a real engine', needs.engine, () => {
     await expect(runtime.list()).rejects.toThrow()
   })
 
-  test('a container that was created by an agent that died is started, and a started one is not started again', async () => {
+  test('starts a container that a crashed agent created, and never starts one twice', async () => {
     const script = 'echo started; sleep 600'
     const first = await newRuntime().start(launch(script))
     const again = await newRuntime().start(launch(script))
@@ -276,7 +280,7 @@ describe('containers on a real engine', needs.engine, () => {
     expect(await engine.docker.listContainers({ all: true })).toHaveLength(1)
   })
 
-  test('a container of somebody else in the way is said to be one', async () => {
+  test('reports a name conflict with a container that the agent does not own', async () => {
     await engine.docker.createContainer({
       Image: baseImageTag,
       name: `sdc-exp-1-worker-${number}-1`,
@@ -287,16 +291,16 @@ describe('containers on a real engine', needs.engine, () => {
     await expect(starting).rejects.toThrow('does not belong to this agent')
   })
 
-  test('agents that share an engine see their own containers only', async () => {
+  test("lists only an agent's own containers on a shared Docker Engine", async () => {
     const other = newRuntime({ cluster: 'cluster-1', node: 'node-2' })
-    const stranger = newRuntime({ cluster: 'cluster-2', node: 'node-1' })
+    const otherCluster = newRuntime({ cluster: 'cluster-2', node: 'node-1' })
     const found = await newRuntime().start(launch('sleep 600'))
     expect(await other.list()).toEqual([])
-    expect(await stranger.list()).toEqual([])
+    expect(await otherCluster.list()).toEqual([])
     expect(await newRuntime().list()).toEqual([found])
   })
 
-  test('stopping asks first: what listens to SIGTERM ends in order', async () => {
+  test('stops a container gracefully with SIGTERM', async () => {
     const runtime = newRuntime()
     const found = await runtime.start(
       launch('trap "echo bye; exit 5" TERM; echo up; while :; do sleep 0.1; done'),
@@ -304,21 +308,24 @@ describe('containers on a real engine', needs.engine, () => {
     await untilLine(runtime, found, 'up')
     await runtime.stop(found, 60)
     expect((await runtime.wait(found, never)).exitCode).toBe(5)
-    expect(lines(await whole(runtime, found))).toEqual(['up', 'bye'])
-    // It has ended; asking again is no error.
+    expect(lines(await readLog(runtime, found))).toEqual(['up', 'bye'])
+    // Stopping a finished container is not an error.
     await runtime.stop(found, 60)
   })
 
-  test.each(saver.scripts)('the program of %j has its grace, and nothing begins after it', async (script) => {
-    const runtime = newRuntime()
-    const found = await runtime.start(launch(script, { env: saver.env }))
-    await untilLine(runtime, found, 'up')
-    await runtime.stop(found, 60)
-    await runtime.wait(found, never)
-    expect(lines(await whole(runtime, found))).toEqual(['up', 'saved'])
-  })
+  test.each(saver.scripts)(
+    'gives the running program its grace period and skips the rest of the script %j',
+    async (script) => {
+      const runtime = newRuntime()
+      const found = await runtime.start(launch(script, { env: saver.env }))
+      await untilLine(runtime, found, 'up')
+      await runtime.stop(found, 60)
+      await runtime.wait(found, never)
+      expect(lines(await readLog(runtime, found))).toEqual(['up', 'saved'])
+    },
+  )
 
-  test('a PID 1 that ignores SIGTERM is killed after its grace', async () => {
+  test('kills a main process that ignores SIGTERM after the grace period', async () => {
     const runtime = newRuntime()
     const found = await runtime.start(launch('trap "" TERM; echo up; while :; do sleep 0.1; done'))
     await untilLine(runtime, found, 'up')
@@ -328,7 +335,7 @@ describe('containers on a real engine', needs.engine, () => {
     expect(await runtime.wait(found, never)).toMatchObject({ exitCode: 137, oomKilled: false })
   })
 
-  test('a task that takes more memory than it has is shown to have been killed for it', async () => {
+  test('reports an OOM kill when a task exceeds its memory limit', async () => {
     const runtime = newRuntime()
     const greedy = ['python3', '-c', 'x = bytearray(512 << 20)\nfor i in range(0, len(x), 4096): x[i] = 1']
     const found = await runtime.start(
@@ -337,28 +344,28 @@ describe('containers on a real engine', needs.engine, () => {
     expect(await runtime.wait(found, never)).toMatchObject({ exitCode: 137, oomKilled: true, failure: null })
   })
 
-  test('tasks that are the first on a host and start at once share one network; of two of its name one is left', async () => {
+  test('creates one Docker network for concurrent first tasks, and removes a duplicate', async () => {
     const fresh = { cluster: 'cluster-1', node: 'node-7' }
     const runtime = newRuntime(fresh)
     const start = (attempt: number) => runtime.start(launch('true', { attempt }))
     const found = await Promise.all([1, 2, 3, 4, 5, 6].map(start))
     for (const one of found) expect((await runtime.wait(one, never)).exitCode).toBe(0)
     const name = networkName(fresh, undefined)
-    const known = () => engine.docker.listNetworks({ filters: { name: [name] } })
-    expect(await known()).toHaveLength(1)
+    const networks = () => engine.docker.listNetworks({ filters: { name: [name] } })
+    expect(await networks()).toHaveLength(1)
     await engine.docker.createNetwork({ Name: name, CheckDuplicate: false, Driver: 'bridge' })
-    expect(await known()).toHaveLength(2)
+    expect(await networks()).toHaveLength(2)
     expect((await runtime.wait(await start(7), never)).exitCode).toBe(0)
-    expect(await known()).toHaveLength(1)
+    expect(await networks()).toHaveLength(1)
   })
 
-  /** Whose network it has joined: whoever is in the network of this host's tasks. */
+  /** Returns the ID of the holder container whose network each task joined, if any. */
   async function holdersOf(...all: Found[]): Promise<(string | undefined)[]> {
     const modes = await Promise.all(all.map(async (found) => (await inspect(found)).HostConfig.NetworkMode))
     return modes.map((mode) => /^container:(\w+)$/.exec(mode ?? '')?.[1])
   }
 
-  test('a network that is ready is joined by one after the other, never by two, nor by who could change it', async () => {
+  test('lends a pooled network to one task at a time, and never to root or gang tasks', async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     const first = await runtime.start(launch('sleep 600'))
@@ -374,14 +381,14 @@ describe('containers on a real engine', needs.engine, () => {
     await runtime.wait(first, never)
     const next = await runtime.start(launch('sleep 600', { attempt: 5 }))
     expect(await holdersOf(next)).toEqual([holder])
-    const apart = [
+    const isolated = [
       await runtime.start(launch('true', { attempt: 6, asks: { user: 'root' } })),
       await runtime.start(launch('true', { attempt: 7, gang: true })),
     ]
-    expect(await holdersOf(...apart)).toEqual([undefined, undefined])
+    expect(await holdersOf(...isolated)).toEqual([undefined, undefined])
   })
 
-  test('a task in a network that was ready finds its agent, names and nothing of the one before', async () => {
+  test("gives a task in a reused network the agent's host name and no leftover sockets", async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     const seen = 'cat /etc/hosts /proc/net/tcp'
@@ -394,12 +401,12 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     const after = await runtime.start(launch(seen, { attempt: 2 }))
     expect(await holdersOf(after)).toEqual(await holdersOf(before))
     expect((await runtime.wait(after, never)).exitCode).toBe(0)
-    const told = lines(await whole(runtime, after)).join('\n')
-    expect(told).toContain(taskHost)
-    expect(told).not.toContain(':1F40')
+    const output = lines(await readLog(runtime, after)).join('\n')
+    expect(output).toContain(taskHost)
+    expect(output).not.toContain(':1F40')
   })
 
-  test('an engine that has lost what was ready starts tasks all the same', async () => {
+  test('starts a task even when the containers of the network pool were killed', async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     for (const { Id } of await engine.docker.listContainers({ all: true }))
@@ -409,7 +416,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     expect(await holdersOf(found)).toEqual([undefined])
   })
 
-  test('an agent takes over what the one before had ready, and leaves nothing that is not in use', async () => {
+  test('adopts the network pool after an agent restart, and removes unused entries on close', async () => {
     const containers = () => engine.docker.listContainers({ all: true })
     await newRuntime().prepare()
     const [holder] = await containers()
@@ -430,7 +437,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     expect(await containers()).toEqual([])
   })
 
-  test('an engine that is restarted, and a person, stop tasks: none of these has succeeded, whatever its exit code', async () => {
+  test('fails a task stopped by `docker stop` or a Docker restart, whatever its exit code', async () => {
     const runtime = newRuntime()
     const saving = 'trap "exit 0" TERM; echo up; while :; do sleep 0.1; done'
     const scripts = {
@@ -451,43 +458,43 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     expect(await ends['byHand']).toMatchObject({ exitCode: 0, failure: { code: 'engine_stopped' } })
     expect(await ends['saves']).toMatchObject({ exitCode: 0, failure: { code: 'engine_stopped' } })
     expect(await ends['ignores']).toMatchObject({ exitCode: 143, failure: { code: 'engine_stopped' } })
-    // Nor has one whose end an agent finds only now.
+    // An agent that starts later reports the same failure.
     const found = (await runtime.list()).find(({ task }) => task === 'saves')
     expect((await newRuntime().wait(found as Found, never)).failure?.code).toBe('engine_stopped')
   })
 
-  test('a container that somebody removed is lost', async () => {
+  test('reports container_lost for a container that was removed externally', async () => {
     const runtime = newRuntime()
     const found = await runtime.start(launch('sleep 600'))
     const waiting = runtime.wait(found, never)
     await engine.docker.getContainer(found.handle).remove({ force: true })
     expect((await waiting).failure?.code ?? 'killed').toMatch(/container_lost|engine_stopped|killed/)
     expect((await runtime.wait(found, never)).failure?.code).toBe('container_lost')
-    expect(await whole(runtime, found)).toEqual([])
+    expect(await readLog(runtime, found)).toEqual([])
     await runtime.remove(found)
     await runtime.stop(found, 1)
   })
 
-  test('the lease watchdog ends a container whose lease is over, with no agent alive, and leaves others alone', async () => {
+  test('lets the watchdog stop only containers with expired leases when no agent runs', async () => {
     const runtime = newRuntime()
     const [leased, held] = [
       await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait')),
       await runtime.start(launch('sleep 600', { attempt: 2 })),
     ]
-    const dataDir = path.join(folder, 'agent')
+    const dataDir = path.join(directory, 'agent')
     const lease = { task: leased.task, attempt: 1, runtime: 'docker', seconds: 60, graceSeconds: 5 } as const
     const heard = sinceBoot() - 59_000
     writeDeadlines(dataDir, { heard, dockerSocket: engine.socket, leases: [lease] })
     ensureWatchdog(dataDir)
     expect((await runtime.wait(leased, never)).exitCode).toBe(5)
-    // By its lease and the few seconds that a living agent would have had to do it, not at once.
+    // The watchdog waits for the lease to expire, plus a few seconds in which a live agent would act.
     expect(sinceBoot()).toBeGreaterThanOrEqual(heard + 60_000)
     expect(wasStopped(dataDir, leased.task, 1)).toBe(true)
     expect((await inspect(held)).State.Running).toBe(true)
     process.kill(watchdogOf(dataDir)?.pid ?? 0, 'SIGKILL')
   })
 
-  test('a log is whole: both streams, long lines, bytes that are no text, no line end at the end', async () => {
+  test('logs stdout, stderr, long lines, invalid UTF-8 and an unterminated last line', async () => {
     const runtime = newRuntime()
     const script = `import sys, os
 for i in range(3000): print(i)
@@ -496,7 +503,7 @@ os.write(1, b'a\\xffb\\n')
 for i in range(3000): print(i, file=sys.stderr)
 os.write(1, b'no end')`
     const found = await runtime.start(launch('', { command: ['python3', '-c', script] }))
-    const records = await whole(runtime, found)
+    const records = await readLog(runtime, found)
     const out = lines(records.filter(({ s }) => s === 'o'))
     const numbers = Array.from({ length: 3000 }, (_, i) => String(i))
     expect(out.slice(0, 3000)).toEqual(numbers)
@@ -507,33 +514,33 @@ os.write(1, b'no end')`
     expect(lines(records.filter(({ s }) => s === 'e'))).toEqual(numbers)
   })
 
-  test('a log that is taken up again and again, anywhere, has no gap and no repeat', async () => {
+  test('resumes a log from any offset without gaps or duplicates', async () => {
     const script = `import sys
 for i in range(4000):
   print('o', i)
   print('e', i, file=sys.stderr)
 print('x' * 300000)`
     const started = await newRuntime().start(launch('', { command: ['python3', '-c', script] }))
-    const kept: LogRecord[] = []
+    const stored: LogRecord[] = []
     for (let cut = 1; ; cut = (cut * 7) % 1999) {
-      // A new runtime each time, which knows only what is kept.
-      const over = new AbortController()
+      // Each new runtime knows only the number of stored records.
+      const controller = new AbortController()
       let taken = 0
-      for await (const record of logRecords(newRuntime(), started, kept.length, over.signal)) {
-        kept.push(record)
+      for await (const record of logRecords(newRuntime(), started, stored.length, controller.signal)) {
+        stored.push(record)
         if (++taken === cut) break
       }
-      over.abort()
+      controller.abort()
       if (taken < cut) break
     }
     for (const stream of ['o', 'e'] as const) {
-      const numbered = lines(kept.filter(({ s, l }) => s === stream && l.startsWith(stream)))
+      const numbered = lines(stored.filter(({ s, l }) => s === stream && l.startsWith(stream)))
       expect(numbered).toEqual(Array.from({ length: 4000 }, (_, i) => `${stream} ${i}`))
     }
-    expect(lines(kept.filter(({ l }) => l.startsWith('x'))).join('')).toBe('x'.repeat(300_000))
+    expect(lines(stored.filter(({ l }) => l.startsWith('x'))).join('')).toBe('x'.repeat(300_000))
   })
 
-  test('a killed log copier is replaced, and no line is lost or repeated', async () => {
+  test('replaces a killed log copier without losing or repeating a line', async () => {
     const runtime = newRuntime()
     const found = await runtime.start(launch('echo one; until [ -e go ]; do sleep 0.05; done; echo two'))
     await untilLine(runtime, found, 'one')
@@ -542,11 +549,15 @@ print('x' * 300000)`
     }
     process.kill(copier.pid, 'SIGKILL')
     await expect.poll(() => isAlive(copier)).toBe(false)
-    await writeFile(path.join(folder, 'code', 'go'), '')
-    expect(lines(await whole(runtime, found))).toEqual(['one', expect.stringContaining('interrupted'), 'two'])
+    await writeFile(path.join(directory, 'code', 'go'), '')
+    expect(lines(await readLog(runtime, found))).toEqual([
+      'one',
+      expect.stringContaining('interrupted'),
+      'two',
+    ])
   })
 
-  test('connections to the engine that break lose no line and no exit code', async () => {
+  test('loses no log line or exit code when connections to Docker break', async () => {
     const cut = new Set<net.Socket>()
     const relay = net.createServer((client) => {
       const server = net.connect(engine.socket)
@@ -568,26 +579,26 @@ print('x' * 300000)`
       const script = 'i=0; until [ -e go ]; do echo $i; i=$((i+1)); sleep 0.01; done; exit 4'
       const found = await runtime.start(launch(script))
       const waiting = runtime.wait(found, never)
-      const told: string[] = []
+      const output: string[] = []
       for await (const { l } of logRecords(runtime, found)) {
-        told.push(l)
-        if (told.length % 40 === 0) for (const one of cut) one.destroy()
-        if (told.length === 130) await writeFile(path.join(folder, 'code', 'go'), '')
+        output.push(l)
+        if (output.length % 40 === 0) for (const one of cut) one.destroy()
+        if (output.length === 130) await writeFile(path.join(directory, 'code', 'go'), '')
       }
       expect((await waiting).exitCode).toBe(4)
-      const numbers = told.filter(
+      const numbers = output.filter(
         (line) => !line.startsWith('[submarine] The connection to the Docker Engine'),
       )
       expect(numbers).toEqual(numbers.map((_, i) => String(i)))
-      expect(told).toHaveLength(numbers.length + 1)
-      expect(told).toEqual(lines(await whole(newRuntime(), found)))
+      expect(output).toHaveLength(numbers.length + 1)
+      expect(output).toEqual(lines(await readLog(newRuntime(), found)))
     } finally {
       for (const one of cut) one.destroy()
       relay.close()
     }
   })
 
-  /** The engine as one in a Swarm that has no leader: what asks the Swarm is not answered, all else is. */
+  /** Proxies the engine as if its Swarm had no leader: requests that need the Swarm hang. */
   async function engineWithoutLeader(socket: string) {
     const state = { leaderless: false, unanswered: 0 }
     const server = http.createServer((request, response) => {
@@ -609,14 +620,14 @@ print('x' * 300000)`
     return { state, close }
   }
 
-  test('an engine in a Swarm without a leader starts containers as well as ever', async () => {
+  test('starts containers when the Docker Engine is in a Swarm without a leader', async () => {
     const socket = path.join(root, 'leaderless.sock')
     const { state, close } = await engineWithoutLeader(socket)
     try {
       const leaderless = new DockerEngine(socket)
       const runtime = new DockerRuntime({ engine: leaderless, owner, defaultImage: baseImageTag })
       await runtime.prepare()
-      // As after each look at what the host has.
+      // The agent does this after each inventory scan.
       leaderless.reset()
       state.leaderless = true
       const found = await runtime.start(launch('exit 3'))
@@ -628,8 +639,8 @@ print('x' * 300000)`
     }
   })
 
-  test('an agent that is gone while its container runs finds it again: the same one, its log, its exit code once', async () => {
-    const dataDir = path.join(folder, 'data')
+  test('reattaches to a container after agent restarts, and reports its log and exit code once', async () => {
+    const dataDir = path.join(directory, 'data')
     const experiment = workloadRow({
       command: [
         'sh',
@@ -662,7 +673,7 @@ print('x' * 300000)`
     const first = await agent()
     await cluster.untilTask((row) => row.state === 'Running')
     await until(() => streams.lines().length > 20)
-    // Beside it there may be one that holds a network ready for the next.
+    // Filter by name, because the network pool may have a container too.
     const containers = () => engine.docker.listContainers({ all: true, filters: { name: ['^/sdc-exp-1-'] } })
     const [container] = await containers()
     await first.stop()
@@ -680,8 +691,8 @@ print('x' * 300000)`
     expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 6, reason: { code: 'exit_code' } })
     expect(cluster.task()?.artifacts).toMatchObject({ files: 2, bytes: 5 })
     expect(blobs.held.has(createHash('sha256').update('kept\n').digest('hex'))).toBe(true)
-    const told = streams.lines()
-    expect(told).toEqual([...told.slice(0, -1).map((_, i) => String(i)), 'last'])
+    const output = streams.lines()
+    expect(output).toEqual([...output.slice(0, -1).map((_, i) => String(i)), 'last'])
     expect(cluster.applied.filter(({ state }) => isFinal(state))).toHaveLength(1)
     await third.stop()
   })

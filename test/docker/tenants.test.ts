@@ -1,4 +1,4 @@
-// What containers of different people may do to the host and to each other, on a real engine.
+// Tests on a real engine that containers of different users are isolated from the host and each other.
 import { execFile } from 'node:child_process'
 import { lstat, mkdir, mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
@@ -26,7 +26,7 @@ const [ana, ben] = [
   { name: 'ben', uid: 20_008 },
 ] as const
 
-describe('containers of several people', needs.engine, () => {
+describe('container isolation between users', needs.engine, () => {
   let root: string
   let lan: Lan
   let engine: Engine
@@ -35,7 +35,7 @@ describe('containers of several people', needs.engine, () => {
 
   beforeAll(async () => {
     root = await mkdtemp('/tmp/ten-')
-    // On a host of its own the engine sets up its firewall as it does everywhere.
+    // On a simulated host, the engine sets up its firewall as in production.
     lan = await startLan(1)
     const [host] = lan.hosts
     engine = await startEngine({ root: path.join(root, 'e'), ...(host ? { host } : {}) })
@@ -57,14 +57,14 @@ describe('containers of several people', needs.engine, () => {
       await engine.docker.getContainer(Id).remove({ force: true })
   })
 
-  let made = 0
+  let launchCount = 0
   async function launch(script: string, change: Partial<Launch> = {}): Promise<Launch> {
-    const folder = path.join(root, `attempt-${++made}`)
-    for (const name of ['code', 'output', 'own']) await mkdir(path.join(folder, name), { recursive: true })
+    const directory = path.join(root, `attempt-${++launchCount}`)
+    for (const name of ['code', 'output', 'own']) await mkdir(path.join(directory, name), { recursive: true })
     return {
-      task: `exp-${made}-worker-0`,
+      task: `exp-${launchCount}-worker-0`,
       attempt: 1,
-      workload: `exp-${made}`,
+      workload: `exp-${launchCount}`,
       image: null,
       command: ['sh', '-c', script],
       env: {},
@@ -72,9 +72,9 @@ describe('containers of several people', needs.engine, () => {
       gpus: [],
       person: ana,
       asks: {},
-      codeFolder: path.join(folder, 'code'),
-      outputFolder: path.join(folder, 'output'),
-      ownFolder: path.join(folder, 'own'),
+      codeFolder: path.join(directory, 'code'),
+      outputFolder: path.join(directory, 'output'),
+      ownFolder: path.join(directory, 'own'),
       caFile: null,
       ...change,
     }
@@ -82,14 +82,14 @@ describe('containers of several people', needs.engine, () => {
 
   const linesOf = async (found: Found) =>
     (await Array.fromAsync(logRecords(runtime, found))).map(({ l }) => l)
-  async function told(script: string, change: Partial<Launch> = {}): Promise<string[]> {
+  async function outputOf(script: string, change: Partial<Launch> = {}): Promise<string[]> {
     const found = await runtime.start(await launch(script, change))
     await runtime.wait(found, never)
     return linesOf(found)
   }
 
-  test('run as their owner, who has a name, a home and no way to more', async () => {
-    const asked = await launch(
+  test('runs a container as its owner, with a user name, a home directory and no capabilities', async () => {
+    const request = await launch(
       [
         'id -u; id -g; whoami; pwd',
         'echo x > "$HOME/file" && stat -c "%U %a" "$HOME"',
@@ -99,8 +99,8 @@ describe('containers of several people', needs.engine, () => {
         'cat model.txt; echo result > /output/result; umask 077; echo own > /output/own',
       ].join('; '),
     )
-    await writeFile(path.join(asked.codeFolder, 'model.txt'), 'code\n', { mode: 0o600 })
-    const found = await runtime.start(asked)
+    await writeFile(path.join(request.codeFolder, 'model.txt'), 'code\n', { mode: 0o600 })
+    const found = await runtime.start(request)
     expect((await runtime.wait(found, never)).exitCode).toBe(0)
     expect(await linesOf(found)).toEqual([
       '20007',
@@ -116,11 +116,11 @@ describe('containers of several people', needs.engine, () => {
       '0',
       'code',
     ])
-    for (const folder of [asked.codeFolder, asked.outputFolder]) {
-      const { uid, gid, mode } = await stat(folder)
+    for (const directory of [request.codeFolder, request.outputFolder]) {
+      const { uid, gid, mode } = await stat(directory)
       expect([uid, gid, mode & 0o777]).toEqual([20_007, 20_007, 0o700])
     }
-    const { tree, notes } = await saved(asked.outputFolder)
+    const { tree, notes } = await saved(request.outputFolder)
     expect([tree.files, notes]).toEqual([2, []])
   })
 
@@ -134,7 +134,7 @@ describe('containers of several people', needs.engine, () => {
       signal: never,
     })
 
-  test('an image without a list of users runs as its owner too', async () => {
+  test('runs a container as its owner when the image has no /etc/passwd', async () => {
     const container = await engine.docker.createContainer({
       Image: baseImageTag,
       Cmd: ['rm', '/etc/passwd', '/etc/group'],
@@ -143,20 +143,20 @@ describe('containers of several people', needs.engine, () => {
     await container.start()
     await container.wait()
     await container.commit({ repo: 'nobody-known' })
-    expect(await told('whoami', { image: 'nobody-known:latest' })).toEqual(['u20007'])
+    expect(await outputOf('whoami', { image: 'nobody-known:latest' })).toEqual(['u20007'])
     await container.remove({ force: true })
     await engine.docker.getImage('nobody-known:latest').remove({ force: true })
   })
 
-  test('root, where it was granted, is root of the container and no more', async () => {
+  test('limits the capabilities of a container that runs as root', async () => {
     const script =
       'id -u; echo x > /etc/owned && echo written; grep CapBnd /proc/self/status | cut -f 2; mount -t tmpfs x /mnt 2>/dev/null || mknod /tmp/sda b 8 0 2>/dev/null || echo no way; echo r > /output/file'
-    const lines = await told(script, { asks: { user: 'root' } })
+    const lines = await outputOf(script, { asks: { user: 'root' } })
     // CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID. NET_BIND_SERVICE needs a firewall, and this engine has none.
     expect(lines).toEqual(['0', 'written', '00000000000000fb', 'no way'])
   })
 
-  test('cannot start more processes than the limit', async () => {
+  test("sets a PID limit and keeps a container out of the host's PID and IPC namespaces", async () => {
     const found = await runtime.start(await launch('true'))
     const { HostConfig } = await engine.docker.getContainer(found.handle).inspect()
     expect(HostConfig.PidsLimit).toBe(16_384)
@@ -165,13 +165,13 @@ describe('containers of several people', needs.engine, () => {
     expect(HostConfig.UsernsMode).not.toBe('host')
   })
 
-  test('a directory of the host is seen where it was granted, and a missing device is refused', async () => {
+  test('mounts an allowed host directory read-only, and rejects a missing device', async () => {
     const shared = path.join(root, 'shared')
     await mkdir(shared, { recursive: true })
     await writeFile(path.join(shared, 'data'), 'of the lab\n')
     const mount = { source: shared, target: '/mnt/data', readOnly: true }
     const script = 'cat /mnt/data/data; echo x > /mnt/data/data || echo read-only'
-    expect(await told(`{ ${script}; } 2>&1`, { binds: [mount] })).toEqual([
+    expect(await outputOf(`{ ${script}; } 2>&1`, { binds: [mount] })).toEqual([
       'of the lab',
       expect.stringMatching(/Read-only file system/) as string,
       'read-only',
@@ -180,61 +180,63 @@ describe('containers of several people', needs.engine, () => {
     await expect(disk).rejects.toMatchObject({ code: 'grant_missing' })
   })
 
-  test('links that lead out of a workspace are not followed', async () => {
+  test("does not follow symlinks that point outside a task's directories", async () => {
     const secret = path.join(root, 'secret')
     await writeFile(secret, 'of somebody else', { mode: 0o600 })
-    const asked = await launch(
+    const request = await launch(
       `ln -s ${secret} /output/link; ln -s /etc/shadow /output/shadow; ln -s ${root} /output/folder; echo x > /output/own`,
     )
-    // An earlier attempt may have left one in what the next one is given.
-    await symlink(secret, path.join(asked.outputFolder, 'before'))
-    await symlink(root, path.join(asked.codeFolder, 'folder'))
-    const found = await runtime.start(asked)
+    // An earlier attempt may have left symlinks in the restored files.
+    await symlink(secret, path.join(request.outputFolder, 'before'))
+    await symlink(root, path.join(request.codeFolder, 'folder'))
+    const found = await runtime.start(request)
     await runtime.wait(found, never)
     expect((await stat(secret)).uid).toBe(0)
     expect((await stat(root)).uid).toBe(0)
-    expect((await lstat(path.join(asked.outputFolder, 'before'))).uid).toBe(20_007)
-    const { tree } = await saved(asked.outputFolder)
+    expect((await lstat(path.join(request.outputFolder, 'before'))).uid).toBe(20_007)
+    const { tree } = await saved(request.outputFolder)
     expect([tree.files, tree.bytes]).toEqual([1, 2])
     expect(await readFile(secret, 'utf8')).toBe('of somebody else')
   })
 
-  test('a secret that is a file is in memory and in no word that the engine tells', async () => {
+  test('mounts a file secret read-only from memory, and hides it from `docker inspect`', async () => {
     const folder = await mkdtemp('/dev/shm/ten-')
     await writeFile(path.join(folder, 's3'), 'hunter2-of-ana', { mode: 0o444 })
-    const asked = await launch('cat /run/secrets/s3; echo; echo x 2>/dev/null > /run/secrets/s3 || echo kept')
-    const found = await runtime.start({ ...asked, secrets: { env: {}, folder } })
+    const request = await launch(
+      'cat /run/secrets/s3; echo; echo x 2>/dev/null > /run/secrets/s3 || echo kept',
+    )
+    const found = await runtime.start({ ...request, secrets: { env: {}, folder } })
     await runtime.wait(found, never)
-    const told = JSON.stringify(await engine.docker.getContainer(found.handle).inspect())
+    const inspected = JSON.stringify(await engine.docker.getContainer(found.handle).inspect())
     const { uid, mode } = await stat(folder)
     await rm(folder, { recursive: true, force: true })
     expect((await linesOf(found)).filter((line) => !line.includes('Read-only'))).toEqual([
       'hunter2-of-ana',
       'kept',
     ])
-    expect(told).not.toContain('hunter2')
+    expect(inspected).not.toContain('hunter2')
     expect([uid, mode & 0o777]).toEqual([20_007, 0o700])
   })
 
-  test('GPUs of others cannot be had by variables, and the socket of the engine is not there', async () => {
+  test('exposes neither unallocated GPUs nor the Docker socket to a container', async () => {
     const env = { NVIDIA_VISIBLE_DEVICES: 'all', nvidia_visible_devices: 'all', CUDA_VISIBLE_DEVICES: '0' }
-    const lines = await told(
+    const lines = await outputOf(
       'echo "$NVIDIA_VISIBLE_DEVICES/$CUDA_VISIBLE_DEVICES/$nvidia_visible_devices"; ls /dev | grep -c nvidia; ls /var/run/docker.sock /run/docker.sock 2>/dev/null | wc -l',
       { env },
     )
     expect(lines).toEqual(['void//', '0', '0'])
   })
 
-  test('a gang’s tasks reach each other, and nobody else reaches them or those who are alone', async () => {
+  test("lets a user's gang tasks reach each other, and blocks traffic from other users", async () => {
     const command = ['python3', '-m', 'http.server', '8000', '--directory', '/output']
     const serve = async (gang: boolean) => {
-      const asked = await launch('', { command, gang })
-      await writeFile(path.join(asked.outputFolder, 'file'), 'of ana')
-      const { handle } = await runtime.start(asked)
+      const request = await launch('', { command, gang })
+      await writeFile(path.join(request.outputFolder, 'file'), 'of ana')
+      const { handle } = await runtime.start(request)
       const { NetworkSettings } = await engine.docker.getContainer(handle).inspect()
       return NetworkSettings.Networks[networkName(owner, gang ? 'ana' : undefined)]?.IPAddress ?? ''
     }
-    const ask = (address: string, tries: number) => [
+    const fetchCommand = (address: string, tries: number) => [
       'python3',
       '-c',
       `import urllib.request as u, time
@@ -246,24 +248,28 @@ for n in range(${tries}):
 else: print(last)`,
     ]
     const inGang = await serve(true)
-    expect(await told('', { command: ask(inGang, 50), gang: true })).toEqual(['of ana'])
-    // It answers by now, so whoever gets nothing gets nothing because of who they are.
-    const nothing = [expect.stringMatching(/timeout|Timeout|OSError/)]
-    expect(await told('', { command: ask(inGang, 1), gang: true, person: ben })).toEqual(nothing)
-    expect(await told('', { command: ask(inGang, 1), person: ben })).toEqual(nothing)
-    expect(await told('', { command: ask(inGang, 2), gang: true })).toEqual(['of ana'])
-    // The same network, and yet not within reach; of itself it is.
-    const alone = await serve(false)
-    expect(alone).toMatch(/^\d+\./)
+    expect(await outputOf('', { command: fetchCommand(inGang, 50), gang: true })).toEqual(['of ana'])
+    // The server is up by now, so only network isolation can make a request fail.
+    const unreachable = [expect.stringMatching(/timeout|Timeout|OSError/)]
+    expect(await outputOf('', { command: fetchCommand(inGang, 1), gang: true, person: ben })).toEqual(
+      unreachable,
+    )
+    expect(await outputOf('', { command: fetchCommand(inGang, 1), person: ben })).toEqual(unreachable)
+    expect(await outputOf('', { command: fetchCommand(inGang, 2), gang: true })).toEqual(['of ana'])
+    // A standalone task can reach itself, but other tasks on the same network cannot reach it.
+    const standalone = await serve(false)
+    expect(standalone).toMatch(/^\d+\./)
     const [{ Id: own } = { Id: '' }] = await engine.docker.listContainers()
-    const exec = await engine.docker.getContainer(own).exec({ Cmd: ask('127.0.0.1', 50), AttachStdout: true })
-    const said = await text(await exec.start({}))
-    expect(said).toContain('of ana')
-    expect(await told('', { command: ask(alone, 1), person: ben })).toEqual(nothing)
+    const exec = await engine.docker
+      .getContainer(own)
+      .exec({ Cmd: fetchCommand('127.0.0.1', 50), AttachStdout: true })
+    const response = await text(await exec.start({}))
+    expect(response).toContain('of ana')
+    expect(await outputOf('', { command: fetchCommand(standalone, 1), person: ben })).toEqual(unreachable)
   })
 
-  test('networks of people without work can be taken back, and are made again', async () => {
-    await told('true', { person: ben })
+  test('removes unused Docker networks and recreates them on demand', async () => {
+    await outputOf('true', { person: ben })
     const networks = async () =>
       (await engine.docker.listNetworks({ filters: { label: ['submarine.node=node-1'] } })).length
     expect(await networks()).toBeGreaterThan(0)
@@ -271,10 +277,10 @@ else: print(last)`,
       await engine.docker.getContainer(Id).remove({ force: true })
     await removeUnused(engine.docker, owner)
     expect(await networks()).toBe(0)
-    expect(await told('echo again', { person: ben })).toEqual(['again'])
+    expect(await outputOf('echo again', { person: ben })).toEqual(['again'])
   })
 
-  test('the engine’s firewall is the one that keeps them apart', async () => {
+  test("has Docker's network isolation chain in the host firewall", async () => {
     const [host] = lan.hosts
     const [command = '', ...args] = host?.command(['iptables', '-S', 'FORWARD']) ?? []
     const { stdout } = await exec(command, args)

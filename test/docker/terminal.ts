@@ -1,4 +1,4 @@
-// A command in a terminal of its own, as a person sits before one: typed keys, a window that changes, what stands there.
+// Runs a command in a pseudo-terminal, so that tests can type keys, resize the window and read the screen.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { eventually } from '../cluster/lab.ts'
 
 export interface Screen {
-  /** All that was shown so far, with its escape sequences. */
+  /** Returns all output so far, including escape sequences. */
   readonly shown: () => string
   readonly type: (keys: string) => void
   readonly resize: (columns: number, rows: number) => Promise<void>
@@ -19,14 +19,14 @@ export interface Screen {
 
 const quoted = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
 
-/** `folder`: where it notes which terminal it got. */
+/** Starts a command in a new terminal. The terminal's device name is stored in a file in `directory`. */
 export async function startInTerminal(
-  folder: string,
+  directory: string,
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<Screen> {
-  const note = path.join(folder, `tty-${process.hrtime.bigint()}`)
-  const command = `tty > ${quoted(note)}; stty cols 100 rows 30; exec ${argv.map(quoted).join(' ')}`
+  const ttyFile = path.join(directory, `tty-${process.hrtime.bigint()}`)
+  const command = `tty > ${quoted(ttyFile)}; stty cols 100 rows 30; exec ${argv.map(quoted).join(' ')}`
   const child = spawn('script', ['--quiet', '--return', '--flush', '--command', command, '/dev/null'], {
     env: { ...env, TERM: 'xterm-256color', SHELL: '/bin/sh' },
   })
@@ -39,7 +39,7 @@ export async function startInTerminal(
     shown: () => text,
     type: (keys) => void child.stdin.write(keys),
     resize: async (columns, rows) => {
-      const tty = (await readFile(note, 'utf8')).trim()
+      const tty = (await readFile(ttyFile, 'utf8')).trim()
       await promisify(execFile)('stty', ['-F', tty, 'cols', String(columns), 'rows', String(rows)])
     },
     sees: (wanted) =>

@@ -1,4 +1,4 @@
-// What people do in images for machine learning, which are made for root or for a user of their own.
+// Common ML workflows in images that were built for root or for another user.
 import { execFile } from 'node:child_process'
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
@@ -26,7 +26,7 @@ describe('an image made for another user', needs.engine, () => {
     engine = await startEngine({ root: path.join(root, 'e') })
     await loadBaseImage(engine.docker)
     const made = await engine.docker.createContainer({ Image: baseImageTag, Cmd: ['true'] })
-    // As images of Jupyter, conda and PyTorch have it.
+    // Jupyter, conda and PyTorch images set these variables.
     const changes = [
       'HOME=/root',
       'XDG_CACHE_HOME=/root/.cache',
@@ -44,14 +44,14 @@ describe('an image made for another user', needs.engine, () => {
   })
 
   let made = 0
-  async function told(
+  async function run(
     files: Readonly<Record<string, string>>,
     command: readonly string[],
     prepare?: (code: string) => Promise<void>,
   ) {
-    const folder = path.join(root, `attempt-${++made}`)
-    for (const name of ['code', 'output', 'own']) await mkdir(path.join(folder, name), { recursive: true })
-    const codeFolder = path.join(folder, 'code')
+    const directory = path.join(root, `attempt-${++made}`)
+    for (const name of ['code', 'output', 'own']) await mkdir(path.join(directory, name), { recursive: true })
+    const codeFolder = path.join(directory, 'code')
     for (const [name, text] of Object.entries(files)) await writeFile(path.join(codeFolder, name), text)
     await prepare?.(codeFolder)
     const found = await runtime.start({
@@ -66,8 +66,8 @@ describe('an image made for another user', needs.engine, () => {
       gpus: [],
       resources: { cpu: 1, memory: 512 * MiB, gpu: 0, disk: 0 },
       codeFolder,
-      outputFolder: path.join(folder, 'output'),
-      ownFolder: path.join(folder, 'own'),
+      outputFolder: path.join(directory, 'output'),
+      ownFolder: path.join(directory, 'own'),
       caFile: null,
     })
     const { exitCode } = await runtime.wait(found, never)
@@ -75,7 +75,7 @@ describe('an image made for another user', needs.engine, () => {
     return { exitCode, lines }
   }
 
-  test('keeps caches, settings and temporary files where its user may write', async () => {
+  test('lets a non-root task write caches, settings and temporary files in an image for root', async () => {
     const script = `
 import getpass, os, pathlib, tempfile
 # As torch.hub, Hugging Face, matplotlib and Triton look for their folders.
@@ -87,13 +87,13 @@ for folder in [cache / 'torch/hub', cache / 'huggingface', config / 'matplotlib'
 with tempfile.NamedTemporaryFile() as file: print(os.path.dirname(file.name))
 print(getpass.getuser())
 `
-    expect(await told({ 'caches.py': script }, ['python3', 'caches.py'])).toEqual({
+    expect(await run({ 'caches.py': script }, ['python3', 'caches.py'])).toEqual({
       exitCode: 0,
       lines: ['/root/tmp', 'u20007'],
     })
   })
 
-  test('takes packages by pip, whose programs are found by their names', async () => {
+  test('lets a non-root task install a package with pip and run its script from PATH', async () => {
     const setup = `
 import zipfile
 info = 'lab_hello-1.0.dist-info/'
@@ -106,8 +106,8 @@ with zipfile.ZipFile('lab_hello-1.0-py3-none-any.whl', 'w') as wheel:
 `
     const install =
       'python3 wheel.py && PYTHONPATH=/code/host python3 -m pip install -q --no-index --break-system-packages ./*.whl && lab-hello'
-    const { exitCode, lines } = await told({ 'wheel.py': setup }, ['sh', '-c', install], async (code) => {
-      // The base image has the standard library alone.
+    const { exitCode, lines } = await run({ 'wheel.py': setup }, ['sh', '-c', install], async (code) => {
+      // The base image has only the standard library.
       const { stdout } = await exec('python3', ['-c', 'import pip; print(pip.__path__[0])'])
       await cp(stdout.trim(), path.join(code, 'host/pip'), { recursive: true })
     })
@@ -115,7 +115,7 @@ with zipfile.ZipFile('lab_hello-1.0-py3-none-any.whl', 'w') as wheel:
     expect(exitCode).toBe(0)
   })
 
-  test('serves what a notebook does: a port, a file of its own on how to reach it, and programs below it', async () => {
+  test('lets a non-root task open a port, write runtime files and start subprocesses', async () => {
     const script = `
 import http.server, json, os, pathlib, subprocess, threading, urllib.request
 run = pathlib.Path(os.environ['XDG_DATA_HOME']) / 'jupyter/runtime'
@@ -127,7 +127,7 @@ pathlib.Path('notebook.ipynb').write_text('{}')
 print(urllib.request.urlopen('http://127.0.0.1:8888/notebook.ipynb').read().decode())
 print(subprocess.run(['python3', '-c', 'print(6 * 7)'], capture_output=True, text=True).stdout.strip())
 `
-    expect(await told({ 'serve.py': script }, ['python3', 'serve.py'])).toMatchObject({
+    expect(await run({ 'serve.py': script }, ['python3', 'serve.py'])).toMatchObject({
       exitCode: 0,
       lines: expect.arrayContaining(['{}', '42']),
     })

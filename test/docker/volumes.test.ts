@@ -55,7 +55,7 @@ describe('volumes', needs.engine, () => {
       name.includes(`.${volume}.`),
     )
 
-  it('are reused on their node, move with their links and modes, and free the disk when deleted', async () => {
+  it('reuses a volume on its node, moves it with symlinks and modes, and frees it on deletion', async () => {
     await cli('volume', 'set', 'data', '--size', '100Mi')
     const volumes = ['data:/data']
     await run('cd /data; mkdir empty; mkfifo pipe; umask 027; echo one > run; ln -s run latest', {
@@ -90,7 +90,7 @@ describe('volumes', needs.engine, () => {
     )
   })
 
-  it('include a home, which batch jobs get only on request, and which does not hold the cache', async () => {
+  it('mounts the home volume in a batch job only on request, and excludes the cache', async () => {
     await run('echo mine > ~/notes; echo big > ~/.cache/model', { home: true, ...on(1) })
     expect((await run('ls ~', {})).log).toEqual([])
     expect((await run('cat ~/notes; ls ~/.cache/', { home: true, ...on(2) })).log).toEqual(['mine'])
@@ -99,7 +99,7 @@ describe('volumes', needs.engine, () => {
     await run('touch ~/by-root/file', { home: true })
   })
 
-  it('stop a task that exceeds their size, and can then be mounted to delete files', async () => {
+  it("stops a task that exceeds its volume's size, and lets the next task delete files", async () => {
     await cli('volume', 'set', 'small', '--size', '2Mi')
     const volumes = ['small:/data']
     const { id } = await submit('head -c 5000000 /dev/urandom > /data/big; sleep 600', {
@@ -114,7 +114,7 @@ describe('volumes', needs.engine, () => {
     await until('small', ({ state, used_bytes }) => state === 'idle' && used_bytes < 100_000)
   })
 
-  it('continue from the last sync when their node is lost, and keep its newer files as a conflict copy', async () => {
+  it("restores a lost node's volume from the last sync, and saves newer files as a conflict", async () => {
     await cli('volume', 'set', 'work')
     const command = 'cat /project/step && exit; echo synced > /project/step; sleep 600'
     const spec = {
@@ -148,7 +148,7 @@ describe('volumes', needs.engine, () => {
     expect((await get('work')).conflicts).toEqual([])
   })
 
-  it('on shared storage are used by several nodes at once', async () => {
+  it('mounts a volume on shared storage on several nodes at once', async () => {
     const shared = path.join(root, 'nfs')
     await cli('volume', 'storage', shared)
     await cli('volume', 'set', 'common')

@@ -21,7 +21,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/nodes/host-1', 'host-1', 'Load average'],
   ['/add-hosts', 'Add hosts', ''],
   ['/experiments', 'Experiments', 'gone-wrong'],
-  // In the editor, which is loaded by itself.
+  // This text is in the editor, which is loaded lazily.
   ['/experiments/new', 'New experiment', 'memory: 1Gi'],
   ['/experiments/{ended}', 'penguins', 'accuracy'],
   ['/experiments/{ended}?tab=log', 'penguins', 'epoch'],
@@ -67,17 +67,17 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/no/such/page', 'Page not found', ''],
 ]
 
-/** An entry of the navigation: in the window, and its word in one line. */
-async function whereIs(entry: Locator): Promise<{ x: number; right: number; lineHeight: number }> {
-  const word = entry.locator('span').first()
-  await word.waitFor()
-  const [{ x, width } = nowhere, { height } = nowhere] = [
+/** Returns the horizontal position of a navigation entry and the height of its label. */
+async function measure(entry: Locator): Promise<{ x: number; right: number; lineHeight: number }> {
+  const label = entry.locator('span').first()
+  await label.waitFor()
+  const [{ x, width } = noBox, { height } = noBox] = [
     (await entry.boundingBox()) ?? undefined,
-    (await word.boundingBox()) ?? undefined,
+    (await label.boundingBox()) ?? undefined,
   ]
   return { x, right: x + width, lineHeight: height }
 }
-const nowhere = { x: NaN, width: NaN, height: NaN }
+const noBox = { x: NaN, width: NaN, height: NaN }
 
 describe('the console', needs.chromium, () => {
   let lab: Lab
@@ -111,44 +111,48 @@ describe('the console', needs.chromium, () => {
     return visit.page
   }
 
-  /** A page with all that it shows. */
+  /** Opens a page and waits for its content. */
   async function show([path, heading, text]: (typeof pages)[number]): Promise<void> {
     await visit.goto(path.replace('{ended}', ids.ended).replace('{failed}', ids.failed))
     await new Shell(visit.page).settled(heading)
     if (text) await visit.page.getByRole('main').getByText(text).first().waitFor()
   }
 
-  it('has no serious fault that axe knows, in any theme', { timeout: 600_000 }, async () => {
-    const page = await open()
-    visit.expect(notLoggedIn)
-    await visit.goto('/')
-    await new LoginPage(page).heading.waitFor()
-    const faults = await axeInThemes(page, 'login')
-    await page.context().addCookies([{ name: 'submarine_login', value: lab.token, url: visit.origin }])
-    for (const one of pages) {
-      await show(one)
-      faults.push(...(await axeInThemes(page, one[0])))
-    }
-    expect(faults).toEqual([])
-    // What the check finds where a theme is faulty.
-    await page.evaluate(`document.querySelector('h1').style.color = 'light-dark(black, #333)'`)
-    expect((await axeInThemes(page, 'faulty')).map((fault) => fault.slice(0, 28))).toEqual([
-      'faulty, dark: color-contrast',
-    ])
-  })
+  it(
+    'has no serious axe accessibility violations on any page in any theme',
+    { timeout: 600_000 },
+    async () => {
+      const page = await open()
+      visit.expect(notLoggedIn)
+      await visit.goto('/')
+      await new LoginPage(page).heading.waitFor()
+      const faults = await axeInThemes(page, 'login')
+      await page.context().addCookies([{ name: 'submarine_login', value: lab.token, url: visit.origin }])
+      for (const one of pages) {
+        await show(one)
+        faults.push(...(await axeInThemes(page, one[0])))
+      }
+      expect(faults).toEqual([])
+      // As a control, check that low contrast is detected.
+      await page.evaluate(`document.querySelector('h1').style.color = 'light-dark(black, #333)'`)
+      expect((await axeInThemes(page, 'faulty')).map((fault) => fault.slice(0, 28))).toEqual([
+        'faulty, dark: color-contrast',
+      ])
+    },
+  )
 
-  it('fits a screen of 1024 by 768 without scrolling sideways', async () => {
+  it('fits every page on a 1024x768 screen without horizontal scrolling', async () => {
     const page = await open({ viewport: { width: 1024, height: 768 }, token: lab.token })
     for (const one of pages) {
       await show(one)
       expect(await tooWide(page), one[0]).toEqual([])
     }
-    // What the check finds where something is too wide.
+    // As a control, check that an element that is too wide is detected.
     await page.evaluate(`document.querySelector('main').firstElementChild.style.width = '2000px'`)
     expect(await tooWide(page)).toEqual(['main'])
   })
 
-  it('speaks Chinese to whose browser does, and has room for it: on a small screen and at twice the size', async () => {
+  it('shows Chinese for a zh-CN browser, and fits a small screen and double zoom', async () => {
     for (const [width, height] of [
       [1024, 768],
       [640, 400],
@@ -165,13 +169,13 @@ describe('the console', needs.chromium, () => {
       expect(wide).toEqual([])
       expect(await page.locator('html').getAttribute('lang')).toBe('zh-CN')
       await visit.goto('/settings')
-      const { x, right, lineHeight } = await whereIs(page.locator('nav [aria-current="page"]'))
+      const { x, right, lineHeight } = await measure(page.locator('nav [aria-current="page"]'))
       expect([x > 0, right <= width, lineHeight < 25]).toEqual([true, true, true])
       if (width === 1024) await visit.close()
     }
   })
 
-  it('changes its language and its looks, and keeps them', async () => {
+  it('retains the language and density settings after a reload', async () => {
     const page = await open({ token: lab.token })
     await show(['/settings', 'Settings', 'CA fingerprint'])
     await page.getByRole('radiogroup', { name: 'Density' }).getByText('Compact').click()
@@ -182,7 +186,7 @@ describe('the console', needs.chromium, () => {
     expect(await page.locator('html').getAttribute('data-density')).toBe('compact')
   })
 
-  it('finds pages, nodes and what can be done by typing, with the keyboard alone', async () => {
+  it('finds pages, nodes and actions in the command palette with only the keyboard', async () => {
     const page = await open({ token: lab.token })
     await show(['/', 'Overview', 'host-3'])
     const shell = new Shell(page)
@@ -205,7 +209,7 @@ describe('the console', needs.chromium, () => {
     const copied = await page.evaluate<string>('navigator.clipboard.readText()')
     expect(copied).toMatch(/^# host-2$/m)
     expect(copied).toMatch(/^- Address: 127\.0\.0\.1:\d+$/m)
-    // It asks before it does anything.
+    // A destructive action asks for confirmation.
     await choose('delete gone', 'Delete gone-wrong…')
     await page.getByRole('dialog', { name: 'Delete gone-wrong?' }).waitFor()
     await page.keyboard.press('Escape')
@@ -220,7 +224,7 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('dialog', { name: 'Keyboard shortcuts' }).waitFor()
   })
 
-  it('finds the packages of one licence among all that are shipped', async () => {
+  it('filters the packages on the About page by licence', async () => {
     const page = await open({ token: lab.token })
     await show(['/about', 'About', 'fastify'])
     const table = page.getByRole('table', { name: 'Packages' })

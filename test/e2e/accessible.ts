@@ -1,9 +1,9 @@
-// Whether a page is for everybody: what axe finds, what does not fit, where the keyboard leads.
+// Accessibility checks: axe violations, horizontal overflow and keyboard navigation.
 import { AxeBuilder } from '@axe-core/playwright'
 import type { Locator, Page } from 'playwright'
 import { expect } from 'vitest'
 
-/** Themes differ in their colours alone. */
+/** Runs all axe rules in the light theme. Other themes change only colours, so they get the contrast rule. */
 export async function axeInThemes(page: Page, where: string): Promise<string[]> {
   const faults = await axe(page, `${where}, light`)
   for (const theme of ['dark', 'contrast', 'light']) {
@@ -13,9 +13,9 @@ export async function axeInThemes(page: Page, where: string): Promise<string[]> 
   return faults
 }
 
-/** Serious and critical violations on the page as it stands, with what breaks them; of these rules, or of all. */
+/** Returns the serious and critical axe violations with their elements. By default, all rules run. */
 export async function axe(page: Page, where: string, rules?: string[]): Promise<string[]> {
-  // No frames of others lie in our pages: without this each look opens another page beside it.
+  // Our pages have no third-party frames. Without legacy mode, each check opens an extra page.
   const builder = new AxeBuilder({ page }).setLegacyMode()
   const { violations } = await (rules ? builder.withRules(rules) : builder).analyze()
   return violations
@@ -23,7 +23,7 @@ export async function axe(page: Page, where: string, rules?: string[]): Promise<
     .map(({ id, help, nodes }) => `${where}: ${id}: ${help}: ${nodes.map(({ html }) => html).join(' | ')}`)
 }
 
-/** What scrolls sideways, of the window and the page in it. */
+/** Returns the elements (`html`, `main`) that scroll horizontally. */
 export function tooWide(page: Page): Promise<string[]> {
   return page.evaluate<string[]>(`['html', 'main'].filter((name) => {
     const { scrollWidth, clientWidth } = document.querySelector(name)
@@ -31,7 +31,7 @@ export function tooWide(page: Page): Promise<string[]> {
   })`)
 }
 
-/** Go to a control as the keyboard does, and press a key there. */
+/** Moves the focus to a control with the keyboard, and presses a key there. */
 export async function press(page: Page, key: string, control: Locator, step = 'Tab'): Promise<void> {
   await reach(page, control, step)
   await page.keyboard.press(key)
@@ -49,7 +49,7 @@ async function reach(page: Page, control: Locator, step: string): Promise<void> 
     if (steps === 80) throw new Error(`80 times ${step} did not lead to ${String(control)}`)
     await page.keyboard.press(step)
   }
-  // Whoever cannot see where they are cannot use the keyboard.
+  // Keyboard users need a visible focus outline.
   expect(await control.evaluate(outline), `outline of ${String(control)}`).not.toBe('none')
 }
 

@@ -1,4 +1,4 @@
-// Chromium for tests of the console, and visits that note what a good page never does.
+// Launches Chromium for console tests, and records page errors and policy violations.
 import {
   type Browser,
   type BrowserContext,
@@ -9,13 +9,13 @@ import {
 import { chromium } from '../setup/needs.ts'
 import type { Agent } from '../cluster/lab.ts'
 
-const patience = 20_000
+const timeoutMs = 20_000
 
 /**
- * The list of Playwright counts no more where another is given. The last two are ours: for its address bar, each new
- * window loads hundreds of scripts of the browser's own while the page under test loads.
+ * This list replaces Playwright's own. We add the last two entries, because the address bar of each new
+ * window otherwise loads hundreds of scripts while the page under test loads.
  */
-const withoutFeatures = [
+const disabledFeatures = [
   'AvoidUnnecessaryBeforeUnloadCheckSync',
   'DestroyProfileOnBrowserClose',
   'HttpsUpgrades',
@@ -33,7 +33,7 @@ const withoutFeatures = [
   'WebUIOmniboxAimPopup',
 ]
 
-/** Debian's Chromium without a window. `env` is all of its environment. */
+/** Launches Debian's Chromium in headless mode. `env` is its complete environment. */
 export function launch(env: NodeJS.ProcessEnv = process.env, more: string[] = []): Promise<Browser> {
   return engine.launch({
     executablePath: chromium(),
@@ -48,17 +48,17 @@ export function launch(env: NodeJS.ProcessEnv = process.env, more: string[] = []
       '--disable-background-networking',
       '--disable-component-update',
       '--disable-sync',
-      `--disable-features=${withoutFeatures.join()}`,
+      `--disable-features=${disabledFeatures.join()}`,
     ],
   })
 }
 
 export interface VisitOptions extends BrowserContextOptions {
-  /** Signed in with this token from the start. */
+  /** A login token, to start the visit logged in. */
   readonly token?: string
 }
 
-/** One person's window on the console that an agent serves. */
+/** One user's browser window on the console of an agent. */
 export class Visit {
   readonly page: Page
   readonly origin: string
@@ -76,7 +76,7 @@ export class Visit {
     const origin = typeof agent === 'string' ? agent : agent.url
     const { token, ...rest } = options
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...rest })
-    context.setDefaultTimeout(patience)
+    context.setDefaultTimeout(timeoutMs)
     if (token) await context.addCookies([{ name: 'submarine_login', value: token, url: origin }])
     await context.addInitScript(reportViolations)
     const visit = new Visit(context, await context.newPage(), origin)
@@ -84,15 +84,12 @@ export class Visit {
     return visit
   }
 
-  /** Console errors, uncaught errors, violations of the content security policy, requests to elsewhere. */
+  /** Console errors, uncaught errors, content security policy violations and cross-origin requests. */
   get faults(): readonly string[] {
     return this.#faults.filter((fault) => !this.#expected.some((one) => one.test(fault)))
   }
 
-  /**
-   * What the browser logs in this visit although nothing is wrong: it reports every answer of 400 and above, and a
-   * page that asks whether someone is signed in gets one.
-   */
+  /** Ignores these faults. The browser logs every status of 400 and above, even when the page expects it. */
   expect(...faults: RegExp[]): void {
     this.#expected = [...this.#expected, ...faults]
   }
@@ -113,7 +110,7 @@ export class Visit {
     this.#context.on('weberror', (error) => this.#faults.push(`uncaught: ${String(error.error())}`))
     this.#context.on('request', (request) => {
       const url = new URL(request.url())
-      // Data and blobs are in the page; they go nowhere.
+      // These URLs cause no network request.
       if (url.origin !== this.origin && !['data:', 'blob:', 'about:'].includes(url.protocol))
         this.#faults.push(`request to elsewhere: ${request.url()}`)
     })
@@ -123,5 +120,5 @@ export class Visit {
 const reportViolations = `addEventListener('securitypolicyviolation', (event) =>
   console.error('policy violated: ' + event.violatedDirective + ' ' + event.blockedURI))`
 
-/** Answers 401 to the page's question whether someone is signed in. */
+/** Matches the 401 response to the console's check for an existing login. */
 export const notLoggedIn = /status of 401.*\/api\/v2\/me$/

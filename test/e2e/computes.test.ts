@@ -52,7 +52,7 @@ it('adds, updates and checks a compute cluster with the CLI', async () => {
 })
 
 describe('compute clusters in the console', needs.chromium, () => {
-  it('refuses a kubeconfig that runs a program, then adds, edits, shares and checks a cluster', async () => {
+  it('rejects a kubeconfig with `exec`, then adds, edits, shares and checks a compute cluster', async () => {
     const browser = await launch()
     onTestFinished(() => browser.close())
     const visit = await Visit.open(browser, url(), { token: lab.token, reducedMotion: 'reduce' })

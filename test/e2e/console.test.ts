@@ -1,4 +1,4 @@
-// The console in a real browser, served by real agents: what a person does with it, and what it does by itself.
+// Tests the console in a real browser against real agents.
 import { createHash } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -25,7 +25,7 @@ const soon = { timeout: 30_000, interval: 50 }
 const later = { timeout: 90_000, interval: 100 }
 const long = (name: string) => ({ name, command: 'sleep 600', resources: 'cpu=0.5, memory=64Mi' })
 
-/** By the page itself, as whoever is signed in there. */
+/** Submits an experiment from the page, as the logged-in user. */
 const submitAs = (page: Page, name: string): Promise<string> =>
   page.evaluate(
     async ([body]) => {
@@ -66,7 +66,7 @@ describe('the console', needs.chromium, () => {
     return opened
   }
 
-  /** A window of somebody who is signed in, at an address of the console. */
+  /** Opens a console page in a window that is logged in as the admin. */
   async function at(path: string, heading?: string): Promise<Visit> {
     const opened = await visit({ token: lab.token })
     await opened.goto(path)
@@ -96,7 +96,7 @@ describe('the console', needs.chromium, () => {
     await article.getByRole('cell', { name: 'Install the CLI' }).waitFor()
   })
 
-  it('asks who you are, says what is wrong with it, and remembers it until you sign out', async () => {
+  it('rejects a wrong password, and keeps a login across reloads until logout', async () => {
     const opened = await visit()
     const { page } = opened
     opened.expect(notLoggedIn, /status of 401.*\/api\/v2\/login$/)
@@ -119,10 +119,10 @@ describe('the console', needs.chromium, () => {
     expect(await page.context().cookies()).toEqual([])
   })
 
-  it('has two people choose passwords of their own, and shows neither what is the other’s until it is shared', async () => {
-    const people = ['ana', 'ben'] as const
+  it("makes new users choose a password, and hides another user's experiment until shared", async () => {
+    const users = ['ana', 'ben'] as const
     const windows = await Promise.all(
-      people.map(async (name) => {
+      users.map(async (name) => {
         const { one_time_password } = await lab.client().call('users.create', { body: { name } })
         const opened = await visit()
         opened.expect(notLoggedIn, /status of 40[34].*\/api\/v2\//)
@@ -153,7 +153,7 @@ describe('the console', needs.chromium, () => {
     await lab.client().call('experiments.delete', { params: { experiment: id } })
   })
 
-  it('shows three nodes at work, live', async () => {
+  it('shows the live resource usage of three nodes', async () => {
     const { page } = await at('/')
     const nodes = new NodesPage(page)
     await nodes.go('Nodes')
@@ -212,7 +212,7 @@ describe('the console', needs.chromium, () => {
     await page.getByText('+lr = 2').waitFor()
   })
 
-  it('runs the demo from the form to its files', async () => {
+  it('submits the demo from the form, and shows its log, charts, files and events', async () => {
     const { page } = await at('/experiments', 'Experiments')
     await page.locator('main header').getByRole('link', { name: 'New experiment' }).click()
     const form = new NewExperimentPage(page)
@@ -244,11 +244,11 @@ describe('the console', needs.chromium, () => {
     const artifacts = await experiment.tab('Files')
     await artifacts.getByRole('link', { name: 'model.json', exact: true }).waitFor()
     await artifacts.getByText('2 replicas').waitFor()
-    const kept = await experiment.download('model.json')
-    expect(kept.name).toBe('model.json')
+    const downloaded = await experiment.download('model.json')
+    expect(downloaded.name).toBe('model.json')
     await experiment.open('model.json')
-    expect(kept.sha256).toBe(await experiment.digest())
-    expect(JSON.parse(kept.bytes.toString())).toBeTypeOf('object')
+    expect(downloaded.sha256).toBe(await experiment.digest())
+    expect(JSON.parse(downloaded.bytes.toString())).toBeTypeOf('object')
 
     const events = await experiment.tab('Events')
     await expect.poll(() => events.innerText(), soon).toMatch(/running/i)
@@ -257,7 +257,7 @@ describe('the console', needs.chromium, () => {
     expect(await spec.innerText()).toContain('name: penguins')
   })
 
-  it('stops, starts again, extends, clones and deletes by its buttons', async () => {
+  it('stops, reruns, extends, clones and deletes an experiment from its page', async () => {
     const { id } = await lab.submit({ ...long('sleeper'), retries: 2, grace: '2s', timeout: '1h' })
     const { page } = await at(`/experiments/${id}`, 'sleeper')
     const experiment = new ExperimentPage(page)
@@ -294,7 +294,7 @@ describe('the console', needs.chromium, () => {
     await experiment.settled('sleeper-2')
     const copy = experiment.id
     expect(copy).not.toBe(id)
-    // What the form has no field for is cloned as well.
+    // Settings without a form field are cloned too.
     expect(await lab.get(copy)).toMatchObject({
       limit_seconds: 600,
       spec: {
@@ -313,7 +313,7 @@ describe('the console', needs.chromium, () => {
     expect((await lab.get(id)).state).toBe('Stopped')
   })
 
-  it('tells why earlier attempts ended, and leads to their logs', async () => {
+  it('shows why previous attempts ended, and links to their logs', async () => {
     const command = 'echo "try $SUBMARINE_ATTEMPT"; [ $SUBMARINE_ATTEMPT = 2 ] || exit 3'
     const { id } = await lab.submit({ ...long('twice'), command, retries: { limit: 1, backoff: '1s' } })
     const { page } = await at(`/experiments/${id}`, 'twice')
@@ -346,7 +346,7 @@ describe('the console', needs.chromium, () => {
     await lab.ended(id)
   })
 
-  it('describes and tags an experiment, and deletes several from the list', async () => {
+  it("edits an experiment's description and tags, and deletes several experiments at once", async () => {
     const ids: string[] = []
     for (const name of ['note-1', 'note-2']) {
       const { id } = await lab.submit({ ...long(name), command: 'true', tags: ['from-spec'] })
@@ -363,7 +363,7 @@ describe('the console', needs.chromium, () => {
     await dialog.getByLabel('Tags').fill('=1e-3')
     await dialog.getByText(/expected KEY=VALUE/).waitFor()
     await dialog.getByLabel('Tags').fill('lr=1e-3\nbest=no')
-    // What others say of it meanwhile stays.
+    // A concurrent change to the tags is preserved.
     await lab
       .client()
       .call('experiments.edit', { params: { experiment: first }, body: { tags: { by: 'ana' } } })
@@ -373,7 +373,7 @@ describe('the console', needs.chromium, () => {
     await main.getByText(/The one with\s+more data/).waitFor()
     await edit.click()
     await dialog.getByLabel('Tags').fill('by=ana\nbest=yes')
-    // Of two descriptions one is lost, and who saves last is told before.
+    // Descriptions cannot be merged, so the dialog warns about a concurrent change.
     await dialog.getByLabel('Description').fill('Mine')
     await lab
       .client()
@@ -402,7 +402,7 @@ describe('the console', needs.chromium, () => {
     for (const id of ids) await expect(lab.get(id)).rejects.toMatchObject({ code: 'not_found' })
   })
 
-  it('compares experiments: what was set otherwise, who did best, and their curves', async () => {
+  it('compares the parameters, best metrics and charts of experiments', async () => {
     const losses = { 'lr-low': [3, 2, 1], 'lr-high': [3, 2.5, 2.8] }
     const ids: string[] = []
     for (const [name, values] of Object.entries(losses)) {
@@ -418,7 +418,7 @@ describe('the console', needs.chromium, () => {
     const opened = await at('/experiments?q=lr-', 'Experiments')
     const { page } = opened
     const main = page.getByRole('main')
-    // While they run the list tells how far they are.
+    // The list shows the latest metric of a running experiment.
     await main.getByRole('row', { name: 'lr-high' }).getByRole('cell', { name: '2.8', exact: true }).waitFor()
     for (const name of Object.keys(losses))
       await main.getByRole('checkbox', { name: `Select ${name}` }).check()
@@ -435,7 +435,7 @@ describe('the console', needs.chromium, () => {
     expect(wide?.width).toBeGreaterThan(150)
     await main.getByText('All rows').click()
     await row('resources.cpu').waitFor()
-    // Whoever gets the address sees the same.
+    // The view is stored in the URL, so that it can be shared.
     await page.reload()
     await row('resources.cpu').waitFor()
 
@@ -449,7 +449,7 @@ describe('the console', needs.chromium, () => {
     for (const id of ids) await lab.client().call('experiments.stop', { params: { experiment: id } })
   })
 
-  it('says at the field what is wrong there, also what only the cluster can know', async () => {
+  it('shows field errors and server-side errors in the experiment form', async () => {
     const opened = await at('/experiments/new', 'New experiment')
     const { page } = opened
     const form = new NewExperimentPage(page)
@@ -458,7 +458,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => form.errorAt('Name'), soon).toMatch(/letters, digits/)
     expect(await form.errorAt('CPU')).toMatch(/CPUs such as 4, 0\.5 or 500m/)
     expect(await form.errorAt('Command')).toBeUndefined()
-    // What was typed is still there, and the first of the wrong fields has the focus.
+    // The input is preserved, and the first invalid field has the focus.
     expect(await form.field('Name').inputValue()).toBe('a b')
     expect(await page.locator(':focus').inputValue()).toBe('a b')
 
@@ -473,7 +473,7 @@ describe('the console', needs.chromium, () => {
     expect(page.url()).toMatch(/\/experiments\/new$/)
   })
 
-  it('keeps what was begun, and locks the fields while the text beside them cannot be read', async () => {
+  it('retains a draft experiment, and disables the form fields while its YAML is invalid', async () => {
     const { page } = await at('/experiments/new', 'New experiment')
     const form = new NewExperimentPage(page)
     const name = form.field('Name')
@@ -496,7 +496,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => name.inputValue(), soon).toBe('')
   })
 
-  it('keeps filters when one goes back and forward', async () => {
+  it('retains list filters across back and forward navigation', async () => {
     const ended = await lab.submit({ ...long('gone-well'), command: 'true' })
     const failed = await lab.submit({ ...long('gone-wrong'), command: 'exit 3' })
     await lab.ended(ended.id)
@@ -514,7 +514,7 @@ describe('the console', needs.chromium, () => {
     await page.goForward()
     await new ExperimentPage(page).settled('gone-wrong')
     expect(await page.locator('main').innerText()).toContain('Exited with code 3')
-    // Another part of a page is a step of its own.
+    // Each tab change adds a history entry.
     await new ExperimentPage(page).tab('Spec')
     await page.goBack()
     await page.getByRole('tabpanel', { name: 'Overview' }).waitFor()
@@ -523,7 +523,7 @@ describe('the console', needs.chromium, () => {
     expect(await list.filters()).toEqual({ state: 'Failed', text: 'gone' })
   })
 
-  it('notices in these tests what breaks its policy or goes elsewhere', async () => {
+  it('detects CSP violations, cross-origin requests and uncaught errors in the test browser', async () => {
     const opened = await at('/')
     await opened.page.evaluate(
       `document.body.append(Object.assign(new Image(), { src: 'http://elsewhere.example/pixel.png' }))`,
@@ -554,7 +554,7 @@ describe('the console', needs.chromium, () => {
     await lab.client().call('storages.delete', { params: { storage: 'share' } })
   })
 
-  it('gives an admin a backup that opens, and says why a release is refused', async () => {
+  it('downloads a valid backup, and shows why a release import is rejected', async () => {
     const opened = await at('/settings?tab=recovery', 'Settings')
     const { page } = opened
     const dialog = page.getByRole('dialog')
@@ -569,21 +569,21 @@ describe('the console', needs.chromium, () => {
     expect(contents).toMatchObject({ nodes: 3 })
     await page.getByText(/Last backup: .* by admin/).waitFor()
 
-    // The agents of these tests were packed with no key.
+    // The agents in these tests have no release signing key.
     opened.expect(/status of 4\d\d/)
     await page.getByRole('tab', { name: 'Versions' }).click()
     await page.getByRole('button', { name: 'Import release' }).click()
-    const given = { mimeType: 'application/x-tar', buffer: releaseBundle() }
-    await dialog.getByLabel('File').setInputFiles({ name: 'release.tar', ...given })
+    const upload = { mimeType: 'application/x-tar', buffer: releaseBundle() }
+    await dialog.getByLabel('File').setInputFiles({ name: 'release.tar', ...upload })
     await dialog.getByRole('button', { name: 'Import' }).click()
     await dialog.locator('.message', { hasText: 'key' }).waitFor()
   })
 
-  // Last, since it ends the agents.
-  it('takes a node out of service and back, and says so to everybody', async () => {
+  // The remaining tests come last, because they drain and kill agents.
+  it('cordons, renames and drains a node, and shows the resulting events', async () => {
     const { page } = await at('/nodes/host-3', 'host-3')
-    const said = page.getByRole('region', { name: 'Agent log' })
-    await said
+    const agentLog = page.getByRole('region', { name: 'Agent log' })
+    await agentLog
       .getByText(/^(INFO|WARN) /)
       .first()
       .waitFor()
@@ -642,7 +642,7 @@ describe('the console', needs.chromium, () => {
     await page.getByText('No matching events').waitFor()
   })
 
-  it('shows what waits and why, and sets queues, quotas and reservations', async () => {
+  it('shows pending jobs with their reasons, and edits queues, quotas and reservations', async () => {
     const { id } = await lab.submit({
       ...long('needs-all'),
       resources: 'cpu=1, memory=64Mi',
@@ -660,8 +660,8 @@ describe('the console', needs.chromium, () => {
     await main.getByRole('button', { name: 'Close queue default' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Close queue' }).click()
     await main.getByText('closed', { exact: true }).waitFor()
-    const waits = lab.submit(long('too-late'))
-    await expect(waits).rejects.toMatchObject({
+    const submission = lab.submit(long('too-late'))
+    await expect(submission).rejects.toMatchObject({
       errors: [{ pointer: '/queue', message: expect.stringContaining('default') as string }],
     })
     await main.getByRole('button', { name: 'Open queue default' }).click()
@@ -671,7 +671,7 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('dialog').getByLabel('Maximum priority').selectOption('low')
     await page.getByRole('dialog').getByLabel('Maximum time limit').fill('12h')
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
-    // A class of its own above the highest: said where it was written, and nothing is lost.
+    // The default priority exceeds the maximum. The dialog shows the error and preserves the input.
     await page.getByRole('alert').getByText('maximum priority').waitFor()
     await page.getByRole('dialog').getByLabel('Default priority').selectOption('low')
     await page.getByRole('dialog').getByLabel('Nodes').fill('arch = x64')
@@ -729,7 +729,7 @@ describe('the console', needs.chromium, () => {
     await main.getByRole('row').filter({ hasText: 'admin' }).waitFor()
   })
 
-  it('tells when a node falls silent, when nobody leads, and when all is well again', async () => {
+  it('shows an unreachable node, the loss of the leader and the recovery', async () => {
     const [, second, third] = lab.agents
     const opened = await at('/nodes', 'Nodes')
     const nodes = new NodesPage(opened.page)
@@ -740,7 +740,7 @@ describe('the console', needs.chromium, () => {
     expect((await nodes.bars('host-2')).widths).toEqual([])
     expect(await nodes.banner.count()).toBe(0)
 
-    // Without a leader, strong reads are answered 503 and done again from the agent's own copy.
+    // Without a leader, consistent reads return 503, and the console retries them as local reads.
     opened.expect(/status of 503.*\/api\/v2\//)
     await third?.kill()
     await nodes.banner.waitFor()

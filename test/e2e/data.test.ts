@@ -185,7 +185,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     expect((await ended()).log).toEqual(['two'])
   })
 
-  it('follows the lineage from a dataset to what was made from it, and back', async () => {
+  it('follows lineage links between a dataset, its experiments and its models', async () => {
     await lab
       .client()
       .call('models.register', { params: { model: 'net' }, body: { from: { experiment: 'newer' } } })
@@ -207,7 +207,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await accessible()
   })
 
-  it('runs an archive on two ranks, and filters the log by rank', async () => {
+  it('runs code from an archive on two ranks, and filters the log by rank', async () => {
     git.commit('tool.git', { 'rank.sh': 'echo "hello from $RANK"' })
     execFileSync('tar', ['-czf', 'files/tool.tgz', '-C', 'tool.git', 'rank.sh'], { cwd: git.root })
     await lab.client().call('policy.set', { body: { host_network: ['*'] } })
@@ -228,7 +228,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await ui.main.getByText('hello from 1').waitFor()
   })
 
-  it('does the same from the Python SDK', needs.python, async () => {
+  it('uses storages, datasets, SQL, git code and archives from the Python SDK', needs.python, async () => {
     const env = { SUBMARINE_API: lab.agents[0]?.url, SUBMARINE_TOKEN: lab.token }
     const script = String.raw`
       client = submarine.Client()

@@ -8,7 +8,7 @@ import { Lab, type LabOptions } from '../cluster/lab.ts'
 export interface DemoLab {
   readonly lab: Lab
   readonly spec: ExperimentInput
-  /** What an agent needs in its environment to go on offering the demo after a restart. */
+  /** The environment that an agent needs to keep offering the demo after a restart. */
   readonly env: NodeJS.ProcessEnv
 }
 

@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 const data = path.join(root, '.submarine/demo')
 const noEngine = 'unix:///nonexistent.sock'
 
-/** A demo that was started, and what it says. */
+/** A running demo process and its output. */
 class Demo {
   stdout = ''
   stderr = ''
@@ -30,7 +30,7 @@ class Demo {
     child.stdout.setEncoding('utf8').on('data', (text: string) => (this.stdout += text))
     child.stderr.setEncoding('utf8').on('data', (text: string) => (this.stderr += text))
     this.#child = child
-    // "close" comes when the last that could write has ended too.
+    // "close" fires only after all processes that share the output pipes have exited.
     this.#gone = once(child, 'close')
   }
 
@@ -57,7 +57,7 @@ class Demo {
   }
 }
 
-/** The processes that have to do with the demo's folder. */
+/** Returns the processes that use the demo's data directory. */
 async function processes(): Promise<{ pid: number; line: string }[]> {
   const found: { pid: number; line: string }[] = []
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
@@ -71,7 +71,7 @@ async function processes(): Promise<{ pid: number; line: string }[]> {
 }
 const leftovers = async () => (await processes()).map(({ line }) => line)
 
-/** kill -9 an agent while a task runs there: the task goes on without it. */
+/** Kills an agent with SIGKILL while it runs a task, which leaves the task orphaned. */
 async function killUnderTask(address: string, token: string): Promise<void> {
   const submitted = await fetch(`${address}/api/v2/experiments`, {
     method: 'POST',
@@ -88,7 +88,7 @@ async function killUnderTask(address: string, token: string): Promise<void> {
   })
   const pid = agent!
   process.kill(pid, 'SIGKILL')
-  // Gone from /proc, it is known to be dead to the demo too.
+  // Once the process has left /proc, the demo has seen it exit too.
   await eventually('the agent is gone', () =>
     readdir(`/proc/${pid}`).then(
       () => false,
@@ -98,7 +98,7 @@ async function killUnderTask(address: string, token: string): Promise<void> {
 }
 
 const outcomeOf = ({ stdout }: Demo) => JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as object
-const good = (runtime: string) => ({
+const expectedOutcome = (runtime: string) => ({
   experiment: expect.stringMatching(/^\w[\w-]+$/),
   state: 'Succeeded',
   node: expect.stringMatching(/^sub-[123]$/),
@@ -118,8 +118,8 @@ describe('the demo', () => {
     expect(await leftovers(), 'no demo may run in this folder meanwhile').toEqual([])
   })
 
-  describe('without a Docker Engine', () => {
-    it('runs its experiment as a process, once, and leaves nothing running, even without Python', async () => {
+  describe('a machine without Docker', () => {
+    it('runs the demo with --once without Docker or Python, and leaves no process behind', async () => {
       const bin = await mkdtemp('/tmp/no-python-')
       onTestFinished(() => rm(bin, { recursive: true }))
       await symlink('/bin/false', path.join(bin, 'python3'))
@@ -127,7 +127,7 @@ describe('the demo', () => {
       await demo.says(/(sub-1, sub-2, sub-3)/)
       expect((await leftovers()).length).toBeGreaterThanOrEqual(3)
       expect(await demo.ended(), demo.stderr).toBe(0)
-      expect(outcomeOf(demo)).toEqual(good('process'))
+      expect(outcomeOf(demo)).toEqual(expectedOutcome('process'))
       expect(demo.stderr).toMatch(
         /^Building the console …\nDocker Engine is not running.*\n.*without isolation/,
       )
@@ -136,7 +136,7 @@ describe('the demo', () => {
       expect(await leftovers()).toEqual([])
     })
 
-    it('tells a second one where the first is, and ends all on Ctrl-C, also what an agent that was killed left running', async () => {
+    it('points a second demo to the running one, and stops even orphaned tasks on Ctrl-C', async () => {
       const first = new Demo([], noEngine)
       const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
       const login = await first.says(/Login +(admin \/ \S+)/)
@@ -168,7 +168,7 @@ describe('the demo', () => {
       await expect(fetch(address)).rejects.toThrow()
     })
 
-    it('ends all when Ctrl-C comes while the experiment runs', async () => {
+    it('stops all demo processes on Ctrl-C during the experiment', async () => {
       const demo = new Demo(['--once'], noEngine)
       await demo.says(/(epoch)/)
       demo.interrupt()
@@ -179,33 +179,33 @@ describe('the demo', () => {
     })
   })
 
-  describe('with a Docker Engine', needs.engine, () => {
+  describe('a machine with Docker', needs.engine, () => {
     let engine: Engine
-    let folder: string
+    let directory: string
     beforeAll(async () => {
-      folder = await mkdtemp('/tmp/engine-')
-      engine = await startEngine({ root: folder })
+      directory = await mkdtemp('/tmp/engine-')
+      engine = await startEngine({ root: directory })
     })
     afterAll(async () => {
       await engine?.stop()
-      await rm(folder, { recursive: true, force: true, maxRetries: 10 })
+      await rm(directory, { recursive: true, force: true, maxRetries: 10 })
     })
     afterEach(async () => {
       expect(await leftovers()).toEqual([])
       expect(await engine.docker.listContainers()).toEqual([])
     })
 
-    it('runs its experiment in a container', async () => {
+    it('runs the demo experiment in a container', async () => {
       const demo = new Demo(['--once'], `unix://${engine.socket}`)
       await demo.says(/(epoch)/)
       const [container] = await engine.docker.listContainers()
       const image = await engine.docker.getImage(container?.ImageID ?? '').inspect()
       expect(image.RepoTags.join()).toContain('submarine-demo')
       expect(await demo.ended(), demo.stderr).toBe(0)
-      expect(outcomeOf(demo)).toEqual(good('docker'))
+      expect(outcomeOf(demo)).toEqual(expectedOutcome('docker'))
     })
 
-    it('stops the container on Ctrl-C', async () => {
+    it('stops the demo container on Ctrl-C', async () => {
       const demo = new Demo([], `unix://${engine.socket}`)
       await demo.says(/(epoch)/)
       expect(await engine.docker.listContainers()).toHaveLength(1)

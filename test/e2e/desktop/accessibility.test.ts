@@ -1,4 +1,4 @@
-// What stands before there is a cluster is for everybody, too: connecting, and the way of a host to its checks.
+// Checks the accessibility of the pages for connecting to a cluster and for setting up hosts.
 import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -9,7 +9,7 @@ import { allOf, needs } from '../../setup/needs.ts'
 import { axeInThemes, press, tooWide, write } from '../accessible.ts'
 import { DesktopApp } from './app.ts'
 
-describe('without a cluster, the desktop app', allOf(needs.chromium, needs.root), () => {
+describe('accessibility of the desktop setup pages', allOf(needs.chromium, needs.root), () => {
   let home: string
   let app: DesktopApp
   let host: SshServer
@@ -25,7 +25,7 @@ describe('without a cluster, the desktop app', allOf(needs.chromium, needs.root)
     await rm(home, { recursive: true, force: true, maxRetries: 10 })
   })
 
-  /** In all themes, on a small screen, and at twice the size. */
+  /** Returns the accessibility faults in all themes, on a small screen and at double zoom. */
   async function faultsOf(where: string): Promise<string[]> {
     const { page } = app
     const faults = await axeInThemes(page, where)
@@ -40,32 +40,28 @@ describe('without a cluster, the desktop app', allOf(needs.chromium, needs.root)
     return faults
   }
 
-  it(
-    'leads to the checks of a host by the keyboard alone, with no fault that axe knows',
-    { retry: 0 },
-    async () => {
-      const { page } = app
-      await page.getByRole('heading', { name: 'Choose a cluster' }).waitFor()
-      const faults = await faultsOf('connect')
-      await press(page, 'Enter', page.getByRole('link', { name: 'Choose servers' }))
-      await write(page, page.getByLabel('Servers'), host.target)
-      faults.push(...(await faultsOf('create')))
-      // From the first way to sign in, which the next key leads to, to the last.
-      await page.keyboard.press('Tab')
-      await page.keyboard.press('ArrowLeft')
-      await write(page, page.getByRole('textbox', { name: 'Password' }), host.password)
-      await page.keyboard.press('Enter')
-      const card = page.getByRole('region', { name: host.target })
-      const same = card.getByRole('button', { name: 'Trust and continue' })
-      await same.waitFor()
-      faults.push(...(await faultsOf('fingerprint')))
-      await press(page, 'Enter', same, 'Shift+Tab')
-      // A busy machine takes its time to look at itself.
-      await card.getByText(/Ready to install|Checks failed/).waitFor({ timeout: 90_000 })
-      faults.push(...(await faultsOf('checks')))
-      await press(page, 'Enter', card.getByRole('button', { name: /^Remove .* from the list$/ }), 'Shift+Tab')
-      await card.waitFor({ state: 'detached' })
-      expect(faults).toEqual([])
-    },
-  )
+  it('reaches the host checks with only the keyboard, and without axe violations', { retry: 0 }, async () => {
+    const { page } = app
+    await page.getByRole('heading', { name: 'Choose a cluster' }).waitFor()
+    const faults = await faultsOf('connect')
+    await press(page, 'Enter', page.getByRole('link', { name: 'Choose servers' }))
+    await write(page, page.getByLabel('Servers'), host.target)
+    faults.push(...(await faultsOf('create')))
+    // Tab focuses the first authentication method, and ArrowLeft wraps around to the last.
+    await page.keyboard.press('Tab')
+    await page.keyboard.press('ArrowLeft')
+    await write(page, page.getByRole('textbox', { name: 'Password' }), host.password)
+    await page.keyboard.press('Enter')
+    const card = page.getByRole('region', { name: host.target })
+    const trustButton = card.getByRole('button', { name: 'Trust and continue' })
+    await trustButton.waitFor()
+    faults.push(...(await faultsOf('fingerprint')))
+    await press(page, 'Enter', trustButton, 'Shift+Tab')
+    // The host checks are slow on a busy machine.
+    await card.getByText(/Ready to install|Checks failed/).waitFor({ timeout: 90_000 })
+    faults.push(...(await faultsOf('checks')))
+    await press(page, 'Enter', card.getByRole('button', { name: /^Remove .* from the list$/ }), 'Shift+Tab')
+    await card.waitFor({ state: 'detached' })
+    expect(faults).toEqual([])
+  })
 })

@@ -1,4 +1,4 @@
-// The desktop app as a process, in Electron or in its double, and its window as Playwright's page.
+// Runs the desktop app in Electron or its test double, and exposes the window as a Playwright page.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import { chown, mkdir, readdir, readFile, readlink } from 'node:fs/promises'
@@ -11,7 +11,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url))
 const register = new URL('electron-double/register.js', import.meta.url).href
 
 export interface AppOptions {
-  /** Where it keeps what it keeps; the same one again is the same person's next start. */
+  /** The user data directory. Reuse it to simulate a restart. */
   readonly home: string
   /** Electron's binary; default: the double. */
   readonly electron?: string
@@ -26,11 +26,11 @@ export class DesktopApp {
   readonly #told = new EventEmitter()
   readonly #said: string[]
 
-  private constructor(child: ChildProcess, browser: Browser, page: Page, said: string[]) {
+  private constructor(child: ChildProcess, browser: Browser, page: Page, stderrLines: string[]) {
     this.#process = child
     this.#browser = browser
     this.page = page
-    this.#said = said
+    this.#said = stderrLines
     child.on('message', ({ what, detail }: { what: string; detail: unknown }) =>
       this.#told.emit(what, detail),
     )
@@ -50,27 +50,29 @@ export class DesktopApp {
       env: { ...process.env, ...(nobody && { HOME: home }), ...env },
       stdio: ['ignore', 'inherit', 'pipe', electron ? 'ignore' : 'ipc'],
     })
-    const said: string[] = []
+    const stderrLines: string[] = []
     const listening = Promise.withResolvers<string>()
     createInterface({ input: child.stderr as NodeJS.ReadableStream }).on('line', (line) => {
-      said.push(line)
+      stderrLines.push(line)
       const [, address] = /^DevTools listening on (ws:\S+)/.exec(line) ?? []
       if (address) listening.resolve(address)
     })
-    child.once('exit', (code) => listening.reject(new Error(`it ended with ${code}:\n${said.join('\n')}`)))
+    child.once('exit', (code) =>
+      listening.reject(new Error(`it ended with ${code}:\n${stderrLines.join('\n')}`)),
+    )
     const browser = await engine.connectOverCDP(await listening.promise)
     const [context] = browser.contexts()
     const page = context?.pages()[0] ?? (await context?.waitForEvent('page'))
     if (!page) throw new Error('it has no window')
     page.setDefaultTimeout(20_000)
-    // Without a listener Playwright would answer in the app's place.
+    // Without a listener, Playwright would dismiss dialogs before the app handles them.
     page.on('dialog', () => undefined)
-    // It may have loaded before anybody listened for that.
+    // The load event may have fired before Playwright connected.
     await page.waitForURL(/^(app|https):\/\/console\//, { waitUntil: 'commit' })
     await page.evaluate(
       "new Promise((loaded) => document.readyState === 'complete' ? loaded() : addEventListener('load', () => loaded()))",
     )
-    return new DesktopApp(child, browser, page, said)
+    return new DesktopApp(child, browser, page, stderrLines)
   }
 
   /** Clicks the button that opens a session, and returns the new window. */
@@ -82,18 +84,18 @@ export class DesktopApp {
     return window.on('dialog', () => undefined)
   }
 
-  /** All that it wrote to its standard error so far. */
+  /** The app's stderr so far. */
   get said(): string {
     return this.#said.join('\n')
   }
 
-  /** What the double tells next that the desktop would show. */
+  /** Waits for the next desktop event of this type from the double, such as a notification. */
   async told(what: string): Promise<unknown> {
     const [detail] = (await once(this.#told, what, { signal: AbortSignal.timeout(20_000) })) as unknown[]
     return detail
   }
 
-  /** What a person does with the desktop around the window; the double's only. */
+  /** Simulates a user action outside the page, such as a menu click. Works only with the double. */
   person(
     what: 'answer' | 'choose' | 'click' | 'close' | 'decide' | 'look away' | 'second-instance',
     detail?: unknown,
@@ -101,7 +103,7 @@ export class DesktopApp {
     this.#process.send([what, detail])
   }
 
-  /** Its connections to any of these ports of this machine, each by the number of its socket. */
+  /** Returns the socket inodes of the app's connections to these local ports. */
   async connectionsTo(ports: readonly number[]): Promise<Set<string>> {
     const established = '01'
     const wanted = new Set(ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0')))
@@ -117,12 +119,14 @@ export class DesktopApp {
   }
 
   async #sockets(): Promise<Set<string>> {
-    const folder = `/proc/${this.#process.pid}/fd`
-    const links = (await readdir(folder)).map((name) => readlink(path.join(folder, name)).catch(() => ''))
+    const directory = `/proc/${this.#process.pid}/fd`
+    const links = (await readdir(directory)).map((name) =>
+      readlink(path.join(directory, name)).catch(() => ''),
+    )
     return new Set((await Promise.all(links)).map((link) => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? ''))
   }
 
-  /** Until it has ended by itself. */
+  /** Waits for the app to exit on its own. */
   async gone(): Promise<void> {
     if (this.#process.exitCode === null)
       await once(this.#process, 'exit', { signal: AbortSignal.timeout(20_000) })

@@ -1,4 +1,4 @@
-// What the desktop app does beside its window. The desktop itself is the double's: it tells what it would show.
+// Tests the keyring, tray, menus and notifications. The Electron double reports them as events.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -11,7 +11,7 @@ import { LoginPage } from '../pages/login.ts'
 import { DesktopApp } from './app.ts'
 import { authorityOf, connect } from './journeys.ts'
 
-describe('around its window, in a double of Electron, the desktop app', needs.chromium, () => {
+describe('desktop integration (Electron double)', needs.chromium, () => {
   let lab: Lab
   let home: string
   let app: DesktopApp
@@ -29,23 +29,23 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     await rm(home, { recursive: true, force: true, maxRetries: 10 })
   })
 
-  async function signedIn(env: NodeJS.ProcessEnv = {}): Promise<void> {
+  async function startAndLogIn(env: NodeJS.ProcessEnv = {}): Promise<void> {
     app = await DesktopApp.start({ home, env })
     await connect(app.page, `127.0.0.1:${lab.agents[0]?.tls}`, await authorityOf(lab))
     await new LoginPage(app.page).logIn('admin', password)
     await new Shell(app.page).settled()
   }
 
-  it('keeps the sign-in where a key ring protects it', async () => {
+  it('retains the login across a restart when a keyring is available', async () => {
     const env = { DOUBLE_KEYRING: 'gnome_libsecret' }
-    await signedIn(env)
+    await startAndLogIn(env)
     await app.stop()
     app = await DesktopApp.start({ home, env })
     await new Shell(app.page).settled()
   })
 
-  it('says so where nothing does, and keeps it under a passphrase', async () => {
-    await signedIn()
+  it('encrypts saved logins with a passphrase when no keyring is available', async () => {
+    await startAndLogIn()
     app.person('choose', 'Connections…')
     const { page } = app
     await page.getByText('This computer has no keyring').waitFor()
@@ -63,25 +63,25 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     await new Shell(app.page).settled()
   })
 
-  it('tells that one’s experiment ended, and shows it when that is clicked', async () => {
-    await signedIn()
+  it('notifies the user when an experiment ends, and opens it on a click', async () => {
+    await startAndLogIn()
     app.person('look away')
-    const told = app.told('notification')
+    const notification = app.told('notification')
     const { id } = await lab.submit({ name: 'short', command: 'true', resources: 'cpu=0.1, memory=64Mi' })
-    expect(await told).toMatchObject({ title: 'short succeeded' })
+    expect(await notification).toMatchObject({ title: 'short succeeded' })
     app.person('click')
     await app.page.waitForURL(`**/experiments/${id}`)
     await new Shell(app.page).settled('short')
   })
 
   it('shows its window when it is started a second time', async () => {
-    await signedIn()
+    await startAndLogIn()
     const shown = app.told('shown')
     app.person('second-instance')
     await shown
   })
 
-  it('goes on in the tray when its window is closed, until it is told to quit; without a tray it ends', async () => {
+  it('keeps running in the tray when the window closes, or exits if there is no tray', async () => {
     app = await DesktopApp.start({ home, env: { XDG_CURRENT_DESKTOP: 'KDE' } })
     const [hidden, notice] = [app.told('hidden'), app.told('notification')]
     app.person('close')
@@ -98,32 +98,32 @@ describe('around its window, in a double of Electron, the desktop app', needs.ch
     await app.gone()
   })
 
-  it('asks before it ends what is under way in its page, and stays in the tray after all where one stays', async () => {
+  it('asks before leaving a busy page, and still closes to the tray after a cancelled quit', async () => {
     app = await DesktopApp.start({ home, env: { XDG_CURRENT_DESKTOP: 'KDE' } })
     const { page } = app
-    // Only a page that somebody has used may ask to stay.
+    // Chromium shows a beforeunload prompt only after a user interaction.
     await page.getByRole('heading', { name: 'Connect to a cluster' }).click()
     await page.evaluate("addEventListener('beforeunload', (event) => event.preventDefault())")
-    const tries = async (choice: string, answer: string) => {
-      const asked = app.told('asked')
-      // Chromium has its own question open until then, and takes no other.
+    const chooseAndAnswer = async (choice: string, answer: string) => {
+      const prompt = app.told('asked')
+      // Chromium's own prompt stays open until this event, and blocks further prompts.
       const stays = answer === 'Stay' ? app.told('stays') : undefined
       app.person('decide', answer)
       app.person('choose', choice)
-      expect(await asked).toMatchObject({ message: 'Leave this page?' })
+      expect(await prompt).toMatchObject({ message: 'Leave this page?' })
       await stays
     }
-    await tries('Connections…', 'Stay')
-    await tries('Quit', 'Stay')
+    await chooseAndAnswer('Connections…', 'Stay')
+    await chooseAndAnswer('Quit', 'Stay')
     const hidden = app.told('hidden')
     app.person('close')
     await hidden
-    await tries('Quit', 'Leave')
+    await chooseAndAnswer('Quit', 'Leave')
     await app.gone()
   })
 
-  it('saves diagnostics without a secret, and tells in the tray how it stands to the cluster', async () => {
-    const tray = signedIn()
+  it('saves diagnostics without secrets, and shows the connection state in the tray', async () => {
+    const tray = startAndLogIn()
     await tray
     const file = path.join(home, 'diagnostics.txt')
     app.person('choose', 'Save diagnostics…')

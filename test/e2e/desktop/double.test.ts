@@ -8,12 +8,12 @@ import { DesktopApp } from './app.ts'
 import { journeys } from './journeys.ts'
 import { workloadJourneys } from './workloads.ts'
 
-describe('the desktop app, in a double of Electron', needs.chromium, () => {
+describe('the desktop app (Electron double)', needs.chromium, () => {
   beforeAll(() => buildDesktop())
   describe('console', () => journeys())
   describe('workloads', needs.engine, () => workloadJourneys())
 
-  describe('of which a frame in the page has the preload, too', () => {
+  describe('an iframe that has the preload script', () => {
     let home: string
     let app: DesktopApp
     beforeAll(async () => {
@@ -25,7 +25,7 @@ describe('the desktop app, in a double of Electron', needs.chromium, () => {
       await rm(home, { recursive: true, force: true })
     })
 
-    it('refuses it', async () => {
+    it('rejects IPC calls from an iframe', async () => {
       await app.page.getByRole('heading', { name: 'Connect to a cluster' }).waitFor()
       const answer = await app.page.evaluate(`(async () => {
         const frame = document.createElement('iframe')

@@ -1,4 +1,4 @@
-// The first minutes of a lab: bare hosts and the desktop app, a cluster of two, a third host that is repaired and added.
+// Creates a cluster from two bare hosts in the desktop app, then repairs and adds a third host.
 import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -15,10 +15,10 @@ import { NodesPage } from '../pages/nodes.ts'
 import { DesktopApp } from './app.ts'
 
 const root = path.join(import.meta.dirname, '../../..')
-/** Three agents start on one machine that others share. */
-const patience = { timeout: 240_000 }
+/** Three agents start on one shared machine, which can be slow. */
+const longWait = { timeout: 240_000 }
 
-describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), () => {
+describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () => {
   let home: string
   let lan: Lan
   let hosts: BareHost[] = []
@@ -30,7 +30,7 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
     if ((await findBundles([dist])).size === 0) await packageAgent(dist, undefined, () => undefined)
     await buildDesktop()
     lan = await startLan(3)
-    // The planted fault: the last one's engine is not started.
+    // Docker is deliberately not running on the last host.
     const engine = (at: number) => (at === 2 ? 'installed' : 'running')
     hosts = await Promise.all(
       lan.hosts.map((on, at) => startHost({ on, name: `gpu-${at + 1}`, docker: engine(at) })),
@@ -50,58 +50,58 @@ describe('from bare hosts to a cluster', allOf(needs.engine, needs.chromium), ()
   const button = (name: string, at: Page | Locator = page) => at.getByRole('button', { name })
   const card = ({ target }: BareHost) => page.getByRole('region', { name: target })
 
-  /** To the hosts' checks. */
-  async function signInTo(some: BareHost[]): Promise<void> {
-    await page.getByLabel('Servers').fill(some.map(({ target }) => target).join(' '))
+  /** Connects to the hosts and trusts their keys, which starts the host checks. */
+  async function signInTo(targets: BareHost[]): Promise<void> {
+    await page.getByLabel('Servers').fill(targets.map(({ target }) => target).join(' '))
     await page.getByText('Password', { exact: true }).click()
-    await page.getByRole('textbox', { name: 'Password' }).fill(some[0]?.password ?? '')
+    await page.getByRole('textbox', { name: 'Password' }).fill(targets[0]?.password ?? '')
     await button('Connect').click()
-    for (const host of some) {
+    for (const host of targets) {
       await card(host).getByText(host.hostKey).waitFor()
       await button('Trust and continue', card(host)).click()
     }
   }
 
   it(
-    'needs addresses, a password and a look at each fingerprint',
+    'creates a cluster from host addresses, a password and confirmed fingerprints',
     { timeout: 600_000, retry: 0 },
     async () => {
       await page.getByRole('link', { name: 'Choose servers' }).click()
       await signInTo(hosts.slice(0, 2))
-      await button('Install on 2 hosts').click(patience)
+      await button('Install on 2 hosts').click(longWait)
 
-      const kept = button('Confirm password is saved')
-      await kept.waitFor(patience)
+      const confirmButton = button('Confirm password is saved')
+      await confirmButton.waitFor(longWait)
       const password = (await page.locator('.password').innerText()).trim()
       expect(password).toMatch(/^[a-z2-9]{24}$/)
-      // Whoever reloads the page finds it all as it stands.
+      // The setup state survives a reload.
       await page.reload()
       await page.locator('.password', { hasText: password }).waitFor()
-      await kept.click()
-      await button('Open console').click(patience)
+      await confirmButton.click()
+      await button('Open console').click(longWait)
     },
   )
 
-  it('adds a host later, and repairs it first', { timeout: 600_000, retry: 0 }, async () => {
+  it('repairs a new host and adds it to the cluster', { timeout: 600_000, retry: 0 }, async () => {
     const nodes = new NodesPage(page)
     await nodes.go('Nodes')
     await page.getByRole('link', { name: 'Add hosts' }).click()
     const [, , third] = hosts as [BareHost, BareHost, BareHost]
     await signInTo([third])
-    await button('Fix automatically', card(third)).click(patience)
-    await button('Install on 1 host').click(patience)
-    await button('View nodes').click(patience)
+    await button('Fix automatically', card(third)).click(longWait)
+    await button('Install on 1 host').click(longWait)
+    await button('View nodes').click(longWait)
     await expect
-      .poll(() => nodes.states(), patience)
+      .poll(() => nodes.states(), longWait)
       .toEqual({ 'gpu-1': 'Ready', 'gpu-2': 'Ready', 'gpu-3': 'Ready' })
   })
 
-  it('shows a first experiment to its chart, with no network but its own', { timeout: 600_000 }, async () => {
+  it('runs the demo and shows its chart without internet access', { timeout: 600_000 }, async () => {
     const experiment = new ExperimentPage(page)
     await experiment.go('Overview')
     await button('Run demo').click()
-    await page.waitForURL('**/experiments/*', patience)
-    await expect.poll(() => experiment.state(), patience).toBe('Succeeded')
+    await page.waitForURL('**/experiments/*', longWait)
+    await expect.poll(() => experiment.state(), longWait).toBe('Succeeded')
     const { last } = await experiment.chart('accuracy')
     expect(last).toBeGreaterThan(0.9)
   })

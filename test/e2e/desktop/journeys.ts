@@ -1,4 +1,4 @@
-// What the desktop app does for a person, whatever it runs in: called by the tests in the double and by those in Electron.
+// Desktop tests that run both in the Electron double and in real Electron.
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -12,12 +12,12 @@ import { Shell } from '../pages/shell.ts'
 import { LoginPage } from '../pages/login.ts'
 import { type AppOptions, DesktopApp } from './app.ts'
 
-/** Asks the main process as the page does. */
+/** Calls the main process over IPC from the page. */
 export const ask = (page: Page, channel: keyof DesktopApi, argument?: unknown): Promise<unknown> =>
   page.evaluate(`desktop[${JSON.stringify(channel)}](${JSON.stringify(argument)})`)
 
-/** What a script of somebody else's would find in the page. */
-const lookAround = `(async () => {
+/** Reports the globals, credentials and network access that an injected script would get. */
+const securityProbe = `(async () => {
   const violation = new Promise((resolve) =>
     document.addEventListener('securitypolicyviolation', (event) => resolve(event.violatedDirective)))
   const script = document.createElement('script')
@@ -41,20 +41,20 @@ const lookAround = `(async () => {
 export const authorityOf = async (lab: Lab): Promise<string> =>
   (await lab.client().call('version.get', {})).ca_sha256 ?? ''
 
-/** From an address to the console, as a person goes who compares the fingerprint. */
-export async function connect(page: Page, address: string, authority: string): Promise<void> {
+/** Connects to a node address, and checks and trusts the CA fingerprint. */
+export async function connect(page: Page, address: string, caFingerprint: string): Promise<void> {
   await page.getByLabel('Node address').fill(address)
   await page.getByRole('button', { name: 'Connect', exact: true }).click()
   const shown = page.locator('#fingerprint')
   await shown.getByText(':').waitFor()
-  expect((await shown.innerText()).replaceAll(':', '').toLowerCase()).toBe(authority)
+  expect((await shown.innerText()).replaceAll(':', '').toLowerCase()).toBe(caFingerprint)
   await page.getByRole('button', { name: 'Trust and connect' }).click()
   await new LoginPage(page).heading.waitFor()
 }
 
 export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
   let lab: Lab
-  let authority: string
+  let caFingerprint: string
   let home: string
   let app: DesktopApp
   const page = () => app.page
@@ -62,7 +62,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
 
   beforeAll(async () => {
     lab = await Lab.start({ agents: 3 })
-    authority = await authorityOf(lab)
+    caFingerprint = await authorityOf(lab)
   })
   afterAll(() => lab?.stop())
   beforeEach(async () => {
@@ -75,12 +75,12 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
   })
 
   async function signIn(): Promise<void> {
-    await connect(page(), agent(), authority)
+    await connect(page(), agent(), caFingerprint)
     await new LoginPage(page()).logIn('admin', password)
     await new Shell(page()).settled()
   }
 
-  it('goes from an address to the console, and on when the agent that it was connected to dies', async () => {
+  it('connects by address, and fails over when the connected agent dies', async () => {
     await signIn()
     const nodes = new NodesPage(page())
     await nodes.go('Nodes')
@@ -96,13 +96,13 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     await lab.ready()
   })
 
-  it('gives the page one object, and neither Node nor a sign-in nor a script of others', async () => {
+  it('exposes only the desktop API to the page, hides the login token and blocks inline scripts', async () => {
     await signIn()
     expect(await ask(page(), 'connections.list', {})).toMatchObject({
       ok: true,
-      value: { connections: [{ name: 'lab', current: true, fingerprint: authority }] },
+      value: { connections: [{ name: 'lab', current: true, fingerprint: caFingerprint }] },
     })
-    const seen = await page().evaluate(lookAround)
+    const seen = await page().evaluate(securityProbe)
     expect(seen).toEqual({
       violated: 'script-src-elem',
       globals: [],
@@ -111,7 +111,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     })
   })
 
-  it('refuses what the page may not ask, with a code', async () => {
+  it('rejects invalid and forbidden IPC calls with an error code', async () => {
     const refused = { ok: false, error: { code: 'invalid_request' } }
     for (const argument of [undefined, { id: '' }, { id: 'a', token: 'b' }, 'a'])
       expect(await ask(page(), 'connections.use', argument)).toMatchObject(refused)
@@ -121,7 +121,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     })
   })
 
-  it('stays in the console, whatever a link says', async () => {
+  it('blocks navigation and pop-ups to external sites', async () => {
     const before = page().url()
     await page().evaluate(`{
       const link = document.createElement('a')
@@ -135,7 +135,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     await page().getByRole('heading', { name: 'Connect to a cluster' }).waitFor()
   })
 
-  it('leaves no request to the cluster open when sixty logs were opened and closed', async () => {
+  it('leaks no connection after 60 log streams are opened and closed', async () => {
     await signIn()
     const { id } = await lab.submit({
       name: 'long',
@@ -152,7 +152,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
       await Promise.all(readers.map((reader) => reader.read()))
     })()`)
     const opened = (await connections()).difference(before)
-    // Some went over those that were idle.
+    // Some streams reused idle connections.
     expect(opened.size + before.size).toBeGreaterThanOrEqual(60)
     await page().evaluate('Promise.all(readers.map((reader) => reader.cancel())).then(() => undefined)')
     await eventually('each of them is closed, and none is there beyond those before', async () => {
@@ -162,7 +162,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     await lab.client().call('experiments.stop', { params: { experiment: id } })
   })
 
-  it('talks to no agent whose certificate is not of the cluster that it knows', async () => {
+  it('rejects an agent whose certificate was not issued by the pinned CA', async () => {
     await signIn()
     await app.stop()
     const file = path.join(home, 'connections.json')

@@ -1,4 +1,4 @@
-// electron-builder makes the desktop app's packages, with no network, from a stub of Electron: a file with its switches.
+// Builds the desktop packages offline with electron-builder, from an Electron stub that has only the fuses.
 import { execFile } from 'node:child_process'
 import { access, chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
@@ -9,7 +9,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { packageConsole } from '../../../resources/console-package/package.ts'
 
 const exec = promisify(execFile)
-/** @electron/fuses looks for this text in the binary; then come the wire's version, its length, and a character for each switch. */
+/**
+ * @electron/fuses searches the binary for this text. A version, a length and one character per fuse follow.
+ */
 const sentinel = 'dL7pKGdnNz796PbbjQWNKmHXBZaB9tsX'
 const switches = '10110011'
 
@@ -19,7 +21,7 @@ interface Entry {
   readonly size?: number
 }
 
-/** Electron's archive: the sizes of a header, the header as JSON, then the files one after the other. */
+/** Reads an asar archive: the header sizes, the JSON header, then the file contents. */
 async function readArchive(file: string): Promise<Map<string, Buffer>> {
   const archive = await readFile(file)
   const [start, length] = [8 + archive.readUInt32LE(4), archive.readUInt32LE(12)]
@@ -68,7 +70,7 @@ describe('packages of the desktop app', () => {
   }, 600_000)
   afterAll(() => rm(folder, { recursive: true, force: true }))
 
-  it('hold what was built and nothing of what it was built with', async () => {
+  it('packages only the build output, without sources or build tools', async () => {
     const files = await readArchive(path.join(unpacked, 'resources/app.asar'))
     const tops = new Set([...files.keys()].map((name) => name.split('/').slice(0, 2).join('/')))
     expect([...tops].toSorted()).toEqual(['main/out', 'package.json', 'renderer/dist'])
@@ -85,7 +87,7 @@ describe('packages of the desktop app', () => {
     })
   })
 
-  it('have every switch of Electron on the safe side', async () => {
+  it('sets every Electron fuse to its secure value', async () => {
     const binary = await readFile(path.join(unpacked, 'submarine-console'), 'latin1')
     const at = binary.indexOf(sentinel) + sentinel.length + 2
     // run as Node, encrypted cookies, NODE_OPTIONS, inspect, asar integrity, asar only, own snapshot, file:// privileges

@@ -8,7 +8,7 @@ import { needs } from '../../setup/needs.ts'
 import { Shell } from '../pages/shell.ts'
 import { DesktopApp } from './app.ts'
 
-describe('on a computer without a cluster, in a double of Electron, the desktop app', needs.chromium, () => {
+describe('a local cluster in the desktop app (Electron double)', needs.chromium, () => {
   let home: string
   let app: DesktopApp
   beforeAll(async () => {
@@ -20,7 +20,7 @@ describe('on a computer without a cluster, in a double of Electron, the desktop 
     await rm(home, { recursive: true, force: true, maxRetries: 10 })
   })
 
-  it('runs the whole system on this computer, signs in to it, and stops it', async () => {
+  it('starts a cluster on this computer, logs in, stops it and reopens it', async () => {
     app = await DesktopApp.start({ home })
     const { page } = app
     const shell = new Shell(page)
@@ -31,12 +31,12 @@ describe('on a computer without a cluster, in a double of Electron, the desktop 
     }
     await start()
     app.person('look away')
-    const told = app.told('notification')
+    const notification = app.told('notification')
     const { id } = await page.evaluate<{ id: string }>(`fetch('/api/v2/experiments', {
       method: 'POST', headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ name: 'first', command: 'true', resources: 'cpu=0.1, memory=64Mi' }),
     }).then((response) => response.json())`)
-    expect(await told).toMatchObject({ title: 'first succeeded' })
+    expect(await notification).toMatchObject({ title: 'first succeeded' })
     const origin = await page.evaluate(
       "desktop['local.state']({}).then(({ value }) => value.step.match(/http:[^ ]+/)[0])",
     )
@@ -44,7 +44,7 @@ describe('on a computer without a cluster, in a double of Electron, the desktop 
     await page.getByRole('button', { name: 'Stop cluster' }).click()
     await page.getByRole('button', { name: 'Start', exact: true }).waitFor()
     await expect(fetch(`${String(origin)}/livez`)).rejects.toThrow()
-    // Opened as any other known cluster, it starts again and goes on where it was.
+    // Opening it from the connection list restarts it with its data.
     await page.getByRole('button', { name: 'Open this-computer' }).click()
     await shell.foot.waitFor({ timeout: 300_000 })
     await shell.settled()

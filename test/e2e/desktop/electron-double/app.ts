@@ -4,7 +4,7 @@ import path from 'node:path'
 const home = process.argv.find((arg) => arg.startsWith('--user-data-dir='))?.slice(16) ?? '/nonexistent'
 export const tell = (what: string, detail?: unknown) => void process.send?.({ what, detail })
 
-/** What a person does with the desktop, sent by the process that started this. */
+/** Emits the simulated user actions that the parent process sends. */
 export const person = new EventEmitter()
 process.on('message', ([what, detail]: [string, unknown]) => person.emit(what, detail))
 process.on('disconnect', () => process.exit())

@@ -1,4 +1,4 @@
-// A double of the module `electron`: see README.md. What a desktop would show is told to the process that started this.
+// A test double of the `electron` module (see README.md). It reports desktop events to the parent process.
 import { EventEmitter } from 'node:events'
 
 import { app, person, tell, trackWindows } from './app.ts'
@@ -44,7 +44,7 @@ export class Notification extends EventEmitter {
   }
 }
 
-/** Turns text round, and names as its backend what the test says: `basic_text` is a Linux without a key ring. */
+/** Reverses text instead of encrypting it. The test sets the backend; `basic_text` means no keyring. */
 export const safeStorage = {
   isAsyncEncryptionAvailable: async () => true,
   getSelectedStorageBackend: () => process.env['DOUBLE_KEYRING'] ?? 'basic_text',
@@ -52,7 +52,7 @@ export const safeStorage = {
   decryptStringAsync: async (data: Buffer) => ({ result: [...data.toString()].toReversed().join('') }),
 }
 
-/** A call that blocks cannot wait for a message: the person has decided before. */
+/** Answers queued in advance, because a synchronous dialog cannot wait for a message. */
 const decided: string[] = []
 person.on('decide', (answer: string) => decided.push(answer))
 

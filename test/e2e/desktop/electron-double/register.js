@@ -1,4 +1,4 @@
-// Given by --import: `electron` is the double from now on.
+// Loaded with --import to resolve `electron` to the test double.
 import { registerHooks } from 'node:module'
 
 registerHooks({

@@ -1,4 +1,4 @@
-// What `protocol.handle` does for a page, done by a server on loopback: Chromium knows no scheme `app:`.
+// Emulates `protocol.handle` with a loopback server, because Chromium has no `app:` scheme.
 import { createHash, X509Certificate } from 'node:crypto'
 import http2 from 'node:http2'
 import type { AddressInfo } from 'node:net'
@@ -11,7 +11,7 @@ export type Handler = (request: Request) => Promise<Response>
 export const toApp = (url: string): string => url.replace(/^https:(?=\/\/console(\/|$))/, 'app:')
 export const toChromium = (url: string): string => url.replace(/^app:/, 'https:')
 
-/** Serves the host `console`; answers the switches that lead Chromium there. */
+/** Serves the host `console`. Returns the Chromium flags that route requests to it. */
 export async function serveScheme(handler: Handler): Promise<string[]> {
   const identity = await (await makeAuthority('double')).issue('console')
   const server = http2.createSecureServer(
@@ -45,7 +45,7 @@ async function answer(
   res.writeHead(response.status, Object.fromEntries(response.headers))
   if (!response.body) return void res.end()
   const reader = response.body.getReader() as ReadableStreamDefaultReader<Uint8Array>
-  // A page that stops reading cancels the answer's body.
+  // Cancel the response body when the page stops reading.
   res.on('close', () => void reader.cancel().catch(() => undefined))
   for (;;) {
     const { done, value } = await reader.read()

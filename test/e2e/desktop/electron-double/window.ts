@@ -34,7 +34,7 @@ export class BrowserWindow extends EventEmitter {
   readonly webContents = new WebContents()
   readonly #devtools: Promise<CDPSession>
   #page: Page | undefined
-  /** What the app itself loads asks nobody: electron.d.ts, will-navigate is not emitted for it. */
+  /** The URL that the app itself is loading. Electron emits no will-navigate for it (electron.d.ts). */
   #loading = ''
   #focused = false
 
@@ -79,7 +79,7 @@ export class BrowserWindow extends EventEmitter {
     return devtools
   }
 
-  /** Whether the app prevents that a frame goes there. */
+  /** Returns whether the app blocks a frame's navigation to this URL. */
   #stops(url: string, isTop: boolean): boolean {
     let stopped = false
     const event = { url: toApp(url), isMainFrame: isTop, preventDefault: () => (stopped = true) }
@@ -99,7 +99,7 @@ export class BrowserWindow extends EventEmitter {
 
   /**
    * electron.d.ts, will-prevent-unload: "Emitted when a `beforeunload` event handler is attempting to cancel a page unload. Calling
-   * `event.preventDefault()` will ignore the `beforeunload` event handler". Nobody is asked anything by itself.
+   * `event.preventDefault()` will ignore the `beforeunload` event handler". Electron shows no prompt of its own.
    */
   async #asksToStay(dialog: Dialog): Promise<void> {
     let leaves = false
@@ -107,7 +107,7 @@ export class BrowserWindow extends EventEmitter {
       this.webContents.emit('will-prevent-unload', { preventDefault: () => (leaves = true) })
     await (leaves ? dialog.accept() : dialog.dismiss())
     if (leaves) return
-    // Until the page has told Chromium that it stays, another wish to close it is dropped.
+    // Chromium ignores further close requests until the page has processed the cancellation.
     await this.#page?.evaluate('new Promise((done) => setTimeout(done))')
     this.emit('double-stays')
     tell('stays')
@@ -115,7 +115,7 @@ export class BrowserWindow extends EventEmitter {
 
   /**
    * electron.d.ts, close: "emitted before the `beforeunload` and `unload` event of the DOM. Calling `event.preventDefault()` will
-   * cancel the close". Answers whether the window closed.
+   * cancel the close". Returns whether the window closed.
    */
   async closes(): Promise<boolean> {
     if (!BrowserWindow.#all.has(this)) return true
@@ -166,13 +166,13 @@ async function startChromium(args: readonly string[]): Promise<BrowserContext> {
     ignoreDefaultArgs: ['--disable-popup-blocking'],
     handleSIGTERM: false,
   })
-  // As Chromium in Electron says it, too: whoever started this can look at the page.
+  // Electron prints the same line, which lets the parent process attach to the page.
   const [port, address] = (await readFile(`${home}/DevToolsActivePort`, 'utf8')).split('\n')
   console.error(`DevTools listening on ws://127.0.0.1:${port}${address}`)
   return context
 }
 
-/** Runs in each frame before any script of its own, and leaves there what the preload exposes, alone. */
+/** Returns a script that runs first in each frame, and defines only the globals that the preload exposes. */
 const inPage = (preload: string) => `{
   const { toMain } = window
   delete window.toMain
