@@ -5,17 +5,17 @@ const good = { name: 'x', command: 'true' }
 const nul = '\u0000'
 const deep = (levels: number): unknown => (levels ? [deep(levels - 1)] : 'x')
 
-/** What is wrong, the spec, where the fault is, and a part of what is said about it. */
+/** Each case has a label, the input, the error's JSON pointer, and a part of the error message. */
 const bad: [string, unknown, string, string][] = [
   // not a spec at all
-  ['nothing', undefined, '', 'expected object'],
+  ['undefined', undefined, '', 'expected object'],
   ['null', null, '', 'expected object'],
-  ['a text', 'name: x', '', 'expected object'],
+  ['a string', 'name: x', '', 'expected object'],
   ['a number', 7, '', 'expected object'],
   ['a list', [good], '', 'expected object'],
   ['an empty object', {}, '/name', 'expected a name'],
-  ['a wrapper around nothing', { experiment: null }, '/experiment', 'expected object'],
-  ['two wrappers', { experiment: { experiment: good } }, '/experiment/name', 'expected a name'],
+  ['a null "experiment" wrapper', { experiment: null }, '/experiment', 'expected object'],
+  ['nested "experiment" wrappers', { experiment: { experiment: good } }, '/experiment/name', 'expected a name'],
 
   // name
   ['no name', { command: 'true' }, '/name', 'expected a name'],
@@ -25,7 +25,7 @@ const bad: [string, unknown, string, string][] = [
   ['a name that is a path', { ...good, name: '../../etc/passwd' }, '/name', 'letters, digits'],
   ['a name beginning with a dash', { ...good, name: '-rf' }, '/name', 'starting and ending'],
   ['a name with NUL', { ...good, name: `a${nul}b` }, '/name', 'letters, digits'],
-  ['a name with a line end', { ...good, name: 'a\n' }, '/name', 'letters, digits'],
+  ['a name with a newline', { ...good, name: 'a\n' }, '/name', 'letters, digits'],
   ['a name in look-alike letters', { ...good, name: 'ехр' }, '/name', 'letters, digits'],
   ['a name of 64 characters', { ...good, name: 'a'.repeat(64) }, '/name', 'at most 63'],
   ['a name of 10 MB', { ...good, name: 'a'.repeat(10_000_000) }, '/name', 'at most 63'],
@@ -34,38 +34,38 @@ const bad: [string, unknown, string, string][] = [
   // unknown fields, at each level
   ['an unknown field', { ...good, colour: 'red' }, '/colour', 'unknown field'],
   ['a misspelt field', { ...good, resource: 'cpu=1' }, '/resource', 'unknown field'],
-  ['another capital', { ...good, Command: 'x' }, '/Command', 'unknown field'],
+  ['a field name in the wrong case', { ...good, Command: 'x' }, '/Command', 'unknown field'],
   ['a field of 10 MB', { ...good, ['k'.repeat(10_000_000)]: 1 }, `/${'k'.repeat(296)}...`, 'unknown field'],
-  ['a wrapper with something beside it', { experiment: good, name: 'x' }, '/experiment', 'unknown field'],
+  ['a field next to the "experiment" wrapper', { experiment: good, name: 'x' }, '/experiment', 'unknown field'],
   ['an unknown field in a wrapper', { experiment: { ...good, a: 1 } }, '/experiment/a', 'unknown field'],
   ['an unknown field of a role', { name: 'x', roles: { worker: { command: 'x', cpus: 1 } } }, '/roles/worker/cpus', 'unknown field'],
   ['an unknown field of code', { ...good, code: { upload: 'a'.repeat(64), branch: 'b' } }, '/code/branch', 'unknown field'],
   ['an unknown field of git', { ...good, code: { upload: 'a'.repeat(64), git: { commit: 'c', dirty: false, by: 'me' } } }, '/code/git/by', 'unknown field'],
   ['an unknown field of an environment', { ...good, environment: { image: 'a', pull: true } }, '/environment/pull', 'unknown field'],
-  ['a field that a prototype has', JSON.parse('{"name":"x","command":"x","__proto__":{"a":1}}'), '/__proto__', 'unknown field'],
+  ['a field named __proto__', JSON.parse('{"name":"x","command":"x","__proto__":{"a":1}}'), '/__proto__', 'unknown field'],
   ['a field named constructor', { ...good, constructor: 1 }, '/constructor', 'unknown field'],
   ['a resource object with an unknown key', { ...good, resources: { cpu: 1, tpu: 1 } }, '/resources/tpu', 'unknown resource'],
 
   // type
   ['an unknown type', { ...good, type: 'batch' }, '/type', 'expected one of: script'],
-  ['a type that is no text', { ...good, type: 1 }, '/type', 'expected one of'],
+  ['a numeric type', { ...good, type: 1 }, '/type', 'expected one of'],
   ['an inherited name as type', { ...good, type: 'toString' }, '/type', 'expected one of'],
 
   // command
   ['no command', { name: 'x' }, '/command', 'expected a command'],
   ['an empty command', { name: 'x', command: '' }, '/command', 'expected a command'],
   ['a command of spaces', { name: 'x', command: '  \n ' }, '/command', 'expected a command'],
-  ['an empty list', { name: 'x', command: [] }, '/command', 'expected a command'],
-  ['a list naming no program', { name: 'x', command: ['', 'a'] }, '/command', 'first item'],
-  ['a number among the words', { name: 'x', command: ['sleep', 5] }, '/command/1', 'expected a string'],
+  ['an empty command list', { name: 'x', command: [] }, '/command', 'expected a command'],
+  ['an empty program name', { name: 'x', command: ['', 'a'] }, '/command', 'first item'],
+  ['a numeric argument', { name: 'x', command: ['sleep', 5] }, '/command/1', 'expected a string'],
   ['a command that is an object', { name: 'x', command: { run: 'x' } }, '/command', 'a string or a list'],
   ['NUL in a command', { name: 'x', command: `echo ${nul}` }, '/command', 'control characters'],
-  ['NUL in a word', { name: 'x', command: ['echo', `a${nul}`] }, '/command/1', 'control characters'],
+  ['NUL in an argument', { name: 'x', command: ['echo', `a${nul}`] }, '/command/1', 'control characters'],
   ['a command of 65 KiB', { name: 'x', command: 'x'.repeat(65 * 1024) }, '/command', 'at most 65536'],
-  ['words of 130 KiB in all', { name: 'x', command: ['a'.repeat(60_000), 'b'.repeat(60_000), 'c'.repeat(20_000)] }, '/command', '128 KiB'],
-  ['2000 words', { name: 'x', command: Array<string>(2000).fill('a') }, '/command', '1024'],
-  ['deeply nested words', { name: 'x', command: deep(1000) }, '/command/0', 'expected a string'],
-  ['the design’s word with an empty text', { name: 'x', parameter: '' }, '/parameter', 'expected a command'],
+  ['arguments over 128 KiB in total', { name: 'x', command: ['a'.repeat(60_000), 'b'.repeat(60_000), 'c'.repeat(20_000)] }, '/command', '128 KiB'],
+  ['2000 arguments', { name: 'x', command: Array<string>(2000).fill('a') }, '/command', '1024'],
+  ['deeply nested arguments', { name: 'x', command: deep(1000) }, '/command/0', 'expected a string'],
+  ['an empty "parameter" field', { name: 'x', parameter: '' }, '/parameter', 'expected a command'],
 
   // environment
   ['a malformed environment name', { ...good, environment: 'a/b/c' }, '/environment', 'expected'],
@@ -83,63 +83,63 @@ const bad: [string, unknown, string, string][] = [
   ['a variable that is null', { ...good, env: { A: null } }, '/env/A', 'expected a string'],
   ['a variable that is a list', { ...good, env: { A: ['x'] } }, '/env/A', 'expected a string'],
   ['a variable of 33 KiB', { ...good, env: { A: 'x'.repeat(33 * 1024) } }, '/env/A', 'at most 32768'],
-  ['a variable the cluster sets', { ...good, env: { SUBMARINE_TOKEN: 'x' } }, '/env', 'are reserved'],
+  ['a reserved variable', { ...good, env: { SUBMARINE_TOKEN: 'x' } }, '/env', 'are reserved'],
   ['600 variables', { ...good, env: Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`V${at}`, '1'])) }, '/env', 'at most 512'],
   ['variables as a list', { ...good, env: ['A=1'] }, '/env', 'expected record'],
-  ['a variable of a role the cluster sets', { name: 'x', roles: { ps: { command: 'x', env: { SUBMARINE_A: '1' } } } }, '/roles/ps/env', 'are reserved'],
+  ['a reserved variable in a role', { name: 'x', roles: { ps: { command: 'x', env: { SUBMARINE_A: '1' } } } }, '/roles/ps/env', 'are reserved'],
 
   // secrets
-  ['a secret that chooses devices', { ...good, secrets: [{ name: 'a', env: 'NVIDIA_VISIBLE_DEVICES' }] }, '/secrets/0', 'set by the node'],
+  ['a secret that sets NVIDIA_VISIBLE_DEVICES', { ...good, secrets: [{ name: 'a', env: 'NVIDIA_VISIBLE_DEVICES' }] }, '/secrets/0', 'set by the node'],
 
   // resources
-  ['a unit nobody knows', { ...good, resources: 'mem=20xb' }, '/resources', 'expected a size'],
+  ['an unknown size unit', { ...good, resources: 'mem=20xb' }, '/resources', 'expected a size'],
   ['a size without a number', { ...good, resources: 'mem=gb' }, '/resources', 'expected a size'],
   ['a negative size', { ...good, resources: { memory: '-1Gi' } }, '/resources/memory', 'expected a size'],
   ['a negative number of bytes', { ...good, resources: { memory: -5 } }, '/resources/memory', '0 to 1 Pi'],
-  ['no memory at all', { ...good, resources: { memory: 0 } }, '/resources/memory', 'at least 1Mi'],
-  ['an exponent', { ...good, resources: 'mem=1e9' }, '/resources', 'expected a size'],
+  ['zero memory', { ...good, resources: { memory: 0 } }, '/resources/memory', 'at least 1Mi'],
+  ['a size with an exponent', { ...good, resources: 'mem=1e9' }, '/resources', 'expected a size'],
   ['more than a pebibyte', { ...good, resources: { memory: '2Pi' } }, '/resources/memory', '0 to 1 Pi'],
-  ['no cores', { ...good, resources: { cpu: 0 } }, '/resources/cpu', 'expected a number of CPUs'],
-  ['negative cores', { ...good, resources: 'cpu=-1' }, '/resources', 'expected a number of CPUs'],
-  ['cores in letters', { ...good, resources: { cpu: 'two' } }, '/resources/cpu', 'expected a number of CPUs'],
+  ['zero CPUs', { ...good, resources: { cpu: 0 } }, '/resources/cpu', 'expected a number of CPUs'],
+  ['a negative CPU count', { ...good, resources: 'cpu=-1' }, '/resources', 'expected a number of CPUs'],
+  ['a non-numeric CPU count', { ...good, resources: { cpu: 'two' } }, '/resources/cpu', 'expected a number of CPUs'],
   ['half a GPU', { ...good, resources: { gpu: 0.5 } }, '/resources/gpu', 'whole number of GPUs'],
   ['65 GPUs', { ...good, resources: 'gpu=65' }, '/resources', '0 to 64'],
   ['one resource twice', { ...good, resources: 'cpu=1, cpu=2' }, '/resources', 'cpu is specified twice'],
   ['one resource in two spellings', { ...good, resources: 'vcore=1, cpu=2' }, '/resources', 'cpu is specified twice'],
-  ['two spellings as an object', { ...good, resources: { mem: '1Gi', memory: '2Gi' } }, '/resources/memory', 'specified twice'],
-  ['a part without a value', { ...good, resources: 'cpu' }, '/resources', 'KEY=VALUE'],
+  ['both mem and memory in an object', { ...good, resources: { mem: '1Gi', memory: '2Gi' } }, '/resources/memory', 'specified twice'],
+  ['a resource without a value', { ...good, resources: 'cpu' }, '/resources', 'KEY=VALUE'],
   ['an empty resource text', { ...good, resources: '' }, '/resources', 'KEY=VALUE'],
-  ['a comma at the end', { ...good, resources: 'cpu=1,' }, '/resources', 'KEY=VALUE'],
-  ['a resource nobody knows', { ...good, resources: 'cpu=1, tpu=8' }, '/resources', 'unknown resource "tpu"'],
+  ['a trailing comma in resources', { ...good, resources: 'cpu=1,' }, '/resources', 'KEY=VALUE'],
+  ['an unknown resource', { ...good, resources: 'cpu=1, tpu=8' }, '/resources', 'unknown resource "tpu"'],
   ['an inherited name as resource', { ...good, resources: 'constructor=1' }, '/resources', 'unknown resource'],
   ['resources as a number', { ...good, resources: 4 }, '/resources', 'expected resources such as'],
   ['a resource that is a list', { ...good, resources: { cpu: [1] } }, '/resources/cpu', ''],
   ['a resource text of 1 MB', { ...good, resources: 'c'.repeat(1_000_000) }, '/resources', 'at most 1000'],
-  ['the design’s resources', { ...good, resource_constraint: { res: 'mem=20xb' } }, '/resource_constraint', 'expected a size'],
-  ['a role’s resources', { name: 'x', command: 'x', roles: { ps: { resources: { gpu: -1 } } } }, '/roles/ps/resources/gpu', 'whole number of GPUs'],
+  ['an invalid resource_constraint', { ...good, resource_constraint: { res: 'mem=20xb' } }, '/resource_constraint', 'expected a size'],
+  ['a negative GPU count in a role', { name: 'x', command: 'x', roles: { ps: { resources: { gpu: -1 } } } }, '/roles/ps/resources/gpu', 'whole number of GPUs'],
 
   // timeout
   ['a timeout in words', { ...good, timeout: 'soon' }, '/timeout', 'expected a duration'],
-  ['a timeout of nothing', { ...good, timeout: 0 }, '/timeout', '1 second to 366 days'],
+  ['a zero timeout', { ...good, timeout: 0 }, '/timeout', '1 second to 366 days'],
   ['a negative timeout', { ...good, timeout: '-5 mins' }, '/timeout', 'expected a duration'],
   ['a timeout of two years', { ...good, timeout: '731 days' }, '/timeout', '1 second to 366 days'],
-  ['a unit no clock has', { ...good, timeout: '3 fortnights' }, '/timeout', 'expected a duration'],
+  ['an unknown time unit', { ...good, timeout: '3 fortnights' }, '/timeout', 'expected a duration'],
   ['an inherited name as unit', { ...good, timeout: '3 constructor' }, '/timeout', 'expected a duration'],
   ['a timeout that is true', { ...good, timeout: true }, '/timeout', 'expected a duration'],
 
   // tags
-  ['tags as a text', { ...good, tags: 'a,b' }, '/tags', 'expected array'],
+  ['tags as a string', { ...good, tags: 'a,b' }, '/tags', 'expected array'],
   ['an empty tag', { ...good, tags: ['ok', ''] }, '/tags/1', 'at least one character'],
-  ['a tag with a line end', { ...good, tags: ['a\nb'] }, '/tags/0', 'control characters'],
+  ['a tag with a newline', { ...good, tags: ['a\nb'] }, '/tags/0', 'control characters'],
   ['a tag of 65 characters', { ...good, tags: ['a'.repeat(65)] }, '/tags/0', 'at most 64 characters'],
   ['65 tags', { ...good, tags: Array.from({ length: 65 }, (_, at) => `t${at}`) }, '/tags', 'at most 64 tags'],
 
   // code
-  ['an upload that is no digest', { ...good, code: { upload: '../secret' } }, '/code/upload', 'SHA-256'],
+  ['an upload that is not a digest', { ...good, code: { upload: '../secret' } }, '/code/upload', 'SHA-256'],
   ['a digest in capitals', { ...good, code: { upload: 'A'.repeat(64) } }, '/code/upload', 'lower-case'],
   ['code without an upload', { ...good, code: {} }, '/code/upload', ''],
-  ['code as a text', { ...good, code: 'https://example.org/a.git' }, '/code', 'expected object'],
-  ['git that does not say if it is dirty', { ...good, code: { upload: 'a'.repeat(64), git: { commit: 'c' } } }, '/code/git/dirty', ''],
+  ['code as a string', { ...good, code: 'https://example.org/a.git' }, '/code', 'expected object'],
+  ['git metadata without "dirty"', { ...good, code: { upload: 'a'.repeat(64), git: { commit: 'c' } } }, '/code/git/dirty', ''],
 
   // roles
   ['no roles', { ...good, roles: {} }, '/roles', 'at least one role'],
@@ -150,24 +150,24 @@ const bad: [string, unknown, string, string][] = [
   ['a role that is null', { ...good, roles: { worker: null } }, '/roles/worker', 'expected object'],
   ['no replicas', { ...good, roles: { worker: { replicas: 0 } } }, '/roles/worker/replicas', 'at least 1'],
   ['half a replica', { ...good, roles: { worker: { replicas: 1.5 } } }, '/roles/worker/replicas', 'expected a whole number'],
-  ['replicas as a text', { ...good, roles: { worker: { replicas: '2' } } }, '/roles/worker/replicas', 'expected'],
+  ['replicas as a string', { ...good, roles: { worker: { replicas: '2' } } }, '/roles/worker/replicas', 'expected'],
   ['257 replicas', { ...good, roles: { worker: { replicas: 257 } } }, '/roles/worker/replicas', 'at most 256'],
   ['1280 tasks', { ...good, roles: Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((role) => [role, { replicas: 256 }])) }, '/roles', 'at most 1024 tasks'],
   ['a role without a command', { name: 'x', roles: { worker: { command: 'x' }, ps: {} } }, '/roles/ps/command', 'expected a command'],
   ['a role with a malformed environment name', { ...good, roles: { ps: { environment: 'tf@x' } } }, '/roles/ps/environment', 'expected'],
 
-  // one thing said twice
+  // duplicate definitions
   ['command and parameter', { ...good, parameter: 'x' }, '/parameter', 'an alias of "command"'],
   ['resources and resource_constraint', { ...good, resources: 'cpu=1', resource_constraint: { res: 'cpu=1' } }, '/resource_constraint', 'an alias of "resources"'],
   ['a role at the top and under roles', { ...good, worker: {}, roles: { worker: {} } }, '/worker', 'also defined under roles'],
-  ['both words in a role', { name: 'x', roles: { ps: { command: 'x', parameter: 'y' } } }, '/roles/ps/parameter', 'an alias'],
-  ['both words in a wrapper', { experiment: { ...good, parameter: 'x' } }, '/experiment/parameter', 'an alias'],
-  ['a fault in the design’s top-level role', { experiment: { ...good, ps: { replicas: -1 } } }, '/experiment/ps/replicas', 'at least 1'],
-  ['a fault in its resources', { experiment: { ...good, ps: { resource_constraint: { res: 'gpu=x' } } } }, '/experiment/ps/resource_constraint', 'whole number of GPUs'],
+  ['command and parameter in a role', { name: 'x', roles: { ps: { command: 'x', parameter: 'y' } } }, '/roles/ps/parameter', 'an alias'],
+  ['command and parameter in a wrapper', { experiment: { ...good, parameter: 'x' } }, '/experiment/parameter', 'an alias'],
+  ['negative replicas in a top-level role', { experiment: { ...good, ps: { replicas: -1 } } }, '/experiment/ps/replicas', 'at least 1'],
+  ['invalid resources in a top-level role', { experiment: { ...good, ps: { resource_constraint: { res: 'gpu=x' } } } }, '/experiment/ps/resource_constraint', 'whole number of GPUs'],
 ] // prettier-ignore
 
-describe('a spec with a fault', () => {
-  it.each(bad)('%s', (_what, input, pointer, part) => {
+describe('invalid specs', () => {
+  it.each(bad)('rejects an invalid spec: %s', (_what, input, pointer, part) => {
     const parsed = parseSpec(input)
     const errors = 'errors' in parsed ? parsed.errors : []
     expect(errors.map((error) => error.pointer)).toContain(pointer)
@@ -175,7 +175,7 @@ describe('a spec with a fault', () => {
     for (const error of errors) expect(error.pointer.length + error.message.length).toBeLessThanOrEqual(600)
   })
 
-  it('is answered with every fault at once', () => {
+  it('reports all errors of a spec at once', () => {
     const parsed = parseSpec({
       name: 'my run',
       command: [],
@@ -193,5 +193,5 @@ describe('a spec with a fault', () => {
     ])
   })
 
-  it('covers the cases asked for', () => expect(bad.length).toBeGreaterThanOrEqual(60))
+  it('covers at least 60 invalid specs', () => expect(bad.length).toBeGreaterThanOrEqual(60))
 })

@@ -9,8 +9,8 @@ function read(input: unknown): ExperimentSpec {
   return parsed.spec
 }
 
-describe('a good spec', () => {
-  it('needs a name and a command', () => {
+describe('valid specs', () => {
+  it('fills in defaults for a spec with only a name and a command', () => {
     expect(read({ name: 'hello', command: 'echo hello' })).toEqual({
       name: 'hello',
       type: 'script',
@@ -26,7 +26,7 @@ describe('a good spec', () => {
     })
   })
 
-  it('is read in the design’s own spelling as in ours', () => {
+  it("parses Apache Submarine's field names to the same spec as ours", () => {
     const design = {
       experiment: {
         name: 'abc-distributed',
@@ -53,7 +53,7 @@ describe('a good spec', () => {
     expect(read(design)).toEqual(read(ours))
   })
 
-  it('lets a role override what stands at the top', () => {
+  it('lets a role override top-level fields', () => {
     const spec = read({
       name: 'x',
       command: ['python', 'train.py'],
@@ -70,7 +70,7 @@ describe('a good spec', () => {
     expect(spec.roles.ps?.command).toEqual(['/bin/sh', '-c', 'serve'])
   })
 
-  it('does not change what it was read from', () => {
+  it('does not modify the input when it parses a spec', () => {
     const input = { experiment: { name: 'x', ps: { parameter: 'a' }, worker: { parameter: 'b' } } }
     const before = structuredClone(input)
     read(input)
@@ -88,7 +88,7 @@ describe('a good spec', () => {
     )
   })
 
-  it('that was read once reads the same as the stored schema', () => {
+  it('produces specs that match the stored schema', () => {
     const word = fc.stringMatching(/^[a-z0-9]{1,12}$/)
     const role = fc.record(
       {
@@ -120,7 +120,7 @@ describe('a good spec', () => {
     )
   })
 
-  it('never throws, whatever comes', () => {
+  it('never throws when it parses arbitrary input as a spec', () => {
     fc.assert(
       fc.property(fc.anything({ maxDepth: 4 }), (input) => {
         expect(['spec', 'errors']).toContain(Object.keys(parseSpec(input))[0])

@@ -8,7 +8,7 @@ const series = (key: string, ...points: [number, number][]) => ({
   points: points.map(([step, value]): [number, number, string] => [step, value, at]),
 })
 
-it('sums up what a task used, each value for the time since the one before', () => {
+it("summarizes a task's resource usage with time-weighted samples", () => {
   const found = summariesOf([
     series('loss', [1, 5]),
     series('system/cpu_cores', [10, 4], [40, 0], [50, 1]),

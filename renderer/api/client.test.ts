@@ -8,26 +8,26 @@ const problem = (code: ProblemCode) => {
 }
 const page = () => Response.json({ items: [], next_page_token: null, resource_version: 3 })
 
-/** An API over scripted answers; what was asked is kept. */
+/** Creates an API client with scripted responses, and records its requests. */
 function apiOver(...answers: (() => Response)[]) {
   const asked: { path: string; key: string | undefined }[] = []
-  let signedOut = 0
+  let logouts = 0
   let leaderless = false
   const api = createApi({
     send: async (path, init) => {
       asked.push({ path, key: (init.headers as Record<string, string>)['idempotency-key'] })
       return (answers.length > 1 ? answers.shift() : answers[0])?.() ?? page()
     },
-    onLoggedOut: () => signedOut++,
+    onLoggedOut: () => logouts++,
     withoutLeader: () => leaderless,
     sleep: async () => {},
   })
-  return { api, asked, signedOut: () => signedOut, loseLeader: () => (leaderless = true) }
+  return { api, asked, signedOut: () => logouts, loseLeader: () => (leaderless = true) }
 }
 const body = { name: 'a', command: 'true' }
 
-describe('calls of the console', () => {
-  test('reads are tried again while there is no leader', async () => {
+describe("the console's API client", () => {
+  test('retries a read while there is no leader', async () => {
     const { api, asked } = apiOver(
       () => problem('no_leader'),
       () => problem('busy'),
@@ -37,7 +37,7 @@ describe('calls of the console', () => {
     expect(asked).toHaveLength(3)
   })
 
-  test('a POST retried through a dying leader keeps its key, so it happens once', async () => {
+  test('reuses the idempotency key when it retries a POST', async () => {
     const { api, asked } = apiOver(
       () => problem('outcome_unknown'),
       () => problem('no_leader'),
@@ -48,26 +48,26 @@ describe('calls of the console', () => {
     expect(asked[0]?.key).toMatch(/^[0-9a-f]{32}$/)
   })
 
-  test('two submits are two keys', async () => {
+  test('uses a new idempotency key for each submission', async () => {
     const { api, asked } = apiOver(page)
     await api.call('experiments.create', { body })
     await api.call('experiments.create', { body })
     expect(asked[0]?.key).not.toBe(asked[1]?.key)
   })
 
-  test('sign-in is sent once', async () => {
+  test('does not retry a login', async () => {
     const { api, asked } = apiOver(() => problem('no_leader'))
     await expect(api.call('login.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
     expect(asked).toHaveLength(1)
   })
 
-  test('without a leader a list comes from the agent’s own copy, and says so', async () => {
+  test('falls back to a local read without a leader and marks the result as stale', async () => {
     const { api, asked } = apiOver(() => problem('no_leader'), page)
     await expect(api.read('nodes.list', { query: { page_size: 5 } })).resolves.toMatchObject({ old: true })
     expect(asked[1]?.path).toContain('page_size=5&consistency=local')
   })
 
-  test('while it is known that nobody leads, reads go to the own copy at once, unless asked to be strong', async () => {
+  test('reads locally during a known leader outage, unless strong consistency is requested', async () => {
     const { api, asked, loseLeader } = apiOver(page)
     loseLeader()
     await expect(api.read('nodes.list', {})).resolves.toMatchObject({ old: true })
@@ -77,7 +77,7 @@ describe('calls of the console', () => {
     expect(asked.map(({ path }) => path.includes('consistency=local'))).toEqual([true, false])
   })
 
-  test('other failures are not asked away', async () => {
+  test('does not retry a read after a not_found error', async () => {
     const { api, asked } = apiOver(() => problem('not_found'))
     await expect(api.read('nodes.get', { params: { node: 'x' } })).rejects.toMatchObject({
       code: 'not_found',
@@ -85,7 +85,7 @@ describe('calls of the console', () => {
     expect(asked).toHaveLength(1)
   })
 
-  test('a 401 ends the login; a wrong password does not', async () => {
+  test('logs out on an unauthenticated response, but not on a wrong password', async () => {
     const out = apiOver(() => problem('unauthenticated'))
     await expect(out.api.call('me.get', {})).rejects.toThrow()
     expect(out.signedOut()).toBe(1)
@@ -94,14 +94,14 @@ describe('calls of the console', () => {
     expect(wrong.signedOut()).toBe(0)
   })
 
-  test('anything thrown is shown as a problem with a hint', () => {
+  test('converts an unexpected exception to an internal error', () => {
     expect(problemFrom(new TypeError('x is not a function'))).toMatchObject({
       code: 'internal',
       message: 'x is not a function',
     })
   })
 
-  test('a form is told which of its fields is wrong, and how', () => {
+  test('formats a validation error with the name of its field', () => {
     const errors = [{ pointer: '/holders/0', message: 'there is no team visoin' }]
     const problem = new ProblemError('invalid_request', undefined, { errors })
     expect(problemText(problem)).toBe('holders: there is no team visoin')

@@ -1,23 +1,23 @@
 import { describe, expect, test } from 'vitest'
 import { href, match, mlflowHref, paths, searchOf } from './routes.ts'
 
-describe('addresses', () => {
-  test('every path without parameters leads to its own page', () => {
+describe('console routes', () => {
+  test('routes every static path to its page', () => {
     for (const [page, path] of Object.entries(paths))
       if (!path.includes('{')) expect(match(path)).toEqual({ page, params: {} })
   })
 
-  test('"new" is the form, not an experiment of that name', () => {
+  test('routes /experiments/new to the form, not to an experiment named "new"', () => {
     expect(match('/experiments/new')?.page).toBe('newExperiment')
     expect(match('/experiments/exp-1')).toEqual({ page: 'experiment', params: { id: 'exp-1' } })
   })
 
-  test('what a link says is what the page gets, whatever the name holds', () => {
+  test('preserves special characters in route parameters', () => {
     for (const name of ['gpu-01', 'a b', 'ä/ö', '100%', '?x=#'])
       expect(match(href('node', { name }))).toEqual({ page: 'node', params: { name } })
   })
 
-  test('a slash at the end is no other page; unknown and broken addresses are none', () => {
+  test('ignores a trailing slash and matches no unknown or malformed path', () => {
     expect(match('/nodes/')?.page).toBe('nodes')
     for (const path of ['/nodes/a/b', '/node', '/experiments/%zz']) expect(match(path)).toBeUndefined()
   })
@@ -28,7 +28,7 @@ describe('addresses', () => {
     expect(mlflowHref('#page')).toBeUndefined()
   })
 
-  test('empty filters leave no trace in the address', () => {
+  test('omits empty filters from the URL', () => {
     expect(searchOf({ q: '', state: undefined })).toBe('')
     expect(href('experiments', undefined, { state: 'Failed', q: 'a b' })).toBe(
       '/experiments?state=Failed&q=a+b',

@@ -47,7 +47,7 @@ test.each([
   expect(localized({ message: 'English', text })).toBe(chinese),
 )
 
-test('falls back to English without a key, for an unknown key, and for arguments that do not fit', () => {
+test('falls back to English for a missing or unknown message key, or invalid arguments', () => {
   for (const text of [undefined, { key: 'from.a_newer_agent' }, { key: 'image.imported' }])
     expect(localized({ message: 'English', text })).toBe('English')
 })

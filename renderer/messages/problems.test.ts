@@ -18,7 +18,7 @@ test('an outage is explained without Raft terms', () => {
   expect(message + hint).not.toMatch(/voter|leader|投票/i)
 })
 
-test('the Chinese console has words of its own for every problem', () => {
+test('has a Chinese message and hint for every error code', () => {
   const english = (Object.keys(problems) as ProblemCode[]).filter((code) => {
     const { message, hint } = translated(new ProblemError(code))
     return ![message, hint].every((text) => /\p{Script=Han}/u.test(text))
@@ -26,7 +26,7 @@ test('the Chinese console has words of its own for every problem', () => {
   expect(english).toEqual([])
 })
 
-test('what an agent says of one case stays, behind the title; said twice, it is the same', () => {
+test("prefixes an agent's error detail with the translated title only once", () => {
   const problem = translated(new ProblemError('conflict', 'gpu-01 runs 2 tasks', { hint: 'Drain it first.' }))
   expect(problem).toMatchObject({
     code: 'conflict',

@@ -1,4 +1,4 @@
-// Texts that people read stand in messages/, where each has its translation beside it.
+// User-visible text belongs in messages/, next to its translation.
 import { globSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { parse } from 'svelte/compiler'
@@ -6,21 +6,21 @@ import { describe, expect, test } from 'vitest'
 
 const renderer = path.join(import.meta.dirname, '..')
 
-/** The same in every language. */
+/** Names that need no translation. */
 const names = /\b(Submarine|Raft|GPU|CPU|API|OpenAPI|CA|YAML|JSON|CSV|ID|SSH|UTC|stderr|stdout)\b/g
 
 const files = globSync('**/*.{ts,svelte}', { cwd: renderer }).filter(
   (file) => !/\.test\.ts$|\.config\.ts$|^(testing|messages|dist)\/|^[^/]+$/.test(file),
 )
 
-describe('no text is written where it cannot be translated', () => {
-  test.each(files)('%s', (file) => {
+describe('hard-coded text', () => {
+  test.each(files)('finds no hard-coded text in %s', (file) => {
     expect(untranslated(readFileSync(path.join(renderer, file), 'utf8'), file.endsWith('.svelte'))).toEqual(
       [],
     )
   })
 
-  test('such texts are found in markup, attributes, expressions and code', () => {
+  test('detects hard-coded text in markup, attributes, expressions and code', () => {
     expect(
       untranslated('<p class="a b">Stop it</p><Button label="Stop" />{on ? "yes" : "no"}', true),
     ).toEqual(['Stop it', 'Stop', 'yes', 'no'])
@@ -37,7 +37,7 @@ interface Node {
   readonly [key: string]: unknown
 }
 
-/** What people would read in a component or, when it is none, in a module. */
+/** Returns the user-visible strings in a component or module. */
 function untranslated(source: string, component: boolean): string[] {
   const root = parse(component ? source : `<script lang="ts">${source}</script>`, { modern: true })
   const found: string[] = []
@@ -45,26 +45,26 @@ function untranslated(source: string, component: boolean): string[] {
   return found
 }
 
-/** What holds code, not words. */
-const quiet = (node: Node) =>
+/** Returns whether a syntax node contains only code, and no user-visible text. */
+const isCode = (node: Node) =>
   ['StyleSheet', 'ImportDeclaration', 'ThrowStatement', 'Comment'].includes(node.type) ||
   (node.type.startsWith('TS') && !('expression' in node)) ||
   node.type === 'StyleDirective' ||
-  (node.type === 'CallExpression' && noSpeaker(node['callee'] as Node)) ||
+  (node.type === 'CallExpression' && takesNoVisibleText(node['callee'] as Node)) ||
   (node.type === 'RegularElement' && ['code', 'pre', 'kbd'].includes(String(node['name']))) ||
   (node.type === 'Component' && node['name'] === 'Command') ||
-  (node.type === 'Attribute' && !spoken.test(String(node['name'])))
+  (node.type === 'Attribute' && !visibleAttribute.test(String(node['name'])))
 
-const noSpeaker = ({ name, property }: Node) =>
+const takesNoVisibleText = ({ name, property }: Node) =>
   ['texts', 'matchMedia', 'includes', 'closest', 'querySelector', 'onUrlAction'].includes(
     String(name ?? (property as Node | undefined)?.['name']),
   )
 
-const spoken =
+const visibleAttribute =
   /^(label|title|placeholder|alt|verb|what|hint|word|text|note|does|empty|waiting|aria-(label|description|valuetext))$/
 
 function visit(node: Node, above: readonly Node[], found: string[]): void {
-  if (quiet(node)) return
+  if (isCode(node)) return
   const text = textOf(node, above)
   if (text !== undefined && /\p{L}{2}/u.test(text.replaceAll(names, ''))) found.push(text.trim())
   const path = [node, ...above]
@@ -75,11 +75,11 @@ function visit(node: Node, above: readonly Node[], found: string[]): void {
   }
 }
 
-/** The words of a node that is read as it stands; nothing for keys, addresses, class names. */
+/** Returns a syntax node's user-visible text, or undefined for keys, URLs and class names. */
 function textOf(node: Node, [parent, ...above]: readonly Node[]): string | undefined {
   if (node.type === 'Text') {
     const text = String(node['data'])
-    // In a field stands a word, or an example of what to write there.
+    // A placeholder is text if it starts with a capitalized word. Otherwise it is an example value.
     return parent?.['name'] === 'placeholder' && !/^\p{Lu}\p{Ll}/u.test(text) ? undefined : text
   }
   if (node.type === 'TemplateElement') {
@@ -89,17 +89,17 @@ function textOf(node: Node, [parent, ...above]: readonly Node[]): string | undef
   if (node.type !== 'Literal' || typeof node['value'] !== 'string') return undefined
   const text = node['value']
   const key = parent?.type === 'Property' ? String((parent['key'] as Node)['name']) : ''
-  // A command is typed as it is.
+  // Commands are not translated.
   if (text.startsWith('submarine ') || key === 'command') return undefined
   if (prose.test(text)) return text
   const shown =
     (parent?.type === 'ConditionalExpression' || parent?.type === 'LogicalExpression') &&
     parent['test'] !== node &&
     above[0]?.type === 'ExpressionTag'
-  // A fact's name is read; the name of a file or a field is not.
-  const named = spoken.test(key) || (key === 'name' && /^\p{Lu}\p{Ll}/u.test(text))
+  // A capitalized `name` is a label. File and field names are not.
+  const named = visibleAttribute.test(key) || (key === 'name' && /^\p{Lu}\p{Ll}/u.test(text))
   return shown || named ? text : undefined
 }
 
-/** Two words beside each other. */
+/** Matches two consecutive words. */
 const prose = /\p{L}{2,}[,.:]? \p{L}{2,}/u

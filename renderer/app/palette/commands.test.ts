@@ -23,7 +23,7 @@ const all = commandsFor(
 )
 const first = (text: string, recent: string[] = []) => find(all, text, recent)[0]
 
-test('every page, node and experiment is reached by a part of its name', () => {
+test('finds a page, node or experiment by part of its name', () => {
   expect(first('imag')?.does).toEqual({ go: '/images' })
   expect(first('new exp')?.does).toEqual({ go: '/experiments/new' })
   expect(first('pu-02')?.does).toEqual({ go: '/nodes/gpu-02' })
@@ -31,7 +31,7 @@ test('every page, node and experiment is reached by a part of its name', () => {
   expect(find(all, 'no such thing', [])).toEqual([])
 })
 
-test('what changes something leads to where it is asked again, and is offered only where it can be done', () => {
+test('offers only applicable actions and links them to their confirmation dialogs', () => {
   expect(first('stop res')?.does).toEqual({ go: '/experiments/exp-1?do=stop' })
   expect(first('drain gpu-02')?.does).toEqual({ go: '/nodes/gpu-02?do=drain' })
   expect(first('delete digits')?.does).toEqual({ go: '/experiments/exp-2?do=delete' })
@@ -39,7 +39,7 @@ test('what changes something leads to where it is asked again, and is offered on
   expect(find(all, 'delete resnet', [])).toEqual([])
 })
 
-test('tabs are found by their names, and what can be made there', () => {
+test('finds tabs and their actions by name', () => {
   const parts = partCommands(handlers, experiment({ id: 'exp-1', name: 'resnet-41' }))
   const among = (text: string) => find([...all, ...parts], text, [])[0]?.does
   expect(among('quotas')).toEqual({ go: '/queue?tab=quotas' })
@@ -48,7 +48,7 @@ test('tabs are found by their names, and what can be made there', () => {
   expect(among('clone digits')).toEqual({ go: '/experiments/new?from=exp-2' })
 })
 
-test('what somebody may not do is not offered', () => {
+test('hides commands that the user may not run', () => {
   const viewer = { ...handlers, may: () => false }
   const few = [...commandsFor([node()], [experiment({ name: 'resnet-41' })], viewer), ...partCommands(viewer)]
   for (const text of ['drain', 'stop resnet', 'clone', 'new quota', 'audit log'])
@@ -56,23 +56,23 @@ test('what somebody may not do is not offered', () => {
   expect(find(few, 'log of resnet', [])).toHaveLength(1)
 })
 
-test('experiments of one name are told apart', () => {
+test('distinguishes experiments with the same name in the command palette', () => {
   const twice = ['ana', 'ben'].map((owner) => experiment({ id: `exp-${owner}`, name: 'penguins', owner }))
   const titles = find(commandsFor([], twice, handlers), 'penguins', []).map(({ title }) => title)
   expect(new Set(titles).size).toBe(titles.length)
   expect(titles.some((title) => title.startsWith('penguins (ben, '))).toBe(true)
 })
 
-test('the appearance is chosen by typing', () => {
+test('switches the theme from the command palette', () => {
   const command = first('theme dark')
   if (command && 'run' in command.does) command.does.run()
   expect(done).toEqual(['theme dark'])
 })
 
-test('what was used last comes first, among what is as close', () => {
+test('lists recently used commands first among equally good matches', () => {
   expect(first('')?.key).toBe('overview')
   expect(first('', ['exp-2', 'nodes'])?.key).toBe('exp-2')
-  // Closer still wins: the word begins here, there it stands within another.
+  // A better match still beats a recently used command.
   expect(first('gpu-0', ['drain node-2'])?.title).toBe('Drain gpu-02…')
   expect(first('nodes', ['exp-1'])?.key).toBe('nodes')
 })

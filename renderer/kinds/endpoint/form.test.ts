@@ -12,9 +12,9 @@ const before = {
 }
 
 test('an edit keeps the exact values of hidden and unchanged fields', () => {
-  const { id: _, ...kept } = before
+  const { id: _, ...unchanged } = before
   expect(bodyOf({ ...formOf(before), max_replicas: '3' }, before)).toEqual({
-    ...kept,
+    ...unchanged,
     min_replicas: 1,
     max_replicas: 3,
   })

@@ -26,7 +26,7 @@ const xs = ({ points }: Curve) => points.map(([x]) => x)
 const ys = ({ points }: Curve) => points.map(([, y]) => y)
 
 describe('curves', () => {
-  test('smoothing starts at the first value, and NaN is a marked gap that does not spread', () => {
+  test('smooths a curve from its first value and shows NaN as a single gap', () => {
     const curves = curvesOf([line([0, 1, 2], [4, 'NaN', 1])], 'step', 1, 0.5)
     expect(curves.map(ys)).toEqual([
       [4, null, 1],
@@ -36,7 +36,7 @@ describe('curves', () => {
     expect(valueAt(curves[1]!, 1)).toBe('NaN')
   })
 
-  test('x is the index if there are no steps, or a time', () => {
+  test('plots against the point index, the elapsed time or the wall-clock time', () => {
     const lines = [line([0, 0], [5, 6])]
     expect(curvesOf(lines, 'step', 1, 0).map(xs)).toEqual([[0, 1]])
     expect(unitFor(lines)).toBe('minutes')
@@ -68,7 +68,7 @@ describe('layout', () => {
   const metrics = { val_loss: metricSummary(2, 1), 'train/loss': metricSummary(2, 1), f1: metricSummary(1) }
   const subjects = ['10', '2', '10'].map((size) => runSubject(run({ metrics, params: { size } })))
 
-  test('phases share a chart only for a single run', () => {
+  test('puts training and validation loss in one chart only for a single run', () => {
     expect(layoutOf(subjects.slice(0, 1), '')).toEqual({
       charts: [{ title: 'loss', keys: ['train/loss', 'val_loss'] }],
       values: ['f1'],
@@ -82,7 +82,7 @@ describe('layout', () => {
 })
 
 describe('scales', () => {
-  test('the values decide the kind of axis', () => {
+  test('chooses a linear, logarithmic or categorical axis from the values', () => {
     expect(scaleOf(['1', '2', '5', undefined]).positions).toEqual([0, 0.25, 1, undefined])
     expect(scaleOf(['1e-4', '0.001', '0.01']).positions[1]).toBeCloseTo(0.5)
     expect(scaleOf(['None', '10', '2']).positions).toEqual([1, 0.5, 0])

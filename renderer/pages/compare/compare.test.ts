@@ -11,8 +11,8 @@ const of = (input: object, tags = {}) => {
   return settingsOf(experiment({ spec: parsed.spec, tags }))
 }
 
-describe('what was set', () => {
-  test('the options of a command stand for themselves, whatever their spelling', () => {
+describe('settings comparison', () => {
+  test('extracts parameters from command options, variables and tags', () => {
     const { parameters, rest } = of(
       {
         command: 'SEED=1 python train.py --lr 3e-4 --name="a b" --amp optim.eps=1e-8 --shift -2 data',
@@ -33,7 +33,7 @@ describe('what was set', () => {
     expect(rest.get('command')).toBe('… python train.py … data')
   })
 
-  test('what differs is told from what does not, also where one has none', () => {
+  test('marks the settings that differ or are missing in one experiment', () => {
     const both = [of({ command: 'a --lr 1 --n 2' }), of({ command: 'a --lr 3 --n 2 --amp', timeout: '1h' })]
     const parameters = compareSettings(both.map((one) => one.parameters))
     expect(parameters).toEqual([
@@ -46,7 +46,7 @@ describe('what was set', () => {
   })
 })
 
-describe('their metrics', () => {
+describe('metrics comparison', () => {
   test('the best value is the lowest loss or the highest score, unless the user reverses it', () => {
     const subjects = [
       run({ metrics: { valLoss: metricSummary(3, 1, 2), f1: metricSummary(0.5) } }),
@@ -62,8 +62,8 @@ describe('their metrics', () => {
     expect(resultsOf(subjects, 'other', false).winner).toBeUndefined()
   })
 
-  test('what is more than the baseline says by how much, also where that is below nothing', () => {
-    const told = [
+  test('formats the difference from a baseline, including a zero or negative baseline', () => {
+    const differences = [
       [1.5, 1],
       [0.5, 1],
       [-1, -2],
@@ -71,10 +71,10 @@ describe('their metrics', () => {
       [3, 0],
       [2, 2],
     ].map(([a = 0, b = 0]) => differenceOf(a, b).text)
-    expect(told).toEqual(['+0.5 (+50%)', '-0.5 (-50%)', '+1 (+50%)', '+0.1 (+50%)', '+3', '±0'])
+    expect(differences).toEqual(['+0.5 (+50%)', '-0.5 (-50%)', '+1 (+50%)', '+0.1 (+50%)', '+3', '±0'])
   })
 
-  test('equal names get the end of the ID', () => {
+  test('appends an ID suffix to duplicate run names', () => {
     const runs = [run({ id: '00aaaa' }), run({ id: '00bbbb' }), run({ name: 'y' })]
     expect(withUniqueNames(runs.map(runSubject)).map(({ name }) => name)).toEqual([
       'run aaaa',

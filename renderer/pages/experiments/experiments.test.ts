@@ -6,32 +6,32 @@ import { explain, explainExit } from './explain.ts'
 import { filterOf, matches, metricsOf, resultOf, search } from './experiments.ts'
 import { followLog, type LogPlace, type LogStatus } from './log-follow.ts'
 
-describe('the list', () => {
+describe('the experiment list', () => {
   const all = [experiment(), experiment({ id: 'exp-2', name: 'unet-nuclei', owner: 'ana' })]
 
-  test('finds by name, owner, tag and id, all words together', () => {
+  test('finds experiments that match every word by name, owner, tag or ID', () => {
     expect(search(all, 'UNET ana').map(({ id }) => id)).toEqual(['exp-2'])
     expect(search(all, 'demo')).toHaveLength(2)
     expect(search(all, 'exp-2 digits')).toHaveLength(0)
     expect(search(all, ' ')).toBe(all)
   })
 
-  test('filters group what people see as one', () => {
+  test('groups related states under one filter', () => {
     expect(matches('Running', 'Starting')).toBe(true)
     expect(matches('Queued', 'Accepted')).toBe(true)
     expect(matches('open', 'Failed')).toBe(false)
     expect(filterOf('nonsense')).toBe('all')
   })
 
-  test('shows of what runs how far it is, and of what ended what it came to', () => {
+  test('shows live metrics for running experiments and final metrics for finished ones', () => {
     const ended = task({ id: 't-2', state: 'Succeeded', results: { loss: 1 } })
-    const silent = task({ id: 't-3', state: 'Failed' })
+    const withoutResults = task({ id: 't-3', state: 'Failed' })
     const live = new Map<string, Record<string, number>>([['exp-1', { loss: 3, acc: 0.5 }]])
     const listed = [
       experiment(),
       experiment({ state: 'Succeeded', tasks: [ended] }),
-      experiment({ state: 'Succeeded', tasks: [silent] }),
-      experiment({ tasks: [silent, task()] }),
+      experiment({ state: 'Succeeded', tasks: [withoutResults] }),
+      experiment({ tasks: [withoutResults, task()] }),
     ]
     expect(listed.map((one) => resultOf(one, 'loss', live))).toEqual([3, 1, null, 3])
     expect(metricsOf(listed, live)).toEqual(['loss', 'acc'])
@@ -40,7 +40,7 @@ describe('the list', () => {
   })
 })
 
-describe('why an experiment is in its state', () => {
+describe('state explanations', () => {
   const failed = (exit: number, code: string, message: string) => {
     const reason = { code, message }
     return explain(
@@ -48,7 +48,7 @@ describe('why an experiment is in its state', () => {
     )
   }
 
-  test('the server’s reason, with advice where the exit code alone says little', () => {
+  test('shows the failure reason, with a hint for exit code 127', () => {
     expect(failed(127, 'exit_code', 'it ended with exit code 127')).toEqual({
       text: 'It ended with exit code 127.',
       code: 'exit_code',
@@ -57,7 +57,7 @@ describe('why an experiment is in its state', () => {
     expect(failed(137, 'oom_killed', 'It needed more memory.')?.hint).toBeNull()
   })
 
-  test('the one of several tasks that failed is named', () => {
+  test('names the failed task in an experiment with several tasks', () => {
     const reason = { code: 'exit_code', message: 'it ended with exit code 127' }
     const tasks = [task({ state: 'Succeeded' }), task({ index: 7, state: 'Failed', exit_code: 127, reason })]
     expect(explain(experiment({ state: 'Failed', reason, tasks }))?.text).toBe(
@@ -65,15 +65,15 @@ describe('why an experiment is in its state', () => {
     )
   })
 
-  test('a waiting task says what it waits for; a good end says nothing', () => {
+  test('explains a pending or stopping experiment, but not a successful one', () => {
     const reason = { code: 'no_room', message: 'waits for 1 GPU' }
-    const waits = experiment({ state: 'Queued', tasks: [task({ state: 'Queued', reason })] })
-    expect(explain(waits)?.text).toBe('Waits for 1 GPU.')
+    const pending = experiment({ state: 'Queued', tasks: [task({ state: 'Queued', reason })] })
+    expect(explain(pending)?.text).toBe('Waits for 1 GPU.')
     expect(explain(experiment({ state: 'Succeeded' }))).toBeUndefined()
     expect(explain(experiment({ stop_requested: true }))?.text).toMatch(/^Stopping/)
   })
 
-  test('exit codes in words', () => {
+  test('describes an exit code in a sentence', () => {
     expect(explainExit(0)).toBe('The command succeeded.')
     expect(explainExit(3)).toContain('exit code 3')
   })
@@ -115,7 +115,7 @@ describe('following a log', () => {
     return { opened, got, states }
   }
 
-  test('goes on where a broken stream left off, and ends when all is read', async () => {
+  test('resumes a broken log stream at the last offset and ends after the last line', async () => {
     const { opened, got, states } = await follow([[1, 2, new ProblemError('node_unreachable')], [3], []], 2)
     expect(opened).toEqual([undefined, { id: '0:1:2', time: 'T2' }, { id: '0:1:3', time: 'T3' }])
     expect(got).toEqual([1, 2, 3])
@@ -125,7 +125,7 @@ describe('following a log', () => {
     )
   })
 
-  test('a stream that ends while the task runs is opened again', async () => {
+  test('reopens a log stream that ends while the task is running', async () => {
     const { opened } = await follow([[1], [], [2], []], 3)
     expect(opened).toHaveLength(4)
   })

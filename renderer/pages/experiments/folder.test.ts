@@ -4,7 +4,7 @@ import { folderOf } from './folder.ts'
 beforeEach(() => void vi.stubGlobal('window', {}))
 afterEach(() => void vi.unstubAllGlobals())
 
-describe('a picked folder', () => {
+describe('a selected directory', () => {
   const file = (webkitRelativePath: string, size = 3) =>
     Object.assign(new Blob(['x'.repeat(size)]), {
       name: webkitRelativePath.split('/').at(-1) ?? '',
@@ -12,7 +12,7 @@ describe('a picked folder', () => {
       webkitRelativePath,
     })
 
-  test('loses its own name and what never belongs to code', async () => {
+  test('uses relative paths and skips .git and node_modules in a selected directory', async () => {
     const folder = await folderOf([
       file('proj/b/util.py'),
       file('proj/a.py', 10),
@@ -34,7 +34,7 @@ describe('a picked folder', () => {
     expect(folder?.entries.map(({ path }) => path)).toEqual(['src/.gitignore', 'y.npy'])
   })
 
-  test('no files are no folder', async () => {
+  test('returns no directory for an empty file selection', async () => {
     expect(await folderOf([])).toBeUndefined()
   })
 })

@@ -7,13 +7,13 @@ import { placeErrors } from './form-errors.ts'
 
 const filled = { ...emptyForm(), name: 'a', command: 'true' }
 
-test('host paths go from lines to the spec and back', () => {
+test('converts mounts between form lines and the spec', () => {
   const input = toInput({ ...filled, mounts: ' /data/my wiki:data \n\n/scratch:/s:rw' })
   expect(input.mounts).toEqual(['/data/my wiki:data', '/scratch:/s:rw'])
   expect(fromInput(input)?.mounts).toBe('/data/my wiki:/code/data\n/scratch:/s:rw')
 })
 
-test('inputs and the sync interval go to the spec and back, and errors appear at their fields', () => {
+test("converts and validates the form's inputs and sync interval", () => {
   const input = toInput({ ...filled, inputs: ' base/my model:/model \n\nother:data', syncInterval: '2 mins' })
   expect(specOf(input).sync_interval_seconds).toBe(120)
   expect(fromSpec(specOf(input))).toMatchObject({
@@ -37,8 +37,8 @@ const errorsOf = (values: Partial<typeof filled>) => {
   return 'errors' in parsed ? placeErrors(parsed.errors) : undefined
 }
 
-describe('from the form to a spec', () => {
-  test('the least that is needed', () => {
+describe('conversion between the form and a spec', () => {
+  test('builds a spec from a form with only a name and a command', () => {
     expect(toInput(filled)).toEqual({
       name: 'a',
       command: 'true',
@@ -47,7 +47,7 @@ describe('from the form to a spec', () => {
     expect(specOf(toInput(filled)).roles['worker']?.command).toEqual(['/bin/sh', '-c', 'true'])
   })
 
-  test('everything', () => {
+  test('builds a spec from a form with optional fields', () => {
     const input = toInput(
       {
         ...filled,
@@ -74,7 +74,7 @@ describe('from the form to a spec', () => {
     })
   })
 
-  test('back again: a clone submits the same experiment', () => {
+  test('submits the same spec when an experiment is cloned through the form', () => {
     const inputs: ExperimentInput[] = [
       {
         name: 'x',
@@ -112,7 +112,7 @@ describe('from the form to a spec', () => {
     expect(fromInput({ name: '../' })).toBeUndefined()
   })
 
-  test('which cards, which queue and how often: both ways, with what the form has no field for', () => {
+  test('preserves GPU, queue and retry options, including those without a form field', () => {
     const input: ExperimentInput = {
       name: 'x',
       command: 'true',
@@ -133,12 +133,12 @@ describe('from the form to a spec', () => {
       array: '0-30:10,40-42%2',
     })
     expect(form && specOf(toInput(form))).toEqual(specOf(input))
-    // A clone has the indices alone, which are read as they were written.
+    // A stored spec has only the indexes, so the form rebuilds the ranges.
     expect(fromSpec(specOf(input)).array).toBe('0-40:10,41,42%2')
     expect(form && toInput({ ...form, gpus: '0' }).resources).toMatchObject({ gpu: 0 })
   })
 
-  test('of a text that is no spec yet, what is good is shown, and wrong words as they stand there', () => {
+  test('fills the form from an invalid spec and shows invalid values unchanged', () => {
     const written = { name: 'a b', envv: 3, resources: { cpu: 'many', gpu: 2 }, tags: ['x'], env: { A: '1' } }
     expect(fromPartial(written)).toEqual({
       ...emptyForm(),
@@ -153,7 +153,7 @@ describe('from the form to a spec', () => {
     expect(fromPartial('just text')).toEqual(emptyForm())
   })
 
-  test('an emptied field is left to the cluster', () => {
+  test('omits an empty form field from the spec', () => {
     expect(toInput({ ...filled, gpus: '', replicas: '' })).toEqual({
       name: 'a',
       command: 'true',
@@ -161,13 +161,13 @@ describe('from the form to a spec', () => {
     })
   })
 
-  test('commands and sizes in their readable spelling', () => {
+  test('shows commands with shell quoting and durations with units', () => {
     expect(commandText(['python', 'a b.py', "it's"])).toBe("python 'a b.py' 'it'\\''s'")
     expect(fromInput({ name: 'x', command: 'true', timeout: '1h30m' })?.timeout).toBe('1h30m')
   })
 })
 
-describe('errors stand at the field that they name', () => {
+describe('form validation errors', () => {
   test.each([
     ['name', { name: 'no spaces please' }],
     ['image', { image: 'NOT AN IMAGE' }],
@@ -190,13 +190,13 @@ describe('errors stand at the field that they name', () => {
     ['nodes', { type: 'mpi', nodes: '0' }],
     ['replicas', { replicas: '0' }],
     ['env', { env: [{ name: '1BAD', value: '' }] }],
-  ] as const)('%s', (field, values) => {
+  ] as const)('shows the error for an invalid %s value at its form field', (field, values) => {
     const placed = errorsOf(values as Partial<typeof filled>)
     expect(Object.keys(placed?.fields ?? {})).toEqual([field])
     expect(placed?.rest).toEqual([])
   })
 
-  test('the server’s own pointers too, several at one field joined, strange ones kept', () => {
+  test('groups server errors by form field and lists unmatched errors separately', () => {
     const placed = placeErrors([
       { pointer: '/environment/image', message: 'bad' },
       { pointer: '/code/upload', message: 'gone' },
@@ -208,7 +208,7 @@ describe('errors stand at the field that they name', () => {
     expect(placed.rest).toEqual([{ pointer: '/elsewhere', message: 'odd' }])
   })
 
-  test('errors of roles that are passed on have no field', () => {
+  test('assigns no form field to an error in a custom role', () => {
     expect(placeErrors([{ pointer: '/roles/worker/command', message: 'x' }], true).rest).toHaveLength(1)
   })
 })

@@ -4,7 +4,7 @@ import type { Api } from '../../api/client.ts'
 import { experiment } from '../../testing/objects.ts'
 import { LogFeed } from './log-feed.svelte.ts'
 
-/** Reads a log of so many lines, of which the newest four are asked for. */
+/** Reads the last four lines of a log with `lines` lines. */
 async function read(lines: number) {
   const line = (offset: number): LogLine => ({
     task: 'exp-1-worker-0',
@@ -33,14 +33,14 @@ async function ended(feed: LogFeed) {
   feed.close()
 }
 
-test('a log that is longer than what is shown says so, and only such a one', async () => {
+test('marks a log as truncated only if it has more lines than are shown', async () => {
   const { model: short } = await read(3)
   expect([short.lines.length, short.isCut]).toEqual([3, false])
   const { model: long } = await read(9)
   expect([long.lines.length, long.isCut]).toEqual([4, true])
 })
 
-test('the part before is shown in its place, down to the first line', async () => {
+test('pages backwards through a log to its first line', async () => {
   const feed = await read(9)
   const shown = () => feed.model.lines.map(({ line }) => line.offset)
   expect([shown(), feed.isEarlier]).toEqual([[6, 7, 8, 9], false])

@@ -4,12 +4,12 @@ import { Drafts } from '../../state/drafts.ts'
 import type { Uploads } from '../../state/uploads.svelte.ts'
 import { NewExperiment } from './new-experiment.svelte.ts'
 
-test('an answer to what was written before is not shown beside what stands there now, which is checked in its turn', async () => {
-  const asked: string[] = []
+test('discards an outdated dry-run result and checks the edited spec', async () => {
+  const commands: string[] = []
   const answers: ((reply: object) => void)[] = []
   const api = {
     call: (_: string, { body }: { body: { command: string } }) => {
-      asked.push(body.command)
+      commands.push(body.command)
       return new Promise((resolve) => answers.push(resolve))
     },
   } as unknown as Api
@@ -17,10 +17,10 @@ test('an answer to what was written before is not shown beside what stands there
   form.type('name: a\ncommand: first')
   const checked = form.checkQuietly()
   form.type('name: a\ncommand: second')
-  // The pause after the last key ends while the first answer is still on its way.
+  // The debounce delay ends while the first request is still in flight.
   await form.checkQuietly()
   answers[0]?.({ plan: null })
-  await expect.poll(() => asked).toEqual(['first', 'second'])
+  await expect.poll(() => commands).toEqual(['first', 'second'])
   expect(form.plan).toBeUndefined()
   answers[1]?.({ plan: null })
   await checked

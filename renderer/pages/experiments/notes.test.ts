@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest'
 import { patchOf, tagLines, tagsFrom } from './notes.ts'
 
-test('tags are lines of KEY=VALUE, both ways', () => {
+test('converts tags to and from KEY=VALUE lines', () => {
   const tags = { lr: '1e-3', 'best run': 'yes = this', empty: '' }
   expect(tagsFrom(tagLines(tags))).toEqual({ tags })
   expect(tagsFrom(' a = b \n\n')).toEqual({ tags: { a: 'b' } })
 })
 
-test('words alone are tags too, as in a spec', () => {
+test('accepts tags without a value', () => {
   expect(tagsFrom('best, good\nlr=1,2')).toEqual({ tags: { best: '', good: '', lr: '1,2' } })
   expect(tagLines({ best: '', lr: '1' })).toBe('best\nlr=1')
 })
 
-test.each([['=1'], ['a=1\na=2'], ['a\na']])('%j is refused', (text) =>
+test.each([['=1'], ['a=1\na=2'], ['a\na']])('rejects the tag text %j', (text) =>
   expect(tagsFrom(text)).toHaveProperty('error'),
 )
 
-test('only what was changed is sent', () => {
+test('sends only the changed description and tags', () => {
   const before = { description: 'old', tags: { a: '1', b: '2', c: '3' } }
   expect(patchOf(before, { description: 'old', tags: { a: '1', b: '9', d: '4' } })).toEqual({
     tags: { b: '9', d: '4', c: null },

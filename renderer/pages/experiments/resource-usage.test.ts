@@ -25,7 +25,7 @@ const series = (key: string, value: number, index = 0): MetricSeries => ({
   ],
 })
 
-test('draws what belongs together over minutes, and nothing of the command’s own', () => {
+test('groups system metrics into charts by resource and omits training metrics', () => {
   const found = usageCharts(experiment(), [
     series('loss', 1),
     series('system/memory_bytes', 3 * GiB),
@@ -43,7 +43,7 @@ test('draws what belongs together over minutes, and nothing of the command’s o
   ])
 })
 
-test('a short run of little is told in seconds and MiB', () => {
+test('uses seconds and MiB to chart a short run with low memory usage', () => {
   const points: MetricSeries['points'] = [
     [2, 3 * 1024 ** 2, 't'],
     [12, 4 * 1024 ** 2, 't'],
@@ -62,13 +62,13 @@ test('a short run of little is told in seconds and MiB', () => {
   })
 })
 
-test('tells tasks apart', () => {
+test('labels each usage curve with its task', () => {
   const all = [series('system/gpu_0_percent', 90, 0), series('system/gpu_0_percent', 3, 1)]
   const [chart] = usageCharts(experiment(2), all)
   expect(chart?.curves.map(({ label }) => label)).toEqual(['worker-0 GPU 0', 'worker-1 GPU 0'])
 })
 
-test('advises to ask for less where it ran long enough and one of all used much', () => {
+test('suggests fewer resources only after a long run in which every task underused them', () => {
   const idle = [
     series('system/cpu_cores', 1.2),
     series('system/memory_bytes', 30 * GiB),

@@ -10,7 +10,7 @@ resources:
 queue: night
 `
 
-test('a field changed in the form changes that place in the text, and nothing beside it', () => {
+test('updates only the edited fields in the YAML and preserves comments', () => {
   const before = { name: 'train', command: 'python train.py', resources: { cpu: 4, memory: '1Gi' } }
   const after = { ...before, name: 'train-2', resources: { cpu: 8, memory: '1Gi' }, tags: ['a'] }
   expect(patched(written, before, after)).toBe(
@@ -22,7 +22,7 @@ test('a field changed in the form changes that place in the text, and nothing be
   expect(patched(patched(written, before, after), after, before)).not.toContain('tags')
 })
 
-test('what was spelled otherwise is not said twice', () => {
+test('replaces an alias key in the YAML instead of adding a duplicate', () => {
   const before = { resources: { cpu: 4, memory: '8Gi', gpu: { count: 1, model: 'A100' } } }
   const after = { resources: { cpu: 4, memory: '9Gi', gpu: { count: 2, model: 'A100' } } }
   const text = 'resources:\n  vcore: 4 # enough\n  mem: 8Gi\n  gpu: 1\n  gpu.model: A100\n'
@@ -31,7 +31,7 @@ test('what was spelled otherwise is not said twice', () => {
   )
 })
 
-test('each fault stands at the words that it is about', () => {
+test('locates each spec error at the text that caused it', () => {
   const at = (text: string) =>
     readSpec(text).faults.map(({ from, to, message }) => [text.slice(from, to), message])
   expect(at(written)).toEqual([])
@@ -41,12 +41,12 @@ test('each fault stands at the words that it is about', () => {
   expect(at('name: a\n  b: c\n d')[0]?.[1]).toMatch(/\w+/)
 })
 
-test('a common syntax error comes with its fix', () => {
+test('suggests a fix for a trailing comma in YAML', () => {
   const text = 'name: "a",\ncommand: x\n'
   expect(readSpec(text).faults).toEqual([{ from: 9, to: 10, message: 'remove the final ",": name: "a"' }])
 })
 
-test('URL#REF in the text does not contradict a ref that is changed in the form', () => {
+test('replaces the ref of URL#REF in the YAML when the form changes it', () => {
   const code = { url: 'https://git.lab/a.git', sync_mode: 'git', ref: 'v1' }
   const text = patched('code:\n  url: https://git.lab/a.git#v1\n', { code }, { code: { ...code, ref: 'v2' } })
   expect(readSpec(text).input).toEqual({ code: { ...code, ref: 'v2' } })

@@ -51,9 +51,9 @@ async function picked(root: string, inDesktop: boolean) {
       return Object.assign(file, { webkitRelativePath: path.relative(path.dirname(root), location) })
     })
   const desktop = makeDesktopApi(
-    async (_, asked) => ({
+    async (_, request) => ({
       ok: true,
-      value: await uploadHandlers(env)['uploads.gitRules'](asked as In<'uploads.gitRules'>),
+      value: await uploadHandlers(env)['uploads.gitRules'](request as In<'uploads.gitRules'>),
     }),
     (file) => locations.get(file) ?? '',
   )
@@ -92,7 +92,7 @@ const submodule = `git init -q ~/lib; (cd ~/lib; put .gitignore '*.o'; files for
   put .gitignore '*.bin'; put .git/modules/third/sub/info/exclude /private
   files a.bin private third/sub/a.bin third/sub/a.o third/sub/private`
 
-describe('an upload', commands('git', 'python3'), () => {
+describe('file selection for uploads', commands('git', 'python3'), () => {
   test.for(
     Object.entries({
       'info/exclude': `put .git/info/exclude '*~'; put .gitignore '!b~'; files a~ b~`,
@@ -106,7 +106,7 @@ describe('an upload', commands('git', 'python3'), () => {
       files a/keep a/b 'end ' end pad 1x ax '!b' ay dy c/d c/1/2/d c/e e1f e/f mq '[open' ']w'`,
       'an allow list': `put .gitignore '*' '!*/' '!*.py'; files a.py b c/d.py c/e`,
     }),
-  )('follows git for %s', async ([, script]) => {
+  )('selects the same files as git with %s', async ([, script]) => {
     const root = prepare(script)
     await expectSelected(root, gitFiles(root))
   })
@@ -119,7 +119,7 @@ describe('an upload', commands('git', 'python3'), () => {
       'parent directories': `put .gitignore /x/y/a; put x/.gitignore b; files x/y/a x/y/b x/y/c; cd x/y`,
       'a worktree': `commit; put .git/info/exclude a; git worktree add -q ../other; cd ../other; files a b`,
     }),
-  )('follows %s, with and without git installed', async ([, script]) => {
+  )('applies ignore rules from %s, with and without git installed', async ([, script]) => {
     const root = prepare(script)
     const expected = gitFiles(root)
     await expectSelected(root, expected, { browser: false })
@@ -134,7 +134,7 @@ describe('an upload', commands('git', 'python3'), () => {
     await expectSelected(root, gitFiles(root), { browser: false })
   })
 
-  test('outside a repository has the files that it would have after `git init`', async () => {
+  test("applies git's ignore rules outside a repository", async () => {
     env['XDG_CONFIG_HOME'] = `${home}/settings`
     const root = prepare('put ~/settings/git/ignore a; put .gitignore b; files a b c')
     const expected = gitFiles(root)
@@ -155,7 +155,7 @@ describe('an upload', commands('git', 'python3'), () => {
     ])
   })
 
-  test('has only the file that .submarineignore restores from an ignored repository', async () => {
+  test('uploads only the file that .submarineignore restores from an ignored repository', async () => {
     const root = prepare(
       `put .gitignore data/; put .submarineignore '!data/a/b'; git init -q data; files data/a/b data/a/c data/d`,
     )

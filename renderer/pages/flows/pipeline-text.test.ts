@@ -12,7 +12,7 @@ test('adding, linking and removing a step preserves the rest of the text', () =>
   expect(removeStep(linked, readPipeline(linked).steps[1]!)).toBe(text)
 })
 
-test('an incomplete pipeline has a graph', () => {
+test('builds a graph from an incomplete pipeline', () => {
   const steps = 'steps: [null, {name: a, needs: 3}, {name: a}, {name: b, from: a/x, inputs: ["c:/in"]}]'
   expect(graphOf(steps)).toEqual([['a'], ['b', 'c', 'a']])
   expect(readPipeline('steps: *unknown').isReadable).toBe(false)

@@ -2,24 +2,24 @@ import { describe, expect, test } from 'vitest'
 import type { HostView } from '../../../main/bridge/hosts.ts'
 import { othersThan, addressesIn, isPartlyInstalled, mayFail, countHosts } from './hosts.ts'
 
-describe('addresses', () => {
-  test('are read as people write and paste them', () => {
+describe('host addresses', () => {
+  test('parses a pasted list of SSH addresses and removes duplicates', () => {
     for (const text of ['lab@10.0.0.5 gpu-2', 'ssh lab@10.0.0.5, gpu-2', ' lab@10.0.0.5\ngpu-2 gpu-2 '])
       expect(addressesIn(text)).toEqual({ targets: ['lab@10.0.0.5', 'gpu-2'], wrong: undefined })
     expect(addressesIn('lab@[fd00::5]:2222').wrong).toBeUndefined()
   })
 
-  test('that are none are named', () => {
+  test('reports an invalid SSH address', () => {
     for (const word of ['lab@', 'https://gpu-1', '-p', 'a@b@c', 'gpu-1:ssh'])
       expect(addressesIn(`gpu-1 ${word}`).wrong).toBe(word)
   })
 })
 
-test('so many may fail as the cluster has voters for', () => {
+test('computes the tolerated node failures for each cluster size', () => {
   expect([1, 2, 3, 4, 5, 20].map(mayFail)).toEqual([0, 0, 1, 1, 2, 2])
 })
 
-test('a host with a failed check is not installed on by the next click', () => {
+test('does not count a host with a failed check as ready, unless the check is ignored', () => {
   const host = (phase: HostView['phase'], state?: 'ok' | 'failed') =>
     ({ phase, checks: state ? [{ id: 'gpu', state }] : [], ignored: [] as string[] }) as HostView
   const hosts = [host('ready', 'ok'), host('ready', 'failed'), host('asking'), host('waiting'), host('done')]
@@ -28,12 +28,12 @@ test('a host with a failed check is not installed on by the next click', () => {
   expect(countHosts({ hosts: ignored })).toMatchObject({ ready: 2, open: 1 })
 })
 
-test('what is to be cleaned before it is given up has no part in a cluster yet, not even as its maker', () => {
+test('treats a stopped host as partly installed unless it created the cluster', () => {
   const steps = [{ id: 'member', state: 'failed' }]
   const host = { target: 'lab@a', phase: 'stopped', steps, cluster: null } as unknown as HostView
-  const made = { ...host, cluster: { id: 'c1', name: 'lab' } }
-  expect([isPartlyInstalled(host, 'lab@a'), isPartlyInstalled(made, 'lab@b')]).toEqual([true, true])
-  expect(isPartlyInstalled(made, 'lab@a')).toBe(false)
+  const withCluster = { ...host, cluster: { id: 'c1', name: 'lab' } }
+  expect([isPartlyInstalled(host, 'lab@a'), isPartlyInstalled(withCluster, 'lab@b')]).toEqual([true, true])
+  expect(isPartlyInstalled(withCluster, 'lab@a')).toBe(false)
 })
 
 test('a host that joins is not counted twice, whether it is known by address or by name', () => {

@@ -23,11 +23,11 @@ test.each([
     '512 B of 1 KiB',
   ],
   [on({ pull: { bytes: 512, total: null } }), 'coming', '512 B'],
-] as const)('a node says what it has: %j', (node, kind, text) => {
+] as const)('shows the image status for the node %j', (node, kind, text) => {
   expect(placeOf(node)).toMatchObject({ kind, text })
 })
 
-test('many nodes are summed up, and those that change are noticed', () => {
+test("summarizes an image's status across nodes and detects pulls in progress", () => {
   const nodes = [
     on({ engine: true }),
     on({ pull: { bytes: 1, total: null } }),
@@ -38,22 +38,22 @@ test('many nodes are summed up, and those that change are noticed', () => {
   expect(isBusy([{ nodes: [on({ job: { kind: 'pull', reason } })] } as Image])).toBe(false)
 })
 
-test('the list is read to its end', async () => {
-  const asked: unknown[] = []
+test('loads every page of the image list', async () => {
+  const pageTokens: unknown[] = []
   const api = {
     call: async (_: string, { query }: { query: { page_token?: string } }) => {
-      asked.push(query.page_token)
+      pageTokens.push(query.page_token)
       return {
-        items: [{ id: String(asked.length) }],
-        next_page_token: asked.length < 3 ? `t${asked.length}` : null,
+        items: [{ id: String(pageTokens.length) }],
+        next_page_token: pageTokens.length < 3 ? `t${pageTokens.length}` : null,
       }
     },
   } as unknown as Api
   expect((await allImages(api)).map(({ id }) => id)).toEqual(['1', '2', '3'])
-  expect(asked).toEqual([undefined, 't1', 't2'])
+  expect(pageTokens).toEqual([undefined, 't1', 't2'])
 })
 
-test('the policy is given in days, or for ever', () => {
+test('converts image retention between days and seconds, with blank as unlimited', () => {
   expect([daysOf(null), daysOf(28 * 86_400), daysOf(43_200)]).toEqual(['', '28', '0.5'])
   expect([secondsOf(' '), secondsOf('28'), secondsOf('0.5'), secondsOf('0')]).toEqual([
     null,

@@ -7,7 +7,7 @@ const provider = { name: 'google', title: 'Google' }
 const begun = { user_code: 'AB-CD', interval: 5, expires_at: '2099-01-01T00:00:00Z', handle: 'h' }
 const ana = { user: 'ana', role: 'member', token: '', expires_at: '2099-01-01T00:00:00Z' }
 
-/** A double of the API, which answers one after the other. */
+/** Returns a fake API that gives these responses in order. */
 function answers(...all: unknown[]) {
   const call = async () => {
     const next = all.shift()
@@ -17,7 +17,7 @@ function answers(...all: unknown[]) {
   return { call } as unknown as Api
 }
 
-test('it is asked as seldom as the provider wants until somebody confirmed the code', async () => {
+test("polls at the provider's interval until the user confirms the device code", async () => {
   const shown: string[] = []
   const waits: number[] = []
   const api = answers(begun, { login: null, interval: 10 }, { login: ana, interval: 10 })
@@ -27,7 +27,7 @@ test('it is asked as seldom as the provider wants until somebody confirmed the c
   expect([shown, waits]).toEqual([['AB-CD'], [5_000, 10_000]])
 })
 
-test('it ends with a word when nobody did in time, and without one when it was given up', async () => {
+test('fails a device login when the code expires, but not when the user cancels', async () => {
   const late = answers({ ...begun, expires_at: '2000-01-01T00:00:00Z' })
   const { signal } = new AbortController()
   await expect(logInWithDeviceCode(late, provider, () => undefined, signal)).rejects.toThrow('code expired')
@@ -36,7 +36,7 @@ test('it ends with a word when nobody did in time, and without one when it was g
   ).toBeUndefined()
 })
 
-test('a provider that has no such way is left to the browser', async () => {
+test('suggests a browser login when the provider has no device flow', async () => {
   const api = answers(new ProblemError('unsupported', 'no devices'))
   const { signal } = new AbortController()
   const refused = logInWithDeviceCode(api, provider, () => undefined, signal)

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
 import { problemIn } from './problem.ts'
 
-const written = (value: unknown) => encodeURIComponent(JSON.stringify(value))
+const encoded = (value: unknown) => encodeURIComponent(JSON.stringify(value))
 
-it('a problem is told with its words; what anybody else wrote is not', () => {
-  expect(problemIn(written({ code: 'forbidden', detail: 'not in the group', hint: 'Ask.' }))).toMatchObject({
+it('parses an encoded login error and ignores malformed values', () => {
+  expect(problemIn(encoded({ code: 'forbidden', detail: 'not in the group', hint: 'Ask.' }))).toMatchObject({
     code: 'forbidden',
     message: 'not in the group',
     hint: 'Ask.',
   })
-  for (const text of ['%', 'null', written({ code: 'toString' }), written({ code: 1 }), written([])])
+  for (const text of ['%', 'null', encoded({ code: 'toString' }), encoded({ code: 1 }), encoded([])])
     expect(problemIn(text)).toBeUndefined()
 })

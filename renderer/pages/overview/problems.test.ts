@@ -13,7 +13,7 @@ import {
 import { clusterProblems } from './problems.ts'
 import { totals } from './totals.ts'
 
-test('what needs somebody comes with the way there, worst first', () => {
+test('lists cluster problems by severity, each with a link', () => {
   const found = clusterProblems(
     [node({ liveness: 'suspect' }), node({ id: 'node-2', name: 'gpu-02', usage: usage({ disk_low: true }) })],
     undefined,
@@ -25,7 +25,7 @@ test('what needs somebody comes with the way there, worst first', () => {
   expect(clusterProblems([node()], undefined)).toEqual([])
 })
 
-test('what a demo is meant to do is a quiet note', () => {
+test('shows the missing-isolation warning as a note in demo mode', () => {
   const text = 'gpu-01 may run tasks as plain processes, without isolation from the host and from each other.'
   const info = {
     warnings: [text],
@@ -42,14 +42,14 @@ test('what a demo is meant to do is a quiet note', () => {
 })
 
 test.each([
-  { voters: 5, may_fail: 1, told: 0 },
-  { voters: 3, may_fail: 0, told: 1 },
+  { voters: 5, may_fail: 1, warningCount: 0 },
+  { voters: 3, may_fail: 0, warningCount: 1 },
 ])(
-  'with one of $voters voters silent, $told warnings say that no further one may fail',
-  ({ told, ...group }) => {
+  'shows $warningCount quorum warnings when one of $voters voters is unreachable',
+  ({ warningCount, ...group }) => {
     const members = [{ role: 'voter', reachable: false }]
     const info = { ...group, warnings: [], leader: 'node-1', members } as unknown as Cluster
-    expect(clusterProblems([node()], info, { isAdmin: true })).toHaveLength(told)
+    expect(clusterProblems([node()], info, { isAdmin: true })).toHaveLength(warningCount)
   },
 )
 
@@ -61,22 +61,22 @@ test('only admins get warnings about voters', () => {
   expect(clusterProblems(nodes, info)).toMatchObject([{ text: 'gpu-01 is unreachable' }])
 })
 
-test('what is wrong on a node is said once, and leads there', () => {
+test("reports a node's fault once and links to the node", () => {
   const text = 'The GPUs of this host cannot be read.'
-  const sick = node({ faults: [text], usage: usage({ warnings: [text] }) })
-  expect(nodeNotices(sick, String)).toEqual([{ text, bad: true }])
+  const faulty = node({ faults: [text], usage: usage({ warnings: [text] }) })
+  expect(nodeNotices(faulty, String)).toEqual([{ text, bad: true }])
   const about = { key: 'about', args: { name: 'gpu-01', text } }
   const info = {
     warnings: [`gpu-01: ${text}`, `gpu-01: ${text}`],
     warning_texts: [about, about],
     leader: null,
   } as unknown as Cluster
-  expect(clusterProblems([sick], info, { isAdmin: true })).toMatchObject([
+  expect(clusterProblems([faulty], info, { isAdmin: true })).toMatchObject([
     { verb: 'View', at: '/nodes/gpu-01' },
   ])
 })
 
-test('totals count only nodes that answer, and are unknown without any', () => {
+test('sums only reachable nodes and shows a dash if there are none', () => {
   expect(totals([node(), node({ id: 'b', liveness: 'unreachable' })])[0]).toMatchObject({
     reserved: '2',
     of: '8',
@@ -85,20 +85,23 @@ test('totals count only nodes that answer, and are unknown without any', () => {
   expect(totals([])[0]).toMatchObject({ reserved: '–', of: '–', value: null })
 })
 
-test('the last figures of a silent node are not shown as if they were now', () => {
+test('hides the stale usage of an unreachable node', () => {
   expect(memoryLevel(node({ usage: usage() })).value).toBe(0.25)
   expect(memoryLevel(node({ usage: usage(), liveness: 'unreachable' })).value).toBeNull()
 })
 
-test('use and reservation share one scale: all that the host has', () => {
+test("scales both usage and allocation to the host's total capacity", () => {
   const { memory_total } = usage()
-  const asked = node({ usage: usage(), allocated: { cpu: 2, memory: memory_total / 64, gpu: 0, disk: 0 } })
-  expect(memoryLevel(asked).reserved).toBe(1 / 64)
-  expect(memoryLevel(asked).title).toMatch(/of 4(\.0)? GiB allocated/)
-  expect(cpuLevel(asked).scarce).toBe(false)
+  const allocatedNode = node({
+    usage: usage(),
+    allocated: { cpu: 2, memory: memory_total / 64, gpu: 0, disk: 0 },
+  })
+  expect(memoryLevel(allocatedNode).reserved).toBe(1 / 64)
+  expect(memoryLevel(allocatedNode).title).toMatch(/of 4(\.0)? GiB allocated/)
+  expect(cpuLevel(allocatedNode).scarce).toBe(false)
 })
 
-test('a card busy without a task of ours is told apart', () => {
+test('distinguishes allocated, externally used, free and excluded GPUs', () => {
   const gpu = (index: number) => ({
     uuid: `G${index}`,
     index,
@@ -140,7 +143,7 @@ test('a card busy without a task of ours is told apart', () => {
   expect(refused).toMatchObject({ state: 'faulty', fault: 'not in this node’s GPU pool' })
 })
 
-test('a GPU that is cut into slices is not free, and a process on its slices is told once for each', () => {
+test('does not show a MIG parent GPU as free, and lists processes once per slice', () => {
   const gpu = (uuid: string, more: object) => ({
     ...{ uuid, index: 0, vendor: 'nvidia' as const, model: 'A100', memory: 100 },
     ...more,
@@ -164,7 +167,7 @@ test('a GPU that is cut into slices is not free, and a process on its slices is 
     processes: [process],
   })
   const all = [gpu('G', { mig_mode: true }), gpu('S1', slice), gpu('S2', slice)]
-  const cut = node({
+  const migNode = node({
     inventory: { gpus: all } as unknown as Node['inventory'],
     gpus_held: [
       { uuid: 'S1', task: 't' },
@@ -172,17 +175,17 @@ test('a GPU that is cut into slices is not free, and a process on its slices is 
     ],
     usage: usage({ gpus: all.map(({ uuid }) => figures(uuid)) }),
   })
-  expect(gpuViews(cut).map(({ state, tasks }) => [state, ...tasks])).toEqual([
+  expect(gpuViews(migNode).map(({ state, tasks }) => [state, ...tasks])).toEqual([
     ['cut'],
     ['held', 't', 'u'],
     ['free'],
   ])
-  const rows = gpuProcesses(cut)
+  const rows = gpuProcesses(migNode)
   expect(rows.map((row) => row.gpu.uuid)).toEqual(['S1', 'S2'])
   expect(new Set(rows.map(({ key }) => key)).size).toBe(2)
 })
 
-test('a node tells of its own reservations, until they are over', () => {
+test("shows a node's reservations until they end", () => {
   const own = node({})
   const course = {
     id: 'r',
@@ -195,12 +198,12 @@ test('a node tells of its own reservations, until they are over', () => {
     starts_at: '2030-01-31T08:00:00Z',
     ends_at: '2030-01-31T12:00:00Z',
   }
-  const told = (time: string) =>
+  const noticesAt = (time: string) =>
     reservationNotices(own, [course, { ...course, nodes: ['other'] }], Date.parse(time)).map(
       ({ text }) => text,
     )
-  expect(told(course.starts_at)).toEqual([expect.stringContaining('Reservation course: 1 GPU for ana')])
-  expect(told(course.ends_at)).toEqual([])
+  expect(noticesAt(course.starts_at)).toEqual([expect.stringContaining('Reservation course: 1 GPU for ana')])
+  expect(noticesAt(course.ends_at)).toEqual([])
 })
 
 test('lists unavailable and under-replicated data', () => {
