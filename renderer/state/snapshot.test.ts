@@ -23,26 +23,26 @@ const event = (id: string): WatchEvent => ({
   } satisfies Event,
 })
 
-describe('changes from the watch', () => {
-  test('newer ones replace, older ones told again are skipped', () => {
+describe('watch events', () => {
+  test('applies a newer watch event and ignores an older one', () => {
     const newer = applied(before, [change('MODIFIED', { state: 'Succeeded', resource_version: 7 })])
     expect(newer.experiments.get('exp-1')?.state).toBe('Succeeded')
     const again = applied(newer, [change('MODIFIED', { state: 'Running', resource_version: 6 })])
     expect(again.experiments.get('exp-1')?.state).toBe('Succeeded')
   })
 
-  test('deleted ones go; the snapshot before stays as it was', () => {
+  test('removes a deleted experiment without modifying the previous snapshot', () => {
     expect(applied(before, [change('DELETED', { resource_version: 9 })]).experiments.size).toBe(0)
     expect(before.experiments.size).toBe(1)
   })
 
-  test('events come newest first and once', () => {
+  test('lists events newest first without duplicates', () => {
     const { events } = applied(before, [event('1'), event('2'), event('1')])
     expect(events.map(({ id }) => id)).toEqual(['2', '1'])
   })
 
-  test('live figures stay when the stored part of a node changes', () => {
-    const told = applied(before, [
+  test("preserves live usage when a node's stored fields change", () => {
+    const updated = applied(before, [
       {
         kind: 'usage',
         type: 'MODIFIED',
@@ -54,7 +54,7 @@ describe('changes from the watch', () => {
         object: node({ tasks: 2, liveness: 'unknown', silent_ms: null, resource_version: 8 }),
       },
     ])
-    expect(told.nodes.get('node-1')).toMatchObject({
+    expect(updated.nodes.get('node-1')).toMatchObject({
       tasks: 2,
       liveness: 'suspect',
       silent_ms: 5000,
@@ -62,15 +62,15 @@ describe('changes from the watch', () => {
     })
   })
 
-  test('a new list forgets what is gone, not the live figures', () => {
-    const told = applied(before, [
+  test('drops deleted objects after a new list, but preserves live usage', () => {
+    const updated = applied(before, [
       {
         kind: 'usage',
         type: 'MODIFIED',
         object: [{ node: 'node-1', liveness: 'ready', silent_ms: 0, usage: usage() }],
       },
     ])
-    const again = listed(told, [node()], [])
+    const again = listed(updated, [node()], [])
     expect(again.experiments.size).toBe(0)
     expect(again.nodes.get('node-1')?.usage?.cpu_percent).toBe(25)
   })

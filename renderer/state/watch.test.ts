@@ -5,7 +5,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { experiment } from '../testing/objects.ts'
 import { type Connection, watchCluster } from './watch.ts'
 
-const told = (id: string): ServerEvent<WatchEvent> => ({
+const modified = (id: string): ServerEvent<WatchEvent> => ({
   id,
   data: { kind: 'experiment', type: 'MODIFIED', object: experiment() },
 })
@@ -14,7 +14,7 @@ const bookmark = (version: number): ServerEvent<WatchEvent> => ({
   data: { kind: 'bookmark', type: 'BOOKMARK', object: { resource_version: version, leader: null } },
 })
 
-/** Runs the loop over scripted streams; ends when the script does. */
+/** Runs the watch loop until the scripted streams are used up. */
 async function run(streams: (ServerEvent<WatchEvent> | Error)[][], lists: (number | Error)[] = [10]) {
   const stop = new AbortController()
   const seen = {
@@ -52,34 +52,34 @@ async function run(streams: (ServerEvent<WatchEvent> | Error)[][], lists: (numbe
 }
 
 describe('the watch stream', () => {
-  test('resumes after the last version seen, without listing again', async () => {
-    const seen = await run([[told('11'), told('12')], [told('13'), bookmark(20)], []])
+  test('resumes a watch at the last seen version without listing again', async () => {
+    const seen = await run([[modified('11'), modified('12')], [modified('13'), bookmark(20)], []])
     expect(seen.opened).toEqual([10, 12, 20])
     expect(seen.listed).toBe(1)
     expect(seen.changes).toBe(4)
   })
 
-  test('lists again when its version is no longer kept', async () => {
-    const seen = await run([[told('11'), new ProblemError('watch_expired')], []], [10, 500])
+  test('lists again when the watch version has expired', async () => {
+    const seen = await run([[modified('11'), new ProblemError('watch_expired')], []], [10, 500])
     expect(seen.opened).toEqual([10, 500])
     expect(seen.listed).toBe(2)
     expect(seen.connection).toEqual(['live'])
   })
 
-  test('says that it is lost, waits longer and longer, and is live again', async () => {
+  test('reports a lost watch connection and reconnects with exponential backoff', async () => {
     const down = () => [new ProblemError('no_leader')]
-    const seen = await run([[told('11')], down(), down(), down(), [told('12')], []])
+    const seen = await run([[modified('11')], down(), down(), down(), [modified('12')], []])
     expect(seen.connection).toEqual(['live', 'lost', 'live'])
     expect(seen.opened).toEqual([10, 11, 11, 11, 11, 12])
     expect(seen.waits.slice(0, 5)).toEqual([400, 800, 1600, 3200, 400])
   })
 
-  test('ends when the login does', async () => {
-    const seen = await run([[new ProblemError('unauthenticated')], [told('11')]])
+  test('stops watching when the login expires', async () => {
+    const seen = await run([[new ProblemError('unauthenticated')], [modified('11')]])
     expect(seen.opened).toEqual([10])
   })
 
-  test('goes on trying while even the list fails', async () => {
+  test('retries the initial list until it succeeds', async () => {
     const seen = await run([[]], [new ProblemError('no_leader'), new ProblemError('no_leader'), 30])
     expect(seen.opened).toEqual([30])
     expect(seen.connection).toEqual(['lost', 'live'])

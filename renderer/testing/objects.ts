@@ -1,4 +1,4 @@
-/** Small objects of the contract for unit tests. */
+/** Minimal API objects for unit tests. */
 import type { MetricSummary, Run } from '../../contract/tracking/run.ts'
 import type { Experiment, Task } from '../../contract/api/objects.ts'
 import type { Node, Usage } from '../../contract/cluster/nodes.ts'

@@ -6,8 +6,8 @@ const wave: Curve['points'] = Array.from({ length: 10_000 }, (_, x) => [
   x === 5432 ? 99 : Math.sin(x / 50),
 ])
 
-describe('thinning', () => {
-  test('keeps first, last and every peak, in order, within the limit', () => {
+describe('downsampling', () => {
+  test('preserves the first point, the last point and peaks when it downsamples', () => {
     const thinned = thin(wave, 500)
     expect(thinned.length).toBeLessThanOrEqual(500)
     expect(thinned.length).toBeGreaterThan(250)
@@ -17,17 +17,17 @@ describe('thinning', () => {
     expect(thinned.map(([x]) => x)).toEqual(thinned.map(([x]) => x).toSorted((a, b) => a - b))
   })
 
-  test('leaves short curves alone', () => {
+  test('does not downsample a short curve', () => {
     expect(thin(wave.slice(0, 20), 20)).toEqual(wave.slice(0, 20))
   })
 
-  test('survives values that are not drawable', () => {
+  test('downsamples a curve with null values', () => {
     const holes: Curve['points'] = wave.map(([x], at) => [x, at % 3 ? null : at])
     expect(thin(holes, 100).length).toBeLessThanOrEqual(100)
   })
 })
 
-test('curves with different steps share one axis; missing steps draw no gap, NaN does', () => {
+test('aligns curves on one axis, with gaps for NaN but not for missing steps', () => {
   const curves: Curve[] = [
     {
       label: 'a',
@@ -48,7 +48,7 @@ test('curves with different steps share one axis; missing steps draw no gap, NaN
   expect(valueAt(curves[0]!, undefined)).toBe(40)
 })
 
-test('gives the axes only ranges in which ticks can advance', () => {
+test('widens a near-zero axis range and drops out-of-range timestamps', () => {
   const [low, high] = withRoom(null, 1, 1 + Number.EPSILON)
   expect(low + (high - low) / 100).toBeGreaterThan(low)
   expect(

@@ -5,26 +5,26 @@ import { type Column, nextSort, sorted } from './table.ts'
 const start = '2026-01-31T12:00:00.000Z'
 const at = (seconds: number) => Date.parse(start) + seconds * 1000
 
-describe('figures', () => {
-  test('what is not known is a dash, never zero', () => {
+describe('number and time formatting', () => {
+  test('shows an unknown value as a dash, not as zero', () => {
     for (const text of [bytes(null), percent(undefined), cores(null), figure(null), duration(null, null, 0)])
       expect(text).toBe(unknown)
     expect([bytes(0), percent(0), figure(0)]).toEqual(['0 B', '0%', '0'])
     expect([share(1, 0), share(null, 4), share(6, 4)]).toEqual([null, null, 1])
   })
 
-  test('a time names its year only when that is not this one', () => {
+  test('omits the year from a date in the current year', () => {
     expect(localTime('2026-06-15T12:00:00Z', at(0))).not.toContain('2026')
     expect(localTime('2027-06-15T12:00:00Z', at(0))).toContain('2027')
   })
 
-  test('durations run on until they end, and a clock behind shows no negative one', () => {
+  test('measures a duration up to its end or now, and never shows a negative one', () => {
     expect(duration(start, null, at(75))).toBe('1m 15s')
     expect(duration(start, new Date(at(3900)).toISOString(), at(99_999))).toBe('1h 5m')
     expect(duration(start, null, at(-3))).toBe('0s')
   })
 
-  test('ages in their largest unit', () => {
+  test('formats an age in its largest unit', () => {
     expect([2, 42, 130, 7300, 200_000].map((seconds) => ago(start, at(seconds)))).toEqual([
       'just now',
       '42s ago',
@@ -34,7 +34,7 @@ describe('figures', () => {
     ])
   })
 
-  test('metrics with four digits, very small and very large ones with a power', () => {
+  test('formats metrics with four significant digits, or in scientific notation', () => {
     expect([0.123456, 1234.567, 0.00001234, 12_345_678, -2, 'NaN'].map(figure)).toEqual([
       '0.1235',
       '1235',
@@ -57,12 +57,12 @@ describe('sorting a table', () => {
     number | null
   >[]
 
-  test('unknown values stand last both ways', () => {
+  test('sorts unknown values last in both directions', () => {
     expect(sorted([2, null, 1], columns, { key: 'n', descending: false })).toEqual([1, 2, null])
     expect(sorted([2, null, 1], columns, { key: 'n', descending: true })).toEqual([2, 1, null])
   })
 
-  test('a header goes up, down, off', () => {
+  test('cycles a column through ascending, descending and unsorted', () => {
     const up = nextSort(undefined, 'n')
     const down = nextSort(up, 'n')
     expect([up, down, nextSort(down, 'n')]).toEqual([

@@ -15,8 +15,8 @@ const line = (offset: number, text = `line ${offset}`, more: Partial<LogLine> = 
 const lines = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => line(from + at))
 const texts = (buffer: LogBuffer) => buffer.lines.map(({ line: { text } }) => text)
 
-describe('the buffer behind a log', () => {
-  test('drops lines that come again after a reconnect, per task and attempt', () => {
+describe('the log buffer', () => {
+  test('drops duplicate log lines after a reconnect, per task and attempt', () => {
     const buffer = new LogBuffer()
     buffer.push(lines(1, 4))
     buffer.push([
@@ -28,7 +28,7 @@ describe('the buffer behind a log', () => {
     expect(buffer.lines.map(({ begins }) => begins).filter(Boolean)).toEqual([2])
   })
 
-  test('keeps the newest up to its capacity and counts what it let go', () => {
+  test('retains the newest log lines up to its capacity and counts the dropped ones', () => {
     const buffer = new LogBuffer(100)
     for (let at = 0; at < 1000; at += 10) buffer.push(lines(at, at + 10))
     expect(buffer.lines).toHaveLength(100)
@@ -37,7 +37,7 @@ describe('the buffer behind a log', () => {
     expect(texts(buffer).at(-1)).toBe('line 999')
   })
 
-  test('while somebody reads above it grows to twice its size before it lets go', () => {
+  test("doubles the log buffer's capacity while the user is scrolled up", () => {
     const buffer = new LogBuffer(100)
     buffer.push(lines(0, 150), true)
     expect(buffer.dropped).toBe(0)
@@ -55,7 +55,7 @@ describe('the buffer behind a log', () => {
     expect(buffer.lines.at(-1)?.seq).toBe(before + 1)
   })
 
-  test('holds 100,000 lines and finds among them', () => {
+  test('searches a buffer of 100,000 log lines', () => {
     const buffer = new LogBuffer()
     buffer.push(lines(0, 100_000))
     expect(new Finder().find(buffer.lines, 'LINE 99999')).toEqual([99_999])
@@ -64,7 +64,7 @@ describe('the buffer behind a log', () => {
 })
 
 describe('terminal colours', () => {
-  test('are no part of what is searched and copied', () => {
+  test('strips ANSI escape codes from plain log text', () => {
     expect(plainText('\u001b[1;32mok\u001b[0m done')).toBe('ok done')
     expect(plainText('\u001b]0;title\u0007text')).toBe('text')
   })
@@ -74,7 +74,7 @@ describe('terminal colours', () => {
     expect(plainText('100%\r')).toBe('100%')
   })
 
-  test('become classes or colours, and text stays text', () => {
+  test('converts ANSI colours to styles and leaves HTML as text', () => {
     const [first, second, third] = pieces(
       '\u001b[31m<b>red</b>\u001b[0m\u001b[38;5;208morange\u001b[38;2;1;2;3mtrue',
     )
@@ -83,7 +83,7 @@ describe('terminal colours', () => {
     expect(third?.color).toBe('rgb(1, 2, 3)')
   })
 
-  test('a search marks its hits inside coloured text', () => {
+  test('highlights search matches inside coloured text', () => {
     const cut = marked(pieces('\u001b[31mloss LOSS\u001b[0m end'), 'loss')
     expect(cut.map(({ text, hit }) => [text, hit ?? false])).toEqual([
       ['loss', true],

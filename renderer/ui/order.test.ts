@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { hostsInOrder, inOrder } from './order.ts'
 
-test('hosts stand in the order in which people count them, as everything else does', () => {
+test('sorts host names in natural order', () => {
   const names = ['gpu-1', 'gpu-2', 'gpu-10', 'gpu-10b', 'lab1-node3', 'lab2-node1', 'lab10-node1', 'storage']
   expect(names.toReversed().sort(hostsInOrder)).toEqual(names)
   expect(names.toReversed().sort(inOrder)).toEqual(names)

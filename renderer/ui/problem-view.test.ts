@@ -8,12 +8,12 @@ const shown = (message: string, hint: string) =>
     '',
   )
 
-test('commands in what the cluster says are shown as such', () => {
+test('renders commands in an error hint as code', () => {
   expect(shown('no room', '`submarine node get NAME` says what it has.')).toMatch(
     /<code[^>]*>submarine node get NAME<\/code> says what it has\./,
   )
 })
 
-test('braces in what the cluster says are no places to fill', () => {
+test('does not treat braces in an error message as placeholders', () => {
   expect(shown('expected {limit}', '')).toContain('expected {limit}')
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { pieces } from './rich-text.ts'
 
-test('marks and parts stand where each language has them', () => {
+test('parses markup and placeholders in English and Chinese text', () => {
   expect(pieces('**Stop** it on {node}.')).toEqual([
     { kind: 'strong', text: 'Stop' },
     { kind: 'plain', text: ' it on ' },

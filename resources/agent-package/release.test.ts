@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, it } from 'vitest'
 import { installersIn } from './release.ts'
 
-it('a release takes the installers of its own version, and names those it leaves out', async () => {
+it("includes only installers of the release's version and reports the others", async () => {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-release-'))
   const names = [
     '0.2.0_amd64.deb',
@@ -16,15 +16,17 @@ it('a release takes the installers of its own version, and names those it leaves
     '0.2.0_x64.tar.gz',
   ]
   for (const name of names) await writeFile(path.join(folder, `submarine-console_${name}`), '')
-  const said: string[] = []
-  const found = await installersIn(folder, '0.2.0', (line) => said.push(line))
+  const messages: string[] = []
+  const found = await installersIn(folder, '0.2.0', (line) => messages.push(line))
   expect(found.map(({ platform, from }) => [platform, path.basename(from).split('_0.2.0_')[1]])).toEqual([
     ['linux-x64', 'amd64.deb'],
     ['mac-arm64', 'arm64.dmg'],
     ['win-x64', 'x64.exe'],
     ['linux-x64', 'x86_64.AppImage'],
   ])
-  expect(said).toEqual([expect.stringContaining('submarine-console_0.1.0_amd64.deb: expected version 0.2.0')])
+  expect(messages).toEqual([
+    expect.stringContaining('submarine-console_0.1.0_amd64.deb: expected version 0.2.0'),
+  ])
   expect(await installersIn(path.join(folder, 'none'), '0.2.0', () => undefined)).toEqual([])
   await rm(folder, { recursive: true })
 })

@@ -9,7 +9,7 @@ let folder: string
 let data: string
 let program: string
 
-/** A version whose agent does what `script` says, as `$data` and `$versions` know where. */
+/** Installs a fake agent version that runs `script`, which can use `$data` and `$versions`. */
 async function putVersion(at: string, version: string, script: string): Promise<void> {
   await mkdir(path.join(at, 'bin'), { recursive: true })
   await mkdir(path.join(at, 'lib'), { recursive: true })
@@ -50,7 +50,7 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
 describe('start-agent', () => {
-  it('starts what its package installed, and tells it where other versions go', async () => {
+  it('starts the packaged agent and passes it the versions directory', async () => {
     await putVersion(
       path.join(folder, 'lib/submarine'),
       '1.9.0',
@@ -60,7 +60,7 @@ describe('start-agent', () => {
     expect(out).toBe(`1.9.0 agent start --data ${data} --name a --no-docker\n${data}/versions 1.9.0`)
   })
 
-  it('starts the version that the cluster gave it, unless the package has a newer one since', async () => {
+  it('starts the upgraded agent version unless the packaged version is newer', async () => {
     await putVersion(inVersions('1.10.0'), '1.10.0', 'exit 0')
     await symlink('1.10.0', inVersions('current'))
     expect((await start()).out).toMatch(/^1\.10\.0 /)
@@ -68,7 +68,7 @@ describe('start-agent', () => {
     expect((await start()).out).toMatch(/^1\.11\.0 /)
   })
 
-  it('takes a version back that ended three times before it was up', async () => {
+  it('rolls back an agent version that exits three times during its trial', async () => {
     await putVersion(inVersions('1.10.0'), '1.10.0', 'exit 0')
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exit 1')
     await onTrial('2.0.0', '1.10.0')
@@ -82,7 +82,7 @@ describe('start-agent', () => {
     expect([await textOf('trial'), await textOf('starts')]).toEqual([undefined, undefined])
   })
 
-  it('has a version on trial started again whatever it ends with, and passes on what its service says', async () => {
+  it('exits with 1 when a trial version fails, and forwards SIGTERM to it', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exit 2')
     await onTrial('2.0.0')
     expect((await start()).code).toBe(1)
@@ -94,7 +94,7 @@ describe('start-agent', () => {
     expect((await start()).code).toBe(5)
   })
 
-  it('takes a version on trial along when it is killed', async () => {
+  it('kills the trial version when start-agent is killed', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'echo $$ >$data/pid; kill -9 $PPID; exec sleep 600')
     await onTrial('2.0.0')
     await start()
@@ -102,7 +102,7 @@ describe('start-agent', () => {
     await expect.poll(() => existsSync(`/proc/${pid}`)).toBe(false)
   })
 
-  it('ends a version that runs and never catches up, and takes it back', async () => {
+  it('stops and rolls back an agent version that does not catch up in time', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exec sleep 600')
     await onTrial('2.0.0')
     await start({ SUBMARINE_TRIAL_SECONDS: '1' })
@@ -110,7 +110,7 @@ describe('start-agent', () => {
     expect((await start()).out).toMatch(/^1\.9\.0 /)
   })
 
-  it('leaves alone what has caught up', async () => {
+  it('does not roll back an agent version that has caught up with the cluster', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'rm $versions/trial $versions/starts; sleep 2')
     await onTrial('2.0.0')
     expect((await start({ SUBMARINE_TRIAL_SECONDS: '1' })).code).toBe(0)

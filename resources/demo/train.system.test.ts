@@ -52,7 +52,7 @@ async function selfSigned() {
   return { key, cert: cert.toString('pem') }
 }
 
-/** A server that takes metrics; the first so many requests are answered with 503. */
+/** Starts a server that receives metrics. It returns 503 for the first `refusals` requests. */
 async function startServer(server: http.Server, { refusals = 0 } = {}) {
   const received: Received[] = []
   server.on('request', (request: http.IncomingMessage, reply: http.ServerResponse) => {
@@ -95,7 +95,7 @@ describe.each([
     const written = async (name: string) =>
       JSON.parse(await readFile(path.join(output, name), 'utf8')) as unknown
 
-    test('learns, says so each epoch, and leaves a model', async () => {
+    test('trains the demo model, logs each epoch and saves the model', async () => {
       const lines = await train({})
       const epochs = lines.filter((line) => line.startsWith('epoch'))
       const losses = epochs.map((line) => Number(/loss (\S+)/.exec(line)?.[1]))
@@ -111,7 +111,7 @@ describe.each([
       expect(await written('model.json')).toMatchObject({ species: ['Adelie', 'Chinstrap', 'Gentoo'] })
     })
 
-    test('reports each metric of each epoch once, also those refused at first', async () => {
+    test("reports each epoch's metrics exactly once, retrying after a 503", async () => {
       const server = http.createServer()
       const { received, port } = await startServer(server, { refusals: 1 })
       const lines = await train({
@@ -150,8 +150,8 @@ describe.each([
       server.close()
     })
 
-    test('goes on where nobody takes its metrics, and says it once', async () => {
-      // Port 9 discards, where anything listens there at all.
+    test('continues training and warns once when the metrics API is unreachable', async () => {
+      // Port 9 is the discard port, which is usually closed.
       const api = { SUBMARINE_API: 'http://127.0.0.1:9', SUBMARINE_EXPERIMENT_ID: 'e-1' }
       const lines = await train({ ...api, SUBMARINE_CA: '/no/such/file' })
       expect(lines.filter((line) => line.includes('Cannot report metrics'))).toHaveLength(1)
@@ -160,7 +160,7 @@ describe.each([
   })
 })
 
-test('both languages learn the same', needs.python, async () => {
+test('prints the same training results in Python and Node', needs.python, async () => {
   const results = await Promise.all(
     [
       ['python3', 'train.py'],

@@ -29,7 +29,7 @@ async function countEdits(client: Client, experiment: string): Promise<number> {
   return count
 }
 
-/** What each agent holds itself. They are compared when they stand at the same place of the log. */
+/** Waits until all agents have the same experiments in their local state, and reports those that still differ. */
 export async function checkCopies(fleet: Fleet): Promise<string[]> {
   const copies = () => Promise.all(fleet.agents.map((agent) => allExperiments(fleet.client(agent), 'local')))
   const differing: string[] = []

@@ -11,10 +11,10 @@ import { buildPythonImage } from '../interop/serving/programs.ts'
 import { faketime } from '../setup/needs.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
-/** Above the floor below which an agent takes no new work, and only a limit: nothing of it is used. */
-const roomKiB = 6 * 1024 ** 2
+/** The tmpfs size limit, which allocates nothing. It is above the agent's low-disk threshold. */
+const diskKiB = 6 * 1024 ** 2
 const restartMs = 500
-const afterglowMs = 10_000
+const faultGraceMs = 10_000
 
 export interface AgentOptions {
   readonly host: Host
@@ -23,13 +23,13 @@ export interface AgentOptions {
   readonly password: string
 }
 
-/** One real agent on a host of its own: own network, own disk, own clock, and started again whenever it ends. */
+/** A real agent with its own network, disk and clock. It restarts whenever it exits. */
 export class ChaosAgent {
   readonly name: string
   readonly host: Host
   readonly disk: string
   readonly logFile: string
-  /** Ends that no fault explains. */
+  /** Exits that no injected fault explains. */
   readonly surprises: string[] = []
   starts = 0
   readonly #clockFile: string
@@ -38,9 +38,9 @@ export class ChaosAgent {
   #engine: Engine | undefined
   #log: WriteStream | undefined
   #process: ChildProcess | undefined
-  /** While there are any, an end is a fault's doing. */
+  /** The active faults that may make the agent exit. */
   readonly #excuses = new Set<string>()
-  /** The present process lived through a fault that may end it. */
+  /** Whether the current process was exposed to a fault that may make it exit. */
   #isExcused = false
   #isDown = false
   #stopped = false
@@ -69,15 +69,15 @@ export class ChaosAgent {
 
   async prepare(): Promise<void> {
     await mkdir(this.disk, { recursive: true })
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${roomKiB}k`, 'tmpfs', this.disk])
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskKiB}k`, 'tmpfs', this.disk])
     await this.setClock(0)
     this.#log = createWriteStream(this.logFile, { flags: 'a' })
     this.#engine = await startEngine({ root: `${this.disk}-docker`, host: this.host })
     await buildPythonImage(this.#engine.docker, '/usr/bin')
   }
 
-  /** `how` is what only the first start says: --create or --join. */
-  start(how: readonly string[] = []): void {
+  /** Starts the agent. Only the first start passes arguments: --create or --join. */
+  start(firstStartArgs: readonly string[] = []): void {
     const listen = `${this.host.address}:7460`
     const line = this.host.command([
       findNode(),
@@ -99,7 +99,7 @@ export class ChaosAgent {
       '2',
       '--share-memory',
       '4Gi',
-      ...how,
+      ...firstStartArgs,
     ])
     const [program = '', ...args] = line
     const child = spawn(program, args, {
@@ -110,7 +110,7 @@ export class ChaosAgent {
         LD_PRELOAD: faketime,
         FAKETIME_TIMESTAMP_FILE: this.#clockFile,
         FAKETIME_CACHE_DURATION: '1',
-        // Timers stand on the monotonic clock, which no real clock jump touches.
+        // Timers use the monotonic clock, which a real clock jump does not affect.
         FAKETIME_DONT_FAKE_MONOTONIC: '1',
       },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -122,7 +122,7 @@ export class ChaosAgent {
     this.#process = child
   }
 
-  /** As an init system does, unless a fault holds it down. */
+  /** Restarts the agent as an init system would, unless a fault keeps it down. */
   #ended(code: number | null, signal: NodeJS.Signals | null): void {
     this.#log?.write(
       `--- ended: ${signal ?? code} (${[...this.#excuses].join(', ') || (this.#isExcused ? 'a fault just before' : 'no fault explains it')})\n`,
@@ -134,22 +134,22 @@ export class ChaosAgent {
     }, restartMs)
   }
 
-  /** An end from now on is the fault's doing, and a start may fail. */
+  /** Attributes exits and failed starts to this fault from now on. */
   excuse(fault: string): void {
     this.#excuses.add(fault)
     this.#isExcused = true
   }
 
-  /** The fault is over. Its process may still end of it, one started later may not. */
+  /** Ends a fault. It still explains an exit of the current process for a short time, but not of a later process. */
   takeBack(fault: string): void {
     this.#excuses.delete(fault)
     const { pid } = this
     setTimeout(() => {
       if (this.pid === pid && this.#excuses.size === 0) this.#isExcused = false
-    }, afterglowMs).unref()
+    }, faultGraceMs).unref()
   }
 
-  /** kill -9, and down until `revive`. */
+  /** Sends SIGKILL. The agent stays down until `revive`. */
   async kill(): Promise<void> {
     this.#isDown = true
     this.excuse('killed')
@@ -169,12 +169,12 @@ export class ChaosAgent {
     this.#process?.kill('SIGCONT')
   }
 
-  /** Its wall clock runs so many seconds ahead of everybody's, or behind. */
+  /** Sets the offset of the agent's wall clock, in seconds. */
   async setClock(seconds: number): Promise<void> {
     await writeFile(this.#clockFile, `${seconds < 0 ? '' : '+'}${seconds}\n`)
   }
 
-  /** Its disk has room for a few pages more. */
+  /** Shrinks the disk until only 64 KiB are free. */
   fillDisk(): void {
     for (let tries = 1; ; tries++) {
       const { blocks, bfree, bsize } = statfsSync(this.disk)
@@ -183,13 +183,13 @@ export class ChaosAgent {
         this.#resizeDisk(used + 64)
         return
       } catch (error) {
-        // It may have written more in between, and a file system cannot shrink below what it holds.
+        // The agent may have written more since, and a file system cannot shrink below its used size.
         if (tries === 20) throw error
       }
     }
   }
   freeDisk(): void {
-    this.#resizeDisk(roomKiB)
+    this.#resizeDisk(diskKiB)
   }
   #resizeDisk(kib: number): void {
     execFileSync('mount', ['-o', `remount,size=${kib}k`, this.disk], { stdio: 'pipe' })

@@ -9,7 +9,7 @@ import { Fleet } from './fleet.ts'
 import { Tally } from './outcome.ts'
 import { keep } from './report.ts'
 
-/** Changes what each activity has acknowledged, without its knowledge. */
+/** Corrupts the acknowledged data of each activity, so that its checker must fail. */
 async function sabotage(fleet: Fleet): Promise<void> {
   const client = fleet.client(await fleet.leader(), 60_000)
   await client.call('endpoints.put', { params: { endpoint: 'endpoint-0' }, body: deployment('other') })
@@ -21,14 +21,14 @@ async function sabotage(fleet: Fleet): Promise<void> {
     await client.call('runs.log', { params: { run }, body: { metrics } })
 }
 
-describe('three agents that meet every kind of fault once', needs.chaos, () => {
-  it('lose nothing that was acknowledged, run nothing twice, and tell every client one story', async () => {
-    const said: string[] = []
+describe('three agents under every kind of fault', needs.chaos, () => {
+  it('loses no acknowledged write, runs no task twice and stays linearizable under faults', async () => {
+    const lines: string[] = []
     const fleet = await Fleet.start(3)
     try {
-      const report = await runChaos(fleet, { agents: 3, seed: 1, say: (line) => said.push(line) })
+      const report = await runChaos(fleet, { agents: 3, seed: 1, say: (line) => lines.push(line) })
       const where = report.verdict === 'ok' ? '' : `kept in ${await keep(fleet, report)}\n`
-      expect(report.wrong, `${where}${said.join('\n')}`).toEqual([])
+      expect(report.wrong, `${where}${lines.join('\n')}`).toEqual([])
       expect(report.verdict).toBe('ok')
       expect([...report.faults.keys()].toSorted()).toEqual(Object.keys(faults).toSorted())
       for (const kind of ['read', 'submit', 'write', 'write over a version'])

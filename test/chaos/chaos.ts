@@ -18,7 +18,7 @@ import { tracking } from './tracking.ts'
 export interface ChaosOptions {
   readonly agents: 3 | 5
   readonly seed: number
-  /** How long faults go on; without it, every kind comes once. */
+  /** How long to inject faults. By default, each kind is injected once. */
   readonly seconds?: number
   readonly clients?: number
   readonly say: (line: string) => void
@@ -34,12 +34,12 @@ export interface ChaosReport {
   readonly operations: number
   readonly acknowledged: { readonly edits: number; readonly submissions: number }
   readonly seconds: number
-  /** What went wrong, for people. */
+  /** Descriptions of the violations. */
   readonly wrong: readonly string[]
   readonly history: readonly unknown[]
 }
 
-/** Everything that runs beside the faults, and what it saw. */
+/** The clients that run during the faults, and their observations. */
 interface Load {
   readonly tally: Tally
   readonly registers: Registers
@@ -52,11 +52,11 @@ interface Span {
   readonly least: number
   readonly most: number
 }
-/** How long a fault lasts, and how long there is none, in the long form and in the short one. */
+/** The duration of a fault and of the pause after it, in ms, for long and short runs. */
 const long = { hold: { least: 2000, most: 9000 }, rest: { least: 500, most: 4000 } }
 const short = { hold: { least: 1500, most: 4000 }, rest: { least: 500, most: 1500 } }
 
-/** A real cluster under load and under faults, then without faults; and whether all that clients saw fits together. */
+/** Injects faults into a real cluster under load, heals it, and checks that the clients saw consistent results. */
 export async function runChaos(fleet: Fleet, options: ChaosOptions): Promise<ChaosReport> {
   options.say('starting JupyterLab')
   const tally = new Tally()
@@ -71,11 +71,11 @@ export async function runChaos(fleet: Fleet, options: ChaosOptions): Promise<Cha
   const firstTerm = await newestTerm(fleet)
   const done = new AbortController()
   const clients = startLoad(fleet, load, options, done.signal)
-  const counts = await inflict(fleet, load, options).finally(() => done.abort())
+  const counts = await injectFaults(fleet, load, options).finally(() => done.abort())
   await clients
   options.say('no more faults; waiting for every agent')
   const seconds = (performance.now() - began) / 1000
-  const wrong = await afterwards(fleet, load).catch((error: unknown) => [String(error)])
+  const wrong = await checkAfterRecovery(fleet, load).catch((error: unknown) => [String(error)])
   const elections = (await newestTerm(fleet)) - firstTerm
   const history = load.registers.history.operations()
   const checked = checkLinearizable(history, load.registers.model())
@@ -113,8 +113,8 @@ function startLoad(
   return Promise.all([...writers, ...users, submissions.run(fleet, new Rng(seed, 99), signal)])
 }
 
-/** One fault after the other in an order drawn from the seed, every kind before any comes again; now and then two at once. */
-async function inflict(
+/** Injects faults in a seeded order, sometimes two at once. No kind repeats until all kinds have run. */
+async function injectFaults(
   fleet: Fleet,
   { activities, tally }: Load,
   { seed, seconds, say }: ChaosOptions,
@@ -132,7 +132,7 @@ async function inflict(
   const { hold, rest } = seconds === undefined ? short : long
   const between = ({ least, most }: Span) => delay(least + rng.int(most - least))
   const isOver = () => seconds !== undefined && performance.now() - began > seconds * 1000
-  // A short run goes on until every kind of request has succeeded, for five minutes at most.
+  // A short run continues until every kind of request has succeeded, for five minutes at most.
   const isIncomplete = () =>
     performance.now() - began < 300_000 && neverSucceeded(activities, tally).length > 0
   let bag: string[] = []
@@ -142,7 +142,7 @@ async function inflict(
     const active = [await begin(take())]
     if (bag.length && rng.chance(0.25)) {
       await between(rest)
-      // With everybody down, or no majority together, there is nobody to aim at.
+      // A second fault may target the leader, so skip it if there is none.
       if (await fleet.leader(5).catch(() => undefined)) active.push(await begin(take()))
     }
     await between(hold)
@@ -152,8 +152,10 @@ async function inflict(
   return counts
 }
 
-/** With all faults gone: everybody is back, and holds the same; nothing acknowledged is lost, nothing ran twice. */
-async function afterwards(
+/**
+ * Checks that all agents recover with the same state, that nothing acknowledged is lost, and that nothing ran twice.
+ */
+async function checkAfterRecovery(
   fleet: Fleet,
   { registers, submissions, runners, activities, tally }: Load,
 ): Promise<string[]> {

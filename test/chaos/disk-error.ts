@@ -5,12 +5,12 @@ import { eventually } from '../cluster/lab.ts'
 import type { ChaosAgent } from './agent.ts'
 import type { Fault } from './fault.ts'
 
-/** How long an agent may take to sync that often, and to be gone after one that failed. */
-const patienceS = 20
+/** The time allowed for the agent to reach the failing sync and exit. */
+const timeoutSeconds = 20
 
 /**
- * The `count`th fdatasync of each of its threads fails, as on a disk that lost a page. The agent has to end at the first:
- * what it writes afterwards may be gone although it is told otherwise.
+ * Makes the `count`th fdatasync of each agent thread fail with EIO. The agent must exit at the first failure, because
+ * later syncs can report success for lost data.
  */
 export async function injectSyncError(victim: ChaosAgent, count: number): Promise<Fault> {
   const { pid } = victim
@@ -22,7 +22,7 @@ export async function injectSyncError(victim: ChaosAgent, count: number): Promis
   const strace = spawn('strace', args, { stdio: 'ignore' })
   const detached = once(strace, 'exit')
   const isOver = () => victim.pid !== pid
-  await eventually('the agent ends', isOver, patienceS).catch(() => undefined)
+  await eventually('the agent ends', isOver, timeoutSeconds).catch(() => undefined)
   const wasInjected = (await readFile(trace, 'latin1').catch(() => '')).includes('INJECTED')
   if (wasInjected && !isOver()) victim.surprises.push(`${victim.name} went on after a failed sync`)
   return {

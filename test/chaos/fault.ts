@@ -1,4 +1,4 @@
-/** A fault under way: what was done to whom, and how it is undone. */
+/** An active fault: its description, and a function that undoes it. */
 export interface Fault {
   readonly what: string
   undo(): Promise<void> | void

@@ -14,7 +14,7 @@ function shuffled<T>(list: readonly T[], rng: Rng): T[] {
   return list.map(() => rest.splice(rng.int(rest.length), 1)[0] as T)
 }
 
-/** Nothing passes between the two groups, in either direction. */
+/** Partitions these agents from the others, in both directions. */
 async function split(fleet: Fleet, one: readonly ChaosAgent[], what: string): Promise<Fault> {
   const others = fleet.agents.filter((agent) => !one.includes(agent))
   for (const a of one) for (const b of others) await Promise.all([cut(a, b), cut(b, a)])
@@ -42,7 +42,7 @@ function pause(victim: ChaosAgent, what: string): Fault {
   return { what, undo: () => victim.resume() }
 }
 
-/** Whoever answers after that has started again by itself: the agent ends at its first failed write, or not at all. */
+/** Fills an agent's disk. The agent may exit at its first failed write, and is then restarted. */
 async function fillDisk(victim: ChaosAgent, what: string): Promise<Fault> {
   victim.excuse('disk full')
   victim.fillDisk()
@@ -63,7 +63,7 @@ async function jump(victim: ChaosAgent, rng: Rng): Promise<Fault> {
   return { what: `${victim.name}'s clock jumps by ${seconds} s`, undo: () => victim.setClock(0) }
 }
 
-/** Every kind of fault. Whom it meets is drawn from the seed, or is whoever leads then. */
+/** Every kind of fault. The target is the current leader, or is chosen from the seed. */
 export const faults: Readonly<Record<string, Begin>> = {
   'partition of the leader': async (fleet) => {
     const leader = await fleet.leader()

@@ -8,17 +8,17 @@ import { endTasksIn, eventually, password } from '../cluster/lab.ts'
 import { type Lan, startLan } from '../docker/lan.ts'
 import { ChaosAgent } from './agent.ts'
 
-/** How long a client waits where nothing else is said; what takes longer has an unknown end. */
-const patienceMs = 5000
+/** The default request timeout. A request that times out has an unknown outcome. */
+const timeoutMs = 5000
 
-/** Real agents, each on a host of its own, as one cluster; and clients that speak to them over HTTPS. */
+/** A cluster of real agents, each on its own host, with HTTPS clients. */
 export class Fleet {
   readonly folder: string
   readonly lan: Lan
   readonly agents: readonly ChaosAgent[]
   #dispatcher: ReturnType<typeof pinnedAgent> | undefined
   #token = ''
-  /** Also at the end of a run that was interrupted: nobody else would know of the disks. */
+  /** Also runs on process exit, so that an interrupted run leaves no mounts behind. */
   readonly #removeDisks = () => {
     for (const agent of this.agents) agent.removeDisk()
   }
@@ -77,7 +77,7 @@ export class Fleet {
     })
   }
 
-  /** Every agent answers, every node is ready, all vote. */
+  /** Waits until every agent responds, every node is ready and all voters are present. */
   async ready(seconds = 90): Promise<Node[]> {
     let items: Node[] = []
     const voters = this.agents.length >= 5 ? 5 : 3
@@ -101,7 +101,7 @@ export class Fleet {
     return items
   }
 
-  client(agent: ChaosAgent, ms = patienceMs): Client {
+  client(agent: ChaosAgent, ms = timeoutMs): Client {
     return createClient((path, init) => this.#fetch(agent.origin + path, init, ms))
   }
 
@@ -123,7 +123,7 @@ export class Fleet {
     return response
   }
 
-  async #fetch(url: string, init: RequestInit, ms = patienceMs): Promise<Response> {
+  async #fetch(url: string, init: RequestInit, ms = timeoutMs): Promise<Response> {
     const headers = {
       ...(init.headers as Record<string, string>),
       ...(this.#token ? { authorization: `Bearer ${this.#token}` } : {}),
@@ -135,12 +135,12 @@ export class Fleet {
       signal,
       dispatcher: this.#dispatcher,
     })
-    // Read whole within the same time: an agent may stop half-way through its answer.
+    // Read the body within the same timeout, because an agent may stop in the middle of a response.
     const body = response.status === 204 ? null : await response.arrayBuffer()
     return new Response(body, { status: response.status, headers: response.headers })
   }
 
-  /** What each running agent itself holds for true of the cluster. */
+  /** Returns each responding agent's local view of the cluster. */
   async views(): Promise<{ agent: ChaosAgent; cluster: Cluster }[]> {
     const views = this.agents.map(async (agent) => {
       const query = { consistency: 'local' as const }
@@ -151,7 +151,7 @@ export class Fleet {
     return (await Promise.all(views)).flat()
   }
 
-  /** The leader of the newest term that anybody knows. */
+  /** Returns the leader of the newest term that any agent knows. */
   async leader(seconds = 60): Promise<ChaosAgent> {
     let leader: ChaosAgent | undefined
     await eventually(

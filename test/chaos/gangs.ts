@@ -3,29 +3,29 @@ import { isFinal } from '../../contract/index.ts'
 import type { ExperimentSummary } from '../../contract/index.ts'
 import { type Agent, eventually, Lab } from '../cluster/lab.ts'
 
-/** What became of one gang whose leader died so many ms after the submit was sent. */
+/** The outcome for a gang whose leader was killed `delay` ms after the submission. */
 export interface GangOutcome {
   readonly delay: number
-  /** How many of its tasks had a node, as any copy of the state showed it at any look, smallest first. */
+  /** Every count of placed tasks that was observed on any agent, in ascending order. */
   readonly placed: readonly number[]
-  /** ms from the kill until all of it was placed. */
+  /** The time from the kill until the whole gang was placed, in ms. */
   readonly resumed: number
-  /** Who was called unreachable meanwhile, apart from the killed. */
+  /** The nodes that were wrongly marked unreachable. */
   readonly blamed: readonly string[]
 }
 
 const SIZE = 16
 
 /**
- * Kills the leader at `points` moments spread over the first `within` ms of a gang's submit, commit and start, each
- * time in a cluster that is whole again.
+ * Kills the leader at `points` moments spread over the first `within` ms after a gang's submission. The cluster
+ * recovers fully between kills.
  */
 export async function killDuringGangs(
   points: number,
   within: number,
   say: (line: string) => void,
 ): Promise<GangOutcome[]> {
-  // Two of three hosts are enough for all of it.
+  // The whole gang fits on two of the three hosts.
   const lab = await Lab.start({ agents: 3, cpu: 4 })
   try {
     const outcomes: GangOutcome[] = []
@@ -40,15 +40,15 @@ export async function killDuringGangs(
   }
 }
 
-/** What is wrong about them, in words; nothing when all is right. */
-export const wrongGangs = (outcomes: readonly GangOutcome[], patience = 5000): string[] =>
+/** Returns a description of each violation. */
+export const wrongGangs = (outcomes: readonly GangOutcome[], timeoutMs = 5000): string[] =>
   outcomes.flatMap((outcome) => {
     const partly = outcome.placed.some((count) => count !== 0 && count !== SIZE)
-    const said = describeGang(outcome)
+    const description = describeGang(outcome)
     return [
-      ...(partly ? [`placed in part: ${said}`] : []),
-      ...(outcome.resumed > patience ? [`placed only later than ${patience} ms: ${said}`] : []),
-      ...(outcome.blamed.length > 0 ? [`called unreachable for nothing: ${said}`] : []),
+      ...(partly ? [`placed in part: ${description}`] : []),
+      ...(outcome.resumed > timeoutMs ? [`placed only later than ${timeoutMs} ms: ${description}`] : []),
+      ...(outcome.blamed.length > 0 ? [`called unreachable for nothing: ${description}`] : []),
     ]
   })
 
@@ -59,7 +59,7 @@ const describeGang = ({ delay, placed, resumed, blamed }: GangOutcome): string =
 async function killOnce(lab: Lab, delay: number): Promise<GangOutcome> {
   const leader = await lab.leader()
   const others = lab.agents.filter((agent) => agent !== leader)
-  const calledBefore = new Set((await unreachable(lab)).map(({ id }) => id))
+  const earlierEvents = new Set((await unreachable(lab)).map(({ id }) => id))
   const seen = new Set<number>()
   const name = `gang-${randomUUID().slice(0, 8)}`
   const submitted = submit(lab, name)
@@ -78,12 +78,14 @@ async function killOnce(lab: Lab, delay: number): Promise<GangOutcome> {
   await lab.until(id, ({ state }) => isFinal(state))
   await lab.ready()
   const placed = [...seen].toSorted((a, b) => a - b)
-  const called = (await unreachable(lab)).filter(({ id }) => !calledBefore.has(id))
-  const blamed = [...new Set(called.map(({ subject }) => subject.id))].filter((node) => node !== leader.node)
+  const newEvents = (await unreachable(lab)).filter(({ id }) => !earlierEvents.has(id))
+  const blamed = [...new Set(newEvents.map(({ subject }) => subject.id))].filter(
+    (node) => node !== leader.node,
+  )
   return { delay, placed, resumed, blamed }
 }
 
-/** The same key each time: a submit that the dead leader took is not made twice. */
+/** Retries with one idempotency key, so that a submission that the dead leader accepted is not duplicated. */
 async function submit(lab: Lab, name: string): Promise<string> {
   const headers = { 'idempotency-key': name }
   for (;;) {
@@ -92,13 +94,13 @@ async function submit(lab: Lab, name: string): Promise<string> {
       const body = { name, command: 'sleep 600', roles, resources: 'cpu=0.25, memory=16Mi', grace: 1 }
       return (await lab.submit(body, headers)).id
     } catch (error) {
-      // What was on its way when the leader died is asked again; any other answer is a fault.
+      // Retry a request that was in flight when the leader died. Any other error fails the test.
       if (!(error instanceof TypeError) && (error as { code?: string }).code !== 'timeout') throw error
     }
   }
 }
 
-/** As this agent's own copy has it now; nothing when it knows of no such gang yet. */
+/** Returns the count of placed tasks in this agent's local state, or an empty list if it has no such gang yet. */
 async function placedAt(lab: Lab, agent: Agent, name: string): Promise<number[]> {
   const query = { consistency: 'local', name } as const
   const { items } = await lab.client(agent).call('experiments.list', { query })
@@ -107,7 +109,7 @@ async function placedAt(lab: Lab, agent: Agent, name: string): Promise<number[]>
   return items.map(({ task_counts }) => placed(task_counts).reduce((sum, count) => sum + count, 0))
 }
 
-/** Each time that a node was called unreachable, of the last events. */
+/** Returns the recent `node.unreachable` events. */
 async function unreachable(lab: Lab) {
   const { items } = await lab.client().call('events.list', { query: { page_size: 200 } })
   return items.filter(({ code }) => code === 'node.unreachable')

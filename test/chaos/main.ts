@@ -34,7 +34,7 @@ function readOptions(): ChaosOptions {
 if (values.gangs !== undefined) await runGangs(Number(values.gangs))
 else await runFaults()
 
-/** Over the first 60 ms, in which all of it happens on an idle machine. */
+/** Spreads the kills over 60 ms, the time that placement takes on an idle machine. */
 async function runGangs(points: number) {
   if (!Number.isSafeInteger(points) || points < 1)
     return misused(`--gangs must be a positive integer, not ${values.gangs}.`, USAGE)

@@ -9,7 +9,7 @@ async function iptables(agent: ChaosAgent, ...args: string[]): Promise<void> {
   await run(program, line)
 }
 
-/** Nothing from `from` arrives at `to`. Packets are dropped, not refused: nobody is told. */
+/** Drops all packets from `from` to `to`. The sender gets no error. */
 export const cut = (from: ChaosAgent, to: ChaosAgent): Promise<void> =>
   iptables(to, '-A', 'INPUT', '-s', from.host.address, '-j', 'DROP')
 

@@ -3,7 +3,7 @@ import { type ProblemCode, ProblemError } from '../../contract/index.ts'
 /** `failed`: it certainly did not run. `unknown`: it may have, or may still. */
 export type End = 'ok' | 'failed' | 'unknown'
 
-/** Problems with which an agent promises that nothing was changed. */
+/** Error codes that guarantee that nothing was changed. */
 const harmless: readonly ProblemCode[] = [
   'no_leader',
   'busy',
@@ -20,7 +20,7 @@ export function endOf(error: unknown): Exclude<End, 'ok'> {
   return unconnected.includes(causeOf(error)) ? 'failed' : 'unknown'
 }
 
-/** Of an agent's own failures also the sentence: none is expected. */
+/** Includes the message of an internal error, because none is expected. */
 const reasonOf = ({ code, message }: ProblemError) => (code === 'internal' ? `${code}: ${message}` : code)
 
 function causeOf(error: unknown): string {
@@ -28,7 +28,7 @@ function causeOf(error: unknown): string {
   return cause?.code ?? (name && name !== 'Error' ? name : String(error))
 }
 
-/** What became of all requests, by kind, and why those that failed did. */
+/** Counts request outcomes by kind, and failures by reason. */
 export class Tally {
   readonly kinds = new Map<string, Record<End, number>>()
   readonly reasons = new Map<string, number>()

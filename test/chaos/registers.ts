@@ -7,13 +7,13 @@ import type { Fleet } from './fleet.ts'
 import { endOf, type Tally } from './outcome.ts'
 
 /**
- * Registers in the API: the description of an ended experiment, which nobody else changes. Clients read it (strongly),
- * write it, and write it over the version they saw last.
+ * Uses the descriptions of stopped experiments as registers. Clients do strong reads, writes, and compare-and-set
+ * writes against the last version that they saw.
  */
 export class Registers {
   readonly history: HistoryRecorder<KeyValueInput, KeyValueOutput> = recordHistory()
   readonly #initial: ReadonlyMap<string, Experiment>
-  /** Per register: edits acknowledged, and those whose end nobody knows. */
+  /** The number of acknowledged edits and of edits with an unknown outcome, per register. */
   readonly edits = new Map<string, { acknowledged: number; unknown: number }>()
   readonly #tally: Tally
   #written = 0
@@ -26,7 +26,7 @@ export class Registers {
 
   static async make(fleet: Fleet, count: number, tally: Tally): Promise<Registers> {
     const client = fleet.client(await fleet.leader())
-    const made: Experiment[] = []
+    const created: Experiment[] = []
     // A register must never run. Otherwise it has a log, and re-replicating that log changes its version.
     const nodes = (await client.call('nodes.list', {})).items.map(({ id }) => ({ node: id }))
     for (const params of nodes) await client.call('nodes.cordon', { params, body: {} })
@@ -34,10 +34,10 @@ export class Registers {
       const body = { name: `register-${at}`, command: 'true', resources: 'cpu=0.1, memory=16Mi' }
       const { id } = await client.call('experiments.create', { body })
       await client.call('experiments.stop', { params: { experiment: id } })
-      made.push(await client.call('experiments.get', { params: { experiment: id } }))
+      created.push(await client.call('experiments.get', { params: { experiment: id } }))
     }
     for (const params of nodes) await client.call('nodes.uncordon', { params })
-    return new Registers(made, tally)
+    return new Registers(created, tally)
   }
 
   get keys(): string[] {
@@ -51,22 +51,22 @@ export class Registers {
     })
   }
 
-  /** One client until the signal: an operation, a pause, the next, now through this agent and now through that. */
+  /** Runs one client until the signal aborts. The client pauses between operations and sometimes switches agents. */
   async run(fleet: Fleet, name: string, rng: Rng, signal: AbortSignal): Promise<void> {
     const seen = new Map<string, number>()
     let agent = rng.pick(fleet.agents)
-    // Some outwait the agents and are told how it ended, some give up before.
-    const patienceMs = rng.pick([1000, 3000, 6000, 12_000])
+    // Some clients time out before the agents do, and others wait for the result.
+    const timeoutMs = rng.pick([1000, 3000, 6000, 12_000])
     while (!signal.aborted) {
       const key = rng.pick(this.keys)
       const version = seen.get(key)
       const kind = rng.pick(['get', 'get', 'put', 'cas'] as const)
-      const client = fleet.client(agent, patienceMs)
-      const isSound =
+      const client = fleet.client(agent, timeoutMs)
+      const responded =
         kind === 'get' || (kind === 'cas' && version === undefined)
           ? await this.read(client, name, key, seen)
           : await this.#write(client, name, key, seen, kind === 'cas' ? version : undefined)
-      if (!isSound || rng.chance(0.05)) agent = rng.pick(fleet.agents)
+      if (!responded || rng.chance(0.05)) agent = rng.pick(fleet.agents)
       await delay(30 + rng.int(90), undefined, { signal }).catch(() => undefined)
     }
   }
@@ -93,18 +93,20 @@ export class Registers {
     name: string,
     key: string,
     seen: Map<string, number>,
-    over: number | undefined,
+    expectedVersion: number | undefined,
   ): Promise<boolean> {
     const value = `${name}.${++this.#written}`
     const input: KeyValueInput =
-      over === undefined ? { kind: 'put', key, value } : { kind: 'cas', key, version: over, value }
+      expectedVersion === undefined
+        ? { kind: 'put', key, value }
+        : { kind: 'cas', key, version: expectedVersion, value }
     const operation = this.history.call(name, input)
-    const kind = over === undefined ? 'write' : 'write over a version'
+    const kind = expectedVersion === undefined ? 'write' : 'write over a version'
     try {
       const edited = await client.call('experiments.edit', {
         params: { experiment: key },
         body: { description: value },
-        ...(over === undefined ? {} : { headers: { 'if-match': `"${over}"` } }),
+        ...(expectedVersion === undefined ? {} : { headers: { 'if-match': `"${expectedVersion}"` } }),
       })
       this.#count(key, 'acknowledged')
       this.#tally.count(kind, 'ok')

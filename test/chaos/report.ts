@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { ChaosReport } from './chaos.ts'
 import type { Fleet } from './fleet.ts'
 
-/** Keeps what is needed to look into it: what clients saw, what the agents logged, what was wrong. Answers where. */
+/** Saves the client history, the agent logs and the report for debugging, and returns their directory. */
 export async function keep(fleet: Fleet, report: ChaosReport, into?: string): Promise<string> {
   const folder = into ?? (await mkdtemp(join(tmpdir(), 'submarine-chaos-kept-')))
   await mkdir(folder, { recursive: true })
@@ -15,7 +15,7 @@ export async function keep(fleet: Fleet, report: ChaosReport, into?: string): Pr
   return folder
 }
 
-/** What happened, for people. */
+/** Formats the report as text. */
 export function describeReport(report: ChaosReport): string {
   const { faults, tally, acknowledged, wrong, verdict } = report
   const total = [...faults.values()].reduce((sum, count) => sum + count, 0)

@@ -3,21 +3,21 @@ import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { experiment, node, task } from '../../testing/objects.ts'
 import { freeGpus, heldBy, idleWork, pendingOf } from './queue.ts'
 
-const why = (position: number, more: Partial<Explanation> = {}) =>
+const explanation = (position: number, more: Partial<Explanation> = {}) =>
   ({ position, nodes: [], rules: [], ...more }) as unknown as Explanation
-const waits = (id: string, created_at: string) => experiment({ id, created_at, state: 'Queued' })
+const pending = (id: string, created_at: string) => experiment({ id, created_at, state: 'Queued' })
 
-test('what waits stands in the scheduler’s order, and what it was not asked about behind that', () => {
-  const all = [waits('new', '3'), waits('old', '1'), waits('next', '2'), experiment({ id: 'runs' })]
+test('sorts pending jobs by queue position, then by submission time', () => {
+  const all = [pending('new', '3'), pending('old', '1'), pending('next', '2'), experiment({ id: 'runs' })]
   expect(pendingOf(all).map(({ id }) => id)).toEqual(['old', 'next', 'new'])
   const known = new Map([
-    ['new', why(1)],
-    ['old', why(2)],
+    ['new', explanation(1)],
+    ['old', explanation(2)],
   ])
   expect(pendingOf(all, known).map(({ id }) => id)).toEqual(['new', 'old', 'next'])
 })
 
-test('who holds what it waits for is told once, by name where that may be known', () => {
+test('lists each blocking job once, and only the owner of a hidden one', () => {
   const holder = (workload: string, owner: string) => ({
     task: '',
     workload,
@@ -26,13 +26,13 @@ test('who holds what it waits for is told once, by name where that may be known'
     resources: {},
   })
   const nodes = [{ holders: [holder('e1', 'ana'), holder('', 'ben')] }, { holders: [holder('e1', 'ana')] }]
-  const told = heldBy(why(1, { nodes: nodes as unknown as Explanation['nodes'] }))
-  expect(told).toEqual(['unet (ana)', 'ben'])
+  const blockers = heldBy(explanation(1, { nodes: nodes as unknown as Explanation['nodes'] }))
+  expect(blockers).toEqual(['unet (ana)', 'ben'])
   const reason = { code: 'over_quota', message: '' }
-  expect(heldBy(why(1, { reason, nodes: nodes as unknown as Explanation['nodes'] }))).toEqual([])
+  expect(heldBy(explanation(1, { reason, nodes: nodes as unknown as Explanation['nodes'] }))).toEqual([])
 })
 
-test('GPUs that are free are those of nodes that take work', () => {
+test('counts free GPUs only on reachable nodes', () => {
   const gpus = (held: number) => ({
     allocatable: { cpu: 1, memory: 1, disk: 0, gpu: 4 },
     allocated: { cpu: 0, memory: 0, disk: 0, gpu: held },
@@ -43,7 +43,7 @@ test('GPUs that are free are those of nodes that take work', () => {
   })
 })
 
-test('what holds GPUs idly is listed, the longest first; what works or holds none is not', () => {
+test('lists jobs with idle GPUs, longest idle first', () => {
   const holds = (id: string, idle_since: string | null, gpus = ['GPU-a']) =>
     experiment({ id, tasks: [task({ gpus, idle_since })] })
   const found = idleWork([holds('b', '2'), holds('works', null), holds('a', '1'), holds('cpu', '1', [])])

@@ -7,14 +7,14 @@ import { timeOf } from './subjects.ts'
 import { defaultFields, filterOf, keysFor, nested, orderBy, parseSort } from './table-view.ts'
 
 describe('the run table', () => {
-  test('the URL holds keys with commas, dots and spaces', () => {
+  test('parses column keys with commas, dots and spaces from the URL', () => {
     const fields = ['params.a,b', 'min.val.top 1']
     expect(parseFields(fields.join())).toEqual(fields)
     expect(parseFields('none')).toEqual([])
     expect(orderBy(parseSort('-min.val.top 1'))).toEqual(['min.`val.top 1` DESC'])
   })
 
-  test('plain words search the name, and comparisons are passed on', () => {
+  test('searches run names for plain words and passes filter expressions unchanged', () => {
     expect(filterOf(' mlp lr=0.1')).toBe(
       "attributes.run_name ILIKE '%mlp%' AND attributes.run_name ILIKE '%lr=0.1%'",
     )
@@ -38,7 +38,7 @@ describe('the run table', () => {
     expect(nested(runs).map(({ id }) => id)).toEqual(['orphan', 'parent', 'child', 'a', 'b'])
   })
 
-  test('a time that no date can hold is unknown', () => {
+  test('returns null for a timestamp outside the Date range', () => {
     expect(timeOf(Number.MAX_SAFE_INTEGER)).toBeNull()
   })
 })

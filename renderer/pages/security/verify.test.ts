@@ -32,15 +32,15 @@ function chain(length: number): AuditRecord[] {
 const body = (lines: readonly string[]) => new Blob([lines.join('\n')]).stream()
 const asLines = (records: readonly AuditRecord[]) => records.map((record) => JSON.stringify(record))
 
-it('finds a whole log whole, and tells how far it is', async () => {
+it('verifies an intact audit log and reports progress', async () => {
   const records = chain(1200)
-  const told: number[] = []
-  const found = await verifyExport(body(asLines(records)), (count) => told.push(count))
+  const progress: number[] = []
+  const found = await verifyExport(body(asLines(records)), (count) => progress.push(count))
   expect(found).toEqual({ records: 1200, sha256: records.at(-1)?.sha256 })
-  expect(told).toEqual([500, 1000])
+  expect(progress).toEqual([500, 1000])
 })
 
-it('names the first record that was altered, left out or is none', async () => {
+it('reports the first altered, missing or malformed audit record', async () => {
   const records = chain(5)
   const altered = records.map((record) => (record.seq === 3 ? { ...record, actor: 'user:ben' } : record))
   const fault = async (lines: readonly string[]) => (await verifyExport(body(lines), () => undefined)).fault

@@ -2,14 +2,14 @@ import { argon2Sync } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { backupKey } from './passphrase.ts'
 
-test('the page makes the key that agents open the backup with', async () => {
+test('derives the same backup key in the browser as the agent does', async () => {
   const salt = new Uint8Array(16).fill(251)
   const cost = { memory: 64, passes: 2, parallelism: 1 }
-  const made = await backupKey('schön gru\u0308n', salt, cost)
+  const derived = await backupKey('schön gru\u0308n', salt, cost)
   const message = Buffer.from('schön grün'.normalize('NFC'))
-  const wanted = argon2Sync('argon2id', { message, nonce: salt, ...cost, tagLength: 32 })
-  expect(made).toEqual({
-    key: wanted.toString('base64url'),
+  const expected = argon2Sync('argon2id', { message, nonce: salt, ...cost, tagLength: 32 })
+  expect(derived).toEqual({
+    key: expected.toString('base64url'),
     kdf: { name: 'argon2id', salt: Buffer.from(salt).toString('base64url'), ...cost },
   })
 })

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { sharingText, withoutShare, withShare } from './sharing.ts'
 
-describe('who something is shared with', () => {
-  test('is there once, with what was said last', () => {
+describe('sharing', () => {
+  test("replaces or removes a user's existing share", () => {
     const once = withShare([], { with: 'user:ana', level: 'read' })
     const both = withShare(once, { with: 'team:bio', level: 'run' })
     expect(withShare(both, { with: 'user:ana', level: 'write' })).toEqual([
@@ -12,7 +12,7 @@ describe('who something is shared with', () => {
     expect(withoutShare(both, 'user:ana')).toEqual([{ with: 'team:bio', level: 'run' }])
   })
 
-  test('is told in a line', () => {
+  test('summarizes visibility and shares in one line', () => {
     const shares = [
       { with: 'user:ana', level: 'read' },
       { with: 'team:bio', level: 'run' },

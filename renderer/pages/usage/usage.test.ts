@@ -5,7 +5,7 @@ import { daysOf, keyOf, modelPrices, monthsUntil, partOf, priceLines } from './u
 const row = (more: Partial<UsageRow>) =>
   ({ day: null, user: null, team: null, workload: null, ...more }) as UsageRow
 
-test('workloads are told by their own names, and apart when two people call theirs alike', () => {
+test('keeps separate usage rows for workloads of different users with the same name', () => {
   const [first, second, third] = [
     row({ user: 'ana', workload: 'unet' }),
     row({ user: 'ana', workload: 'bert' }),
@@ -17,14 +17,14 @@ test('workloads are told by their own names, and apart when two people call thei
   expect(partOf(row({}), 'workload')).toBe('Older workloads')
 })
 
-test('a month is all of its days, this one up to today', () => {
+test('covers all days of a past month, and the current month up to today', () => {
   const now = Date.parse('2026-03-17T23:30:00Z')
   expect(monthsUntil(now).slice(0, 4)).toEqual(['2026-03', '2026-02', '2026-01', '2025-12'])
   expect(daysOf('2026-03', now)).toEqual({ from: '2026-03-01', to: '2026-03-17' })
   expect(daysOf('2024-02', now)).toEqual({ from: '2024-02-01', to: '2024-02-29' })
 })
 
-test('prices are written a model a line, and a line that is none is named', () => {
+test('parses one GPU price per line and reports an invalid line', () => {
   const prices = { A100: 1.5, 'RTX 3090': 0.4 }
   expect(modelPrices(`${priceLines(prices)}\n\n`)).toEqual({ prices })
   expect(modelPrices('A100 = 2')).toEqual({ prices: { A100: 2 } })

@@ -8,12 +8,12 @@ function preview(path: string, content: string | Buffer, bytes = Buffer.byteLeng
   })
 }
 
-test('a large text is cut between characters', async () => {
+test('truncates a large text preview at a character boundary', async () => {
   const text = '模'.repeat(Math.floor(previewLimits.text / 3))
   expect(await preview('log.txt', `${text}模型`)).toEqual({ kind: 'text', text, partial: true })
 })
 
-test('files that can contain scripts are text, and binary or huge files have no preview', async () => {
+test('previews SVG and HTML as text, and does not preview binary or huge files', async () => {
   for (const name of ['a.svg', 'a.html', 'a.png.html'])
     expect((await preview(name, '<svg/>')).kind).toBe('text')
   expect(await preview('a.PNG', 'x')).toEqual({ kind: 'image', url: '/file' })
@@ -32,7 +32,7 @@ test('tables are parsed with their quotes and delimiters', async () => {
   expect((await preview('a.csv', 'a,b\n"never closed,1\n')).kind).toBe('text')
 })
 
-test('a large table loses the row that the range cuts, and a long or wide one is limited', async () => {
+test('drops an incomplete last row and limits the rows and columns of a table preview', async () => {
   const cut = await preview('a.csv', `a,b\n1,2\n3,"${'x'.repeat(previewLimits.text)}"\n`)
   expect(cut).toEqual({
     kind: 'table',

@@ -7,14 +7,14 @@ const named = (openApi('0') as unknown as { components: { schemas: Record<string
 const help: Help = { root: { $ref: '#/components/schemas/ExperimentInput' }, named }
 const names = (path: string[]) => fieldsAt(help, path).map(([name]) => name)
 
-test('the place of a line is known by its indentation', () => {
+test('derives the YAML path of a line from its indentation', () => {
   const lines = ['name: a', 'roles:', '  worker:', '    replicas: 2', '', '    ', 'x']
   expect(pathAt(lines, 5)).toEqual(['roles', 'worker'])
   expect(pathAt(lines, 2)).toEqual(['roles'])
   expect(pathAt(lines, 6)).toEqual([])
 })
 
-test('the API’s own schema says what may stand where', () => {
+test('suggests YAML fields, values and descriptions from the OpenAPI schema', () => {
   expect(names([])).toEqual(expect.arrayContaining(['name', 'command', 'queue', 'roles']))
   expect(names(['roles', 'worker'])).toContain('replicas')
   expect(names(['environment'])).toEqual(['image'])
