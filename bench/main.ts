@@ -1,5 +1,6 @@
 import { restartWithLowMemory } from '../cli/low-memory.ts'
 import { misused, readArguments } from '../test/setup/arguments.ts'
+import { cliGoals, compareCli } from './cli.ts'
 import { compareNotebooks, notebookGoals } from './notebooks.ts'
 import { compare } from './raft/compare.ts'
 import { compareAllReduce, distributedGoals } from './distributed/compare.ts'
@@ -40,6 +41,8 @@ const usage = `Usage: npm run bench -- NAME [options]
       Measure the scheduler alone at 95% load, then real agents with simulated Docker Engines
   people [--quick] [--json FILE]
       Measure login time and the cost of a permission check
+  cli [--quick] [--json FILE]
+      Compare the installed CLI's --version and ps with the start of Node.js (requires curl)
   console [--quick] [--json FILE]
       Measure the built console in Chromium: script size, first paint, a large cluster and a busy log
   soak [--minutes 60] [--rate 2000] [--json FILE]
@@ -110,6 +113,10 @@ async function main(): Promise<number> {
   if (positionals[0] === 'people') {
     const options = values.quick ? { ...usualPeople, signIns: 20, checks: 20_000 } : usualPeople
     await report(await people(options), values.json)
+    return 0
+  }
+  if (positionals[0] === 'cli') {
+    await report(await compareCli({ quick: values.quick }), values.json, 'node', cliGoals)
     return 0
   }
   if (positionals[0] === 'console') {

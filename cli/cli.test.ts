@@ -186,7 +186,10 @@ describe('exit codes and output', () => {
     [['run', '--loss-policy', 'lease 10', '--', 'true'], 'such as 10m or 10s'],
     [['run', '--gpu-memory', 'much', '--', 'true'], '\n  --gpu-memory  expected'],
     [['experiment', 'extend', 'x', '2'], "error: duration '2': expected a unit, such as 2m"],
-    [['can-i', 'experiment:creat'], "error: action 'experiment:creat': did you mean experiment:create?"],
+    [
+      ['account', 'can-i', 'experiment:creat'],
+      "error: action 'experiment:creat': did you mean experiment:create?",
+    ],
     [['node', 'rename', 'node-1', 'gpu 2'], "new-name 'gpu 2': expected letters"],
     [['why', 'x'], '(Did you mean experiment why?)'],
     [['exp', 'list'], '(Did you mean experiment?)'],
@@ -194,11 +197,12 @@ describe('exit codes and output', () => {
     [['help', 'exp'], "error: unknown command 'exp'\n(Did you mean experiment?)"],
     [['node', 'list', '-o', 'xml'], "error: --output 'xml': expected one of table"],
     [['run', '--mount', '/data:rw', '--', 'true'], 'such as /data:/data:rw'],
-    [['can-i', 'secret:borrow'], 'expected one of secret:use, secret:read'],
-    [['can-i', 'submit'], 'such as experiment:create; kinds: self, cluster, node'],
-    [['can-i', 'create', 'experiment'], 'expected one of experiment:create, '],
+    [['account', 'can-i', 'secret:borrow'], 'expected one of secret:use, secret:read'],
+    [['account', 'can-i', 'submit'], 'such as experiment:create; kinds: self, cluster, node'],
+    [['account', 'can-i', 'create', 'experiment'], 'expected one of experiment:create, '],
     [
       [
+        'cluster',
         'reservation',
         'create',
         'x',

@@ -5,13 +5,13 @@ import { fieldName, optionForField } from './field.ts'
 import { loadAgent } from './load-agent.ts'
 import { createProgram } from './program.ts'
 import type { Terminal } from './terminal.ts'
-import { withoutSynonyms } from './synonyms.ts'
+import { pathOf, withoutSynonyms } from './synonyms.ts'
 
 /** Runs one command, prints any error to the terminal, and returns the exit code. */
 export async function runCommand(terminal: Terminal, args: readonly string[]): Promise<number> {
   let verb: Command | undefined
   try {
-    const program = createProgram({ terminal, loadAgent }, manifest.version)
+    const program = await createProgram({ terminal, loadAgent }, manifest.version, args[0])
     program.hook('preAction', (_, called) => void (verb = called))
     await program.parseAsync(withoutSynonyms(program, args), { from: 'user' })
     return exitCode.ok
@@ -26,6 +26,6 @@ export async function runCommand(terminal: Terminal, args: readonly string[]): P
 
 /** Returns the `list` command of a command's group, if it has one. */
 function listCommandOf({ parent: group }: Command): string | undefined {
-  const lists = group?.commands.some((command) => command.name() === 'list')
-  return lists ? `submarine ${group?.name()} list` : undefined
+  const list = group?.commands.find((command) => command.name() === 'list')
+  return list && `submarine ${pathOf(list)}`
 }

@@ -1,19 +1,18 @@
 import type { Command } from 'commander'
 import { expect, it } from 'vitest'
-import { kindNames } from '../contract/kinds/index.ts'
+import { commandOfKind, kindNames } from '../contract/kinds/index.ts'
 import { loadAgent } from './load-agent.ts'
 import { createProgram } from './program.ts'
-import { withoutSynonyms } from './synonyms.ts'
+import { pathOf, withoutSynonyms } from './synonyms.ts'
+import { runCli } from './testing/run-cli.ts'
 import { processTerminal } from './terminal.ts'
 
 // Enforces "Add a CLI command" in CONTRIBUTING.md.
 
-const program = createProgram({ terminal: processTerminal(), loadAgent }, '0')
+const program = await createProgram({ terminal: processTerminal(), loadAgent }, '0')
 const below = (group: Command): Command[] => group.commands.flatMap((one) => [one, ...below(one)])
 const commands = below(program)
 const options = commands.flatMap((command) => command.options)
-const pathOf = (command: Command): string =>
-  command.parent ? `${pathOf(command.parent)} ${command.name()}`.trim() : ''
 const named = (names: string) => commands.filter((command) => names.split(' ').includes(command.name()))
 const has = (command: Command, flag: string) => command.options.some(({ long }) => long === flag)
 const distinct = (values: unknown[]) => [...new Set(values)].sort()
@@ -21,14 +20,16 @@ const distinct = (values: unknown[]) => [...new Set(values)].sort()
 it('uses one verb for each action', () => {
   const others = named('ls show describe inspect new put update rm revoke destroy kill log artifacts')
   expect(others.map(pathOf)).toEqual([])
-  expect(named('remove').map(pathOf)).toEqual(['team remove', 'node remove'])
-  expect(named('add').map(pathOf)).toEqual(['context add', 'compute add', 'team add'])
+  expect(named('remove').map(pathOf)).toEqual(['node remove', 'team remove'])
+  expect(named('add').map(pathOf)).toEqual(['context add', 'cluster compute add', 'team add'])
   expect(commands.flatMap((command) => command.aliases())).toEqual([])
 })
 
 it('gives every kind the standard verbs, and every verb its counterpart', () => {
   const wanted = [
-    ...kindNames.flatMap((kind) => ['list', 'get', 'share', 'delete'].map((verb) => `${kind} ${verb}`)),
+    ...kindNames.flatMap((kind) =>
+      ['list', 'get', 'share', 'delete'].map((verb) => `${commandOfKind(kind)} ${verb}`),
+    ),
     ...named('delete').map(({ parent }) => `${pathOf(parent!)} list`),
     ...named('files').map(({ parent }) => `${pathOf(parent!)} download`),
   ]
@@ -88,7 +89,7 @@ it('has at most 10 commands in a section of the help', () => {
 
 it.each([
   ['nodes ls', 'node list'],
-  ['registries rm ls', 'registry delete ls'],
+  ['image registries rm ls', 'image registry delete ls'],
   ['secret update rm', 'secret set rm'],
   ['storage retention show', 'storage retention get'],
   ['experiment artifacts x', 'experiment files x'],
@@ -100,4 +101,36 @@ it.each([
   ['cluster backup show', 'cluster backup show'],
 ])('reads `%s` as `%s`', (typed, meant) => {
   expect(withoutSynonyms(program, typed.split(' ')).join(' ')).toBe(meant)
+})
+
+it('has at most 40 top-level commands, and their help fits on a screen', () => {
+  expect(program.commands.length).toBeLessThanOrEqual(40)
+  const lines = program.helpInformation().trimEnd().split('\n')
+  expect(lines.length).toBeLessThanOrEqual(45)
+  expect(lines.filter((line) => line.length > 80)).toEqual([])
+})
+
+it('loads only the command that runs, with all its subcommands', async () => {
+  for (const command of program.commands.filter((one) => !['help', 'completion'].includes(one.name()))) {
+    const alone = await createProgram({ terminal: processTerminal(), loadAgent }, '0', command.name())
+    expect(below(alone).map(pathOf)).toEqual([command, ...below(command)].map(pathOf))
+  }
+})
+
+it.each([
+  ['account', 'whoami passwd can-i token notification'],
+  ['experiment', 'tensorboard'],
+  ['endpoint', 'api-key runtime'],
+  ['dataset', 'sql'],
+  ['storage', 'mount'],
+  ['environment', 'kernel'],
+  ['image', 'registry'],
+  ['cluster', 'queue quota reservation usage compute event upgrade host'],
+  ['admin', 'identity-provider kerberos policy audit bundle'],
+])('points from the old names to the commands below `%s`', async (group, names) => {
+  for (const name of names.split(' '))
+    expect(await runCli([name, 'list', '--all'])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(`(Did you mean ${group} ${name}?)`),
+    })
 })

@@ -110,6 +110,7 @@ function withListHint(
 ): string | undefined {
   if (!listCommand || hint !== problems.not_found[2]) return hint
   const [, kind] = /^(user|team|node|queue|secret|experiment) .*not found/.exec(message.toLowerCase()) ?? []
+  if (kind === 'queue') return 'See `submarine cluster queue list`.'
   return `See \`${kind ? `submarine ${kind} list` : listCommand}\`.`
 }
 

@@ -1,19 +1,30 @@
-import { restartWithLowMemory } from './low-memory.ts'
-import { raiseCpuPriority } from './priority.ts'
+import manifest from '../package.json' with { type: 'json' }
 
-const startsAgent = process.argv[2] === 'agent' && ['start', 'init', 'join'].includes(process.argv[3] ?? '')
+const args = process.argv.slice(2)
+
+// A bundle gets its compile cache from its launcher. Node's default directory is in /tmp, where others can write.
+if (import.meta.url.endsWith('.ts'))
+  process
+    .getBuiltinModule('node:module')
+    .enableCompileCache(`${import.meta.dirname}/../node_modules/.cache/compiled`)
+
 // Re-execute before importing the rest of the CLI, so that it is loaded only once.
-if (startsAgent) {
+if (args[0] === 'agent' && ['start', 'init', 'join'].includes(args[1] ?? '')) {
+  const { restartWithLowMemory } = await import('./low-memory.ts')
   restartWithLowMemory()
+  const { raiseCpuPriority } = await import('./priority.ts')
   raiseCpuPriority()
 }
-const { runCommand } = await import('./command.ts')
-const { processTerminal } = await import('./terminal.ts')
 
 // `submarine … | head` closes stdout early, which needs no message. The command is cut short, though, and a job
 // that it follows may still fail. 141 is the code of other programs in that case (SIGPIPE).
 for (const stream of [process.stdout, process.stderr])
   stream.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 141 : 1))
 
-const code = await runCommand(processTerminal(), process.argv.slice(2))
-if (code !== 0) process.exitCode = code
+if (args[0] === '--version') process.stdout.write(`${manifest.version}\n`)
+else {
+  const { runCommand } = await import('./command.ts')
+  const { processTerminal } = await import('./terminal.ts')
+  const code = await runCommand(processTerminal(), args)
+  if (code !== 0) process.exitCode = code
+}

@@ -29,6 +29,10 @@ const synonyms = new Map([
   ['use', ['default']],
 ])
 
+/** Returns the words that call a command, such as `image registry list`. */
+export const pathOf = (command: Command): string =>
+  command.parent ? `${pathOf(command.parent)} ${command.name()}`.trim() : ''
+
 /** Finds a subcommand by its name, by a synonym, or by its plural if it is a group. */
 export function findSubcommand({ commands }: Command, word: string): Command | undefined {
   const named = (name: string) => commands.filter((command) => command.name() === name)
@@ -44,8 +48,8 @@ export function withoutSynonyms(group: Command, args: readonly string[]): readon
   // Someone who types `create` does not expect to replace an existing secret.
   if (command?.name() === 'set' && ['create', 'add'].includes(word))
     throw new UsageError(
-      `Unknown command "${group.name()} ${word}".`,
-      `Use \`${group.name()} set\`, which creates or updates.`,
+      `Unknown command "${pathOf(group)} ${word}".`,
+      `Use \`${pathOf(group)} set\`, which creates or updates.`,
     )
   return command ? [command.name(), ...withoutSynonyms(command, rest)] : args
 }

@@ -14,6 +14,7 @@ import {
   versionedRefPattern,
 } from '../../contract/kinds/define.ts'
 import {
+  commandOfKind,
   type InputOf,
   isKindName,
   type KindName,
@@ -223,7 +224,7 @@ export function findResource<K extends KindName>(actor: Actor, state: State, kin
     {
       hint: ids.length
         ? `For another user's ${kind}, include its owner: ${ids.join(', ')}.`
-        : `Run \`submarine ${kind} list\` to see the ${kinds[kind].plural} that you can access.`,
+        : `Run \`submarine ${commandOfKind(kind)} list\` to see the ${kinds[kind].plural} that you can access.`,
     },
   )
 }
@@ -236,7 +237,7 @@ export function findVersion<K extends KindName>(actor: Actor, state: State, kind
   const found = [row, ...row.past].find(({ version }: ResourceVersion) => version === Number(wanted))
   if (found) return { ...row, ...found }
   throw new ProblemError('not_found', `Version ${wanted} of the ${kind} ${row.id} not found.`, {
-    hint: `Run \`submarine ${kind} versions ${row.id}\` to see the retained versions.`,
+    hint: `Run \`submarine ${commandOfKind(kind)} versions ${row.id}\` to see the retained versions.`,
   })
 }
 

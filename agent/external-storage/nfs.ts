@@ -32,7 +32,7 @@ export function openNfs(connection: Connection): Driver {
         ? missingFile(connection, key)
         : errorCode(error) === 'EACCES'
           ? new ProblemError('source_failed', `Permission denied: ${path.join(connection.url, key)}.`, {
-              hint: 'Check the permissions of the path for your UID, which `submarine whoami` shows.',
+              hint: 'Check the permissions of the path for your UID, which `submarine account whoami` shows.',
             })
           : share.failed(`could not access ${key || connection.url} (${errorCode(error) || 'I/O error'})`),
     check: async () => void (await readdir(await share.root())),

@@ -77,7 +77,7 @@ export class Access {
 }
 
 const invalidKey = (why = 'The API key is invalid, has expired or was revoked.') =>
-  new GatewayError(401, 'invalid_api_key', `${why} Create a key with \`submarine api-key create\`.`)
+  new GatewayError(401, 'invalid_api_key', `${why} Create a key with \`submarine endpoint api-key create\`.`)
 
 export const notFound = (id: string) =>
   new GatewayError(

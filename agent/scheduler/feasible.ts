@@ -69,7 +69,7 @@ export function checkWithinQuota(
   const quota = overLimits(state, workload, askOf(state, tasks, true), () => nothingUsed)
   if (quota)
     throw new ProblemError('never_fits', `Unschedulable. ${render(quota.text)}`, {
-      hint: 'Request fewer resources, or ask an admin to raise the quota. See `submarine quota list`.',
+      hint: 'Request fewer resources, or ask an admin to raise the quota. See `submarine cluster quota list`.',
     })
 }
 
@@ -182,7 +182,7 @@ const ofConstraints =
   'Change the constraint, or ask an admin to label a node accordingly. `submarine node get NAME` shows the labels.'
 
 const ofQueue = (queue: string) =>
-  `Queue ${queue} sets this constraint. Choose another queue, or ask an admin to change it. See \`submarine queue list\`.`
+  `Queue ${queue} sets this constraint. Choose another queue, or ask an admin to change it. See \`submarine cluster queue list\`.`
 
 function whyNoImage(
   nodeCaps: readonly NodeCapacity[],

@@ -77,7 +77,7 @@ function faultOfTicket(
   return [
     {
       pointer,
-      message: `the realm ${realm} of ${principal} is not configured; an admin can add it with \`submarine kerberos set\``,
+      message: `the realm ${realm} of ${principal} is not configured; an admin can add it with \`submarine admin kerberos set\``,
     },
   ]
 }

@@ -180,7 +180,7 @@ export function mountRuleFor(state: Readable & Pick<State, 'policy'>, user: stri
     'forbidden',
     `The container policy does not allow ${user} to read the host path ${path}.`,
     {
-      hint: 'See `submarine mount list`. An admin can add the path to "mounts" with `submarine policy set`.',
+      hint: 'See `submarine storage mount list`. An admin can add the path to "mounts" with `submarine admin policy set`.',
     },
   )
 }

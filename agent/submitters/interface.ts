@@ -11,7 +11,7 @@ export interface Connection {
   /** The host's configuration lets credentials run programs and read files. */
   readonly trustsCredentials: boolean
   readonly helper: Helper
-  /** The realms of `submarine kerberos set`. */
+  /** The realms of `submarine admin kerberos set`. */
   readonly kerberos?: KerberosSettings
 }
 

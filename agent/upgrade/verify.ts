@@ -16,7 +16,7 @@ export function readManifest(text: string, signature: string, key: string | unde
       'conflict',
       'The release is not signed with the key that these agents trust, or was modified after signing.',
       {
-        hint: 'Import a release from the same publisher as the running agents. Run `submarine bundle verify` to see who signed a file.',
+        hint: 'Import a release from the same publisher as the running agents. Run `submarine admin bundle verify` to see who signed a file.',
       },
     )
   const parsed = ReleaseManifest.safeParse(parseJson(text))

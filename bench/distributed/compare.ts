@@ -61,7 +61,10 @@ export async function compareAllReduce({ quick }: { quick: boolean }): Promise<R
   if (!prefix) throw new Error('PyTorch could not be installed. This benchmark needs micromamba on the PATH.')
   const hosts = await Hosts.start(2)
   try {
-    await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts: [{ path: prefix, for: ['*'] }] }))
+    await hosts.cli(
+      ['admin', 'policy', 'set', '-'],
+      JSON.stringify({ mounts: [{ path: prefix, for: ['*'] }] }),
+    )
     const rounds = quick ? '50' : '400'
     const sides = [submitted, byHand].map((side) => () => side(hosts, prefix, rounds))
     const [ours = [], peer = []] = await alternate(quick ? 1 : 5, sides)

@@ -45,7 +45,7 @@ export const computeCommand: KindCommand<'compute'> = {
           const body = await bodyOf(options)
           show(await client.call('computes.put', { params: { compute }, body, headers: createOnly }), options)
           tool.terminal.err(
-            `Next, run \`submarine compute check ${compute}\`, then share it with its users.\n`,
+            `Next, run \`submarine cluster compute check ${compute}\`, then share it with its users.\n`,
           )
         }),
     )

@@ -45,7 +45,7 @@ Examples:
 const locationOf = ({ url, bytes = 0 }: Dataset) => plain(url ?? `upload (${formatBytes(bytes)})`)
 
 export const datasetCommand: KindCommand<'dataset'> = {
-  summary: 'Manage datasets',
+  summary: 'Manage datasets, and query them with SQL',
   columns: [
     { title: 'LOCATION', cell: locationOf },
     { title: 'TAGS', cell: ({ tags }) => plain(tags.join(', ')) || '-' },

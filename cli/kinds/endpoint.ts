@@ -27,7 +27,8 @@ const endpointVerb = (group: Command, name: string, summary: string) =>
   verb(group, name, summary).argument(...nameArgument)
 
 export const endpointCommand: KindCommand<'endpoint'> = {
-  summary: 'Manage endpoints (served models)\n\nTo create or update one, use `submarine serve`.',
+  summary:
+    'Manage endpoints (served models), API keys and runtimes\n\nTo create or update one, use `submarine serve`.',
   columns: [
     { title: 'STATE', cell: ({ state }) => state },
     { title: 'READY', cell: replicaCount },

@@ -31,7 +31,7 @@ type Show = (environment: Environment, options: CommonOptions) => void
 const named = 'Name of the environment (NAME, OWNER/NAME or NAME@VERSION)'
 
 export const environmentCommand: KindCommand<'environment'> = {
-  summary: 'Manage environments (an image and the packages on top of it)',
+  summary: 'Manage environments (an image and its extra packages)',
   columns: [
     { title: 'IMAGE', cell: (one) => plain(one['docker-image']) },
     {

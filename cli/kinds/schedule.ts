@@ -26,7 +26,7 @@ interface SetOptions extends CommonOptions {
 }
 
 export const scheduleCommand: KindCommand<'schedule'> = {
-  summary: 'Manage schedules, which submit experiments at recurring times',
+  summary: 'Manage schedules (recurring experiments)',
   columns: [
     { title: 'CRON', cell: ({ cron, time_zone }) => plain(`${cron} (${time_zone})`) },
     { title: 'NEXT RUN', cell: ({ next_run }) => next_run?.replace('.000', '') ?? 'paused' },

@@ -53,7 +53,7 @@ it('a principal makes it a keytab; realms are added, replaced and deleted', asyn
     SUBMARINE_TOKEN: served.world.logIn(),
     SUBMARINE_CONFIG: path.join(folder, 'config.json'),
   }
-  const kerberos = (...args: string[]) => runCli(['kerberos', ...args], { env, cwd: folder })
+  const kerberos = (...args: string[]) => runCli(['admin', 'kerberos', ...args], { env, cwd: folder })
   await writeFile(path.join(folder, 'ana.keytab'), Buffer.from([5, 2, 0, 0]))
   const made = await secret(['set', 'hdfs', '--principal', 'ana@LAB.EXAMPLE', '--from-file', 'ana.keytab'])
   expect(made.stdout, made.stderr).toMatch(/admin\/hdfs +keytab \(ana@LAB\.EXAMPLE\) /)

@@ -40,7 +40,8 @@ export interface LoginOptions extends CommonOptions {
 }
 
 export const storageCommand: KindCommand<'storage'> = {
-  summary: 'Manage storages (S3, HDFS, Azure, NFS, PostgreSQL), and show disk usage',
+  summary:
+    'Manage storages, and show host mounts and disk usage\n\nA storage connects to S3, HDFS, Azure, NFS or PostgreSQL.',
   columns: [
     { title: 'TYPE', cell: ({ type }) => type },
     { title: 'URL', cell: ({ url }) => plain(url) },

@@ -39,7 +39,7 @@ const parameterColumns: Column<TemplateParameter>[] = [
 ]
 
 export const templateCommand: KindCommand<'template'> = {
-  summary: 'Run and manage templates, which are experiments with parameters',
+  summary: 'Run and manage templates (experiments with parameters)',
   columns: [summary],
   omitted: ['USED BY'],
   addVerbs(group, tool, show) {

@@ -55,7 +55,7 @@ export function endpointDetails(endpoint: Endpoint, access: ExampleAccess, stats
     ]),
     table(revisionColumns, revisions),
     ...(replicas.length ? [table(replicaColumns, replicas)] : []),
-    `Create a key with \`submarine api-key create NAME\`, then call the endpoint:\n\n${curlExample(endpoint, access)}\n`,
+    `Create a key with \`submarine endpoint api-key create NAME\`, then call the endpoint:\n\n${curlExample(endpoint, access)}\n`,
     `${pythonExample(endpoint, access)}\n`,
   ].join('\n')
 }

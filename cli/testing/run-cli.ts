@@ -38,6 +38,7 @@ interface Options {
 
 const environment = ({ env }: Options) => ({
   PATH: process.env.PATH,
+  NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
   HOME: os.tmpdir(),
   SUBMARINE_PATIENCE_SECONDS: '5',
   ...env,

@@ -15,13 +15,14 @@ import { userDetails } from './user.ts'
 /** Adds the commands for the user's own account: `whoami`, `passwd` and `can-i`. */
 export function accountVerbs(program: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(program, 'whoami', 'Show the current user').action((options: CommonOptions) =>
+  const account = program.command('account').description('Manage your password, API tokens and notifications')
+  verb(account, 'whoami', 'Show the current user').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const me = await client.call('me.get', {})
       print(terminal, options.output, me, () => userDetails(me))
     }),
   )
-  verb(program, 'passwd', 'Change your password\n\nYour other logins are revoked.')
+  verb(account, 'passwd', 'Change your password\n\nYour other logins are revoked.')
     .option('--password-stdin', 'Read the current and the new password from the first two lines of stdin')
     .action((options: CommonOptions & { passwordStdin?: boolean }) =>
       connected(tool, options, async (connection) => {
@@ -35,7 +36,7 @@ export function accountVerbs(program: Command, tool: Tool): void {
       }),
     )
   verb(
-    program,
+    account,
     'can-i',
     'Check whether you have a permission\n\nExits with code 0 if the action is allowed, and 4 if it is not.',
   )
@@ -77,7 +78,7 @@ function readAction(text: string): Action {
   const kinds = [...new Set(actions.map((action) => action.split(':')[0] ?? ''))]
   const said = text.split(/[:\s]/)[0] ?? ''
   const kind = kinds.includes(said) ? said : nearest(said, kinds)
-  // Users of kubectl type the verb first: `can-i create experiment`.
+  // Users of kubectl type the verb first: `account can-i create experiment`.
   const some = actions.filter((action) => action.startsWith(`${kind}:`) || action.endsWith(`:${said}`))
   throw new InvalidArgumentError(
     some.length

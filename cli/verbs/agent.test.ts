@@ -31,9 +31,10 @@ async function run(...args: string[]) {
     },
     setPeers: (...peers: [string, readonly PeerAddress[]]) => Promise.resolve(void (asked.peers = peers)),
   }
-  const program = createProgram(
+  const program = await createProgram(
     { terminal, loadAgent: () => Promise.resolve(agent as Partial<AgentModule> as AgentModule) },
     '0',
+    'agent',
   )
   await program.parseAsync(['node', 'submarine', 'agent', ...args])
   return asked

@@ -44,9 +44,9 @@ export async function createTemporaryToken(
   }
 }
 
-export function apiKeyVerbs(program: Command, tool: Tool): void {
+export function apiKeyVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const key = program.command('api-key').description('Manage API keys, which can only call endpoints')
+  const key = parent.command('api-key').description('Manage API keys, which can only call endpoints')
   verb(key, 'create <name>', 'Create an API key\n\nThe key is shown only once.')
     .option('--days <n>', 'Number of days until the key expires (default: 90)', integerOption(1, 3660))
     .action((name: string, { days, ...options }: CommonOptions & { days?: number }) =>
@@ -68,7 +68,7 @@ export function apiKeyVerbs(program: Command, tool: Tool): void {
     names: 'Names or IDs of the keys',
     remove: async (client, ref) => {
       const named = (await listKeys(client)).items.filter(({ name }) => name === ref)
-      const hint = 'Use an ID from `submarine api-key list`.'
+      const hint = 'Use an ID from `submarine endpoint api-key list`.'
       if (named.length > 1) throw new ProblemError('conflict', `Several API keys are named ${ref}.`, { hint })
       await client.call('tokens.delete', { params: { token: named[0]?.id ?? ref } })
     },

@@ -42,7 +42,7 @@ function chain(length: number): AuditRecord[] {
 async function verify(name: string, records: readonly object[]) {
   const file = path.join(folder, name)
   await writeFile(file, records.map((record) => JSON.stringify(record) + '\n').join(''))
-  return runCli(['audit', 'verify', file])
+  return runCli(['admin', 'audit', 'verify', file])
 }
 
 it('an export that is whole is told to be', async () => {

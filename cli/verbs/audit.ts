@@ -33,8 +33,8 @@ const timeOption = (text: string): string => {
   )
 }
 
-export function auditVerbs(program: Command, tool: Tool): void {
-  const audit = program.command('audit').description('View, export and verify the audit log')
+export function auditVerbs(parent: Command, tool: Tool): void {
+  const audit = parent.command('audit').description('View, export and verify the audit log')
   listVerb(audit, tool)
   exportVerb(audit, tool)
   verifyVerb(audit, tool)
@@ -112,7 +112,7 @@ function exportVerb(audit: Command, tool: Tool): void {
         } finally {
           await target.close()
         }
-        tool.terminal.err(`Exported to ${file}. To verify it, run: submarine audit verify ${file}\n`)
+        tool.terminal.err(`Exported to ${file}. To verify it, run: submarine admin audit verify ${file}\n`)
       }),
     )
 }

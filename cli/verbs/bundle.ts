@@ -4,8 +4,8 @@ import { Exit, exitCode, UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Tool } from '../tool.ts'
 
-export function bundleVerbs(program: Command, tool: Tool): void {
-  program
+export function bundleVerbs(parent: Command, tool: Tool): void {
+  parent
     .command('bundle')
     .description('Verify agent packages')
     .command('verify')

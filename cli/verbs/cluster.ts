@@ -28,7 +28,7 @@ import { listAll } from './pages.ts'
 import { checkDataSafety } from '../output/replication.ts'
 
 export function clusterVerbs(program: Command, tool: Tool): void {
-  const cluster = program.command('cluster').description('Create and manage the cluster')
+  const cluster = program.command('cluster').description('Manage the cluster, queues, quotas and upgrades')
   readVerb(cluster, 'status', "Show the cluster's members, leader and health").action(
     (options: CommonOptions) =>
       connected(tool, options, async (connection) => {
@@ -81,7 +81,7 @@ export function clusterVerbs(program: Command, tool: Tool): void {
       print(tool.terminal, options.output, { rotated: true }, () => done)
     }),
   )
-  hostVerbs(program, cluster, tool)
+  hostVerbs(cluster, tool)
   rotateCaVerb(cluster, tool)
   publicAccessVerb(cluster, tool)
   monitoringVerbs(cluster, tool)
@@ -186,8 +186,8 @@ const rotateKeysAdvice = (name: string) =>
   'to that disk, run `submarine cluster rotate-key` and `submarine cluster rotate-ca`, and change the values\n' +
   'of your secrets (see /docs/guide/secrets in the console).\n'
 
-export function eventVerbs(program: Command, tool: Tool): void {
-  const event = program.command('event').description('View cluster events')
+export function eventVerbs(parent: Command, tool: Tool): void {
+  const event = parent.command('event').description('View cluster events')
   readVerb(event, 'list', 'List recent cluster events, oldest first')
     .option('-f, --follow', 'Keep printing new events')
     .option('--limit <n>', 'Maximum number of recent events', integerOption(1, 10_000), 50)

@@ -4,7 +4,7 @@ import { createProgram } from '../program.ts'
 import { processTerminal } from '../terminal.ts'
 import { completionScript, shells } from './completion.ts'
 
-const program = createProgram(
+const program = await createProgram(
   { terminal: processTerminal(), loadAgent: () => Promise.reject(new Error('not here')) },
   '0',
 )

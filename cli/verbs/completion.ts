@@ -102,13 +102,14 @@ function fishScript(commands: Completions[]): string {
     )
     return [...words, ...values]
   })
+  const groups = [...new Set(commands.map(({ path }) => quote(path.replace(/ ?\S+$/, ''))))]
   return `# submarine completion for fish
 function __submarine_at
   set -l typed (commandline -opc)
   set -e typed[1]
   set typed (string match -v -- '-*' $typed)
   test "$typed[1..(count $argv)]" = "$argv"
-  and begin; test (count $argv) -eq 2; or test (count $typed) -eq (count $argv); end
+  and begin; not contains -- "$argv" ${groups.join(' ')}; or test (count $typed) -eq (count $argv); end
 end
 ${lines.join('\n')}
 `

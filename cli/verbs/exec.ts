@@ -15,7 +15,9 @@ interface ExecOptions extends Pick<CommonOptions, 'context'> {
 /** Adds `exec`, which works like `docker exec` on whichever node runs the task. */
 export function execVerb(parent: Command, tool: Tool): void {
   parent
-    .command('exec <id> [command...]')
+    .command('exec')
+    .argument('<id>', 'Experiment ID or name')
+    .argument('[command...]', 'Command to run (default: a shell)')
     .usage('[options] <id> [-- command...]')
     .description('Run a command or open a shell in a running task')
     .option('--task <task>', 'Task to use, such as worker-0 (required if several are running)')

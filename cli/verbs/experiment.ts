@@ -25,7 +25,6 @@ import { exitOf, followToEnd, orInterrupt, printLogs } from './follow.ts'
 import { describeArguments } from './help.ts'
 import { durationOption, oneOf, sinceOption, tagOption, integerOption } from './options.ts'
 import { collect, listAll } from './pages.ts'
-import { psVerb } from './ps.ts'
 import { documentOf, findExperiment, findRank, findTask } from './resolve.ts'
 import { rerunVerb } from './rerun.ts'
 import { pinVerbs } from './retention.ts'
@@ -56,22 +55,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   inspectionVerbs(experiment, tool)
   experimentDataVerbs(experiment, tool)
   compareVerb(experiment, tool)
-  describeArguments(experiment, argumentDescriptions)
-}
-
-/** Adds the most used verbs at the top level, under the names that Docker uses. */
-export function shortcutVerbs(program: Command, tool: Tool): void {
-  psVerb(program, tool)
-  logsVerb(program, tool)
-  execVerb(program, tool)
-  stopVerb(program, tool)
-  describeArguments(program, argumentDescriptions)
-}
-
-const argumentDescriptions = {
-  id: 'Experiment ID or name',
-  ids: 'Experiment IDs or names',
-  command: 'Command to run (default: a shell)',
+  describeArguments(experiment, { id: 'Experiment ID or name', ids: 'Experiment IDs or names' })
 }
 
 interface SubmitOptions extends CommonOptions {
@@ -200,7 +184,7 @@ function listVerbs(experiment: Command, tool: Tool): void {
   )
 }
 
-function logsVerb(experiment: Command, tool: Tool): void {
+export function logsVerb(parent: Command, tool: Tool): void {
   interface LogOptions extends CommonOptions {
     follow?: boolean
     tail?: number
@@ -226,7 +210,8 @@ function logsVerb(experiment: Command, tool: Tool): void {
     const now = await findExperiment(connection.client, found.id)
     if (now.reason) tool.terminal.err(`No log lines. ${stateLine(now)}\n`)
   }
-  verb(experiment, 'logs <id>', 'Show the logs of an experiment')
+  verb(parent, 'logs', 'Show the logs of an experiment')
+    .argument('<id>', 'Experiment ID or name')
     .option('-f, --follow', 'Stream logs until all tasks have finished')
     .option(
       '--tail <n>',
@@ -305,13 +290,10 @@ function extendVerb(experiment: Command, tool: Tool): void {
     )
 }
 
-function stopVerb(experiment: Command, tool: Tool): void {
+export function stopVerb(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  verb(
-    experiment,
-    'stop <ids...>',
-    'Stop experiments\n\nTasks receive SIGTERM, then SIGKILL after the grace period.',
-  )
+  verb(parent, 'stop', 'Stop experiments\n\nTasks receive SIGTERM, then SIGKILL after the grace period.')
+    .argument('<ids...>', 'Experiment IDs or names')
     .option('--force', 'Kill the tasks at once, without the grace period')
     .action((ids: string[], options: CommonOptions & { force?: boolean }) =>
       connected(tool, options, async ({ client }) => {

@@ -17,8 +17,8 @@ type HostOptions = HostBatchOptions & CommonOptions
 /** Loaded on demand, because no other command needs the SSH client. */
 const load = () => import('../hosts/host-batch.ts')
 
-/** Adds the commands that work over SSH: `cluster create`, `cluster join` and `host`. */
-export function hostVerbs(program: Command, cluster: Command, tool: Tool): void {
+/** Adds the commands that work over SSH: `cluster create`, `cluster join` and `cluster host`. */
+export function hostVerbs(cluster: Command, tool: Tool): void {
   installOptions(withOutput(cluster.command('create <hosts...>')))
     .description(
       'Create a cluster by installing the agent on hosts over SSH\n\nThe first host creates the cluster and the others join it. Run the command again to resume after a failure.',
@@ -38,7 +38,7 @@ export function hostVerbs(program: Command, cluster: Command, tool: Tool): void 
       print(tool.terminal, options.output, { items: nodes }, () => nodeLines(nodes))
     }),
   )
-  const host = program.command('host').description('Check and clean up hosts over SSH')
+  const host = cluster.command('host').description('Check and clean up hosts over SSH')
   sshOptions(withOutput(host.command('check <hosts...>')))
     .description('Check that hosts meet the requirements for a node, and suggest fixes')
     .action((targets: string[], options: HostOptions) => checkHosts(tool, targets, options))
@@ -125,7 +125,7 @@ async function clean(
       `${plain(target)}: ${plain(render(what))}. Stop its tasks first, or they keep running and hold their GPUs. Uninstall the agent?`,
     )
   }
-  await requireConfirmation(terminal, 'host clean', { yes: options.yes, question })
+  await requireConfirmation(terminal, 'cluster host clean', { yes: options.yes, question })
   await batch.cleanHost(terminal, target, options, !options.keepData)
   terminal.err(
     `Uninstalled the agent from ${plain(target)}.${options.keepData ? ' Its data directory was not deleted.' : ''}\n`,

@@ -19,8 +19,8 @@ interface SetOptions extends CommonOptions {
   secret: boolean
 }
 
-export function identityProviderVerbs(program: Command, tool: Tool): void {
-  const providers = program
+export function identityProviderVerbs(parent: Command, tool: Tool): void {
+  const providers = parent
     .command('identity-provider')
     .description('Manage LDAP and OpenID Connect identity providers')
   readVerbs(providers, tool)

@@ -20,7 +20,7 @@ import { listAll } from './pages.ts'
 import { deleteVerb } from './standard.ts'
 
 export function imageVerbs(program: Command, tool: Tool): void {
-  const image = program.command('image').description('Manage container images')
+  const image = program.command('image').description('Manage container images and registries')
   importVerb(image, tool)
   listVerbs(image, tool)
   pullVerb(image, tool)

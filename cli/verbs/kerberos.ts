@@ -12,9 +12,9 @@ interface SetOptions extends CommonOptions {
   domain?: string[]
 }
 
-export function kerberosVerbs(program: Command, tool: Tool): void {
+export function kerberosVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const kerberos = program
+  const kerberos = parent
     .command('kerberos')
     .description('Manage the Kerberos realms that tasks can get tickets for')
   readVerb(kerberos, 'list', 'List Kerberos realms and their KDCs').action((options: CommonOptions) =>

@@ -19,8 +19,8 @@ const columns: Column<KernelBuild>[] = [
   { title: 'LAST USED', cell: ({ used_at }) => localTime(used_at) },
 ]
 
-export function kernelVerbs(program: Command, tool: Tool): void {
-  const kernel = program
+export function kernelVerbs(parent: Command, tool: Tool): void {
+  const kernel = parent
     .command('kernel')
     .description('Manage built kernels (installed conda and pip packages)')
   readVerb(kernel, 'list', 'List kernel builds').action((options: CommonOptions) =>
@@ -34,7 +34,7 @@ export function kernelVerbs(program: Command, tool: Tool): void {
     note: 'A deleted kernel is built again at its next use.',
     remove: (client, id) => {
       if (!id.startsWith('bld-'))
-        throw new UsageError(`${id} is not the ID of a build.`, 'See `submarine kernel list`.')
+        throw new UsageError(`${id} is not the ID of a build.`, 'See `submarine environment kernel list`.')
       return client.call('experiments.delete', { params: { experiment: id } })
     },
   })

@@ -19,7 +19,6 @@ import { plain } from '../output/table.ts'
 import { askText, readPassword } from '../prompt.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
-import { contextVerbs } from './context.ts'
 import { logInWithBrowser } from './device-login.ts'
 import { newPassword } from './account.ts'
 import { nameOption } from './options.ts'
@@ -32,7 +31,7 @@ interface LoginOptions extends CommonOptions, TrustOptions {
   ssh?: string
 }
 
-export function loginVerbs(program: Command, tool: Tool): void {
+export function loginVerb(program: Command, tool: Tool): void {
   withTrustOptions(withOutput(program.command('login')))
     .argument('[address]', 'HOST[:PORT] of any node, or a public URL (default: the current context)')
     .description('Log in to a cluster')
@@ -43,12 +42,14 @@ export function loginVerbs(program: Command, tool: Tool): void {
     .option('--name <context>', 'Name of the saved context (default: the cluster name)', nameOption)
     .addHelpText('after', '\nExample:\n  submarine login gpu-1:7460 --user ana')
     .action((address: string | undefined, options: LoginOptions) => login(tool, address, options))
+}
+
+export function logoutVerb(program: Command, tool: Tool): void {
   program
     .command('logout')
     .description('Log out and delete the saved login token')
     .option('--context <name>', 'Context to log out of (default: the current context)')
     .action((options: { context?: string }) => logout(tool, options.context))
-  contextVerbs(program, tool)
 }
 
 interface LoginTarget {
@@ -172,7 +173,7 @@ async function originsFor(
 /** Prompts for a new password, because a one-time password allows nothing else. Returns false without a terminal. */
 async function chosePassword(terminal: Terminal, client: Client, old: string): Promise<boolean> {
   if (!terminal.interactive) {
-    terminal.err('You logged in with a one-time password. Change it with `submarine passwd`.\n')
+    terminal.err('You logged in with a one-time password. Change it with `submarine account passwd`.\n')
     return false
   }
   terminal.err('You logged in with a one-time password. Choose a new password.\n')
@@ -196,7 +197,7 @@ async function logout(tool: Tool, name: string | undefined): Promise<void> {
     if (error.code !== 'unauthenticated')
       throw new Exit(
         exitCodeOf(error),
-        `error: The login token was removed from this computer, but could not be revoked. ${error.message}\nhint: The token stays valid until it expires. To end it sooner, log in and use \`submarine token\`.`,
+        `error: The login token was removed from this computer, but could not be revoked. ${error.message}\nhint: The token stays valid until it expires. To end it sooner, log in and use \`submarine account token\`.`,
       )
   } finally {
     await transport.close()

@@ -4,8 +4,8 @@ import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool } from '../tool.ts'
 
-export function mountVerbs(program: Command, tool: Tool): void {
-  const mount = program.command('mount').description('Show the host directories that you can mount')
+export function mountVerbs(parent: Command, tool: Tool): void {
+  const mount = parent.command('mount').description('Show the host directories that you can mount')
   readVerb(
     mount,
     'list',
@@ -16,7 +16,7 @@ export function mountVerbs(program: Command, tool: Tool): void {
       print(tool.terminal, options.output, page, () =>
         page.items.length
           ? table(columns, page.items)
-          : 'No host directories are allowed for you. Ask an admin to add one with `submarine policy set`.\n',
+          : 'No host directories are allowed for you. Ask an admin to add one with `submarine admin policy set`.\n',
       )
     }),
   )

@@ -6,9 +6,9 @@ import { plain, properties } from '../output/table.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { checkSettings, readYaml } from '../spec/read.ts'
 
-export function policyVerbs(program: Command, tool: Tool): void {
+export function policyVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const policy = program
+  const policy = parent
     .command('policy')
     .description('Manage container access to host paths, devices, privileges and the network')
   readVerb(
@@ -22,7 +22,10 @@ export function policyVerbs(program: Command, tool: Tool): void {
     }),
   )
   verb(policy, 'set', 'Replace the container policy')
-    .option('-f, --file <file>', 'YAML or JSON file in the format of `policy get -o yaml` (- for stdin)')
+    .option(
+      '-f, --file <file>',
+      'YAML or JSON file in the format of `admin policy get -o yaml` (- for stdin)',
+    )
     .argument('[file]', 'Same as --file')
     .action(
       async (given: string | undefined, { file = given, ...options }: CommonOptions & { file?: string }) => {

@@ -21,7 +21,7 @@ export function portForwardVerb(parent: Command, tool: Tool): void {
   parent
     .command('port-forward <id> [ports...]')
     .usage('[options] <id> [[LOCAL:]REMOTE...]')
-    .description('Forward local ports to a running experiment or replica, or open a session through a tunnel')
+    .description('Forward local ports to an experiment, replica or session')
     .option('--task <task>', 'Task to use, such as worker-0 (required if several are running)')
     .option('--context <name>', 'Context to use (default: the current context)')
     .addHelpText(

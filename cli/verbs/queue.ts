@@ -29,9 +29,9 @@ interface QueueOptions extends CommonOptions {
   close?: boolean
 }
 
-export function queueVerbs(program: Command, tool: Tool): void {
+export function queueVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const queue = program.command('queue').description('Manage queues and their limits')
+  const queue = parent.command('queue').description('Manage queues and their limits')
   listVerb(queue, tool, 'List queues', 'queues.list', (page) => queueTable(page.items))
   readVerb(queue, 'get <name>', 'Show a queue').action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {

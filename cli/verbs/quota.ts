@@ -41,9 +41,9 @@ interface QuotaOptions extends CommonOptions {
   weight?: number
 }
 
-export function quotaVerbs(program: Command, tool: Tool): void {
+export function quotaVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const quota = program.command('quota').description('Manage quotas of users, teams and the cluster')
+  const quota = parent.command('quota').description('Manage quotas of users, teams and the cluster')
   listVerb(quota, tool, 'List quotas and their usage (used/limit)', 'quotas.list', (page) =>
     quotaTable(page.items),
   )
@@ -78,7 +78,7 @@ export function quotaVerbs(program: Command, tool: Tool): void {
     )
     .option(
       '--money-month <amount>',
-      'Budget per calendar month, enforced like --gpu-hours-month (see `submarine usage prices`)',
+      'Budget per calendar month, enforced like --gpu-hours-month (see `submarine cluster usage prices`)',
       amountOption,
     )
     .option('--requests-per-minute <n>', 'Rate limit for a user’s requests to endpoints', countOption)

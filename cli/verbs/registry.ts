@@ -16,9 +16,9 @@ interface SetOptions extends CommonOptions {
   insecure?: boolean
 }
 
-export function registryVerbs(program: Command, tool: Tool): void {
+export function registryVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const registry = program.command('registry').description('Manage private image registries')
+  const registry = parent.command('registry').description('Manage private image registries')
   verb(registry, 'set <host>', 'Add a registry, or replace its settings')
     .option('--user <name>', 'User name for the registry')
     .option('--password-stdin', 'Read the password from stdin')

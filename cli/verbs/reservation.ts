@@ -38,9 +38,9 @@ const timeOption = (text: string): string => {
   return new Date(at).toISOString()
 }
 
-export function reservationVerbs(program: Command, tool: Tool): void {
+export function reservationVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const reservation = program.command('reservation').description('Manage node and GPU reservations')
+  const reservation = parent.command('reservation').description('Manage node and GPU reservations')
   readVerb(reservation, 'list', 'List reservations, earliest first').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const page = await listAll(client, 'reservations.list', options)
@@ -73,7 +73,7 @@ export function reservationVerbs(program: Command, tool: Tool): void {
     )
     .addHelpText(
       'after',
-      '\nExample:\n  submarine reservation create demo --for team:vision --node gpu-1 --duration 8h',
+      '\nExample:\n  submarine cluster reservation create demo --for team:vision --node gpu-1 --duration 8h',
     )
     .action((name: string, options: ReserveOptions) =>
       connected(tool, options, async ({ client }) => {

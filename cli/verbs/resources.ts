@@ -2,7 +2,6 @@ import type { Command } from 'commander'
 import { resourceClient } from '../../contract/api/resource-client.ts'
 import { type KindName, kinds, type ResourceOf } from '../../contract/kinds/index.ts'
 import type { Connection } from '../connection/open.ts'
-import { kindCommands } from '../kinds/index.ts'
 import type { KindCommand } from '../kinds/kind-command.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
@@ -15,10 +14,14 @@ import { deleteVerb } from './standard.ts'
 type Resource = ResourceOf<KindName>
 
 /** Adds the command of a kind of resource, such as `submarine secret`. */
-export function resourceVerbs(program: Command, tool: Tool, kind: KindName): void {
+export function resourceVerbs(
+  parent: Command,
+  tool: Tool,
+  kind: KindName,
+  command: KindCommand<KindName>,
+): void {
   const { terminal } = tool
   const { plural, versioned, shareLevels } = kinds[kind]
-  const command = kindCommands[kind] as KindCommand<KindName>
   const one = `${/^[aeiou]/.test(kind) ? 'an' : 'a'} ${kind}`
   const name = `Name of the ${kind} (NAME, or OWNER/NAME if it is another user's)`
   const api = ({ client }: Connection) => resourceClient(client, kinds[kind])
@@ -28,7 +31,7 @@ export function resourceVerbs(program: Command, tool: Tool, kind: KindName): voi
   const showAll = (list: { items: Resource[] }, { output }: CommonOptions) =>
     print(terminal, output, list, () => table(columns, list.items))
 
-  const group = program.command(kind).description(command.summary)
+  const group = parent.command(kind).description(command.summary)
   command.addVerbs(group, tool, show)
   const lacks = (verb: string) => !group.commands.some((added) => added.name() === verb)
   if (lacks('list'))

@@ -11,9 +11,9 @@ import { omitFields } from '../../contract/flows/document.ts'
 
 type SetOptions = CommonOptions & { image?: string; gpuImage?: string; environment?: string; file?: string }
 
-export function runtimeVerbs(program: Command, tool: Tool): void {
+export function runtimeVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const runtime = program.command('runtime').description('Manage serving runtimes')
+  const runtime = parent.command('runtime').description('Manage serving runtimes')
   readVerb(runtime, 'list', 'List serving runtimes').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const all = await client.call('servingRuntimes.list', { query: consistencyOf(options) })

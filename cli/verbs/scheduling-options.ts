@@ -29,7 +29,7 @@ export function queueOptions(command: Command): Command {
   return command
     .option(
       '--cluster <name>',
-      'Compute cluster to run on, or "local" (default: set by the queue or `compute default`)',
+      'Compute cluster to run on, or "local" (default: set by the queue or `cluster compute default`)',
     )
     .option('--queue <name>', 'Queue to submit to (default: "default")')
     .option('--team <name>', 'Team whose quota and fair share to use')

@@ -151,7 +151,7 @@ async function howToCall(terminal: Terminal, connection: Connection, endpoint: E
       : `Endpoint ${id} is ${state} (revision ${revision}).\n`,
     properties(urlLines(endpoint, access.gateway)),
     `${curlExample(endpoint, { ...access, inputs, key: key?.token })}\n`,
-    `${isPlaceholder ? 'Replace "inputs" with values for your model. ' : ''}${key ? `This key expires on ${key.expires_at?.slice(0, 10)}. ` : ''}To create a key: submarine api-key create NAME\n`,
+    `${isPlaceholder ? 'Replace "inputs" with values for your model. ' : ''}${key ? `This key expires on ${key.expires_at?.slice(0, 10)}. ` : ''}To create a key: submarine endpoint api-key create NAME\n`,
   ].join('\n')
 }
 

@@ -18,12 +18,12 @@ interface SqlOptions
 
 const examples = `
 Examples:
-  submarine sql --dataset clicks "SELECT country, count(*) FROM clicks GROUP BY 1"
-  submarine sql --storage warehouse -f report.sql`
+  submarine dataset sql --dataset clicks "SELECT country, count(*) FROM clicks GROUP BY 1"
+  submarine dataset sql --storage warehouse -f report.sql`
 
-export function sqlVerb(program: Command, tool: Tool): void {
+export function sqlVerb(parent: Command, tool: Tool): void {
   const command = verb(
-    program,
+    parent,
     'sql',
     `Run an SQL query on datasets or a database\n\nEach dataset is a table of the same name, in DuckDB. With a PostgreSQL storage, the query runs in that database. The result is saved as ${sqlResultFile}.`,
   )

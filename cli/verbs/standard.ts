@@ -3,6 +3,7 @@ import type { CallOutput, Client } from '../../contract/api/client.ts'
 import { print, printItem } from '../output/print.ts'
 import { plain } from '../output/table.ts'
 import { confirmationRequired, confirmIfInteractive, yesOption } from '../prompt.ts'
+import { pathOf } from '../synonyms.ts'
 import { type CommonOptions, connected, readVerb, type Tool, verb } from '../tool.ts'
 import { listAll, type ListRoute } from './pages.ts'
 
@@ -48,7 +49,7 @@ export function deleteVerb<Options>(group: Command, tool: Tool, deletion: Deleti
     .action((names: string[], options: Options & CommonOptions & { yes?: boolean }) =>
       connected(tool, options, async ({ client }) => {
         if (requiresYes && !options.yes && !terminal.interactive)
-          throw confirmationRequired(`${group.name()} delete`)
+          throw confirmationRequired(`${pathOf(group)} delete`)
         if (find && names.length > 1) for (const name of names) await find(client, name)
         const question = `Delete ${names.length > 1 ? plural : noun} ${plain(names.join(', '))}? ${note}`
         await confirmIfInteractive(terminal, question.trim(), options.yes)

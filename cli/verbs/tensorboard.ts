@@ -12,8 +12,8 @@ interface TensorBoardOptions extends OpenOptions {
   detach?: boolean
 }
 
-export function tensorBoardVerb(program: Command, tool: Tool): void {
-  verb(program, 'tensorboard', 'Open TensorBoard for one or more experiments')
+export function tensorBoardVerb(parent: Command, tool: Tool): void {
+  verb(parent, 'tensorboard', 'Open TensorBoard for one or more experiments')
     .argument('<experiment...>', 'Names or IDs')
     .option(
       '--idle-timeout <duration>',

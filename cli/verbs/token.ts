@@ -10,9 +10,9 @@ import { repeated, integerOption } from './options.ts'
 import { deleteVerb } from './standard.ts'
 import { listAll } from './pages.ts'
 
-export function tokenVerbs(program: Command, tool: Tool): void {
+export function tokenVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const token = program.command('token').description('Manage API tokens and logins')
+  const token = parent.command('token').description('Manage API tokens and logins')
   verb(token, 'list', 'List your API tokens and logins')
     .option('--user <name>', 'List another user\'s tokens, or "*" for all users (admins only)')
     .action(({ user, ...options }: CommonOptions & { user?: string }) =>
@@ -37,7 +37,7 @@ export function tokenVerbs(program: Command, tool: Tool): void {
         }),
     )
   deleteVerb(token, tool, {
-    names: 'IDs of API tokens or logins, from `submarine token list`',
+    names: 'IDs of API tokens or logins, from `submarine account token list`',
     remove: (client, name) => client.call('tokens.delete', { params: { token: name } }),
   })
   describeArguments(token, { name: 'Name that identifies the token' })

@@ -18,9 +18,9 @@ import { download } from './upgrade-file.ts'
 
 type Waiting = CommonOptions & { wait?: boolean }
 
-export function upgradeVerbs(program: Command, tool: Tool): void {
+export function upgradeVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
-  const upgrade = program.command('upgrade').description('Upgrade the agents without stopping tasks')
+  const upgrade = parent.command('upgrade').description('Upgrade the agents without stopping tasks')
   importVerb(upgrade, tool)
   readVerb(upgrade, 'list', 'List imported releases').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
@@ -77,8 +77,8 @@ export function upgradeVerbs(program: Command, tool: Tool): void {
     .option('--wait', 'Wait until all agents have finished')
     .action((options: Waiting) => act(tool, options, (client) => client.call('upgrade.rollback', {})))
   describeArguments(upgrade, {
-    version: 'Version from `submarine upgrade list`',
-    file: 'File name from `submarine upgrade list`',
+    version: 'Version from `submarine cluster upgrade list`',
+    file: 'File name from `submarine cluster upgrade list`',
   })
 }
 

@@ -19,10 +19,10 @@ const dayOption = (text: string): string => {
   throw new InvalidArgumentError('expected a date such as 2026-01-31.')
 }
 
-export function usageVerbs(program: Command, tool: Tool): void {
+export function usageVerbs(parent: Command, tool: Tool): void {
   const { terminal } = tool
   const usage = verb(
-    program,
+    parent,
     'usage',
     'Report resource usage, cost, requests and tokens\n\nWASTED is the GPU-hours of attempts that failed, were preempted or were lost. IDLE is the GPU-hours in which allocated GPUs were not used. GIB-HOURS measures memory.',
   )

@@ -81,7 +81,7 @@ export const problems = {
   provider_failed: [
     502,
     'Identity provider error',
-    'Ask an admin to run `submarine identity-provider check NAME`.',
+    'Ask an admin to run `submarine admin identity-provider check NAME`.',
   ],
   hub_failed: [
     502,

@@ -140,7 +140,7 @@ describe('the container policy', () => {
       '/user',
     ])
     expect(others[0]?.message).toBe(
-      'the container policy does not allow ben to mount the host path /data; ask an admin to add it to "mounts" (submarine policy set)',
+      'the container policy does not allow ben to mount the host path /data; ask an admin to add it to "mounts" (submarine admin policy set)',
     )
   })
   it('allows no host access under the default policy', () => {

@@ -297,7 +297,7 @@ export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: 
   const refuse = (pointer: string, what: string, where: string) =>
     faults.push({
       pointer,
-      message: `the container policy does not allow ${who.name} ${what}; ask an admin to add it to ${where} (submarine policy set)`,
+      message: `the container policy does not allow ${who.name} ${what}; ask an admin to add it to ${where} (submarine admin policy set)`,
     })
   for (const [at, { path, read_only }] of (asks.mounts ?? []).entries()) {
     const rule = mountRulesFor(policy, who).find((each) => isWithin(path, each.path))

@@ -41,3 +41,8 @@ export type ResourceOf<K extends KindName> = z.output<Kind<K>['resource']>
 export type SpecOf<K extends KindName> = z.output<Kind<K>['spec']>
 /** The validated body of a PUT. */
 export type InputOf<K extends KindName> = z.output<Kind<K>['input']>
+
+const parentCommands: Partial<Record<KindName, string>> = { compute: 'cluster ', notification: 'account ' }
+
+/** Returns the CLI command that manages a kind, such as `secret` or `cluster compute`. */
+export const commandOfKind = (kind: KindName): string => (parentCommands[kind] ?? '') + kind

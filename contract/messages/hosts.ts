@@ -159,12 +159,12 @@ const checks = templates({
     '已移除的节点不能重新加入。主机需以空的数据目录作为新节点加入。',
   ],
   'agent.whyUnfinished': [
-    'That installation never finished. If the cluster is no longer needed, clean the host: submarine host clean.',
-    '那次安装没有完成。如果不再需要该集群，请清理主机：submarine host clean。',
+    'That installation never finished. If the cluster is no longer needed, clean the host: submarine cluster host clean.',
+    '那次安装没有完成。如果不再需要该集群，请清理主机：submarine cluster host clean。',
   ],
   'agent.whyOtherCluster': [
-    'A host can belong to only one cluster. Log in to the other cluster and remove the node first. If that cluster is no longer needed, clean the host: submarine host clean.',
-    '一台主机只能属于一个集群。请先登录该集群并移除此节点。如果不再需要该集群，请清理主机：submarine host clean。',
+    'A host can belong to only one cluster. Log in to the other cluster and remove the node first. If that cluster is no longer needed, clean the host: submarine cluster host clean.',
+    '一台主机只能属于一个集群。请先登录该集群并移除此节点。如果不再需要该集群，请清理主机：submarine cluster host clean。',
   ],
 })
 
@@ -393,8 +393,8 @@ const hints = templates({
   ],
   disk_full: ['Free up disk space on the host, then try again.', '请在主机上释放磁盘空间，然后重试。'],
   other_cluster: [
-    'Remove the node from that cluster first: `submarine node remove NAME`. If that cluster is no longer needed, clean the host: `submarine host clean`.',
-    '请先将节点从该集群移除：`submarine node remove NAME`。如果不再需要该集群，请清理主机：`submarine host clean`。',
+    'Remove the node from that cluster first: `submarine node remove NAME`. If that cluster is no longer needed, clean the host: `submarine cluster host clean`.',
+    '请先将节点从该集群移除：`submarine node remove NAME`。如果不再需要该集群，请清理主机：`submarine cluster host clean`。',
   ],
   step_failed: [
     'Fix the cause, then try again. The installation resumes where it stopped.',

@@ -22,9 +22,9 @@ export const kernels = templates({
   ],
   'start.kernel': [
     ({ build, cause }: Args<'build' | 'cause'>) =>
-      `Cannot fetch the kernel. ${ended(cause)} To build it again, run \`submarine kernel delete ${build}\` and resubmit.`,
+      `Cannot fetch the kernel. ${ended(cause)} To build it again, run \`submarine environment kernel delete ${build}\` and resubmit.`,
     ({ build, cause }) =>
-      `无法获取内核。${ended(cause, '。')}如需重新构建，请运行 \`submarine kernel delete ${build}\` 后重新提交。`,
+      `无法获取内核。${ended(cause, '。')}如需重新构建，请运行 \`submarine environment kernel delete ${build}\` 后重新提交。`,
   ],
   'session.idle': [
     ({ name, seconds }: Args<'name', 'seconds'>) => `Session ${name} is idle and stops in ${seconds} s`,

@@ -216,9 +216,9 @@ export const reasons = templates({
   ],
   'start.image_missing': [
     ({ image, cause }: Args<'image' | 'cause'>) =>
-      `Image ${image} is not on the node and could not be pulled: ${ended(cause)} Check the name, or import the image with \`submarine image import FILE\` (create FILE with \`docker save ${image}\`), or make its registry reachable from the node. Add a private registry with \`submarine registry set\`.`,
+      `Image ${image} is not on the node and could not be pulled: ${ended(cause)} Check the name, or import the image with \`submarine image import FILE\` (create FILE with \`docker save ${image}\`), or make its registry reachable from the node. Add a private registry with \`submarine image registry set\`.`,
     ({ image, cause }) =>
-      `节点上没有镜像 ${image}，且拉取失败：${endedZh(cause)}请检查名称，或用 \`submarine image import FILE\` 导入镜像（FILE 由 \`docker save ${image}\` 生成），或确保节点能访问其镜像仓库。私有仓库请用 \`submarine registry set\` 添加。`,
+      `节点上没有镜像 ${image}，且拉取失败：${endedZh(cause)}请检查名称，或用 \`submarine image import FILE\` 导入镜像（FILE 由 \`docker save ${image}\` 生成），或确保节点能访问其镜像仓库。私有仓库请用 \`submarine image registry set\` 添加。`,
   ],
   'image.wrong_platform': [
     "there is no image with that name for the node's architecture",
@@ -329,9 +329,9 @@ export const reasons = templates({
   ],
   'kerberos.unreachable': [
     ({ realm }: Args<'realm'>) =>
-      `No KDC of realm ${realm} is reachable from the node. Check that the KDCs are running and listed correctly in \`submarine kerberos list\`.`,
+      `No KDC of realm ${realm} is reachable from the node. Check that the KDCs are running and listed correctly in \`submarine admin kerberos list\`.`,
     ({ realm }) =>
-      `节点无法连接领域 ${realm} 的任何 KDC。请确认 KDC 正在运行，且在 \`submarine kerberos list\` 中配置正确。`,
+      `节点无法连接领域 ${realm} 的任何 KDC。请确认 KDC 正在运行，且在 \`submarine admin kerberos list\` 中配置正确。`,
   ],
   'kerberos.clock': [
     ({ realm }: Args<'realm'>) =>
@@ -379,8 +379,9 @@ export const reasons = templates({
   ],
   'kerberos.no_realm': [
     ({ realm, principal }: Args<'realm' | 'principal'>) =>
-      `Realm ${realm} of ${principal} is no longer configured. See \`submarine kerberos list\`.`,
-    ({ realm, principal }) => `${principal} 的领域 ${realm} 已不在配置中。参见 \`submarine kerberos list\`。`,
+      `Realm ${realm} of ${principal} is no longer configured. See \`submarine admin kerberos list\`.`,
+    ({ realm, principal }) =>
+      `${principal} 的领域 ${realm} 已不在配置中。参见 \`submarine admin kerberos list\`。`,
   ],
   'kerberos.not_renewed': [
     ({ cause, until }: Cause & { until: string | null }) =>

@@ -39,13 +39,13 @@ export const remote = templates({
     '任务在 CLUSTER 上已不存在：它已被删除，或其节点发生故障。',
   ),
   'remote.refused': withDetail(
-    'CLUSTER refused the job. An admin can run `submarine compute check`.',
-    'CLUSTER 拒绝了作业。管理员可运行 `submarine compute check`。',
+    'CLUSTER refused the job. An admin can run `submarine cluster compute check`.',
+    'CLUSTER 拒绝了作业。管理员可运行 `submarine cluster compute check`。',
   ),
   'remote.outage': withDetail('CLUSTER is not responding.', 'CLUSTER 无响应。'),
   'remote.unconnected': withDetail(
-    'The task on CLUSTER has not reached an agent. If this lasts, an admin can run `submarine compute check`.',
-    'CLUSTER 上的任务尚未连接到代理。如果持续如此，管理员可运行 `submarine compute check`。',
+    'The task on CLUSTER has not reached an agent. If this lasts, an admin can run `submarine cluster compute check`.',
+    'CLUSTER 上的任务尚未连接到代理。如果持续如此，管理员可运行 `submarine cluster compute check`。',
   ),
   'remote.not_submitted': withDetail(
     'Starting again, because the supervising node failed before it submitted the job to CLUSTER.',

@@ -213,12 +213,12 @@ export const scheduler = templates({
     '请管理员提高配额，或等待同一配额下的其他作业结束。',
   ],
   'help.quota_held': [
-    'Ask an admin to raise the quota: `submarine quota set`',
-    '请管理员提高配额：`submarine quota set`',
+    'Ask an admin to raise the quota: `submarine cluster quota set`',
+    '请管理员提高配额：`submarine cluster quota set`',
   ],
   'help.budget': [
-    'Ask an admin to raise the monthly budget: `submarine quota set`',
-    '请管理员提高每月额度：`submarine quota set`',
+    'Ask an admin to raise the monthly budget: `submarine cluster quota set`',
+    '请管理员提高每月额度：`submarine cluster quota set`',
   ],
   'help.pull': [
     ({ image }: Args<'image'>) =>

@@ -133,7 +133,7 @@ test('a node of another cluster is left alone, one of this cluster is well, a re
   const halfMade = evaluate(agent, `${output}\nunfinished=yes`, { cluster: 'c2' })
   expect(halfMade).toMatchObject({
     state: 'failed',
-    why: expect.stringContaining('submarine host clean') as string,
+    why: expect.stringContaining('submarine cluster host clean') as string,
   })
   expect(halfMade.command).toBeUndefined()
   expect(evaluate(agent, output).state).toBe('failed')

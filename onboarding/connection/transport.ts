@@ -228,7 +228,7 @@ async function fetchInTime(
 function prepared(init: RequestInit, token: string | undefined): RequestInit {
   const headers = new Headers(init.headers)
   if (token) headers.set('authorization', `Bearer ${token}`)
-  // This becomes the login's name in `submarine token list`.
+  // This becomes the login's name in `submarine account token list`.
   headers.set('user-agent', `submarine on ${hostname()}`)
   if (['POST', 'PUT'].includes(init.method ?? '') && !headers.has('idempotency-key'))
     headers.set('idempotency-key', randomUUID())

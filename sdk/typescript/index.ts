@@ -11,7 +11,7 @@ export type { ExperimentInput } from '../../contract/workload/spec.ts'
 export interface ConnectOptions {
   /** The address of any agent, such as `https://gpu-1:7460`. The default scheme is HTTPS. */
   readonly url: string
-  /** An API token from `submarine token create`. */
+  /** An API token from `submarine account token create`. */
   readonly token: string
 }
 
@@ -22,7 +22,7 @@ export interface ConnectOptions {
  */
 export function connect({ url, token }: ConnectOptions): Client {
   if (!url) throw new TypeError('No URL specified. Use the address of an agent, such as https://gpu-1:7460.')
-  if (!token) throw new TypeError('No token specified. Create one with `submarine token create`.')
+  if (!token) throw new TypeError('No token specified. Create one with `submarine account token create`.')
   const { origin } = new URL(url.includes('://') ? url : `https://${url}`)
   return createClient((path, init) => {
     const headers = new Headers(init.headers)

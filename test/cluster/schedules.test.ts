@@ -42,11 +42,11 @@ it("sends email to the owner's address, also after a key rotation", async () => 
   await once(server.listen(port, '127.0.0.1'), 'listening')
   onTestFinished(() => server.close())
   const settings = (scheme: string) =>
-    `notification settings --smtp ${scheme}://127.0.0.1:${port} --from lab@example.org --user lab`
+    `account notification settings --smtp ${scheme}://127.0.0.1:${port} --from lab@example.org --user lab`
   await cli('user edit admin --email ana@example.org')
-  await cli('notification set mail --email --on failure')
+  await cli('account notification set mail --email --on failure')
   await cli(`${settings('smtp')} --password-stdin`, 'hunter2')
-  expect(await cli('notification test mail', '', 1)).toContain('STARTTLS')
+  expect(await cli('account notification test mail', '', 1)).toContain('STARTTLS')
   await cli(`${settings('smtp+insecure')} --password-stdin`, 'hunter2')
   await lab.client().call('cluster.rotate_key', {})
   await lab.submit({ name: 'broken', command: 'exit 3', resources: 'cpu=0.1, memory=64Mi' })
@@ -82,9 +82,9 @@ it(
     })
     await once(receiver.listen(port, '127.0.0.1'), 'listening')
     onTestFinished(() => void receiver.close())
-    await cli(`notification settings --allow-host 127.0.0.1:${port}`)
+    await cli(`account notification settings --allow-host 127.0.0.1:${port}`)
     const [key = ''] =
-      /whsec_\S+/.exec(await cli(`notification set chat --webhook http://127.0.0.1:${port}/hook`)) ?? []
+      /whsec_\S+/.exec(await cli(`account notification set chat --webhook http://127.0.0.1:${port}/hook`)) ?? []
     await mkdir(`${lab.folder}/code`)
     await writeFile(`${lab.folder}/code/run.sh`, 'true')
     const spec = 'name: tick\ncommand: sh run.sh\nresources: cpu=0.1, memory=64Mi'
@@ -118,6 +118,6 @@ it(
         text: 'tick succeeded',
         data: { state: 'Succeeded' },
       })
-    await cli('notification test chat')
+    await cli('account notification test chat')
   },
 )

@@ -201,8 +201,8 @@ describe('agents on a Docker Engine', needs.engine, () => {
 
     outputs.push(
       await cli(['experiment', 'get', both.id, '--output', 'json']),
-      await cli(['event', 'list', '--output', 'json', '--limit', '1000']),
-      await cli(['audit', 'list', '--output', 'json']),
+      await cli(['cluster', 'event', 'list', '--output', 'json', '--limit', '1000']),
+      await cli(['admin', 'audit', 'list', '--output', 'json']),
       await cli(['secret', 'delete', 's3']),
     )
     expect(outputs.join()).toContain('cluster.key_rotated')

@@ -56,6 +56,7 @@ describe('datasets and downloads', needs.engine, () => {
 
   it("queries a dataset, but not the agent's files", async () => {
     await admin.ok([
+      'dataset',
       'sql',
       '--dataset',
       'sales',
@@ -65,7 +66,7 @@ describe('datasets and downloads', needs.engine, () => {
     await admin.ok(['experiment', 'download', 'query', '--to', results])
     expect(readFileSync(path.join(results, 'result.csv'), 'utf8')).toBe('city,total\nLima,1000004\nOslo,8\n')
     expect(
-      await admin.fails(['sql', `FROM read_csv('${hosts.directory}/gpu-1/agent/identity.json')`]),
+      await admin.fails(['dataset', 'sql', `FROM read_csv('${hosts.directory}/gpu-1/agent/identity.json')`]),
     ).toContain('No files found')
   })
 })

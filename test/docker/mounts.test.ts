@@ -54,7 +54,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
 
   it('lists and mounts a host path with the CLI', async () => {
     const env = { SUBMARINE_ADDRESS: site.lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: site.tokens.ana }
-    expect((await runCli(['mount', 'list'], { env })).stdout).toMatch(/data +read-write +host-1/)
+    expect((await runCli(['storage', 'mount', 'list'], { env })).stdout).toMatch(/data +read-write +host-1/)
     const run = (...args: string[]) =>
       runCli(['run', '--no-upload', '--memory', '128Mi', ...args, '--', 'cat', 'data/page'], { env })
     const mount = ['--mount', `${at('data/wiki')}:data`]

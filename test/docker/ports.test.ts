@@ -44,7 +44,7 @@ describe('ports of containers', needs.engine, () => {
   beforeAll(async () => {
     hosts = await Hosts.start(2)
     await hosts.cli(
-      ['policy', 'set', '-'],
+      ['admin', 'policy', 'set', '-'],
       JSON.stringify({ root: ['user:admin'], host_network: ['user:admin'] }),
     )
   }, 300_000)

@@ -35,8 +35,8 @@ it(
     ]
     await save('first')
 
-    await cli('quota set team:vision --storage 1Mi')
-    await expect.poll(() => cli('quota list'), { timeout: 30_000 }).toContain('MiB/1 MiB')
+    await cli('cluster quota set team:vision --storage 1Mi')
+    await expect.poll(() => cli('cluster quota list'), { timeout: 30_000 }).toContain('MiB/1 MiB')
     for (const reply of await save('second')) expect(reply).toContain('Team vision uses')
     expect(await cli('storage disks')).toMatch(/vision +[\d.]+ MiB of 1 MiB/)
 

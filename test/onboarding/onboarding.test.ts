@@ -68,7 +68,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
   }
 
   it('says of a host that lacks something what, why, and the command that mends it', async () => {
-    const unknown = await submarine('host', 'check', spare.target)
+    const unknown = await submarine('cluster', 'host', 'check', spare.target)
     expect(unknown).toMatchObject({
       code: 4,
       stderr: expect.stringContaining(`add --host-key ${spare.hostKey}`),
@@ -77,7 +77,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     await spare.run(
       "setsid perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(Listen => 1, LocalPort => 7460) or die; sleep 600' >/dev/null 2>&1 & until grep -q :1D24 /proc/net/tcp; do sleep 0.1; done",
     )
-    const { code, stderr } = await submarine('host', 'check', spare.target, ...ways)
+    const { code, stderr } = await submarine('cluster', 'host', 'check', spare.target, ...ways)
     expect(code).toBe(1)
     expect(stderr).toMatch(
       /failed +Ports 7460-7461 +in use by perl .*\n.*\n +Run on the host as root: kill \d+/,
@@ -90,17 +90,25 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
   it('tells wrong passwords from users who may not use sudo', async () => {
     const wrong = path.join(folder, 'wrong')
     await writeFile(wrong, 'wrong\n')
-    const refused = await submarine('host', 'check', spare.target, '--password-file', wrong)
+    const refused = await submarine('cluster', 'host', 'check', spare.target, '--password-file', wrong)
     expect(refused).toMatchObject({
       code: 4,
       stderr: expect.stringContaining('SSH authentication failed for lab'),
     })
-    const sudo = await submarine('host', 'check', spare.target, ...ways, '--sudo-password-file', wrong)
+    const sudo = await submarine(
+      'cluster',
+      'host',
+      'check',
+      spare.target,
+      ...ways,
+      '--sudo-password-file',
+      wrong,
+    )
     expect(sudo).toMatchObject({
       code: 4,
       stderr: expect.stringContaining('Incorrect sudo password for lab'),
     })
-    const guest = await submarine('host', 'check', `guest@${spare.address}`, ...ways)
+    const guest = await submarine('cluster', 'host', 'check', `guest@${spare.address}`, ...ways)
     expect(guest).toMatchObject({
       code: 4,
       stderr: expect.stringContaining("run:  usermod -aG sudo 'guest'"),
@@ -116,7 +124,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     const listed = await runCli(['node', 'list', '-o', 'json'], { env: own, cwd: folder })
     const { items } = JSON.parse(listed.stdout) as { items: { name: string; liveness: string }[] }
     expect(items).toMatchObject([{ name: spare.name, liveness: 'ready' }])
-    const cleaned = await submarine('host', 'clean', spare.target, ...ways, '--yes')
+    const cleaned = await submarine('cluster', 'host', 'clean', spare.target, ...ways, '--yes')
     expect(cleaned.code, cleaned.stderr).toBe(0)
   })
 
@@ -176,7 +184,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
 
   it('takes back all of itself', async () => {
     expect(await submarine('node', 'remove', spare.name, '--yes', '--force')).toMatchObject({ code: 0 })
-    const cleaned = await submarine('host', 'clean', spare.target, ...ways, '--yes')
+    const cleaned = await submarine('cluster', 'host', 'clean', spare.target, ...ways, '--yes')
     expect(cleaned.code, cleaned.stderr).toBe(0)
     expect(await spare.run("find / -xdev -name '*submarine*'; pgrep -fa usr/lib/[s]ubmarine || true")).toBe(
       '',
@@ -185,7 +193,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
 
   it('is installed from its Debian package as well: started, upgraded while it runs, removed and purged', async () => {
     const [host] = hosts as [BareHost]
-    const cleaned = await submarine('host', 'clean', host.target, ...ways, '--yes')
+    const cleaned = await submarine('cluster', 'host', 'clean', host.target, ...ways, '--yes')
     expect(cleaned.code, cleaned.stderr).toBe(0)
     await host.put(deb, '/root/agent.deb')
     const install = () => host.run('dpkg --install /root/agent.deb')

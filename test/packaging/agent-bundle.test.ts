@@ -73,13 +73,22 @@ describe('the agent as a bundle', () => {
 
   it('is verified by its signature, and refused with one byte changed', async () => {
     const key = path.join(folder, 'submarine-release.pub')
-    const good = await run(submarine, ['bundle', 'verify', tar, '--key', key])
+    const good = await run(submarine, ['admin', 'bundle', 'verify', tar, '--key', key])
     expect(good).toMatchObject({ code: 0, out: expect.stringContaining('signature verified with') })
     const content = await readFile(tar)
     content[1000] = (content[1000] ?? 0) ^ 1
     const bad = path.join(folder, 'changed.tar.gz')
     await writeFile(bad, content)
-    const refused = await run(submarine, ['bundle', 'verify', bad, '--key', key, '--signature', `${tar}.sig`])
+    const refused = await run(submarine, [
+      'admin',
+      'bundle',
+      'verify',
+      bad,
+      '--key',
+      key,
+      '--signature',
+      `${tar}.sig`,
+    ])
     expect(refused).toMatchObject({ code: 1, out: expect.stringContaining('Do not install it') })
   })
 
@@ -112,7 +121,7 @@ describe('the agent as a bundle', () => {
     const url = `http://127.0.0.1:${http}`
     const login = ['login', url, '--password-stdin']
     await eventually('signed in', async () => (await run(submarine, login, {}, `${password}\n`)).code === 0)
-    const compute = (line: string) => run(submarine, ['compute', ...line.split(' ')])
+    const compute = (line: string) => run(submarine, ['cluster', 'compute', ...line.split(' ')])
     const nowhere = 'http://127.0.0.1:2'
     expect(await compute(`add a --yarn ${nowhere} --webhdfs ${nowhere} --user ml`)).toMatchObject({ code: 0 })
     expect((await compute('add b --submitter k8s --namespace ml')).out).toContain('kubeconfig')

@@ -101,7 +101,7 @@ describe('mini-submarine', needs.engine, () => {
       `${installed} serve penguins ${options} --protocol mlflow -- python3 serve.py {model} {host} {port}`,
     )
     const url = /https:\/\/localhost:7461\S+invocations/.exec(served)?.[0]
-    const key = /sdc_[\w-]+/.exec(await sh(`${installed} api-key create test`))?.[0]
+    const key = /sdc_[\w-]+/.exec(await sh(`${installed} endpoint api-key create test`))?.[0]
     callEndpoint = () =>
       sh(
         `curl -sS --cacert ca.pem ${url} -H 'Authorization: Bearer ${key}' -d '{"inputs": [[50, 15.2, 218, 5700]]}'`,

@@ -18,10 +18,14 @@ function wordsOf(line: string): string[] {
 }
 
 /** Returns the errors of the lines that the CLI refuses. The lines lack the leading `submarine`. */
-function refusals(lines: string[]): string[] {
+async function refusals(lines: string[]): Promise<string[]> {
   const terminal = { ...processTerminal(), out: () => {}, err: () => {} }
-  return [...new Set(lines)].flatMap((line) => {
-    const program = createProgram({ terminal, loadAgent: () => Promise.reject(new Error('unused')) }, '0')
+  const errors = [...new Set(lines)].map(async (line) => {
+    const program = await createProgram(
+      { terminal, loadAgent: () => Promise.reject(new Error('unused')) },
+      '0',
+      wordsOf(line)[0],
+    )
     program.hook('preAction', () => {
       throw new CommanderError(0, 'parsed', 'The command must not run.')
     })
@@ -32,27 +36,43 @@ function refusals(lines: string[]): string[] {
       return error instanceof CommanderError && error.exitCode === 0 ? [] : `${line}: ${String(error)}`
     }
   })
+  return (await Promise.all(errors)).flat()
 }
 
-test('detects an invalid command, option and value in documented commands', () => {
-  expect(refusals(['nodde list', 'ps --nope', 'ps -o xml', 'ps -o json | jq . # fine'])).toHaveLength(3)
+test('detects an invalid command, option and value in documented commands', async () => {
+  expect(await refusals(['nodde list', 'ps --nope', 'ps -o xml', 'ps -o json | jq . # fine'])).toHaveLength(3)
 })
 
-test('parses every CLI command that the console suggests', () => {
+test('parses every CLI command that the console suggests', async () => {
   const source = globSync('renderer/**/*.svelte', { cwd: root }).map(read).join('\n')
   const lines = [...source.matchAll(/(["'])submarine (.+?)\1/g)].map((found) =>
     found[2]!.replaceAll(/\{.*?\}/g, 'name'),
   )
-  expect(refusals(lines)).toEqual([])
+  expect(await refusals(lines)).toEqual([])
 })
 
 test.each(globSync(['README.md', '{docs/guide,docs/admin,examples}/**/*.md'], { cwd: root }))(
   'parses every CLI command in %s',
-  (file) => {
+  async (file) => {
     const shell = codeBlocks(read(file), 'sh').join('\n').replaceAll('\\\n', ' ')
-    expect(refusals(shell.match(/(?<=(?:^|\| |sudo )submarine ).*/gm) ?? [])).toEqual([])
+    expect(await refusals(shell.match(/(?<=(?:^|\| |sudo )submarine ).*/gm) ?? [])).toEqual([])
     // Commands in the text may be incomplete, and have placeholders.
     const mentions = read(file).match(/(?<=`submarine )[^`…]+(?=`)/g) ?? []
-    expect(refusals(mentions).filter((error) => /unknown (command|option)/.test(error))).toEqual([])
+    expect((await refusals(mentions)).filter((error) => /unknown (command|option)/.test(error))).toEqual([])
   },
 )
+
+test('messages, scripts and the other documents name only commands that exist', async () => {
+  const files = globSync(
+    '{agent,cli,contract,docs,examples,main,onboarding,renderer,resources,sdk}/**/*.{ts,svelte,py,sh,md,yaml}',
+    { cwd: root },
+  )
+  const source = files
+    .filter((file) => !file.endsWith('.test.ts'))
+    .map(read)
+    .join('\n')
+  const mentions = source.match(/(?<=(?:`|: |：|\\n +)submarine )[a-z][a-z -]*/g) ?? []
+  // "submarine on HOST" is the name of a login.
+  const errors = await refusals(mentions.filter((line) => line !== 'on '))
+  expect(errors.filter((error) => error.includes('unknown command'))).toEqual([])
+})

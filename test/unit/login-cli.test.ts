@@ -44,7 +44,7 @@ describe('browser login', () => {
       title: 'Campus',
     })
     const set = await cli(
-      ['identity-provider', 'set', 'campus', '-f', file, '--secret-stdin'],
+      ['admin', 'identity-provider', 'set', 'campus', '-f', file, '--secret-stdin'],
       `${client.secret}\n`,
     )
     expect(set).toMatchObject({ code: 0 })
@@ -64,6 +64,6 @@ describe('browser login', () => {
       code: 0,
       stderr: expect.stringContaining('Logged in to lab as dana.') as string,
     })
-    expect((await runCli(['whoami'], { env })).stdout).toMatch(/name +dana\nrole +member/)
+    expect((await runCli(['account', 'whoami'], { env })).stdout).toMatch(/name +dana\nrole +member/)
   })
 })

@@ -20,6 +20,7 @@ const json = async (...args: string[]) => {
 describe('scheduling commands', () => {
   it('creates, edits, lists and deletes a queue', async () => {
     const created = await json(
+      'cluster',
       'queue',
       'set',
       'nightly',
@@ -36,6 +37,7 @@ describe('scheduling commands', () => {
       constraints: [{ values: ['batch'] }],
     })
     const closed = await cli(
+      'cluster',
       'queue',
       'set',
       'nightly',
@@ -45,26 +47,27 @@ describe('scheduling commands', () => {
       '--no-constraints',
     )
     expect(closed.stdout).toMatch(/nightly +no +0 +0 +low +high +- +- +-/)
-    expect((await cli('queue', 'list')).stdout).toMatch(/NAME.*\ndefault +yes.*\nnightly +no/)
-    expect((await cli('queue', 'get', 'nightly')).stdout).toMatch(/\nnightly +no/)
-    expect(await cli('queue', 'set', 'nightly')).toMatchObject({ code: 2 })
-    expect(await cli('queue', 'set', 'plain')).toMatchObject({ code: 0 })
-    expect((await cli('queue', 'set', 'nightly', '--constraint', 'colour = red')).stderr).toContain(
-      'unknown node attribute "colour"',
-    )
-    expect(await cli('queue', 'delete', 'nightly')).toMatchObject({
+    expect((await cli('cluster', 'queue', 'list')).stdout).toMatch(/NAME.*\ndefault +yes.*\nnightly +no/)
+    expect((await cli('cluster', 'queue', 'get', 'nightly')).stdout).toMatch(/\nnightly +no/)
+    expect(await cli('cluster', 'queue', 'set', 'nightly')).toMatchObject({ code: 2 })
+    expect(await cli('cluster', 'queue', 'set', 'plain')).toMatchObject({ code: 0 })
+    expect(
+      (await cli('cluster', 'queue', 'set', 'nightly', '--constraint', 'colour = red')).stderr,
+    ).toContain('unknown node attribute "colour"')
+    expect(await cli('cluster', 'queue', 'delete', 'nightly')).toMatchObject({
       code: 0,
       stdout: 'Deleted queue nightly.\n',
     })
-    expect(await cli('queue', 'delete', 'nightly')).toMatchObject({ code: 3 })
+    expect(await cli('cluster', 'queue', 'delete', 'nightly')).toMatchObject({ code: 3 })
   })
 
   it('sets, validates, lists and deletes a quota', async () => {
-    expect(await cli('quota', 'set', 'team:vision', '--guaranteed-gpu', '4')).toMatchObject({
+    expect(await cli('cluster', 'quota', 'set', 'team:vision', '--guaranteed-gpu', '4')).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('Guarantees add up to 4 GPUs, but the cluster has 0') as string,
     })
     const set = await json(
+      'cluster',
       'quota',
       'set',
       'team:vision',
@@ -79,36 +82,43 @@ describe('scheduling commands', () => {
       limits: { gpu: 8, memory: 512 * 1024 ** 3, gpu_hours_month: 100.5 },
       guaranteed_gpu: 4,
     })
-    expect((await cli('quota', 'set', 'team:vision', '--gpu', 'none', '--weight', '2')).stdout).toMatch(
-      /team:vision +- +4 .*512 GiB.* 2\n/,
-    )
-    expect(await json('quota', 'list')).toMatchObject({ items: [{ subject: 'team:vision', weight: 2 }] })
-    expect(await cli('quota', 'set', 'vision', '--gpu', '1')).toMatchObject({
+    expect(
+      (await cli('cluster', 'quota', 'set', 'team:vision', '--gpu', 'none', '--weight', '2')).stdout,
+    ).toMatch(/team:vision +- +4 .*512 GiB.* 2\n/)
+    expect(await json('cluster', 'quota', 'list')).toMatchObject({
+      items: [{ subject: 'team:vision', weight: 2 }],
+    })
+    expect(await cli('cluster', 'quota', 'set', 'vision', '--gpu', '1')).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('user:NAME') as string,
     })
-    expect((await cli('quota', 'set', 'user:*', '--gpu', 'many')).stderr).toContain(
+    expect((await cli('cluster', 'quota', 'set', 'user:*', '--gpu', 'many')).stderr).toContain(
       'expected a whole number, or none',
     )
-    expect((await cli('quota', 'set', 'user:*', '--weight', '0')).stderr).toContain(
+    expect((await cli('cluster', 'quota', 'set', 'user:*', '--weight', '0')).stderr).toContain(
       'expected a number greater than 0',
     )
-    expect(await json('quota', 'get', 'team:vision')).toMatchObject({ subject: 'team:vision', weight: 2 })
-    expect(await cli('quota', 'delete', 'team:vision')).toMatchObject({ code: 0 })
-    expect(await cli('quota', 'get', 'team:vision')).toMatchObject({ code: 3 })
+    expect(await json('cluster', 'quota', 'get', 'team:vision')).toMatchObject({
+      subject: 'team:vision',
+      weight: 2,
+    })
+    expect(await cli('cluster', 'quota', 'delete', 'team:vision')).toMatchObject({ code: 0 })
+    expect(await cli('cluster', 'quota', 'get', 'team:vision')).toMatchObject({ code: 3 })
   })
 
   it('requires a unit for a memory quota, and deletes a quota with its team', async () => {
     await cli('team', 'set', 'guests')
-    expect((await cli('quota', 'set', 'team:guests', '--memory', '64')).stderr).toContain('such as 64Gi')
-    expect(await cli('quota', 'set', 'team:guests', '--memory', '0')).toMatchObject({ code: 0 })
+    expect((await cli('cluster', 'quota', 'set', 'team:guests', '--memory', '64')).stderr).toContain(
+      'such as 64Gi',
+    )
+    expect(await cli('cluster', 'quota', 'set', 'team:guests', '--memory', '0')).toMatchObject({ code: 0 })
     expect(await cli('team', 'delete', 'guests', '--yes')).toMatchObject({ code: 0 })
-    expect((await cli('quota', 'list')).stdout).not.toContain('guests')
+    expect((await cli('cluster', 'quota', 'list')).stdout).not.toContain('guests')
   })
 
   it('creates and deletes a reservation, and rejects an overlapping one', async () => {
     const reserve = (...more: string[]) =>
-      cli('reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more)
+      cli('cluster', 'reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more)
     expect((await reserve()).stderr).toContain('Exactly one of --to and --duration')
     expect((await reserve('--from', '2030-02-30', '--duration', '4h')).stderr).toContain(
       '2030-02-30 is not a valid date',
@@ -118,7 +128,7 @@ describe('scheduling commands', () => {
       code: 0,
       stdout: expect.stringMatching(/course .* host-2 +whole node/) as string,
     })
-    expect((await cli('reservation', 'list')).stdout).toMatch(
+    expect((await cli('cluster', 'reservation', 'list')).stdout).toMatch(
       /course +res-\S+ +team:vision +host-2 +whole node +2030-01-31 \d\d:00:00 \S+ +2030-01-31 \d\d:00:00 /,
     )
     expect((await cli('node', 'get', 'host-2')).stdout).toMatch(
@@ -134,28 +144,30 @@ describe('scheduling commands', () => {
     expect((await cli('team', 'delete', 'vision', '--yes')).stderr).toContain(
       'Reservation course is only for team vision.',
     )
-    expect(await cli('reservation', 'delete', 'course')).toMatchObject({ code: 0 })
+    expect(await cli('cluster', 'reservation', 'delete', 'course')).toMatchObject({ code: 0 })
   })
 
   it('reports usage and cost as a table and as CSV', async () => {
     const { world } = served
     expect(
-      await json('usage', 'prices', '--currency', 'CHF', '--cpu', '0.5', '--gpu-model', 'A100=2'),
+      await json('cluster', 'usage', 'prices', '--currency', 'CHF', '--cpu', '0.5', '--gpu-model', 'A100=2'),
     ).toMatchObject({ cpu: 0.5, gpu_models: { A100: 2 } })
     const [task = ''] = world.submit('exp-1', { name: 'train' })
     world.run('exp-1')
     world.finish(task)
-    const usage = await cli('usage')
+    const usage = await cli('cluster', 'usage')
     expect(usage).toMatchObject({ code: 0, stderr: '' })
     expect(usage.stdout).toMatch(
       /USER +ATTEMPTS.*CHF\nadmin +1 +0.00 +0.00 +0.00 +1.00 +1.00 +0.50\ntotal +1 /,
     )
-    const csv = await cli('usage', '--by', 'detail', '--csv')
+    const csv = await cli('cluster', 'usage', '--by', 'detail', '--csv')
     expect(csv.stdout).toBe(
       'day,user,team,workload,attempts,gpu_hours,cpu_hours,memory_gib_hours,wasted_gpu_hours,idle_gpu_hours,money,endpoint,requests,prompt_tokens,completion_tokens\r\n2026-03-01,admin,,train,1,0,1,1,0,0,0.5,,0,0,0\r\n',
     )
-    expect(await cli('usage', '--csv', '-o', 'json')).toMatchObject({ code: 2, stdout: '' })
-    expect(await cli('usage', '--from', '2026-04-01', '--to', '2026-03-01')).toMatchObject({ code: 2 })
+    expect(await cli('cluster', 'usage', '--csv', '-o', 'json')).toMatchObject({ code: 2, stdout: '' })
+    expect(await cli('cluster', 'usage', '--from', '2026-04-01', '--to', '2026-03-01')).toMatchObject({
+      code: 2,
+    })
   })
 })
 
@@ -182,7 +194,7 @@ describe('CLI confirmations, warnings and hints', () => {
   })
 
   it('names the default compute cluster', async () => {
-    expect((await cli('compute', 'list')).stderr).toBe('Default compute cluster: local\n')
+    expect((await cli('cluster', 'compute', 'list')).stderr).toBe('Default compute cluster: local\n')
   })
 
   it('requires --yes to remove a node without a terminal', async () => {
@@ -192,6 +204,7 @@ describe('CLI confirmations, warnings and hints', () => {
     })
     expect(await json('node', 'get', 'host-3')).toMatchObject({ name: 'host-3' })
     await json(
+      'cluster',
       'reservation',
       'create',
       'last',
@@ -239,10 +252,10 @@ describe('CLI confirmations, warnings and hints', () => {
   })
 
   it('hints at an unsatisfiable queue constraint and at --share-gpu', async () => {
-    await cli('queue', 'set', 'far', '--constraint', 'label.pool = a')
+    await cli('cluster', 'queue', 'set', 'far', '--constraint', 'label.pool = a')
     const far = await cli('run', '--no-upload', '--queue', 'far', '--dry-run', '--', 'true')
     expect(far.stderr).toContain('hint: Queue far sets this constraint')
-    await cli('queue', 'delete', 'far')
+    await cli('cluster', 'queue', 'delete', 'far')
     const share = await cli('run', '--no-upload', '--gpu-share', '4Gi', '--dry-run', '--', 'true')
     expect(share.stderr).toContain('`--share-gpu`')
   })
@@ -286,7 +299,7 @@ describe('CLI confirmations, warnings and hints', () => {
 
 it('warns about constraints that use the old name of a renamed node', async () => {
   const { name } = (await json('node', 'get', 'node-1')) as { name: string }
-  await json('queue', 'set', 'pinned', '--constraint', `node = ${name}`)
+  await json('cluster', 'queue', 'set', 'pinned', '--constraint', `node = ${name}`)
   const submit = async (...options: string[]) =>
     (
       await cli('run', '--no-upload', '-d', '--cpu', '1', '--memory', '1Gi', ...options, '--', 'true')

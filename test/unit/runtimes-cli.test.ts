@@ -9,7 +9,8 @@ beforeAll(async () => {
   env = { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn() }
 })
 afterAll(() => served.close())
-const runtime = (line: string, input = '') => runCli(['runtime', ...line.split(' ')], { env, input })
+const runtime = (line: string, input = '') =>
+  runCli(['endpoint', 'runtime', ...line.split(' ')], { env, input })
 
 it('copies, edits, resets and deletes runtimes', async () => {
   const copied = await runtime('set mine --file - --image mine:1', (await runtime('get vllm')).stdout)

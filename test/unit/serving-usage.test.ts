@@ -60,12 +60,16 @@ describe('token accounting', () => {
     call(1, 'ben')
     call(2, 'ben')
     call(0, 'ana')
-    const report = async (user: string) => (await cli(user, 'usage', '--by', 'endpoint')).stdout
+    const report = async (user: string) => (await cli(user, 'cluster', 'usage', '--by', 'endpoint')).stdout
     expect(await report('ana')).toMatch(/ana\/chat +ana +1 +10 +20\nana\/chat +ben +2 +20 +40\ntotal +- +3 /)
     expect(await report('ben')).toMatch(/TOKENS\nana\/chat +ben +2 +20 +40\ntotal +- +2 /)
     expect(await report('eve')).not.toContain('ana/chat')
-    expect((await cli('ben', 'usage')).stdout).toMatch(/REQUESTS +PROMPT-TOKENS.*\nben .* 2 +20 +40\n/)
-    expect((await cli('ben', 'usage', '--by', 'detail', '--csv')).stdout).toContain(',ana/chat,2,20,40\r\n')
+    expect((await cli('ben', 'cluster', 'usage')).stdout).toMatch(
+      /REQUESTS +PROMPT-TOKENS.*\nben .* 2 +20 +40\n/,
+    )
+    expect((await cli('ben', 'cluster', 'usage', '--by', 'detail', '--csv')).stdout).toContain(
+      ',ana/chat,2,20,40\r\n',
+    )
   })
 
   it('buffers usage while there is no leader, and records it at shutdown', async () => {
@@ -92,7 +96,7 @@ describe('token accounting', () => {
 })
 
 it('applies a rate limit across gateways', async () => {
-  const set = await cli('admin', 'quota', 'set', 'user:ben', '--tokens-per-minute', '10')
+  const set = await cli('admin', 'cluster', 'quota', 'set', 'user:ben', '--tokens-per-minute', '10')
   expect(set.stdout).toMatch(/TOKENS\/MIN\nuser:ben .* 10\n/)
   call(0, 'ben')
   await meter(0).shareCharges()
@@ -147,20 +151,20 @@ it('reports an endpoint to Prometheus until it is deleted', async () => {
 
 describe('API keys', () => {
   it('creates, lists and revokes an API key that cannot call the management API', async () => {
-    const key = clientOf((await cli('ana', 'api-key', 'create', 'laptop')).stdout.trim())
-    expect((await cli('ana', 'api-key', 'list')).stdout).toMatch(/^ID.*\n\S+ +ana +laptop .*\n$/)
+    const key = clientOf((await cli('ana', 'endpoint', 'api-key', 'create', 'laptop')).stdout.trim())
+    expect((await cli('ana', 'endpoint', 'api-key', 'list')).stdout).toMatch(/^ID.*\n\S+ +ana +laptop .*\n$/)
     const refused = { code: 'forbidden' }
     await expect(key.call('endpoints.list', {})).rejects.toMatchObject(refused)
     await expect(key.call('usage.get', {})).rejects.toMatchObject(refused)
     const change = { old: 'ana', new: 'a long new password' }
     await expect(key.call('me.set_password', { body: change })).rejects.toMatchObject(refused)
     expect(await createTrialKey(key)).toBeUndefined()
-    expect(await cli('ana', 'api-key', 'delete', 'laptop')).toMatchObject({ code: 0 })
+    expect(await cli('ana', 'endpoint', 'api-key', 'delete', 'laptop')).toMatchObject({ code: 0 })
     await expect(key.call('me.get', {})).rejects.toMatchObject({ code: 'unauthenticated' })
   })
 
   it('retains at most 20 API keys from `submarine serve` and revokes no other key', async () => {
-    await cli('ana', 'api-key', 'create', 'laptop')
+    await cli('ana', 'endpoint', 'api-key', 'create', 'laptop')
     const client = as('ana')
     for (let times = 0; times < 22; times++) await createTrialKey(client)
     const names = [...world.log.state.tokens.values()].flatMap(({ name }) => name ?? [])

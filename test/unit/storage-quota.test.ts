@@ -93,21 +93,23 @@ describe('storage usage', () => {
 describe('the storage quota', () => {
   it("falls back from a user's storage quota to that of user:*, then to 1 TiB", async () => {
     const limit = () => storageOf(served.world.log.state, 'ana').limit
-    await cli('admin', 'quota', 'set', 'user:ana', '--gpu', '2')
+    await cli('admin', 'cluster', 'quota', 'set', 'user:ana', '--gpu', '2')
     expect(limit()).toBe(2 ** 40)
-    await cli('admin', 'quota', 'set', 'user:*', '--storage', '1Gi')
+    await cli('admin', 'cluster', 'quota', 'set', 'user:*', '--storage', '1Gi')
     expect(limit()).toBe(2 ** 30)
-    expect((await cli('admin', 'quota', 'set', 'user:ana', '--storage', '2Gi')).stdout).toContain('0 B/2 GiB')
+    expect((await cli('admin', 'cluster', 'quota', 'set', 'user:ana', '--storage', '2Gi')).stdout).toContain(
+      '0 B/2 GiB',
+    )
     expect(limit()).toBe(2 ** 31)
     expect(render(served.world.log.events.at(-1)!.text)).toBe(
       'admin set the quota of user ana: GPUs 2, storage 2 GiB, guaranteed GPUs 0, fair-share weight 1',
     )
-    await cli('admin', 'quota', 'set', 'user:ana', '--storage', 'none')
+    await cli('admin', 'cluster', 'quota', 'set', 'user:ana', '--storage', 'none')
     expect(limit()).toBe(2 ** 30)
   })
 
   it('rejects a storage quota for the whole cluster', async () => {
-    const { stderr } = await cli('admin', 'quota', 'set', 'cluster', '--storage', '1Gi')
+    const { stderr } = await cli('admin', 'cluster', 'quota', 'set', 'cluster', '--storage', '1Gi')
     expect(stderr).toContain('storage quotas are supported only for users')
   })
 

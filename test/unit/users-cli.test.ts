@@ -26,17 +26,17 @@ describe('user, team and token commands', () => {
     const ana = as('ana', `${password}\nmy own long password\n`)
     expect(await ana('experiment', 'list')).toMatchObject({
       code: 4,
-      stderr: expect.stringContaining('submarine passwd') as string,
+      stderr: expect.stringContaining('submarine account passwd') as string,
     })
-    const short = await as('ana', `${password}\nshort\n`)('passwd', '--password-stdin')
+    const short = await as('ana', `${password}\nshort\n`)('account', 'passwd', '--password-stdin')
     expect(short).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('too short (5 characters)') as string,
     })
-    expect(await ana('passwd', '--password-stdin')).toMatchObject({ code: 0 })
-    expect((await ana('whoami')).stdout).toMatch(/name +ana\nrole +member\nstate +active\n/)
+    expect(await ana('account', 'passwd', '--password-stdin')).toMatchObject({ code: 0 })
+    expect((await ana('account', 'whoami')).stdout).toMatch(/name +ana\nrole +member\nstate +active\n/)
     expect(await as('ana')('experiment', 'list')).toMatchObject({ code: 0 })
-    expect(await as('ana', 'one line\n')('passwd', '--password-stdin')).toMatchObject({ code: 2 })
+    expect(await as('ana', 'one line\n')('account', 'passwd', '--password-stdin')).toMatchObject({ code: 2 })
   })
 
   it('edits and disables a user, and requires --yes to delete one', async () => {
@@ -73,7 +73,7 @@ describe('user, team and token commands', () => {
 
   it('creates and revokes an API token that is limited to its scopes', async () => {
     const otto = as('otto')
-    const created = await otto('token', 'create', 'dashboard', '--scope', 'node:read', '--days', '7')
+    const created = await otto('account', 'token', 'create', 'dashboard', '--scope', 'node:read', '--days', '7')
     expect(created).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('will not be shown again') as string,
@@ -82,16 +82,16 @@ describe('user, team and token commands', () => {
     expect(await runCli(['node', 'list'], { env })).toMatchObject({ code: 0 })
     expect(await runCli(['experiment', 'list'], { env })).toMatchObject({ code: 4 })
     const [, id = ''] =
-      /(tok-\w+) +api +otto +dashboard +node:read/.exec((await otto('token', 'list')).stdout) ?? []
-    expect(await otto('token', 'delete', id)).toMatchObject(succeeded)
+      /(tok-\w+) +api +otto +dashboard +node:read/.exec((await otto('account', 'token', 'list')).stdout) ?? []
+    expect(await otto('account', 'token', 'delete', id)).toMatchObject(succeeded)
     expect(await runCli(['node', 'list'], { env })).toMatchObject({ code: 4 })
-    expect(await otto('token', 'create', 'x', '--scope', 'nodes')).toMatchObject({ code: 2 })
+    expect(await otto('account', 'token', 'create', 'x', '--scope', 'nodes')).toMatchObject({ code: 2 })
   })
 
   it('shares an experiment and reports the permissions with `can-i`', async () => {
     served.world.submit('exp-1', { owner: 'admin' })
     const [admin, otto] = [as('admin'), as('otto')]
-    const may = (action: string) => otto('can-i', action, 'experiment', 'exp-1')
+    const may = (action: string) => otto('account', 'can-i', action, 'experiment', 'exp-1')
     expect(await may('experiment:read')).toMatchObject({ code: 4, stdout: 'no\n' })
     expect(
       (await admin('experiment', 'share', 'exp-1', '--with', 'user:otto', '--level', 'write')).stdout,
@@ -111,8 +111,8 @@ describe('user, team and token commands', () => {
     expect(await may('experiment:stop')).toMatchObject({ code: 4 })
     expect(await may('experiment:read')).toMatchObject({ code: 0 })
     expect(await admin('experiment', 'share', 'exp-1')).toMatchObject({ code: 2 })
-    expect(await otto('can-i', 'experiment:create')).toMatchObject({ code: 0 })
-    expect(await otto('can-i', 'experiment:eat')).toMatchObject({ code: 2 })
+    expect(await otto('account', 'can-i', 'experiment:create')).toMatchObject({ code: 0 })
+    expect(await otto('account', 'can-i', 'experiment:eat')).toMatchObject({ code: 2 })
   })
 })
 

@@ -40,7 +40,7 @@ function refusal(actor: Actor, action: Action): ProblemError {
   if (actor.kind === 'anonymous') return new ProblemError('unauthenticated')
   if (actor.kind === 'user' && actor.must_change)
     return new ProblemError('forbidden', 'You must change your one-time password first.', {
-      hint: 'Run `submarine passwd`, or change the password in the console.',
+      hint: 'Run `submarine account passwd`, or change the password in the console.',
     })
   if (actor.kind === 'user' && actor.scopes && permits(unscoped(actor), action, ownTarget(actor)))
     return new ProblemError(
@@ -120,7 +120,7 @@ const mayKnow = (actor: Actor, row: WorkloadRow): boolean =>
 export const mayKnowResource = (actor: Actor, row: ResourceRow): boolean =>
   permits(actor.kind === 'user' ? unscoped(actor) : actor, `${row.kind}:read`, resourceTarget(row))
 
-/** The object of a permission query, as in `submarine can-i experiment:stop experiment ID`. */
+/** The object of a permission query, as in `submarine account can-i experiment:stop experiment ID`. */
 export interface ObjectRef {
   readonly kind: (typeof targetKinds)[number]
   readonly id: string

@@ -107,7 +107,7 @@ function needRelease(state: State, version: string): ReleaseRow {
   const row = state.releases.get(version)
   if (row) return row
   throw new ProblemError('not_found', `Release ${version} not found.`, {
-    hint: 'Run `submarine upgrade list` to see the imported releases.',
+    hint: 'Run `submarine cluster upgrade list` to see the imported releases.',
   })
 }
 

@@ -132,7 +132,7 @@ async function bindOurselves(client: Client, { settings, secret }: LdapAccess): 
       'provider_failed',
       `The LDAP server rejected the bind account ${settings.bind_dn}.`,
       {
-        hint: 'Ask an admin to update bind_dn and its password with `submarine identity-provider set`.',
+        hint: 'Ask an admin to update bind_dn and its password with `submarine admin identity-provider set`.',
         cause: error,
       },
     )

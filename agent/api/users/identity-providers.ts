@@ -32,7 +32,7 @@ export function createIdentityProviders(
     const row = cluster.state().identityProviders.get(name)
     if (row) return row
     throw new ProblemError('not_found', `Identity provider ${name} not found.`, {
-      hint: 'Run `submarine identity-provider list` to see all identity providers.',
+      hint: 'Run `submarine admin identity-provider list` to see all identity providers.',
     })
   }
   return {

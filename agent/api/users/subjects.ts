@@ -40,7 +40,7 @@ export async function deleteSubject(
     )
   if (reserved)
     throw new ProblemError('conflict', `Reservation ${reserved.name} is only for ${subjectName(subject)}.`, {
-      hint: `Delete it first: \`submarine reservation delete ${reserved.id}\`.`,
+      hint: `Delete it first: \`submarine cluster reservation delete ${reserved.id}\`.`,
     })
   await cluster.propose({ type: `${kind}.delete`, name }, actor)
   if (cluster.state().quotas.has(subject)) await cluster.propose({ type: 'quota.delete', subject }, actor)

@@ -68,7 +68,7 @@ export function createTokens({ cluster, now = Date.now }: ServiceDeps, use: Toke
       const mine = found?.[1].user === caller.name || permits(actor, 'user:admin')
       if (!found || !mine)
         throw new ProblemError('not_found', `Token ${id} not found.`, {
-          hint: 'Run `submarine token list` to see your tokens.',
+          hint: 'Run `submarine account token list` to see your tokens.',
         })
       await cluster.propose({ type: 'token.delete', sha256: found[0] }, actor)
     },

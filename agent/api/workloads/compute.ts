@@ -38,7 +38,7 @@ export function chooseCluster(
   throw invalidSpecField(
     '/cluster',
     `compute cluster ${name}${origin} not found, or not shared with you`,
-    'See `submarine compute list`. Submit with another --cluster, or reset your default with `submarine compute default local`.',
+    'See `submarine cluster compute list`. Submit with another --cluster, or reset your default with `submarine cluster compute default local`.',
   )
 }
 

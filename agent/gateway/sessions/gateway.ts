@@ -18,7 +18,7 @@ export type SessionGatewayDeps = Pick<GatewayDeps, 'cluster' | 'identify' | 'con
 
 const cookieName = 'submarine_session'
 const howToOpen =
-  'Open the session from the console, or with "submarine notebook open" or "submarine tensorboard".'
+  'Open the session from the console, or with "submarine notebook open" or "submarine experiment tensorboard".'
 
 /** Serves the pages of sessions. See docs/decisions/0022-sessions.md. */
 export class SessionGateway {

@@ -45,7 +45,7 @@ function checkUnbound(state: State, name: string): void {
       'conflict',
       `Cannot delete the compute cluster ${name}. It is in use by: ${users.slice(0, 5).join(', ')}.`,
       {
-        hint: 'Run `submarine queue set NAME --no-cluster` for a queue. Move or delete an endpoint.',
+        hint: 'Run `submarine cluster queue set NAME --no-cluster` for a queue. Move or delete an endpoint.',
       },
     )
 }

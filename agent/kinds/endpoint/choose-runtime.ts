@@ -22,7 +22,8 @@ export function chooseRuntime(
   const name = source.runtime ?? (script ? 'python' : command !== undefined || !model ? 'container' : loader)
   if (name === undefined) throw refusal('/model', `no runtime can load ${model?.id} by itself`, useScript)
   const runtime = servingRuntimeOf(state, name)
-  if (!runtime) throw refusal('/runtime', `runtime ${name} not found`, 'See `submarine runtime list`.')
+  if (!runtime)
+    throw refusal('/runtime', `runtime ${name} not found`, 'See `submarine endpoint runtime list`.')
 
   const words = [command ?? runtime.command, source.args ?? [], Object.values(runtime.env)].flat().join(' ')
   if (script && !source.code)

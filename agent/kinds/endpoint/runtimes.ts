@@ -11,7 +11,7 @@ export function createServingRuntimes({ cluster }: ServiceDeps) {
     const found = servingRuntimeOf(cluster.state(), name)
     if (found) return found
     throw new ProblemError('not_found', `Runtime ${name} not found.`, {
-      hint: 'See `submarine runtime list`.',
+      hint: 'See `submarine endpoint runtime list`.',
     })
   }
   return {

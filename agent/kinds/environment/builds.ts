@@ -81,7 +81,7 @@ function checkMountable(state: State, path: string): void {
   const mounts = [{ path, target: path, read_only: true }]
   if (policyFaults({ mounts }, policyOf(state), { name: '', teams: [] }).length)
     throw new ProblemError('conflict', `The container policy does not let all users mount ${path}.`, {
-      hint: `Add {path: ${path}, for: ["*"]} to "mounts" with \`submarine policy set\`.`,
+      hint: `Add {path: ${path}, for: ["*"]} to "mounts" with \`submarine admin policy set\`.`,
     })
 }
 

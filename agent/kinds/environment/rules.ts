@@ -33,7 +33,7 @@ function evictOldest(tx: Transaction, owner: string): void {
   const oldest = unused.find(({ id }) => !kernelTreeOf(tx.state, id)) ?? unused[0]
   if (!oldest)
     throw new ProblemError('limit_exceeded', `${owner} already has ${own.length} kernels in use.`, {
-      hint: 'Wait until some runs have finished. See `submarine kernel list`.',
+      hint: 'Wait until some runs have finished. See `submarine environment kernel list`.',
     })
   remove(tx, { type: 'workload.delete', id: oldest.id })
 }

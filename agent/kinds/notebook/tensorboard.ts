@@ -53,7 +53,7 @@ export class TensorBoardService {
       if (this.#activeOf(owner).length >= mostPerUser)
         throw new ProblemError(
           'limit_exceeded',
-          `You already have ${mostPerUser} TensorBoards. To replace the oldest, run \`submarine tensorboard ${id}\`.`,
+          `You already have ${mostPerUser} TensorBoards. To replace the oldest, run \`submarine experiment tensorboard ${id}\`.`,
         )
       await this.#ensure(actor, TensorBoardInput.parse({ experiments: [id], queue }))
     })

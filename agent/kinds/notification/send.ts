@@ -21,7 +21,7 @@ export function checkHost({ webhook_hosts }: NotificationSettings, url: string):
   const allowed = webhook_hosts.map((entry) => entry.replace(/:443$/, ''))
   if (!allowed.some((entry) => (entry.startsWith('*.') ? host.endsWith(entry.slice(1)) : host === entry)))
     throw new ProblemError('forbidden', `Webhooks are not allowed to reach ${host}.`, {
-      hint: `Ask an admin to run \`submarine notification settings --allow-host ${host}\`.`,
+      hint: `Ask an admin to run \`submarine account notification settings --allow-host ${host}\`.`,
     })
 }
 
@@ -74,7 +74,7 @@ export async function sendEmail(
 ): Promise<void> {
   if (!smtp)
     throw new Error(
-      'The cluster has no SMTP server. Ask an admin to set one with `submarine notification settings`.',
+      'The cluster has no SMTP server. Ask an admin to set one with `submarine account notification settings`.',
     )
   if (!address) throw new Error("The owner's account has no email address. Ask an admin to add one.")
   const { host, port, security, user, from } = smtp

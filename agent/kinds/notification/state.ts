@@ -13,7 +13,7 @@ export const notificationTable: KindTable<'notification'> = {
         'limit_exceeded',
         `A user can have at most ${notificationLimits.perUser} notifications.`,
         {
-          hint: 'Delete some with `submarine notification delete NAME`.',
+          hint: 'Delete some with `submarine account notification delete NAME`.',
         },
       )
   },

@@ -242,7 +242,7 @@ function refusal({ host, user }: RegistryRow, repository: string, status: number
     return new ProblemError('node_unreachable', `Registry ${host} responded with HTTP ${status}.`)
   const who = user === null ? 'anonymous users' : `user ${user}`
   return new ProblemError('forbidden', `Registry ${host} denied access to ${repository} for ${who}.`, {
-    hint: `Set other credentials: \`submarine registry set ${host} --user NAME --password-stdin\`.`,
+    hint: `Set other credentials: \`submarine image registry set ${host} --user NAME --password-stdin\`.`,
   })
 }
 

@@ -44,7 +44,7 @@ export async function preview({ source, path: name }: InputOf<'preview'>): Promi
       })
     const [cause] = (error as Error).message.replaceAll(file, name).split('\n')
     throw new ProblemError('source_failed', `Failed to read ${name} as a table: ${cause}`, {
-      hint: 'Check that the name matches the format. A Parquet file with very large row groups can be read only with `submarine sql`.',
+      hint: 'Check that the name matches the format. A Parquet file with very large row groups can be read only with `submarine dataset sql`.',
     })
   }
 }

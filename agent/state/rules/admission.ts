@@ -11,7 +11,7 @@ import { reservedFor } from './reserved.ts'
 export function checkQueue(state: Pick<State, 'queues'>, spec: WorkloadSpec): void {
   const name = spec.queue ?? defaultQueue
   if (name !== defaultQueue && !state.queues.has(name))
-    throw refusal('/queue', `queue ${name} not found; see \`submarine queue list\``)
+    throw refusal('/queue', `queue ${name} not found; see \`submarine cluster queue list\``)
   const queue = queueOf(state, name)
   if (!queue.open) throw refusal('/queue', `queue ${name} is closed`)
   const level = (priority: (typeof priorityClasses)[number]) => priorityClasses.indexOf(priority)

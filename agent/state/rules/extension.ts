@@ -67,6 +67,6 @@ function checkReservations(
   const refusal = whole ?? (needed > 0 && needed > gpus ? reason : null)
   if (refusal)
     throw new ProblemError('conflict', `Cannot extend the time limit: ${render(refusal.text)}`, {
-      hint: 'Choose a time limit that ends before the reservation begins. See `submarine reservation list`.',
+      hint: 'Choose a time limit that ends before the reservation begins. See `submarine cluster reservation list`.',
     })
 }

@@ -60,7 +60,7 @@ function checkGangNetwork(state: Readable, who: PolicySubject): void {
   throw new ProblemError(
     'invalid_spec',
     `A distributed experiment needs the host network, which the container policy does not allow for ${who.name}.`,
-    { hint: `Ask an admin to run: submarine policy allow host-network user:${who.name}` },
+    { hint: `Ask an admin to run: submarine admin policy allow host-network user:${who.name}` },
   )
 }
 

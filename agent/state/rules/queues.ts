@@ -36,7 +36,7 @@ export function putQueue(tx: Transaction, { name, change, if_version }: CommandO
 export function deleteQueue(tx: Transaction, { name }: CommandOf<'queue.delete'>): void {
   if (name === defaultQueue && !tx.get('queues', name))
     throw new ProblemError('conflict', 'The default queue cannot be deleted.', {
-      hint: 'To close it to new jobs, run `submarine queue set default --close`.',
+      hint: 'To close it to new jobs, run `submarine cluster queue set default --close`.',
     })
   tx.getOrThrow('queues', name, 'queue')
   const inside = [...tx.state.workloads.values()].filter(

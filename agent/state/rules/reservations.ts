@@ -55,7 +55,7 @@ function checkNode(tx: Transaction, node: NodeRow, row: ReservationRow, overRunn
   const first = whole ?? same[0]
   if (first && (whole || sum > all))
     throw new ProblemError('conflict', `${node.name} is already reserved (${first.name}) ${during(first)}.`, {
-      hint: 'Choose another time or other nodes, or delete that reservation first. See `submarine reservation list`.',
+      hint: 'Choose another time or other nodes, or delete that reservation first. See `submarine cluster reservation list`.',
     })
   if (overRunning) return
   const at = Math.max(Date.parse(row.starts_at), Date.parse(tx.at))

@@ -1,6 +1,6 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { resourcesPerUser, versionsRetained } from '../../../contract/kinds/define.ts'
-import { kinds } from '../../../contract/kinds/index.ts'
+import { commandOfKind, kinds } from '../../../contract/kinds/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { tableOf } from '../../kinds/index.ts'
 import type { CommandOf } from '../commands.ts'
@@ -68,7 +68,7 @@ function created(tx: Transaction, { kind, id, team }: CommandOf<'resource.put'>)
       'limit_exceeded',
       `A user can have at most ${resourcesPerUser} ${kinds[kind].plural}.`,
       {
-        hint: `Delete some with \`submarine ${kind} delete NAME\`.`,
+        hint: `Delete some with \`submarine ${commandOfKind(kind)} delete NAME\`.`,
       },
     )
   const sharing: ResourceRow['sharing'] = { visibility: team === null ? 'private' : 'team', shares: [] }

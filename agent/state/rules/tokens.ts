@@ -40,7 +40,7 @@ function createApi(
       'conflict',
       `${token.user} already has the maximum of ${same.length} API tokens.`,
       {
-        hint: 'Revoke tokens that you no longer use. See `submarine token list`.',
+        hint: 'Revoke tokens that you no longer use. See `submarine account token list`.',
       },
     )
   tx.put('tokens', sha256, { ...token, created_at: tx.at })

@@ -60,7 +60,7 @@ export function start(tx: Transaction, { version }: CommandOf<'upgrade.start'>):
   const before = tx.get('upgrade', key)
   if (before?.state === 'running' || before?.state === 'paused')
     throw new ProblemError('conflict', `An upgrade to ${before.version} is already ${before.state}.`, {
-      hint: 'See `submarine upgrade status`.',
+      hint: 'See `submarine cluster upgrade status`.',
     })
   // A level that every node supports may be in use already, so it does not prevent a rollback.
   const level = Math.max(levelOf(tx.state), levelOfNodes(tx.state))
@@ -108,7 +108,7 @@ function checkAll(state: State, manifest: ReleaseManifest, level: number): void 
     if (compareVersions(agent_version, version) > 0)
       refuse(
         `runs ${agent_version}, which is newer than ${version}`,
-        'To return to the previous version, run `submarine upgrade rollback`.',
+        'To return to the previous version, run `submarine cluster upgrade rollback`.',
       )
     if (compareVersions(agent_version, upgrades_from) < 0)
       refuse(

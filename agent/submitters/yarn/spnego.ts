@@ -11,7 +11,9 @@ export async function negotiate(url: URL, { settings, credentials, kerberos }: C
   const { principal = '', ca } = settings
   const realm = realmOf(principal)
   if (!kerberos?.realms.some((one) => one.realm === realm))
-    throw new Error(`Kerberos realm ${realm} is not configured. Add it with \`submarine kerberos set\`.`)
+    throw new Error(
+      `Kerberos realm ${realm} is not configured. Add it with \`submarine admin kerberos set\`.`,
+    )
   await using scratch = await mkdtempDisposable('/dev/shm/submarine-spnego-')
   const cwd = `${scratch.path}/kinit`
   const keytab = Buffer.from(credentials['keytab'] ?? '', 'base64')

@@ -47,7 +47,7 @@
   live
   texts={t}
   {columns}
-  command="submarine compute add big --kubeconfig ~/.kube/config --namespace ml"
+  command="submarine cluster compute add big --kubeconfig ~/.kube/config --namespace ml"
 >
   {#snippet children(computes)}
     {@const cluster = usual.value?.cluster ?? 'local'}

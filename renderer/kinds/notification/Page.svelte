@@ -64,7 +64,7 @@
   texts={t}
   {columns}
   live
-  command="submarine notification set mail --email --on failure"
+  command="submarine account notification set mail --email --on failure"
 >
   {#snippet form(notification, close)}<NotificationDialog {notification} {close} />{/snippet}
   {#if login.may('notificationSettings.set')}<p class="settings">

@@ -31,7 +31,7 @@
   key={(one) => one.realm}
   hint={k.hint}
   empty={k.none}
-  command="submarine kerberos set LAB.EXAMPLE --kdc kdc.lab.example"
+  command="submarine admin kerberos set LAB.EXAMPLE --kdc kdc.lab.example"
   icon={Ticket}
   follows="kerberos"
   readonly={!login.isAdmin}

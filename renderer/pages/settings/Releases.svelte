@@ -61,7 +61,7 @@
   key={(release) => release.version}
   hint={t.releasesHint}
   empty={t.noRelease}
-  command="submarine upgrade import submarine-release-VERSION.tar"
+  command="submarine cluster upgrade import submarine-release-VERSION.tar"
   icon={Package}
   follows="release"
   create={t.importRelease}

@@ -64,7 +64,7 @@
   key={(token) => token.id}
   hint={t.tokensHint}
   empty={t.noTokens}
-  command="submarine token create ci --scope '*:read' --days 30"
+  command="submarine account token create ci --scope '*:read' --days 30"
   icon={KeyRound}
   follows="token"
   create={t.newToken}

@@ -22,7 +22,7 @@ from ._errors import SubmarineError
 T = TypeVar("T")
 _TASK_HINT = (
     "A task's token can only use runs, projects and the model registry. For anything else, create an API token with "
-    "`submarine token create NAME`, and pass it to submarine.configure(token=...)."
+    "`submarine account token create NAME`, and pass it to submarine.configure(token=...)."
 )
 
 

@@ -24,7 +24,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     hosts = await Hosts.start(2, { share: ['4', '6Gi'], loopbackNames: true })
     // Mounts spare the engines several images of 2 GB.
     const mounts = prefixes.map((prefix) => ({ path: prefix, for: ['*'] }))
-    await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts }))
+    await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts }))
     project = path.join(hosts.directory, 'project')
     await cp(path.join(import.meta.dirname, 'project'), project, { recursive: true })
   }, 300_000)

@@ -16,7 +16,8 @@ const python = (code: string) => ['--', 'python', '-c', code]
 describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeout: 600_000 }, () => {
   let cluster: ServingCluster
   let proxy: Awaited<ReturnType<typeof startProxy>>
-  const builds = async () => (await cluster.hosts.json<{ items: KernelBuild[] }>('kernel', 'list')).items
+  const builds = async () =>
+    (await cluster.hosts.json<{ items: KernelBuild[] }>('environment', 'kernel', 'list')).items
   const requirements = (text: string) => writeFile(path.join(cluster.project, 'requirements.txt'), text)
   const outside = (name: string) => path.join(cluster.shared, name)
   async function setting(flag: string, value: string): Promise<void> {
@@ -127,7 +128,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
       'packages',
     ])
     await cluster.hosts.cli(
-      ['policy', 'set', '-'],
+      ['admin', 'policy', 'set', '-'],
       JSON.stringify({ mounts: [{ path: cluster.shared, for: ['*'] }] }),
     )
     await setting('--conda-mirror', outside('mirror'))
@@ -184,7 +185,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
       path.join(cluster.project, 'six_version.py'),
       'import six\ndef predict(model, inputs): return six.__version__\n',
     )
-    await cluster.cli('runtime', 'set', 'python', '--environment', 'admin/science')
+    await cluster.cli('endpoint', 'runtime', 'set', 'python', '--environment', 'admin/science')
     const printed = await cluster.cli('serve', '--name', 'six', '--script', 'six_version.py', '--no-kernel')
     expect(await cluster.curl(printed)).toEqual({ predictions: '1.16.0' })
   })

@@ -30,7 +30,7 @@ describe('the documentation', { ...requirements, timeout: 900_000 }, () => {
       agentEnv: async (address) => ((proxy = await startProxy(address)), {}),
     })
     await cluster.cli('environment', 'settings', '--proxy', proxy.url)
-    await cluster.cli('policy', 'allow', 'host-network', '*')
+    await cluster.cli('admin', 'policy', 'allow', 'host-network', '*')
     // Only one node gets the images, which stand in for the public ones.
     for (const node of ['gpu-2', 'gpu-3']) await cluster.cli('node', 'cordon', node)
     const { docker } = cluster.hosts.machine('gpu-1').engine

@@ -111,7 +111,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
     await ana(`
       ${unix}
       echo '${one_time_password}' | submarine login --user ana --password-stdin
-      printf '%s\\n' '${one_time_password}' '${password}' | submarine passwd --password-stdin`)
+      printf '%s\\n' '${one_time_password}' '${password}' | submarine account passwd --password-stdin`)
     expect(await ana('submarine environment list')).toContain('ml')
   })
 
@@ -196,8 +196,8 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
   })
 
   it('upgrades every node while the endpoint answers', async () => {
-    await admin(`submarine upgrade import next/submarine-release-${newerVersion}.tar`)
-    const upgrade = admin(`submarine upgrade start ${newerVersion} --wait`).then(() => true)
+    await admin(`submarine cluster upgrade import next/submarine-release-${newerVersion}.tar`)
+    const upgrade = admin(`submarine cluster upgrade start ${newerVersion} --wait`).then(() => true)
     // A gateway restarts with its agent, so the client must retry a lost connection. An HTTP error fails the test.
     const call = `until ${curl} --max-time 120; do case $? in 7 | 35 | 52 | 56) sleep 0.5 ;; *) exit 1 ;; esac; done`
     do expect(JSON.parse(await ana(call))).toEqual(species)

@@ -145,7 +145,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     await keep('hdfs', await realm.keytab('ana'), 'ana')
     await realm.pause()
     const { id } = await submit('klist -s')
-    expect(await told(id, 'kerberos_unreachable')).toContain('submarine kerberos list')
+    expect(await told(id, 'kerberos_unreachable')).toContain('submarine admin kerberos list')
     await realm.resume({ LD_PRELOAD: faketime, FAKETIME: '+1h' })
     expect(await told(id, 'kerberos_clock')).toContain('time server')
     await realm.pause()

@@ -28,6 +28,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
   const kubectl = (args: string) => kubernetes.sh(`kubectl -n ml ${args}`)
   const register = (name: string, ...options: string[]) =>
     cluster.cli(
+      'cluster',
       'compute',
       'add',
       name,
@@ -69,12 +70,12 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
   })
 
   it('passes the check', async () => {
-    expect(await cluster.cli('compute', 'check', 'big')).toContain('A test pod reached an agent')
+    expect(await cluster.cli('cluster', 'compute', 'check', 'big')).toContain('A test pod reached an agent')
   })
 
   it('gives the same log, metrics and artifacts as Docker for one spec file', async () => {
     async function resultsOn(compute: string) {
-      await cluster.cli('compute', 'default', compute)
+      await cluster.cli('cluster', 'compute', 'default', compute)
       await cluster.cli('experiment', 'submit', '-f', 'fit.yaml', '--code', '.', '--wait')
       const { id, spec } = await experiment('fit')
       const files = await exec('sh', ['-c', 'find . -type f | sort | xargs sha256sum'], {

@@ -45,24 +45,24 @@ describe('the command line tells of a directory', needs.slapd, () => {
       user_base: `ou=people,${base}`,
       group_base: `ou=groups,${base}`,
     })
-    const set = ['identity-provider', 'set', 'lab', '-f', file]
+    const set = ['admin', 'identity-provider', 'set', 'lab', '-f', file]
     expect(await cli([...set, '--secret-stdin'], `${searcher.password}\n`)).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/secret +set \(hidden\)/) as string,
     })
-    expect((await cli(['identity-provider', 'list'])).stdout).toMatch(/lab +ldap +ldap:\/\/\S+ +yes/)
-    const checked = await cli(['identity-provider', 'check', 'lab'])
+    expect((await cli(['admin', 'identity-provider', 'list'])).stdout).toMatch(/lab +ldap +ldap:\/\/\S+ +yes/)
+    const checked = await cli(['admin', 'identity-provider', 'check', 'lab'])
     expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining('ok     ') as string })
-    const nobody = await cli(['identity-provider', 'check', 'lab', '--user', 'nobody'])
+    const nobody = await cli(['admin', 'identity-provider', 'check', 'lab', '--user', 'nobody'])
     expect(nobody).toMatchObject({ code: 1, stdout: expect.stringContaining('failed ') as string })
-    expect(await cli(['identity-provider', 'delete', 'lab'])).toMatchObject({ code: 2 })
-    expect(await cli(['identity-provider', 'delete', 'lab', '--yes'])).toMatchObject({ code: 0 })
-    expect(await cli(['identity-provider', 'get', 'lab'])).toMatchObject({ code: 3 })
+    expect(await cli(['admin', 'identity-provider', 'delete', 'lab'])).toMatchObject({ code: 2 })
+    expect(await cli(['admin', 'identity-provider', 'delete', 'lab', '--yes'])).toMatchObject({ code: 0 })
+    expect(await cli(['admin', 'identity-provider', 'get', 'lab'])).toMatchObject({ code: 3 })
   })
 
   it('and says what is wrong with the file', async () => {
     const file = await written('bad.yaml', { kind: 'ldap', urls: ['http://x'], user_base: 'dc=x' })
-    expect(await cli(['identity-provider', 'set', 'lab', '-f', file])).toMatchObject({
+    expect(await cli(['admin', 'identity-provider', 'set', 'lab', '-f', file])).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('urls.0  expected ldap://HOST') as string,
     })

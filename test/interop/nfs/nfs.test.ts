@@ -28,7 +28,7 @@ async function on(node: string, ...line: string[]): Promise<string> {
 const docker = (node: string, ...args: string[]) =>
   on(node, 'docker', '-H', `unix://${hosts.machine(node).engine.socket}`, ...args)
 const setPolicy = (more: object = {}) =>
-  hosts.cli(['policy', 'set', '-'], JSON.stringify({ root: ['*'], host_network: ['*'], ...more }))
+  hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ root: ['*'], host_network: ['*'], ...more }))
 
 /** Runs a command somewhere, and returns its output. */
 type Place = (command: string[]) => Promise<string>

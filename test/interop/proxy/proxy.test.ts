@@ -83,7 +83,7 @@ describe(
       await cli('environment', 'default', '--all-users', 'base')
       await cli('serve', '--name', 'echo', '--port', '8000', ...small, '--', 'python3', '-c', echo)
       await cli('notebook', 'start')
-      key = (await cli('api-key', 'create', 'test')).trim()
+      key = (await cli('endpoint', 'api-key', 'create', 'test')).trim()
       browser = await site.browser()
     }, 1_200_000)
     afterAll(async () => {

@@ -54,8 +54,8 @@ export class ServingCluster {
     await chmod(this.shared, 0o777)
     const rules = [{ path: this.shared, read_only: false }, ...mounts.map((path) => ({ path }))]
     const policy = { mounts: rules.map((rule) => ({ ...rule, for: ['user:admin'] })) }
-    await this.hosts.cli(['policy', 'set', '-'], JSON.stringify(policy))
-    this.key = (await this.cli('api-key', 'create', 'test')).trim()
+    await this.hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify(policy))
+    this.key = (await this.cli('endpoint', 'api-key', 'create', 'test')).trim()
     this.dispatcher = new Agent({ connect: { ca: await readFile(this.ca) } })
   }
 
@@ -82,7 +82,7 @@ export class ServingCluster {
     const env = { SUBMARINE_CONFIG: path.join(this.hosts.directory, `${name}.json`) }
     const address = `${this.hosts.machine('gpu-1').host.address}:7460`
     await this.attempt(['login', address, '--ca', this.ca, '--user', name, '--password-stdin'], env, password)
-    const { code, stdout, stderr } = await this.attempt(['api-key', 'create', 'test'], env)
+    const { code, stdout, stderr } = await this.attempt(['endpoint', 'api-key', 'create', 'test'], env)
     if (code !== 0) throw new Error(stderr)
     return { env, key: stdout.trim() }
   }

@@ -59,7 +59,7 @@ describe('a language model', requirements, () => {
     const { docker } = cluster.hosts.machine('gpu-2').engine
     await buildPythonImage(docker, bin)
     await buildLlamaImage(docker, llama)
-    await cluster.cli('runtime', 'set', 'llama.cpp', '--image', llamaImage)
+    await cluster.cli('endpoint', 'runtime', 'set', 'llama.cpp', '--image', llamaImage)
     eve = await cluster.addUser('eve')
   }, 400_000)
   afterAll(async () => {
@@ -124,7 +124,7 @@ describe('a language model', requirements, () => {
 
   it('streams "Paris" to the openai client through an agent that does not run the replica', async () => {
     expect(await cluster.nodesOf('chat')).toEqual(['gpu-2'])
-    const key = (await cluster.cli('api-key', 'create', 'openai')).trim()
+    const key = (await cluster.cli('endpoint', 'api-key', 'create', 'openai')).trim()
     const env = { OPENAI_BASE_URL: `${cluster.gateway('gpu-3')}/v1`, OPENAI_API_KEY: key }
     expect(await cluster.python(bin, ['chat.py'], env)).toEqual({
       pieces: expect.arrayContaining([' capital', ' Paris']),
@@ -150,10 +150,10 @@ describe('a language model', requirements, () => {
       expect(await cluster.attempt(command.split(' '), env)).toMatchObject({ code: 3 })
     for (const command of [
       'endpoint list',
-      'event list',
+      'cluster event list',
       'experiment list',
       'node get gpu-2',
-      'usage --by detail',
+      'cluster usage --by detail',
     ]) {
       const { code, stdout, stderr } = await cluster.attempt([...command.split(' '), '-o', 'json'], env)
       expect([code, stderr]).toEqual([0, ''])

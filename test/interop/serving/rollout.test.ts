@@ -163,7 +163,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     const [entry = ''] = await cluster.nodesOf('app')
     for (const node of cluster.hosts.names) if (node !== entry) await cluster.hosts.killAgent(node)
     const impatient = { ...cluster.hosts.env, SUBMARINE_PATIENCE_SECONDS: '3' }
-    expect((await cluster.attempt(['api-key', 'create', 'late'], impatient)).code).toBe(6)
+    expect((await cluster.attempt(['endpoint', 'api-key', 'create', 'late'], impatient)).code).toBe(6)
     expect(new Set(await predictions(entry, 20))).toEqual(new Set(['two']))
   })
 })

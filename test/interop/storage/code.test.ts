@@ -200,12 +200,15 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   it("reads an allowed host path with the user's own permissions", async () => {
     const shared = mkdtempSync('/tmp/shared-')
     chmodSync(shared, 0o755)
-    await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts: [{ path: shared, for: ['*'] }] }))
+    await hosts.cli(
+      ['admin', 'policy', 'set', '-'],
+      JSON.stringify({ mounts: [{ path: shared, for: ['*'] }] }),
+    )
     mkdirSync(path.join(shared, 'private'), { mode: 0o700 })
     for (const name of ['job.tar.gz', 'private/job.tar.gz'])
       writeFileSync(path.join(shared, name), readFileSync(path.join(root, 'files/job.tar.gz')))
     symlinkSync('/usr/bin/env', path.join(shared, 'link'))
-    await expect.poll(() => ana.ok(['mount', 'list'])).toContain('gpu-1')
+    await expect.poll(() => ana.ok(['storage', 'mount', 'list'])).toContain('gpu-1')
     expect(await ana.ok(sh('cat a.txt', '--archive', `${shared}/job.tar.gz`))).toContain('from the submodule')
     expect(await ana.fails(sh('true', '--archive', `${shared}/private/job.tar.gz`))).toMatch(/denied/i)
     await ana.fails(sh('true', '--localize', `${shared}/link`))

@@ -60,7 +60,7 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
     chmodSync(share, 0o755)
     const mounts = [conda, jars].map((path) => ({ path, for: ['*'] }))
     await admin.ok(
-      ['policy', 'set', '-'],
+      ['admin', 'policy', 'set', '-'],
       JSON.stringify({ mounts: [...mounts, { path: share, read_only: false, for: ['user:ana'] }] }),
     )
     clients = ['--mount', `${conda}:${conda}`, '--mount', `${jars}:/jars`, '--env', `CONDA=${conda}`]
@@ -152,9 +152,9 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
         100,
         true,
       ])
-      expect(await ana.ok(['sql', '--dataset', type, `SELECT sum(id) AS total FROM "${type}"`])).toContain(
-        'total\n499500\n',
-      )
+      expect(
+        await ana.ok(['dataset', 'sql', '--dataset', type, `SELECT sum(id) AS total FROM "${type}"`]),
+      ).toContain('total\n499500\n')
     },
   )
 
@@ -250,16 +250,16 @@ print(psycopg.connect().execute("SELECT current_user").fetchone())`
 
   it('queries PostgreSQL, and saves the result as an artifact', async () => {
     const query = `SELECT n, nullif(n, 2) AS gap, 'a,"b"' AS text FROM generate_series(1, 12000) AS n`
-    expect(await ana.ok(['sql', '--name', 'report', '--storage', 'admin/postgres', query])).toContain(
-      'Saved 12000 rows',
-    )
+    expect(
+      await ana.ok(['dataset', 'sql', '--name', 'report', '--storage', 'admin/postgres', query]),
+    ).toContain('Saved 12000 rows')
     await ana.ok(['dataset', 'set', 'report', '--from', 'report/result.csv'])
     const { rows } = await ana.json<TablePreview>('dataset', 'preview', 'report')
     expect(rows[1]).toEqual(['2', null, 'a,"b"'])
-    expect(await ana.fails(['sql', '--storage', 'admin/postgres', 'SELECT * FROM missing'])).toContain(
-      'relation "missing" does not exist',
-    )
-    expect(await bob.fails(['sql', '--storage', 'admin/postgres', 'SELECT 1'])).toContain(
+    expect(
+      await ana.fails(['dataset', 'sql', '--storage', 'admin/postgres', 'SELECT * FROM missing']),
+    ).toContain('relation "missing" does not exist')
+    expect(await bob.fails(['dataset', 'sql', '--storage', 'admin/postgres', 'SELECT 1'])).toContain(
       'no credentials for the database',
     )
   })

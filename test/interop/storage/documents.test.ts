@@ -54,8 +54,11 @@ describe(
       s3 = await startS3(hosts.machine('gpu-2').host)
       bucket = await openRemote({ id: 's3', type: 's3', url: s3.url, credentials: s3.credentials })
       await bucket.write('bucket/input', Readable.from([Buffer.from('5')]))
-      await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts: [{ path: conda, for: ['*'] }] }))
-      await hosts.cli(['policy', 'allow', 'host-network', '*'])
+      await hosts.cli(
+        ['admin', 'policy', 'set', '-'],
+        JSON.stringify({ mounts: [{ path: conda, for: ['*'] }] }),
+      )
+      await hosts.cli(['admin', 'policy', 'allow', 'host-network', '*'])
       ana = await User.member(hosts, 'ana')
       for (const name of ['env', 'cpu', 'gpu'])
         await ana.ok(['environment', 'set', `team-default-ml-${name}`, '--image', 'submarine-demo:latest'])

@@ -34,7 +34,10 @@ describe('Spark', { ...requirements, timeout: 300_000 }, () => {
 
   beforeAll(async () => {
     hosts = await Hosts.start(2, { share: ['4', '6Gi'], loopbackNames: true })
-    await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts: [{ path: prefix, for: ['*'] }] }))
+    await hosts.cli(
+      ['admin', 'policy', 'set', '-'],
+      JSON.stringify({ mounts: [{ path: prefix, for: ['*'] }] }),
+    )
     project = path.join(hosts.directory, 'etl')
     await mkdir(project)
     await writeFile(path.join(project, 'etl.py'), job)

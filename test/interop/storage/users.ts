@@ -24,7 +24,7 @@ export class User {
       ['login', `${hosts.machine(node).host.address}:7460`, '--ca', ca, '--user', name, '--password-stdin'],
       first,
     )
-    await user.ok(['passwd', '--password-stdin'], `${first}\n${password}\n`)
+    await user.ok(['account', 'passwd', '--password-stdin'], `${first}\n${password}\n`)
     return user
   }
 

@@ -28,7 +28,7 @@ describe(
     beforeAll(async () => {
       hosts = await Hosts.start(1, { share: ['4', '8Gi'] })
       const rules = prefixes.map((prefix) => ({ path: realpathSync(prefix), for: ['user:admin'] }))
-      await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts: rules }))
+      await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts: rules }))
       await buildPythonImage(hosts.machine('gpu-1').engine.docker, bin)
       await cp(scripts, path.join(hosts.directory, 'code'), { recursive: true })
     }, 300_000)

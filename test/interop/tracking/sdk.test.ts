@@ -184,7 +184,7 @@ describe('a task in a container', { ...allOf(needs.engine, programs), timeout },
       for: ['user:admin'],
     }))
     await mkdir(path.join(hosts.directory, 'signals'))
-    await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts }))
+    await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts }))
   }, timeout)
   afterAll(() => hosts?.stop())
 

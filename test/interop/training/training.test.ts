@@ -20,7 +20,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
     hosts = await Hosts.start(3)
     // A mount spares three engines an image of 1.7 GB.
     await hosts.cli(
-      ['policy', 'set', '-'],
+      ['admin', 'policy', 'set', '-'],
       JSON.stringify({ mounts: [{ path: pytorch, for: ['user:admin'] }] }),
     )
     project = path.join(hosts.directory, 'circle')

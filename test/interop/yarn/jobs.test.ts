@@ -87,18 +87,18 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
 
   it.concurrent('says in the check what is missing', async () => {
     await site.register('stranger', '--user', 'stranger')
-    await expect(site.cli('compute', 'check', 'stranger')).rejects.toThrow(
+    await expect(site.cli('cluster', 'compute', 'check', 'stranger')).rejects.toThrow(
       /Permission denied.*home directory/s,
     )
     await site.register('far', '--user', 'ml', '--agent-url', 'https://127.0.0.1:1')
-    await expect(site.cli('compute', 'check', 'far')).rejects.toThrow('Cannot reach the agent at')
+    await expect(site.cli('cluster', 'compute', 'check', 'far')).rejects.toThrow('Cannot reach the agent at')
   })
 
   it('explains a container that could not be launched', async () => {
     await site.hadoop.hdfs('user/other?op=MKDIRS&permission=777', '-XPUT')
     await site.register('other', '--user', 'other')
     await site.hadoop.hdfs('tmp?op=SETPERMISSION&permission=755', '-XPUT')
-    await expect(site.cli('compute', 'check', 'other')).rejects.toThrow(
+    await expect(site.cli('cluster', 'compute', 'check', 'other')).rejects.toThrow(
       /Failed to launch.*Permission denied/s,
     )
   })

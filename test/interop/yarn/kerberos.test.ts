@@ -7,13 +7,13 @@ const stops: (() => unknown)[] = []
 
 describe('Hadoop in secure mode', { ...allOf(needsYarn, needs.kerberos), timeout: 300_000 }, () => {
   let site: Site
-  const check = (name: string) => site.cli('compute', 'check', name)
+  const check = (name: string) => site.cli('cluster', 'compute', 'check', name)
 
   beforeAll(async () => {
     site = await startSite(stops, { kerberos: true })
     const { hadoop, lab } = site
     const realm = site.realm!
-    await site.cli('kerberos', 'set', realm.realm, '--kdc', realm.kdc)
+    await site.cli('admin', 'kerberos', 'set', realm.realm, '--kdc', realm.kdc)
     realm.admin('addprinc -randkey +requires_preauth ml')
     // The second keytab invalidates the first.
     for (const name of ['outdated', 'big']) {

@@ -41,6 +41,7 @@ export async function startSite(stops: (() => unknown)[], { kerberos = false } =
   }
   const register = (name: string, ...options: string[]) =>
     cli(
+      'cluster',
       'compute',
       'add',
       name,

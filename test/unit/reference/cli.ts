@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { createProgram } from '../../../cli/program.ts'
 import { processTerminal } from '../../../cli/terminal.ts'
+import { scriptingHelp } from '../../../cli/verbs/help.ts'
 import { code, escaped, page, table } from './markdown.ts'
 
 const commonFlags = ['-h, --help', '-o, --output <format>', '--context <name>']
@@ -44,7 +45,7 @@ function sectionsOf(command: Command, words: readonly string[]): string[] {
         ...options.map((one) => [code(one.flags), prose(help.optionDescription(one))]),
       ],
     ),
-    fenced(notesOf(command)),
+    fenced(words.length ? notesOf(command) : scriptingHelp),
     table(
       ['Command', 'Description'],
       below.map((one) => [link(one.name()), escaped(help.subcommandDescription(one))]),
@@ -53,14 +54,16 @@ function sectionsOf(command: Command, words: readonly string[]): string[] {
   ]
 }
 
+const tool = {
+  terminal: processTerminal(),
+  loadAgent: () => Promise.reject(new Error('Help needs no agent.')),
+}
+const program = await createProgram(tool, '0')
+
 export function cliPage(): string {
-  const tool = {
-    terminal: processTerminal(),
-    loadAgent: () => Promise.reject(new Error('Help needs no agent.')),
-  }
   return page(
     'CLI reference',
     'Every command takes `--help`. Most also take `-o json` or `-o yaml` for scripts, and `--context NAME` to use another saved login. To get the CLI, see [Install the CLI](../guide/install.md).',
-    ...sectionsOf(createProgram(tool, '0'), []),
+    ...sectionsOf(program, []),
   )
 }

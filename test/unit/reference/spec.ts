@@ -1,7 +1,7 @@
 import { Submission } from '../../../contract/api/routes/flows.ts'
 import { actionSteps } from '../../../contract/flows/pipeline.ts'
 import { defaultSettings } from '../../../contract/kinds/endpoint.ts'
-import { type KindName, kindNames, kinds } from '../../../contract/kinds/index.ts'
+import { commandOfKind, type KindName, kindNames, kinds } from '../../../contract/kinds/index.ts'
 import { ExperimentInput } from '../../../contract/workload/spec.ts'
 import { type Field, fieldsOf } from './fields.ts'
 import { code, page, table } from './markdown.ts'
@@ -74,7 +74,7 @@ function kindSection(kind: KindName): string[] {
     )
   return [
     `## ${kind.replace(/^./, (first) => first.toUpperCase())}`,
-    `The body of \`PUT /api/v2/${kinds[kind].plural}/NAME\`. See the [guide](../guide/${guides[kind]}.md) and [\`submarine ${kind}\`](cli.md#${kind}).`,
+    `The body of \`PUT /api/v2/${kinds[kind].plural}/NAME\`. See the [guide](../guide/${guides[kind]}.md) and [\`submarine ${commandOfKind(kind)}\`](cli.md#${commandOfKind(kind).replace(' ', '-')}).`,
     tableOf(fields),
   ]
 }
