@@ -121,6 +121,7 @@ exit(server.getresponse().status - 400)`
       await hosts.cli(['node', 'uncordon', 'gpu-1'])
       await hosts.cli(['node', 'cordon', 'gpu-2'])
       const { id, url, node } = await hosts.json<Session & { url: string }>(
+        'experiment',
         'tensorboard',
         'done',
         'live',
