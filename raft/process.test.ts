@@ -38,7 +38,7 @@ class Child {
     this.ready.catch(() => {})
   }
 
-  /** What became of a command: "ok …", "failed …" or "died". */
+  /** Resolves to the command's outcome: "ok …", "failed …" or "died". */
   propose(command: string): Promise<string> {
     this.process.stdin.write(`${command}\n`)
     return Promise.race([this.exited, new Promise<string>((resolve) => this.#waiting.set(command, resolve))])
@@ -75,7 +75,7 @@ async function freePorts(n: number): Promise<number[]> {
 }
 
 test(
-  'three processes, killed and paused again and again: what was acknowledged is there, once, everywhere',
+  'applies each acknowledged write exactly once while processes are killed and paused',
   { timeout: 60_000 },
   async () => {
     const ports = await freePorts(3)
@@ -102,18 +102,18 @@ test(
       const victim = children[rng.int(3)] as Child
       await new Promise((r) => setTimeout(r, 50 + rng.int(150)))
       const before = acked.size
-      const othersGoOn = async () => {
+      const awaitProgress = async () => {
         while (acked.size < before + 10) await new Promise((r) => setTimeout(r, 5))
       }
       if (round % 2 === 0) {
         await victim.kill()
-        await othersGoOn()
+        await awaitProgress()
         await start(children.indexOf(victim) + 1).ready
       } else {
         victim.process.kill('SIGSTOP')
-        await othersGoOn()
+        await awaitProgress()
         const known = [...acked]
-        // What it does first when it goes on is read, and it may believe that it leads.
+        // The read is the first thing it handles on resuming, while it may still act as the leader.
         const list = victim.list()
         victim.process.kill('SIGCONT')
         const read = new Set(await list)
@@ -123,7 +123,7 @@ test(
         ).toEqual([])
       }
     }
-    // All at once.
+    // Kill all members at the same time.
     await Promise.all(children.map((c) => c.kill()))
     for (const id of [1, 2, 3]) start(id)
     await Promise.all(children.map((c) => c.ready))

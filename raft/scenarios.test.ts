@@ -3,12 +3,12 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { replay } from './testing/scenario.ts'
 
-/** `RAFT_REWRITE=1` writes what really happens into the files, to be read before it is committed. */
+/** `RAFT_REWRITE=1` writes the actual output into the scenario files. Review it before committing. */
 const rewrite = process.env['RAFT_REWRITE'] === '1'
 const dir = path.join(import.meta.dirname, 'scenarios')
 const files = readdirSync(dir).filter((f) => f.endsWith('.txt'))
 
-test.each(files)('%s', (name) => {
+test.each(files)('replays the Raft scenario %s', (name) => {
   const file = path.join(dir, name)
   const script = readFileSync(file, 'utf8')
   const real = replay(script)
@@ -18,4 +18,4 @@ test.each(files)('%s', (name) => {
   expect(real).not.toMatch(/^ {2}Error: /m)
 })
 
-test('there are scenarios', () => expect(files.length).toBeGreaterThanOrEqual(25))
+test('finds at least 25 Raft scenario files', () => expect(files.length).toBeGreaterThanOrEqual(25))

@@ -37,20 +37,20 @@ const write = async (content: Buffer) => {
 const read = async (by: Buffer = key) => buffer(readBackup(await checkBackup(file), by))
 
 describe('a backup file', () => {
-  it.each([0, 1, 256 << 10, 1_000_000])('gives back its %i bytes', async (size) => {
+  it.each([0, 1, 256 << 10, 1_000_000])('writes and reads back a backup of %i bytes', async (size) => {
     const content = randomBytes(size)
     const bytes = await write(content)
     expect(await checkBackup(file)).toMatchObject({ bytes: bytes.length, header: { index: 7 } })
     expect((await read()).equals(content)).toBe(true)
   })
 
-  it('shows nothing of its content without the key', async () => {
+  it('encrypts a backup and rejects the wrong key', async () => {
     const bytes = await write(Buffer.from('a secret sentence '.repeat(1000)))
     expect(bytes.includes('secret')).toBe(false)
     await expect(read(randomBytes(32))).rejects.toMatchObject({ code: 'bad_credentials' })
   })
 
-  it('is cut off wherever it ends early', async () => {
+  it('detects a backup file that is truncated at any point', async () => {
     const bytes = await write(randomBytes(600_000))
     for (const end of [18, 60, 1000, 300_000, bytes.length - 40, bytes.length - 1]) {
       await writeFile(file, bytes.subarray(0, end))
@@ -58,7 +58,7 @@ describe('a backup file', () => {
     }
   })
 
-  it('is damaged wherever a bit was flipped, and where something was added', async () => {
+  it('detects a flipped bit or appended data in a backup file', async () => {
     const bytes = await write(randomBytes(300_000))
     for (let at = 17; at < bytes.length; at += 7919) {
       const flipped = Buffer.from(bytes)
@@ -70,7 +70,7 @@ describe('a backup file', () => {
     await expect(checkBackup(file)).rejects.toThrow(/corrupt/)
   })
 
-  it('cannot be put together of two, even with the right checksum', async () => {
+  it('rejects a backup spliced from two files, even with a valid checksum', async () => {
     const { createHash } = await import('node:crypto')
     const one = await write(Buffer.from('one'))
     const two = await write(Buffer.from('two'))
@@ -80,7 +80,7 @@ describe('a backup file', () => {
     await expect(read()).rejects.toMatchObject({ code: 'bad_credentials' })
   })
 
-  it('is told from other files, missing ones, and those of a later version', async () => {
+  it('gives distinct errors for a non-backup file, a missing file and a newer format', async () => {
     await writeFile(file, 'something else entirely, longer than the magic')
     await expect(checkBackup(file)).rejects.toThrow(/not a cluster backup/)
     await writeFile(file, '')

@@ -48,7 +48,7 @@ function backUp(states: string[][], series = 'lab') {
   return writeFullBackup(repository, source, { series, retain: 2, onProgress: () => undefined })
 }
 
-test('copies only new files, and prunes those that no retained backup of any series lists', async () => {
+test('backs up only new files, and prunes files that no retained backup uses', async () => {
   await backUp([['other']], 'other')
   await backUp([['old', 'same', '']])
   expect(await backUp([['same', 'new', '']])).toMatchObject({ bytes: 7, new_bytes: 3 })
@@ -59,7 +59,7 @@ test('copies only new files, and prunes those that no retained backup of any ser
   for (const one of ['other', 'same', 'new', '']) expect(await text(repository.read(digest(one)))).toBe(one)
 })
 
-test('starts again if a file disappears, and never replaces a complete backup with incomplete ones', async () => {
+test('restarts a backup if a file disappears, and always retains the last complete backup', async () => {
   const { name } = await backUp([['gone'], ['good']])
   for (const one of ['a', 'b', 'c'])
     await expect(backUp([['gone', one]])).rejects.toThrow('without 1 item (gone)')
@@ -76,7 +76,7 @@ test('prunes no data while another backup runs, or if an index is corrupt', asyn
   expect(stored()).toHaveLength(2)
 })
 
-test('backups that are dated in the future do not replace real ones', async () => {
+test('does not let future-dated backups push real ones out of retention', async () => {
   const first = await backUp([['first']])
   for (const year of [2998, 2999])
     for (const suffix of ['backup', 'complete'])
@@ -86,13 +86,13 @@ test('backups that are dated in the future do not replace real ones', async () =
   expect(stored()).toHaveLength(2)
 })
 
-test('fails without a backup if the destination cannot be written', async () => {
+test('leaves no partial backup when the destination is not writable', async () => {
   writeFileSync(join(root, 'data'), '')
   await expect(backUp([['file']])).rejects.toThrow('data/')
   expect(globSync(`${root}/backups/*`)).toEqual([])
 })
 
-test('attack: users of the storage can neither read, recognize nor change a file', async () => {
+test('attack: backup storage users cannot read, identify or silently change a file', async () => {
   await backUp([['confidential']])
   const [file = ''] = stored()
   const all = [file, ...globSync(`${root}/backups/*`)].map((one) => one + readFileSync(one, 'latin1'))

@@ -22,7 +22,7 @@ const recovered = ({ state }: Replica) => regroup(state, 1000, at, group)
 const digest = (of: string) => `sha256:${of.repeat(64)}`
 const blob = (of: string) => ({ digest: digest(of), media_type: 'x', bytes: 1 })
 
-it('goes on to keep the layers of images that are here', () => {
+it('retains the image layers of the surviving node after a recovery', () => {
   const lab = cluster([1, 1, 1])
   const manifest = {
     ...blob('1'),
@@ -54,7 +54,7 @@ it('removes the retention rules in a restore, but not in a recovery', () => {
   expect(retentionOf(recovered(lab).state).outputs.max_age).toBe(60)
 })
 
-it("counts the survivor's copies of model versions", () => {
+it("counts only the surviving node's replicas of model versions after a recovery", () => {
   const lab = cluster([1, 1, 1])
   const version = (holders: string[]) => ({ tree: { holders } })
   const status = { versions: [version(['node-1', 'node-2']), version(['node-2', 'node-3'])] }
@@ -64,7 +64,7 @@ it("counts the survivor's copies of model versions", () => {
   expect(allModels(state).flatMap(treesOfModel)).toEqual([{ holders: [node] }, { holders: [] }])
 })
 
-it('takes what was said of the survivor along, and waits for nothing of lost hosts', () => {
+it("retains the surviving node's labels, images and reservations, and drops lost nodes", () => {
   const lab = cluster([1, 1])
   lab.do({ type: 'node.label', node: 'node-1', labels: { room: 'b' } })
   const engine = { names: ['a:1'], bytes: 1, os: 'linux', architecture: 'amd64', brought: null, since: at }
@@ -83,13 +83,13 @@ it('takes what was said of the survivor along, and waits for nothing of lost hos
   expect([...state.reservations.values()].map(({ nodes }) => nodes)).toEqual([[node]])
 })
 
-it('counts copies of archived attempts as their records tell them', () => {
+it('keeps the replica counts of archived attempts consistent after a recovery', () => {
   const lab = cluster([1, 1])
-  const kept: StoredOutput = { files: 1, bytes: 1, sha256: 'd', holders: ['node-1', 'node-2'] }
+  const output: StoredOutput = { files: 1, bytes: 1, sha256: 'd', holders: ['node-1', 'node-2'] }
   lab.submit('e', { retries: { limit: 1, backoff_seconds: 0, max_backoff_seconds: 0 } })
   for (const state of ['Failed', 'Succeeded'] as const) {
     lab.run('e', 'node-1')
-    lab.report('e-worker-0', state, { log: kept, artifacts: kept })
+    lab.report('e-worker-0', state, { log: output, artifacts: output })
   }
   const { workloads, tasks } = lab.state
   const record = { workload: workloads.get('e'), tasks: [tasks.get('e-worker-0')] } as Archived

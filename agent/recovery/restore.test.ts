@@ -15,37 +15,37 @@ import { restoreBackup } from './restore.ts'
 
 const passphrase = 'kept somewhere else'
 const kdf = { name: 'argon2id', salt: 'A'.repeat(22), memory: 8192, passes: 1, parallelism: 1 } as const
-const up = '../../evil'
+const traversal = '../../evil'
 
 let root: string
 let backup: Buffer
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'restore-'))
-  backup = await made()
+  backup = await createBackup()
 })
 afterAll(() => rm(root, { recursive: true }))
 beforeEach(async () => {
   await rm(join(root, 'a'), { recursive: true, force: true })
 })
 
-/** A backup of a cluster in which somebody, who had its passphrase, gave everything names that climb. */
-async function made(via: 'voter' | 'learner' = 'voter'): Promise<Buffer> {
+/** Creates a backup in which an attacker with the passphrase put path traversal into every name. */
+async function createBackup(via: 'voter' | 'learner' = 'voter'): Promise<Buffer> {
   const log = new LogDouble()
-  const authority = { ca: await createCa('lab'), clusterKey: newClusterKey() }
-  const { sealed_ca_key } = sealedBy(authority, 'c1')
+  const keys = { ca: await createCa('lab'), clusterKey: newClusterKey() }
+  const { sealed_ca_key } = sealedBy(keys, 'c1')
   const admin = { name: 'admin', password_hash: 'x' }
-  const node = { name: up, address: '127.0.0.1:1' }
+  const node = { name: traversal, address: '127.0.0.1:1' }
   const create = {
     type: 'cluster.create',
     id: 'c1',
-    name: up,
-    ca: authority.ca.cert,
+    name: traversal,
+    ca: keys.ca.cert,
     sealed_ca_key,
     admin,
     node,
   } as const
   log.propose(create, { kind: 'system' })
-  const users = log.state.users.set(up, { ...log.state.users.get('admin'), name: up } as never)
+  const users = log.state.users.set(traversal, { ...log.state.users.get('admin'), name: traversal } as never)
   const image = () => ({ index: log.index, data: imageLines({ ...log.state, users }, []) })
   const backupsOn = (node: string, key?: Buffer) =>
     new Backups({
@@ -56,14 +56,14 @@ async function made(via: 'voter' | 'learner' = 'voter'): Promise<Buffer> {
       clusterKey: () => key,
       version: '1',
     })
-  const backups = { voter: backupsOn('node-1', authority.clusterKey), learner: backupsOn('node-2') }[via]
+  const backups = { voter: backupsOn('node-1', keys.clusterKey), learner: backupsOn('node-2') }[via]
   if (via === 'learner') onTestFinished(() => log.close())
   return buffer(
     await backups.make({ key: (await passphraseKey(passphrase, kdf)).toString('base64url'), kdf }),
   )
 }
 
-/** Restores these bytes and answers all that is on the disk afterwards, two folders above the new data folder too. */
+/** Restores a backup and lists all files, starting two levels above the new data directory. */
 async function restored(bytes: Buffer): Promise<string[]> {
   const file = join(root, 'backup')
   await writeFile(file, bytes)
@@ -75,7 +75,7 @@ async function restored(bytes: Buffer): Promise<string[]> {
 
 const headAt = 17
 const bodyAt = headAt + 4
-/** Changed by somebody without the passphrase, who can still make the checksum right. */
+/** Modifies the backup as an attacker without the passphrase could, and fixes the checksum. */
 function tampered(change: (head: string, body: Buffer) => [string, Buffer]): Buffer {
   const length = backup.readUInt32LE(headAt)
   const at = bodyAt + length
@@ -87,7 +87,7 @@ function tampered(change: (head: string, body: Buffer) => [string, Buffer]): Buf
 }
 const withLength = (length: number) => tampered((head, body) => (body.writeUInt32LE(length), [head, body]))
 
-test('attack: names of a backup that climb out of the data folder are names and nothing else', async () => {
+test('attack: names with "../" in a backup write nothing outside the data directory', async () => {
   const names = await restored(tampered((head, body) => [head, body]))
   expect(names).toContain('a/b/identity.json')
   expect(names.filter((name) => !/^(a|backup)(\/|$)/.test(name) || name.includes('evil'))).toEqual([])
@@ -95,34 +95,34 @@ test('attack: names of a backup that climb out of the data folder are names and 
 
 test.each([
   [
-    'another name',
+    'a modified cluster name',
     () => tampered((head, body) => [head.replace('../../evil', '../../../x'), body]),
     /Wrong passphrase/,
   ],
   [
-    'another cluster',
+    'a modified cluster ID',
     () => tampered((head, body) => [head.replace('"c1"', '"../c1"'), body]),
     /Wrong passphrase/,
   ],
-  ['a piece that is longer than all that follows', () => withLength(200_000), /truncated/],
-  ['a piece that is longer than any', () => withLength(2 ** 32 - 1), /corrupt/],
-  ['a piece that is shorter than it was', () => withLength(100), /corrupt|truncated/],
+  ['a chunk length beyond the end of the file', () => withLength(200_000), /truncated/],
+  ['a chunk length above the maximum', () => withLength(2 ** 32 - 1), /corrupt/],
+  ['a reduced chunk length', () => withLength(100), /corrupt|truncated/],
   [
     'a key that takes a terabyte to derive',
     () => tampered((head, body) => [head.replace('8192', '1073741824'), body]),
     /corrupt/,
   ],
   [
-    'nothing in it',
+    'no content',
     () => tampered((head) => [head, Buffer.alloc(4)]),
     /does not contain a complete cluster state/,
   ],
   ['its end missing', () => backup.subarray(0, -100), /truncated/],
-])('attack: a backup with %s is refused, and nothing is written', async (_, bytes, message) => {
+])('attack: rejects a backup with %s and writes nothing', async (_, bytes, message) => {
   await expect(restored(bytes())).rejects.toThrow(message)
   expect(await readdir(root)).toEqual(['backup'])
 })
 
 test("does not give the cluster key to a learner without an admin's token", async () => {
-  await expect(made('learner')).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(createBackup('learner')).rejects.toMatchObject({ code: 'forbidden' })
 })

@@ -16,11 +16,11 @@ beforeEach(async () => {
 })
 afterEach(() => rm(data, { recursive: true }))
 
-async function make(): Promise<string> {
-  const made = await beginSwap(data)
-  for (const name of ['log', 'tls']) await writeFile(join(made, name, 'what'), 'new')
-  for (const name of ['identity.json', 'cluster.key']) await writeFile(join(made, name), 'new')
-  return made
+async function stage(): Promise<string> {
+  const staging = await beginSwap(data)
+  for (const name of ['log', 'tls']) await writeFile(join(staging, name, 'what'), 'new')
+  for (const name of ['identity.json', 'cluster.key']) await writeFile(join(staging, name), 'new')
+  return staging
 }
 const read = (...path: string[]) => readFile(join(data, ...path), 'utf8')
 
@@ -35,39 +35,39 @@ async function expectSwapped(): Promise<void> {
   expect(left.toSorted()).toEqual(['aside', 'blobs', 'cluster.key', 'identity.json', 'log', 'tls'])
 }
 
-it('puts what was made in the place of the old, which is kept', async () => {
-  await make()
+it('swaps in the recovered files and moves the old ones aside', async () => {
+  await stage()
   expect(await commitSwap(data, 'aside')).toBe(join(data, 'aside'))
   await expectSwapped()
 })
 
 it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
-  'is finished by the next run when it was cut off after %i steps',
+  'resumes a data directory swap that was interrupted after %i steps',
   async (steps) => {
-    const made = await make()
-    await writeFile(join(made, 'ready'), 'aside')
+    const staging = await stage()
+    await writeFile(join(staging, 'ready'), 'aside')
     await mkdir(join(data, 'aside'))
     const moves: [string, string][] = [
       [join(data, 'log'), join(data, 'aside', 'log')],
-      [join(made, 'log'), join(data, 'log')],
+      [join(staging, 'log'), join(data, 'log')],
       [join(data, 'state'), join(data, 'aside', 'state')],
       [join(data, 'peers.json'), join(data, 'aside', 'peers.json')],
       [join(data, 'tls'), join(data, 'aside', 'tls')],
-      [join(made, 'tls'), join(data, 'tls')],
-      [join(made, 'cluster.key'), join(data, 'cluster.key')],
+      [join(staging, 'tls'), join(data, 'tls')],
+      [join(staging, 'cluster.key'), join(data, 'cluster.key')],
       [join(data, 'identity.json'), join(data, 'aside', 'identity.json')],
-      [join(made, 'identity.json'), join(data, 'identity.json')],
+      [join(staging, 'identity.json'), join(data, 'identity.json')],
     ]
     for (const [from, to] of moves.slice(0, steps)) await rename(from, to)
-    // Until then the agent does not start, and nobody is told to delete anything.
+    // Until then the agent refuses to start, and its hint suggests recovery instead of deletion.
     await expect(openFolder(data)).rejects.toMatchObject({ hint: expect.stringContaining('cluster recover') })
     expect(await resumeSwap(data)).toBe(join(data, 'aside'))
     await expectSwapped()
   },
 )
 
-it('is thrown away when it was cut off before it counted', async () => {
-  await make()
+it('discards a data directory swap that was interrupted before its commit', async () => {
+  await stage()
   expect(await resumeSwap(data)).toBeUndefined()
   expect([await read('log', 'what'), await read('identity.json')]).toEqual(['old', 'old'])
   expect(await readdir(data)).not.toContain('recovery')

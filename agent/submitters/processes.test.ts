@@ -34,10 +34,10 @@ const submit = (name: string) =>
   submitters.of('big').submit({ name, workload: 'w', user: { name: 'ana', uid: 1 }, roles: [] })
 const inspect = async () =>
   JSON.parse(await submitters.of('big').logs({ job: '', role: '', index: 0 })) as { pids: number[] }
-const patience = { timeout: 30_000 }
+const longTimeout = { timeout: 30_000 }
 async function expectEnded({ pids }: { pids: number[] }) {
   for (const pid of pids)
-    await expect.poll(() => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => ''), patience).toBe('')
+    await expect.poll(() => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => ''), longTimeout).toBe('')
 }
 
 test.for([
@@ -49,8 +49,8 @@ test.for([
   ['unasked', 'sent an unexpected message'],
   ['memory', 'used more than 256 MiB of memory'],
 ] as const)(
-  'the fault "%s" fails the call, and ends the plug-in and its children',
-  patience,
+  'fails the call and kills the plug-in and its children on the fault "%s"',
+  longTimeout,
   async ([fault, why]) => {
     if (fault === 'stdout') submitters = open({ callMs: 5000 })
     const before = await inspect()
@@ -62,26 +62,30 @@ test.for([
   },
 )
 
-test('calls share a process, which survives errors and is replaced after a crash', patience, async () => {
+test('reuses a plug-in process after errors and replaces it after a crash', longTimeout, async () => {
   const [first, second] = await Promise.all([inspect(), inspect()])
   await expect(submit('refuse')).rejects.toMatchObject({ message: 'No quota.', permanent: true })
   await expect(submitters.of('big').observe()).rejects.toThrow('invalid result at observe.0.replicas')
   expect([second, await inspect()]).toEqual([first, first])
   await expect(submit('exit')).rejects.toThrow('crashed')
-  await expect.poll(inspect, patience).toHaveProperty('pids')
+  await expect.poll(inspect, longTimeout).toHaveProperty('pids')
 })
 
-test('an edit replaces the process and retains the credentials; an idle process ends', patience, async () => {
-  submitters = open({ idleMs: 1000 })
-  const before = await inspect()
-  await put({ settings: { url: 'b' }, agent_urls: ['https://lab:1'] })
-  const after = await inspect()
-  expect(after).toMatchObject({
-    settings: { url: 'b' },
-    credentials: { token: 'hunter2' },
-    trustsCredentials: false,
-    files: { 'agents.json': '["https://lab:1"]', 'helper.mjs': expect.any(String) },
-  })
-  await expectEnded(before)
-  await expectEnded(after)
-})
+test(
+  'restarts a plug-in with the same credentials after an edit, and stops it when idle',
+  longTimeout,
+  async () => {
+    submitters = open({ idleMs: 1000 })
+    const before = await inspect()
+    await put({ settings: { url: 'b' }, agent_urls: ['https://lab:1'] })
+    const after = await inspect()
+    expect(after).toMatchObject({
+      settings: { url: 'b' },
+      credentials: { token: 'hunter2' },
+      trustsCredentials: false,
+      files: { 'agents.json': '["https://lab:1"]', 'helper.mjs': expect.any(String) },
+    })
+    await expectEnded(before)
+    await expectEnded(after)
+  },
+)

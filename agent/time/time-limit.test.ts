@@ -3,7 +3,7 @@ import { queryObjects } from 'node:v8'
 import { expect, test } from 'vitest'
 import { timeLimited } from './time-limit.ts'
 
-test('it ends with its signal, or when its time is over', async () => {
+test('aborts a time-limited signal on timeout or when its parent aborts', async () => {
   const stop = new AbortController()
   const [long, brief] = [timeLimited(stop.signal, 60_000), timeLimited(stop.signal, 1)]
   await once(brief, 'abort')
@@ -12,10 +12,10 @@ test('it ends with its signal, or when its time is over', async () => {
   expect(long.reason).toBe('enough')
 })
 
-test('nothing stays of those that were joined with another', async () => {
+test('does not leak time-limited signals that are combined with AbortSignal.any', async () => {
   const { signal } = new AbortController()
   const alive = () => queryObjects(AbortSignal, { format: 'count' })
   const before = alive()
-  for (let made = 0; made < 1000; made++) AbortSignal.any([signal, timeLimited(signal, 1)])
+  for (let count = 0; count < 1000; count++) AbortSignal.any([signal, timeLimited(signal, 1)])
   await expect.poll(alive, { timeout: 5_000 }).toBeLessThan(before + 100)
 })

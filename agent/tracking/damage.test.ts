@@ -53,7 +53,7 @@ async function start(running: number) {
   return first
 }
 
-it("answers and backs up with another node's data after a flipped bit", async () => {
+it("uses another node's run database for reads and backups after a flipped bit", async () => {
   const { store, damage } = await start(2)
   await damage(flipSign)
   expect(await history(store, 0)).toEqual(pointsOfRun(0))

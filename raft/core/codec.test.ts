@@ -45,7 +45,7 @@ const message = fc.oneof(
   of('proposeRefused', { number: num, commands, certain: fc.boolean(), busy: fc.boolean() }),
 ) as fc.Arbitrary<Message>
 
-test('every message comes back as it was', () => {
+test('encodes and decodes every Raft message type without loss', () => {
   fc.assert(
     fc.property(message, (m) => {
       expect(decodeMessage(Buffer.from(encodeMessage(m)))).toEqual(m)
@@ -54,7 +54,7 @@ test('every message comes back as it was', () => {
   )
 })
 
-test('a cut message, one with more behind it, and garbage are codec errors, nothing else', () => {
+test('throws only codec errors for truncated messages, trailing bytes and random data', () => {
   const refuses = (data: Uint8Array) => {
     try {
       decodeMessage(data)
@@ -73,7 +73,7 @@ test('a cut message, one with more behind it, and garbage are codec errors, noth
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (data) => ['accepted', 'codec'].includes(refuses(data))),
   )
-  // A count that promises more than there is must not be believed.
+  // An entry count larger than the remaining data must be rejected.
   expect(
     refuses(
       new Writer()
@@ -90,7 +90,7 @@ test('a cut message, one with more behind it, and garbage are codec errors, noth
   ).toBe('codec')
 })
 
-test('integers up to 2^53', () => {
+test('encodes non-negative integers below 2^53 and rejects other numbers', () => {
   fc.assert(
     fc.property(fc.maxSafeNat(), (n) => {
       const r = new Reader(new Writer(1).int(n).done())
@@ -103,7 +103,7 @@ test('integers up to 2^53', () => {
   expect(() => new Reader(Buffer.alloc(9, 0xff)).int()).toThrow(RaftError)
 })
 
-test('crc32c is Castagnoli, in one piece or several', () => {
+test('computes CRC-32C in one call or incrementally', () => {
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283) // RFC 3720's check value
   expect(crc32c(Buffer.alloc(32))).toBe(0x8a9136aa)
   expect(crc32c(Buffer.alloc(32, 0xff))).toBe(0x62a8ab43)
@@ -116,7 +116,7 @@ test('crc32c is Castagnoli, in one piece or several', () => {
   )
 })
 
-test('any flipped bit in a stored batch is noticed', () => {
+test('detects any flipped bit in a stored batch of log entries', () => {
   const batch = encodeBatch([
     { term: 3, index: 7, kind: 'normal', data: Buffer.from('hello') },
     { term: 3, index: 8, kind: 'config', data: Buffer.alloc(0) },

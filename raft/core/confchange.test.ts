@@ -21,22 +21,22 @@ const learner = (id: number): ConfChangeItem => ({ type: 'learner', id })
 const remove = (id: number): ConfChangeItem => ({ type: 'remove', id })
 const invalid = { code: 'conf_invalid' }
 
-describe('simple changes', () => {
+describe('simple membership changes', () => {
   test.each([
     ['add a voter', conf([1]), [voter(2)], 'voters=(1 2)'],
     ['add a learner', conf([1]), [learner(2)], 'voters=(1) learners=(2)'],
-    ['promote', conf([1], [2]), [voter(2)], 'voters=(1 2)'],
-    ['demote', conf([1, 2]), [learner(2)], 'voters=(1) learners=(2)'],
+    ['promote a learner', conf([1], [2]), [voter(2)], 'voters=(1 2)'],
+    ['demote a voter', conf([1, 2]), [learner(2)], 'voters=(1) learners=(2)'],
     ['remove a voter', conf([1, 2, 3]), [remove(2)], 'voters=(1 3)'],
     ['remove a learner', conf([1], [2]), [remove(2)], 'voters=(1)'],
-    ['again', conf([1, 2]), [voter(2)], 'voters=(1 2)'],
-    ['nobody', conf([1]), [remove(9)], 'voters=(1)'],
-    ['several learners at once', conf([1]), [learner(3), learner(2)], 'voters=(1) learners=(2 3)'],
-  ])('%s', (_, before, items, after) => {
+    ['add an existing voter', conf([1, 2]), [voter(2)], 'voters=(1 2)'],
+    ['remove an unknown member', conf([1]), [remove(9)], 'voters=(1)'],
+    ['add several learners', conf([1]), [learner(3), learner(2)], 'voters=(1) learners=(2 3)'],
+  ])('applies a simple membership change: %s', (_, before, items, after) => {
     expect(describeConf(simple(before, items))).toBe(after)
   })
 
-  test('never two voters, never the last, never in a joint configuration', () => {
+  test('rejects a simple change of two voters, of the last voter or during joint consensus', () => {
     expect(() => simple(conf([1]), [voter(2), voter(3)])).toThrow(expect.objectContaining(invalid))
     expect(() => simple(conf([1, 2]), [voter(3), remove(2)])).toThrow(expect.objectContaining(invalid))
     expect(() => simple(conf([1]), [remove(1)])).toThrow(expect.objectContaining(invalid))
@@ -48,21 +48,21 @@ describe('simple changes', () => {
   })
 })
 
-describe('joint changes', () => {
-  test('replace everybody', () => {
+describe('joint consensus', () => {
+  test('replaces several voters through a joint configuration', () => {
     const joint = enterJoint(conf([1, 2, 3]), [voter(4), voter(5), remove(1), remove(2)], true)
     expect(describeConf(joint)).toBe('voters=(3 4 5) outgoing=(1 2 3) autoLeave')
     expect(members(joint)).toEqual([1, 2, 3, 4, 5])
     expect(describeConf(leaveJoint(joint))).toBe('voters=(3 4 5)')
   })
 
-  test('a demoted voter is a learner only after the joint state', () => {
+  test('makes a demoted voter a learner only after leaving the joint configuration', () => {
     const joint = enterJoint(conf([1, 2, 3]), [learner(2), voter(4)], true)
     expect(describeConf(joint)).toBe('voters=(1 3 4) outgoing=(1 2 3) learnersNext=(2) autoLeave')
     expect(describeConf(leaveJoint(joint))).toBe('voters=(1 3 4) learners=(2)')
   })
 
-  test('are not nested, and not left twice', () => {
+  test('rejects entering or leaving a joint configuration twice', () => {
     const joint = enterJoint(conf([1]), [voter(2)], true)
     expect(() => enterJoint(joint, [voter(3)], true)).toThrow(expect.objectContaining(invalid))
     expect(() => leaveJoint(conf([1]))).toThrow(expect.objectContaining(invalid))
@@ -86,7 +86,7 @@ const quorums = (ids: readonly number[]) => {
   return out
 }
 
-test('any chain of changes keeps configurations valid and every two neighboursâ€™ quorums overlapping', () => {
+test('keeps configurations valid and consecutive quorums overlapping for any changes', () => {
   fc.assert(
     fc.property(fc.array(items, { maxLength: 8 }), (changes) => {
       let c = conf([1, 2, 3])
@@ -100,7 +100,7 @@ test('any chain of changes keeps configurations valid and every two neighboursâ€
         }
         checkConf(c)
         expect(c.voters.length).toBeGreaterThan(0)
-        // A quorum of one and a quorum of the other must share a member (thesis 4.3).
+        // Any quorum of the old configuration must intersect any quorum of the new one (thesis 4.3).
         const halves = (x: ConfState) => (isJoint(x) ? [x.voters, x.votersOutgoing] : [x.voters])
         const shared = halves(before).some((a) =>
           halves(c).some((b) =>
@@ -114,7 +114,7 @@ test('any chain of changes keeps configurations valid and every two neighboursâ€
   )
 })
 
-test('changes survive encoding', () => {
+test('encodes and decodes membership changes without loss', () => {
   fc.assert(
     fc.property(items, (changes) => {
       expect(decodeConfChange(encodeConfChange({ changes }))).toEqual({ changes })

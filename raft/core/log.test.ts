@@ -5,7 +5,7 @@ import { MemoryStore } from '../storage/memory-store.ts'
 import { entry } from '../testing/one.ts'
 import { EMPTY_CONF, type Entry, type Term } from './types.ts'
 
-/** Entries of these terms from index 2 on, as many stored as said, the rest unstable. */
+/** Creates a log with these terms from index 2. The first `stored` entries are stable. */
 function make(terms: readonly Term[], stored = terms.length): RaftLog {
   const store = new MemoryStore({ ...EMPTY_CONF, voters: [1] })
   const all = terms.map((term, i) => entry(i + 2, term))
@@ -17,26 +17,26 @@ function make(terms: readonly Term[], stored = terms.length): RaftLog {
 const terms = (log: RaftLog) => log.slice(2, log.lastIndex + 1, Infinity).map((e) => e.term)
 
 test.each([
-  // candidate’s index and term against a log that ends with 3/4 → may have our vote
+  // Columns: the candidate's last index and term, and whether it is up to date. Our log ends at index 4, term 3.
   [5, 3, true],
   [4, 3, true],
   [3, 3, false],
-  [2, 4, true], // term first, then length
+  [2, 4, true], // The term is compared before the length.
   [9, 2, false],
-])('a candidate with last entry %d of term %d', (index, term, upToDate) => {
+])('checks whether a candidate with last index %d and term %d is up to date', (index, term, upToDate) => {
   expect(make([2, 3, 3]).isUpToDate(index, term)).toBe(upToDate)
 })
 
-describe('a follower’s append', () => {
+describe('appending on a follower', () => {
   test.each([
-    ['nothing new', 4, 3, [], 4, [2, 3, 3]],
-    ['at the end', 4, 3, [entry(5, 3)], 5, [2, 3, 3, 3]],
-    ['known entries again', 2, 2, [entry(3, 3)], 3, [2, 3, 3]], // what follows stays: it may be committed
-    ['conflict at once', 2, 2, [entry(3, 4)], 3, [2, 4]],
-    ['conflict later', 2, 2, [entry(3, 3), entry(4, 5), entry(5, 5)], 5, [2, 3, 5, 5]],
-    ['no match', 4, 2, [entry(5, 5)], undefined, [2, 3, 3]],
-    ['beyond the end', 7, 3, [], undefined, [2, 3, 3]],
-  ])('%s', (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
+    ['no entries', 4, 3, [], 4, [2, 3, 3]],
+    ['new entries', 4, 3, [entry(5, 3)], 5, [2, 3, 3, 3]],
+    ['duplicate entries', 2, 2, [entry(3, 3)], 3, [2, 3, 3]], // Later entries stay, as they may be committed.
+    ['a conflict in the first entry', 2, 2, [entry(3, 4)], 3, [2, 4]],
+    ['a conflict in a later entry', 2, 2, [entry(3, 3), entry(4, 5), entry(5, 5)], 5, [2, 3, 5, 5]],
+    ['a mismatched previous term', 4, 2, [entry(5, 5)], undefined, [2, 3, 3]],
+    ['a previous index beyond the log', 7, 3, [], undefined, [2, 3, 3]],
+  ])('handles an append with %s', (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
     for (const stored of [0, 1, 3]) {
       const log = make([2, 3, 3], stored)
       expect(log.maybeAppend(prevIndex, prevTerm, entries, 0)).toBe(last)
@@ -44,7 +44,7 @@ describe('a follower’s append', () => {
     }
   })
 
-  test('commits no more than it is known to match', () => {
+  test('commits only up to the last entry known to match the leader', () => {
     const log = make([2, 3, 3])
     log.maybeAppend(2, 2, [], 4)
     expect(log.committed).toBe(2)
@@ -52,7 +52,7 @@ describe('a follower’s append', () => {
     expect(log.committed).toBe(3)
   })
 
-  test('replacing a committed entry is never silent', () => {
+  test('throws on overwriting a committed entry or committing beyond the log', () => {
     const log = make([2, 3, 3])
     log.commitTo(3)
     expect(() => log.maybeAppend(2, 2, [entry(3, 4)], 0)).toThrow(/committed/)
@@ -60,8 +60,8 @@ describe('a follower’s append', () => {
   })
 })
 
-describe('writing', () => {
-  test('hands every entry out once, and again only if it was replaced', () => {
+describe('log persistence', () => {
+  test('returns each log entry for writing once, unless it is replaced', () => {
     const log = make([], 0)
     log.append([entry(2, 1), entry(3, 1)])
     expect(log.nextUnstable().entries.map((e) => e.index)).toEqual([2, 3])
@@ -72,17 +72,17 @@ describe('writing', () => {
     expect(log.nextUnstable().entries.map((e) => `${e.term}/${e.index}`)).toEqual(['2/3'])
   })
 
-  test('a write that is overtaken by a replacement makes nothing stable', () => {
+  test('ignores a completed write of an entry that was replaced in the meantime', () => {
     const log = make([], 0)
     log.append([entry(2, 1), entry(3, 1)])
     log.acceptUnstable()
-    log.append([entry(3, 2)]) // while 1/3 is being written
+    log.append([entry(3, 2)]) // Entry 1/3 is still being written.
     log.commitTo(3)
     log.stableTo(3, 1)
-    expect(log.nextCommitted()).toEqual([]) // 2/3 is not on disk
+    expect(log.nextCommitted()).toEqual([]) // Entry 2/3 is not on disk.
   })
 
-  test('a write that ends after the entry was replaced and came back makes just that entry stable', () => {
+  test('marks an entry stable if it was replaced and then restored during its write', () => {
     const log = make([], 0)
     log.append([entry(2, 1), entry(3, 1)])
     log.acceptUnstable() // 1/2 and 1/3 are being written
@@ -92,7 +92,7 @@ describe('writing', () => {
     expect(log.nextUnstable().entries.map((e) => `${e.term}/${e.index}`)).toEqual(['3/4'])
   })
 
-  test('applies only what is durable here, and within the byte budget', () => {
+  test('applies only locally durable entries, within the byte limit', () => {
     const store = new MemoryStore({ ...EMPTY_CONF, voters: [1] })
     const log = new RaftLog(store, 100)
     const entries = [2, 3, 4].map((i) => entry(i, 1, 'x'.repeat(40)))
@@ -103,28 +103,29 @@ describe('writing', () => {
     log.stableTo(4, 1)
     expect(log.nextCommitted().map((e) => e.index)).toEqual([2])
     log.acceptApplying(log.nextCommitted())
-    expect(log.hasNextCommitted).toBe(false) // 56 bytes are out, the next entry would make it 112
+    expect(log.hasNextCommitted).toBe(false) // 56 bytes are being applied; the next entry would make 112.
     log.appliedTo(2)
     expect(log.nextCommitted().map((e) => e.index)).toEqual([3])
   })
 })
 
-test('a conflict hint skips whole terms', () => {
-  // Both examples of etcd’s stepLeader, moved by the founders' entry.
+test('skips whole terms when searching for a log conflict', () => {
+  // These are the two examples of etcd's stepLeader, shifted by the bootstrap entry.
   const leader = make([3, 3, 3, 5, 5, 5, 5, 5])
   expect(leader.findConflict(6, 2)).toEqual({ index: 1, term: 1 })
   const follower = make([3, 3, 4, 4, 5, 5, 5, 6])
   expect(follower.findConflict(8, 3)).toEqual({ index: 3, term: 3 })
 })
 
-test('two logs that agree at an index and a term are joined there by any append', () => {
+test('accepts an append only if the previous entry matches, and then matches the leader', () => {
   const logTerms = fc.array(fc.nat(2), { maxLength: 12 }).map((steps) => {
     let t = 1
     return steps.map((s) => (t += s))
   })
   fc.assert(
     fc.property(logTerms, logTerms, fc.nat(12), fc.nat(12), (mine, theirs, from, count) => {
-      // Logs of one cluster: equal (index, term) means equal prefixes. Made so by a common beginning.
+      // In one cluster, an equal index and term imply equal prefixes, so the logs must differ after their shared
+      // prefix.
       const common = mine.findIndex((t, i) => t !== theirs[i])
       const shared = common < 0 ? Math.min(mine.length, theirs.length) : common
       const apart = theirs.map((t, i) => (i < shared ? t : t + 100))

@@ -4,20 +4,21 @@ import { describeMessage } from './describe.ts'
 import { One, TICKS, entry } from '../testing/one.ts'
 import { EMPTY_CONF, type Message } from './types.ts'
 
-// One test per rule of the thesis (Ongaro 2014) or of a bug that others had. Founders' logs begin at 2, after 1 of term 1.
+// Each test covers a rule of the thesis (Ongaro 2014) or a known bug of other implementations. The logs of initial
+// members start at index 2, after a bootstrap entry of term 1.
 
 const only = (ms: Message[], type: Message['type']) => ms.filter((m) => m.type === type)
 const texts = (ms: Message[]) => ms.map(describeMessage)
 
 describe('elections (3.4, 9.6)', () => {
-  test('a follower that hears nothing asks first, and changes neither term nor vote', () => {
+  test('starts a pre-vote after the election timeout without changing the term', () => {
     const one = new One()
     const out = one.tick(TICKS)
     expect(texts(out)).toEqual(['1->2 preVote term=2 last=1/1', '1->3 preVote term=2 last=1/1'])
     expect([one.node.role, one.node.term]).toEqual(['preCandidate', 1])
   })
 
-  test('timeouts are random in [T, 2T) and drawn again', () => {
+  test('randomizes the election timeout between one and two base timeouts', () => {
     const seen = new Set<number>()
     for (const r of [0, 0.31, 0.999]) {
       const one = new One({ rng: () => r })
@@ -33,7 +34,7 @@ describe('elections (3.4, 9.6)', () => {
     expect(seen.size).toBe(3)
   })
 
-  test('with a quorum of pre-votes it campaigns; vote requests and its own vote wait for the disk', () => {
+  test('campaigns after a pre-vote quorum, and requests votes only after syncing its own', () => {
     const one = new One()
     one.tick(TICKS)
     one.node.step({ type: 'preVoteReply', from: 2, to: 1, term: 2, granted: true, commit: 1, commitTerm: 1 })
@@ -48,7 +49,7 @@ describe('elections (3.4, 9.6)', () => {
     expect(one.node.role).toBe('leader')
   })
 
-  test('votes are counted once per member', () => {
+  test("counts each member's vote once", () => {
     const one = new One({ conf: { voters: [1, 2, 3, 4, 5] } })
     one.tick(TICKS)
     for (let i = 0; i < 3; i++) one.step({ type: 'preVoteReply', from: 2, term: 2, granted: true })
@@ -61,7 +62,7 @@ describe('elections (3.4, 9.6)', () => {
     expect(one.node.role).toBe('leader')
   })
 
-  test('a majority of refusals ends the candidacy within the term', () => {
+  test('becomes a follower in the same term when a majority rejects the pre-vote', () => {
     const one = new One()
     one.tick(TICKS)
     one.step({ type: 'preVoteReply', from: 2, granted: false })
@@ -70,12 +71,12 @@ describe('elections (3.4, 9.6)', () => {
     expect([one.node.role, one.node.term]).toEqual(['follower', 1])
   })
 
-  test('one vote per term, first come, remembered over a restart', () => {
+  test('grants one vote per term and remembers it after a restart', () => {
     const one = new One()
-    const ask = (from: number) => one.step({ type: 'vote', from, term: 5, lastIndex: 1, lastTerm: 1 })
-    expect(texts(ask(2))).toEqual(['1->2 voteReply term=5 granted'])
-    expect(texts(ask(3))).toEqual(['1->3 voteReply term=5 refused'])
-    expect(texts(ask(2))).toEqual(['1->2 voteReply term=5 granted'])
+    const requestVote = (from: number) => one.step({ type: 'vote', from, term: 5, lastIndex: 1, lastTerm: 1 })
+    expect(texts(requestVote(2))).toEqual(['1->2 voteReply term=5 granted'])
+    expect(texts(requestVote(3))).toEqual(['1->3 voteReply term=5 refused'])
+    expect(texts(requestVote(2))).toEqual(['1->2 voteReply term=5 granted'])
     const { hard } = one.store.crashed().initial()
     expect(hard).toMatchObject({ term: 5, vote: 2 })
     const again = new One({ hard })
@@ -84,18 +85,18 @@ describe('elections (3.4, 9.6)', () => {
     ])
   })
 
-  test('stepping down within a term keeps the vote', () => {
+  test('retains its vote when a leader steps down within a term', () => {
     const one = new One()
     one.lead(2)
     const { term } = one.node
-    one.tick(2 * TICKS) // nobody answers: no quorum
+    one.tick(2 * TICKS) // No member responds, so the leader loses its quorum.
     expect(one.node.role).not.toBe('leader')
     expect(texts(one.step({ type: 'vote', from: 2, term, lastIndex: 99, lastTerm: term }))).toEqual([
       `1->2 voteReply term=${term} refused`,
     ])
   })
 
-  test('a vote leaves after it is durable', () => {
+  test('sends a vote only after it is durable', () => {
     const one = new One()
     one.node.step({
       type: 'vote',
@@ -121,14 +122,14 @@ describe('elections (3.4, 9.6)', () => {
     [[2, 2], 2, 2, false],
     [[2, 2], 1, 9, false],
   ])(
-    'the election restriction: log %j, candidate with term %d index %d',
+    'votes only for an up-to-date log (own terms %j, candidate term %d, index %d)',
     (terms, lastTerm, lastIndex, granted) => {
       const one = new One({ terms })
       expect(one.step({ type: 'vote', from: 2, term: 9, lastIndex, lastTerm })).toMatchObject([{ granted }])
     },
   )
 
-  test('while a leader is heard, others’ campaigns change nothing, except at its own wish', () => {
+  test('ignores vote requests while the leader is active, except for a leadership transfer', () => {
     const one = new One()
     one.step({ type: 'heartbeat', from: 2, term: 2 })
     expect(one.step({ type: 'preVote', from: 3, term: 9, lastIndex: 9, lastTerm: 9 })).toEqual([])
@@ -139,7 +140,7 @@ describe('elections (3.4, 9.6)', () => {
     ).toMatchObject([{ granted: true }])
   })
 
-  test('a pre-vote never changes the term of who is asked', () => {
+  test('does not change the term on receiving a pre-vote request', () => {
     const one = new One()
     expect(texts(one.step({ type: 'preVote', from: 3, term: 9, lastIndex: 9, lastTerm: 9 }))).toEqual([
       '1->3 preVoteReply term=9 granted',
@@ -147,7 +148,7 @@ describe('elections (3.4, 9.6)', () => {
     expect([one.node.term, one.node.leader]).toEqual([1, 0])
   })
 
-  test('learners and strangers do not campaign, but vote', () => {
+  test('lets learners and non-members vote but not campaign', () => {
     for (const conf of [{ voters: [2, 3], learners: [1] }, { voters: [2, 3] }]) {
       const one = new One({ conf })
       expect(one.tick(5 * TICKS)).toEqual([])
@@ -159,7 +160,7 @@ describe('elections (3.4, 9.6)', () => {
     }
   })
 
-  test('a higher term makes anybody a follower; a lower one is told', () => {
+  test('steps down on a higher term, and replies to a lower term with the current one', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 3, term: 50 })
@@ -169,7 +170,7 @@ describe('elections (3.4, 9.6)', () => {
     ])
   })
 
-  test('a leader that a quorum does not answer steps down; with one it stays', () => {
+  test('stays leader only while a quorum responds', () => {
     const one = new One()
     one.lead(2)
     for (let i = 0; i < 5; i++) {
@@ -181,14 +182,14 @@ describe('elections (3.4, 9.6)', () => {
     expect(one.node.role).toBe('follower')
   })
 
-  test('a candidate yields to whoever leads the term', () => {
+  test('stops campaigning on an append from the current leader', () => {
     const one = new One()
     one.tick(TICKS)
     one.step({ type: 'append', from: 3, prevIndex: 1, prevTerm: 1 })
     expect([one.node.role, one.node.leader]).toEqual(['follower', 3])
   })
 
-  test('no campaign while a committed change waits to be applied', () => {
+  test('does not campaign while a committed membership change is unapplied', () => {
     const change = {
       ...entry(2, 1),
       kind: 'config' as const,
@@ -198,7 +199,7 @@ describe('elections (3.4, 9.6)', () => {
     late.node.step({ ...blankAppend, entries: [change], commit: 2 })
     const ready = late.node.ready()
     late.persist(ready)
-    late.node.campaign() // committed, durable, not applied
+    late.node.campaign() // The change is committed and durable, but not applied.
     expect(late.node.role).toBe('follower')
   })
 })
@@ -215,7 +216,7 @@ const blankAppend = {
 }
 
 describe('replication (3.5, 3.6)', () => {
-  test('a new leader appends an empty entry and sends it to all', () => {
+  test('appends and broadcasts an empty entry after winning an election', () => {
     const one = new One()
     expect(texts(one.lead(2))).toEqual([
       '1->2 append term=2 prev=1/1 commit=1 [2/2 empty]',
@@ -223,7 +224,7 @@ describe('replication (3.5, 3.6)', () => {
     ])
   })
 
-  test('entries leave before they are durable here, and do not count here before', () => {
+  test("sends entries before the leader's disk write, and commits once a quorum has them", () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -237,7 +238,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(one.node.commitIndex).toBe(3)
   })
 
-  test('a write that takes long holds up neither heartbeats nor what others have stored', () => {
+  test('does not delay heartbeats or commits during a slow disk write on the leader', () => {
     const one = new One({ config: { heartbeatTicks: 1 } })
     one.lead(2)
     one.node.propose(Buffer.from('a'))
@@ -255,7 +256,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(one.node.ready().committed).toContainEqual(expect.objectContaining({ index: 3 }))
   })
 
-  test('with one voter an entry is committed when it is durable, not before', () => {
+  test('commits an entry on a single voter only after it is durable', () => {
     const one = new One({ conf: { voters: [1] } })
     one.node.campaign()
     one.drain()
@@ -269,7 +270,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(one.applied.at(-1)?.index).toBe(3)
   })
 
-  test('an entry of an older term is not committed by counting (figure 3.7)', () => {
+  test('does not commit an entry of an older term by counting replicas (thesis figure 3.7)', () => {
     const one = new One({ terms: [2], hard: { term: 3 } })
     one.lead(2) // term 4: its own empty entry is index 3
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -279,7 +280,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(one.node.commitIndex).toBe(3)
   })
 
-  test('a follower replaces what conflicts, and acknowledges after the disk', () => {
+  test('replaces conflicting entries on a follower and acknowledges after the disk write', () => {
     const one = new One({ terms: [2, 2, 2] })
     one.node.step({ ...blankAppend, term: 4, prevIndex: 2, prevTerm: 2, entries: [entry(3, 4)] })
     const ready = one.node.ready()
@@ -289,7 +290,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(one.terms()).toEqual([2, 4])
   })
 
-  test('a delayed older append shortens nothing, and a stale acknowledgement lowers nothing', () => {
+  test('ignores a delayed append and a stale acknowledgement', () => {
     const one = new One({ terms: [1, 1, 1] })
     expect(texts(one.step({ ...blankAppend, entries: [entry(2, 1)] }))).toEqual([
       '1->2 appendReply term=1 match=2',
@@ -303,7 +304,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(leader.node.commitIndex).toBe(2)
   })
 
-  test('fifty conflicting entries cost two probes, not fifty', () => {
+  test('repairs 50 conflicting log entries in at most three round trips', () => {
     const leader = new One({ terms: [1, ...Array.from({ length: 50 }, () => 5)], hard: { term: 6 } })
     const follower = new One({ id: 2, terms: [1, ...Array.from({ length: 50 }, () => 4)], hard: { term: 6 } })
     let out = leader.lead(2)
@@ -317,7 +318,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(rounds).toBeLessThanOrEqual(3)
   })
 
-  test('a paused follower is resumed by a heartbeat’s answer', () => {
+  test('resumes replication to a paused follower on a heartbeat reply', () => {
     const one = new One({ config: { maxInflightMessages: 1 } })
     one.lead(2)
     expect(one.node.propose(Buffer.from('a'))).toMatchObject({ index: 3 })
@@ -326,7 +327,7 @@ describe('replication (3.5, 3.6)', () => {
     expect(texts(out)).toEqual(['1->3 append term=2 prev=1/1 commit=1 [2/2 empty, 2/3 "a"]'])
   })
 
-  test('proposals of one moment share a message', () => {
+  test('batches simultaneous proposals into one append message', () => {
     const one = new One()
     one.lead(2)
     for (const from of [2, 3]) one.step({ type: 'appendReply', from, index: 2 })
@@ -336,22 +337,22 @@ describe('replication (3.5, 3.6)', () => {
     ])
   })
 
-  test('too much uncommitted: busy, until it is applied', () => {
+  test('rejects proposals as busy while too many bytes are uncommitted', () => {
     const one = new One({ config: { maxUncommittedBytes: 100 } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
-    expect(one.node.propose(Buffer.alloc(500))).toMatchObject({ index: 3 }) // one always fits
+    expect(one.node.propose(Buffer.alloc(500))).toMatchObject({ index: 3 }) // The first entry always fits.
     expect(one.node.propose(Buffer.alloc(1))).toBe('busy')
     one.drain()
     one.step({ type: 'appendReply', from: 2, index: 3 })
     expect(one.node.propose(Buffer.alloc(1))).toMatchObject({ index: 4 })
   })
 
-  test('only the leader takes proposals', () => {
+  test('drops a proposal on a node that is not the leader', () => {
     expect(new One().node.propose(Buffer.from('x'))).toBe('dropped')
   })
 
-  test('a heartbeat commits no more than the follower is known to have', () => {
+  test("caps the commit index in a heartbeat at the follower's match index", () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -361,7 +362,7 @@ describe('replication (3.5, 3.6)', () => {
     ])
   })
 
-  test('a commit index beyond the log stops the member', () => {
+  test('throws when the commit index is beyond the end of the log', () => {
     const one = new One()
     expect(() => one.step({ type: 'heartbeat', from: 2, commit: 99 })).toThrow(/truncated or lost/)
     expect(() => new One({ hard: { commit: 7 } })).toThrow(/truncated or lost/)
@@ -371,14 +372,14 @@ describe('replication (3.5, 3.6)', () => {
 describe('snapshots (5)', () => {
   const meta = { index: 20, term: 3, conf: { ...EMPTY_CONF, voters: [1, 2, 3] }, bytes: 1, crc32c: 0 }
 
-  test('replace a log that does not contain them, and are acknowledged after installation', () => {
+  test('replaces an outdated log with a snapshot and acknowledges after installing it', () => {
     const one = new One({ terms: [2, 2] })
     one.node.step({ type: 'snapshot', from: 2, to: 1, term: 4, meta })
     const ready = one.node.ready()
     expect(ready.snapshot).toEqual(meta)
     expect(one.node.hasPendingSnapshot).toBe(true)
     one.node.campaign()
-    expect(one.node.role).toBe('follower') // its log says nothing yet
+    expect(one.node.role).toBe('follower') // It cannot campaign before the snapshot is installed.
     expect(texts([...ready.afterSync])).toEqual(['1->2 appendReply term=4 match=20'])
     one.persist(ready)
     expect(one.node.status()).toMatchObject({
@@ -390,14 +391,14 @@ describe('snapshots (5)', () => {
     })
   })
 
-  test('that are contained only commit; older ones and those for others do nothing', () => {
+  test('does not install a snapshot that the log already covers or that excludes the receiver', () => {
     const have = Array.from({ length: 25 }, () => 3)
     const one = new One({ terms: have })
     one.step({ type: 'snapshot', from: 2, meta })
     expect(one.node.status()).toMatchObject({ commit: 20, lastIndex: 26 })
-    const stranger = new One({ terms: [2] })
+    const nonMember = new One({ terms: [2] })
     const others = { ...meta, conf: { ...EMPTY_CONF, voters: [2, 3] } }
-    expect(texts(stranger.step({ type: 'snapshot', from: 2, meta: others }))).toEqual([
+    expect(texts(nonMember.step({ type: 'snapshot', from: 2, meta: others }))).toEqual([
       '1->2 appendReply term=2 match=1',
     ])
     const late = new One({ terms: have, hard: { commit: 22 } })
@@ -406,7 +407,7 @@ describe('snapshots (5)', () => {
     ])
   })
 
-  test('are sent to who needs compacted entries and answers; a stored one must know the receiver', () => {
+  test('sends a lagging member a snapshot only if its configuration includes that member', () => {
     const one = new One({ conf: { voters: [1, 2], learners: [9] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -421,7 +422,7 @@ describe('snapshots (5)', () => {
     one.store.createNow({ index: 3, term: 2, conf: one.node.conf }, Buffer.from('x'))
     expect(only(one.step({ type: 'heartbeatReply', from: 9 }), 'snapshot')).toHaveLength(1)
     expect(one.node.status().progress.get(9)).toMatchObject({ state: 'snapshot', next: 4 })
-    expect(only(one.step({ type: 'heartbeatReply', from: 9 }), 'snapshot')).toEqual([]) // one at a time
+    expect(only(one.step({ type: 'heartbeatReply', from: 9 }), 'snapshot')).toEqual([]) // Only one is sent at a time.
     one.node.reportSnapshot(9, false)
     expect(one.node.status().progress.get(9)).toMatchObject({ state: 'probe', next: 1 })
     one.step({ type: 'heartbeatReply', from: 9 })
@@ -432,7 +433,7 @@ describe('snapshots (5)', () => {
 })
 
 describe('reads (6.4)', () => {
-  test('wait for the first commit of the term', () => {
+  test('delays reads until the leader has committed an entry in its term', () => {
     const one = new One()
     one.lead(2)
     one.node.readIndex('a')
@@ -445,7 +446,7 @@ describe('reads (6.4)', () => {
     expect(one.reads).toEqual([{ id: 'a', index: 2 }])
   })
 
-  test('an acknowledgement confirms what was asked before it, never later reads', () => {
+  test('confirms only reads that were requested before the acknowledged heartbeat', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -456,13 +457,13 @@ describe('reads (6.4)', () => {
     one.drain()
     one.step({ type: 'heartbeatReply', from: 3, read: 2 })
     expect(one.reads.map((r) => r.id)).toEqual(['a', 'b'])
-    one.step({ type: 'heartbeatReply', from: 3, read: 2 }) // again
+    one.step({ type: 'heartbeatReply', from: 3, read: 2 }) // This reply is a duplicate.
     expect(one.reads).toHaveLength(2)
     one.step({ type: 'heartbeatReply', from: 2, read: 3 })
     expect(one.reads.map((r) => r.id)).toEqual(['a', 'b', 'c'])
   })
 
-  test('a follower asks the leader; learners’ acknowledgements do not count', () => {
+  test('forwards reads to the leader, which confirms them only with voters', () => {
     const one = new One({ conf: { voters: [1, 2, 3], learners: [4] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -478,7 +479,7 @@ describe('reads (6.4)', () => {
     expect(texts(follower.drain())).toEqual(['1->2 readIndex term=0 id=y'])
   })
 
-  test('are forgotten with leadership', () => {
+  test('drops pending reads on losing leadership', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -491,7 +492,7 @@ describe('reads (6.4)', () => {
 })
 
 describe('leadership transfer (3.10)', () => {
-  test('sends the rest, then the word; takes no proposals meanwhile; gives up after a timeout', () => {
+  test('transfers leadership once the target catches up, and drops proposals until a timeout', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -508,13 +509,13 @@ describe('leadership transfer (3.10)', () => {
     expect(one.node.propose(Buffer.from('x'))).toMatchObject({ index: 3 })
   })
 
-  test('the target campaigns at once, without a pre-vote', () => {
+  test('skips the pre-vote on the target of a leadership transfer', () => {
     const one = new One()
     one.step({ type: 'heartbeat', from: 2, term: 2 })
     expect(texts(one.step({ type: 'timeoutNow', from: 2 }))).toContain('1->2 vote term=3 last=1/1 transfer')
   })
 
-  test('never to a learner or a stranger', () => {
+  test('does not transfer leadership to a learner or a non-member', () => {
     const one = new One({ conf: { voters: [1, 2], learners: [3] } })
     one.lead(2)
     for (const to of [3, 9]) one.node.transferTo(to)
@@ -525,7 +526,7 @@ describe('leadership transfer (3.10)', () => {
 describe('membership (4)', () => {
   const add = (id: number) => ({ changes: [{ type: 'learner' as const, id }] })
 
-  test('no change before the leader has committed in its own term, and one at a time', () => {
+  test("allows one membership change at a time, after the leader's first commit", () => {
     const one = new One({ terms: [1] })
     one.lead(2)
     expect(() => one.node.proposeConf(add(4))).toThrow(expect.objectContaining({ code: 'conf_pending' }))
@@ -533,7 +534,7 @@ describe('membership (4)', () => {
     expect(one.node.proposeConf(add(4))).toMatchObject({ index: 4 })
     expect(() => one.node.proposeConf(add(5))).toThrow(expect.objectContaining({ code: 'conf_pending' }))
     one.drain()
-    expect(one.node.conf.learners).toEqual([]) // not before it is applied
+    expect(one.node.conf.learners).toEqual([]) // The change takes effect only when applied.
     one.step({ type: 'appendReply', from: 3, index: 4 })
     expect(one.node.conf.learners).toEqual([4])
     expect(() =>
@@ -546,7 +547,7 @@ describe('membership (4)', () => {
     ).toThrow(expect.objectContaining({ code: 'conf_invalid' }))
   })
 
-  test('a joint configuration is left by itself, by whoever leads', () => {
+  test('leaves a joint configuration automatically, even under a new leader', () => {
     const one = new One({ conf: { voters: [1, 2, 3], learners: [4] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -559,9 +560,9 @@ describe('membership (4)', () => {
     one.drain()
     one.step({ type: 'appendReply', from: 2, index: 3 })
     expect(one.node.conf).toMatchObject({ voters: [1, 2, 4], votersOutgoing: [1, 2, 3] })
-    expect(one.store.lastIndex()).toBe(4) // the proposal to leave
+    expect(one.store.lastIndex()).toBe(4) // Entry 4 leaves the joint configuration.
     one.step({ type: 'appendReply', from: 3, index: 4 })
-    expect(one.node.conf.votersOutgoing).not.toEqual([]) // 1 and 3: no majority of the incoming half
+    expect(one.node.conf.votersOutgoing).not.toEqual([]) // 1 and 3 are not a majority of the new voters.
     one.step({ type: 'appendReply', from: 4, index: 4 })
     expect(one.node.conf).toMatchObject({ voters: [1, 2, 4], votersOutgoing: [] })
 
@@ -572,7 +573,7 @@ describe('membership (4)', () => {
     expect(successor.node.conf).toMatchObject({ voters: [1, 2], votersOutgoing: [] })
   })
 
-  test('a transfer that fails does not leave the joint configuration behind', () => {
+  test('leaves a joint configuration after a failed leadership transfer', () => {
     const one = new One({ conf: { voters: [1, 2, 3], learners: [4] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -586,7 +587,7 @@ describe('membership (4)', () => {
     one.node.transferTo(2)
     for (const from of [2, 4]) one.step({ type: 'appendReply', from, index: 3 })
     expect(one.node.conf.votersOutgoing).toEqual([1, 2, 3])
-    // The target does not take over. Nobody proposes anything else, so only the leader itself can go on.
+    // The target does not take over and no other proposal arrives, so the leader must retry on its own.
     for (let i = 0; i < TICKS; i++) {
       one.tick()
       for (const from of [2, 4]) one.step({ type: 'heartbeatReply', from })
@@ -595,7 +596,7 @@ describe('membership (4)', () => {
     expect(one.node.conf).toMatchObject({ voters: [1, 2, 4], votersOutgoing: [] })
   })
 
-  test('after a restart the configuration is that of the applied entries, no more and no less', () => {
+  test('restores the membership from only the applied entries after a restart', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -611,7 +612,7 @@ describe('membership (4)', () => {
     expect(replayed.node.conf.learners).toEqual([4])
   })
 
-  test('a leader that is removed tells the others what is committed, then steps down', () => {
+  test('broadcasts the commit index and steps down when the leader is removed', () => {
     const one = new One()
     one.lead(2)
     for (const from of [2, 3]) one.step({ type: 'appendReply', from, index: 2 })
@@ -623,8 +624,8 @@ describe('membership (4)', () => {
     expect(one.tick(5 * TICKS)).toEqual([])
   })
 
-  test('who needs a removed member’s vote learns from its refusal that it does not', () => {
-    // 1 was removed by entry 3, which it knows to be committed, and has one entry more than the candidate.
+  test("learns that a member's removal is committed from that member's vote rejection", () => {
+    // Member 1 knows that its removal (entry 3) is committed, and has one more entry than the candidate.
     const removed = new One({
       conf: { voters: [2] },
       terms: [2, 2, 2],
@@ -639,8 +640,8 @@ describe('membership (4)', () => {
     const candidate = new One({ id: 2, conf: { voters: [1, 2] } })
     candidate.node.step({ ...blankAppend, from: 1, to: 2, term: 2, entries: [entry(2, 2), change] })
     candidate.drain()
-    const [ask] = only(candidate.tick(TICKS), 'preVote')
-    removed.node.step(ask as Message)
+    const [request] = only(candidate.tick(TICKS), 'preVote')
+    removed.node.step(request as Message)
     const [refusal] = removed.drain()
     expect(refusal).toMatchObject({ granted: false, commit: 3, commitTerm: 2 })
     candidate.node.step(refusal as Message)

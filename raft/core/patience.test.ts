@@ -5,7 +5,7 @@ import type { Message } from './types.ts'
 
 const electionTicks = 6
 
-/** Members connected as by TCP: messages stay in order, and arrive late instead of being lost during a cut. */
+/** Simulates TCP links: messages stay in order, and a partition delays them instead of dropping them. */
 class Network {
   /** The member whose link is down, or 0. */
   cut = 0
@@ -49,7 +49,7 @@ class Network {
     return led / ticks
   }
 
-  /** Cuts off the leader until another one has committed an entry. Returns the ticks that this took. */
+  /** Partitions the leader until a new leader commits an entry. Returns the elapsed ticks. */
   failover(): number {
     const { id, commitIndex } = this.leader!
     this.cut = id
@@ -73,21 +73,24 @@ test.for([
   { members: 3, pause: 1 },
   { members: 3, pause: 30 },
   { members: 5, pause: 1 },
-])('failover of $members members stays quick with $pause timeouts between cuts', ({ members, pause }) => {
-  for (let seed = 1; seed <= 5; seed++) {
-    const network = new Network(members, seed)
-    network.delay = [0, 0]
-    network.run(100)
-    const ticks = Array.from({ length: 31 }, () => {
-      network.run(pause * electionTicks)
-      return network.failover()
-    })
-    // The median, because split votes take another timeout.
-    expect(ticks.toSorted((a, b) => a - b)[15], `seed ${seed}`).toBeLessThanOrEqual(2.5 * electionTicks)
-  }
-})
+])(
+  'fails over quickly with $members members and $pause timeout(s) between partitions',
+  ({ members, pause }) => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const network = new Network(members, seed)
+      network.delay = [0, 0]
+      network.run(100)
+      const ticks = Array.from({ length: 31 }, () => {
+        network.run(pause * electionTicks)
+        return network.failover()
+      })
+      // Use the median, because a split vote costs another timeout.
+      expect(ticks.toSorted((a, b) => a - b)[15], `seed ${seed}`).toBeLessThanOrEqual(2.5 * electionTicks)
+    }
+  },
+)
 
-test('a network that becomes slow still replaces a lost leader', () => {
+test('replaces a lost leader after the network becomes slow', () => {
   for (let seed = 1; seed <= 10; seed++) {
     const network = new Network(3, seed)
     network.run(100)
@@ -105,7 +108,7 @@ test.for([
   { members: 5, delay: [10, 15], least: 0.6 },
   { members: 3, delay: [0, 20], least: 0.6 },
 ] as const)(
-  'somebody leads $members members when a message takes $delay.0 to $delay.1 ticks and a timeout is 6',
+  'keeps a leader with $members members, delays of $delay.0 to $delay.1 ticks and a 6-tick timeout',
   ({ members, delay, least }) => {
     for (let seed = 1; seed <= 10; seed++) {
       const network = new Network(members, seed)
@@ -115,8 +118,8 @@ test.for([
   },
 )
 
-test('a leader that was given up and is alive is waited for longer; one that handed over is not missed', () => {
-  const silence = (before: (one: One) => void) => {
+test('doubles the election timeout after a needless election, but not after a transfer', () => {
+  const timeoutAfter = (before: (one: One) => void) => {
     const one = new One({ config: { electionTicks } })
     before(one)
     one.step({ type: 'heartbeat', from: 2, term: 9 })
@@ -126,9 +129,9 @@ test('a leader that was given up and is alive is waited for longer; one that han
   }
   const late = (one: One) => one.step({ type: 'heartbeat', from: 3, term: 7 })
   const elected = { from: 2, term: 8, lastIndex: 9, lastTerm: 7 }
-  expect(silence(() => undefined)).toBe(electionTicks)
+  expect(timeoutAfter(() => undefined)).toBe(electionTicks)
   expect(
-    silence((one) => {
+    timeoutAfter((one) => {
       late(one)
       one.tick(electionTicks)
       one.step({ type: 'vote', ...elected })
@@ -137,7 +140,7 @@ test('a leader that was given up and is alive is waited for longer; one that han
     }),
   ).toBe(2 * electionTicks)
   expect(
-    silence((one) => {
+    timeoutAfter((one) => {
       late(one)
       one.step({ type: 'vote', transfer: true, ...elected })
       late(one)
@@ -145,7 +148,7 @@ test('a leader that was given up and is alive is waited for longer; one that han
   ).toBe(electionTicks)
 })
 
-test('who was patient is hasty again after a calm time; one that was cut off for long makes nobody patient', () => {
+test('resets the election timeout after a stable period, and ignores a long-deposed leader', () => {
   const timeout = (one: One) => {
     let ticks = 0
     for (; one.node.role === 'follower'; ticks++) one.tick()
@@ -163,11 +166,11 @@ test('who was patient is hasty again after a calm time; one that was cut off for
   followed(one, 400 * electionTicks)
   expect(timeout(one)).toBe(2 * electionTicks - 1)
 
-  const calm = new One({ config: { electionTicks } })
-  followed(calm, 1)
-  calm.step({ type: 'heartbeat', from: 3, term: 7 })
-  followed(calm, 501 * electionTicks)
-  expect(timeout(calm)).toBe(electionTicks - 1)
+  const stable = new One({ config: { electionTicks } })
+  followed(stable, 1)
+  stable.step({ type: 'heartbeat', from: 3, term: 7 })
+  followed(stable, 501 * electionTicks)
+  expect(timeout(stable)).toBe(electionTicks - 1)
 
   const cut = new One({ config: { electionTicks } })
   followed(cut, 3 * electionTicks)

@@ -8,8 +8,8 @@ const make = (match: number, next: number, window = 256): Progress => {
   return pr
 }
 
-describe('inflights', () => {
-  test('are full by count or by bytes, and freed up to an index', () => {
+describe('the in-flight window', () => {
+  test('limits in-flight appends by count and bytes, and frees them up to an index', () => {
     const byCount = new Inflights(3, 1000)
     for (const i of [1, 2, 3]) byCount.add(i, 10)
     expect(byCount.full).toBe(true)
@@ -19,29 +19,29 @@ describe('inflights', () => {
     const byBytes = new Inflights(100, 25)
     byBytes.add(1, 20)
     expect(byBytes.full).toBe(false)
-    byBytes.add(2, 20) // the last one may go over, or a large message could never be sent
+    byBytes.add(2, 20) // The last message may exceed the limit, or a large one could never be sent.
     expect(byBytes.full).toBe(true)
     expect(() => byBytes.add(3, 1)).toThrow(/full/)
     byBytes.freeTo(1)
     expect(byBytes.full).toBe(false)
-    byBytes.reset() // the byte count too, or replication stalls for ever
+    byBytes.reset() // This must reset the byte count too, or replication stalls forever.
     byBytes.add(4, 24)
     expect([byBytes.full, byBytes.count]).toEqual([false, 1])
   })
 })
 
-describe('states', () => {
-  test('probe sends one append at a time', () => {
+describe('follower progress states', () => {
+  test('sends one append at a time in the probe state', () => {
     const pr = make(0, 5)
     pr.sentAppend(0, 0, 0)
-    expect(pr.blocked).toBe(false) // an empty one does not count
+    expect(pr.blocked).toBe(false) // An empty append does not count.
     pr.sentAppend(1, 10, 0)
     expect([pr.blocked, pr.next]).toEqual([true, 5])
     expect(pr.acked(5)).toBe(true)
     expect([pr.blocked, pr.match, pr.next]).toEqual([false, 5, 6])
   })
 
-  test('replicate runs ahead until the window is full', () => {
+  test('pipelines appends in the replicate state until the window is full', () => {
     const pr = make(4, 5, 2)
     pr.becomeReplicate()
     pr.sentAppend(3, 30, 4)
@@ -52,7 +52,7 @@ describe('states', () => {
     expect([pr.state, pr.next, pr.blocked, pr.inflights.count]).toEqual(['probe', 5, false, 0])
   })
 
-  test('snapshot sends nothing until its fate is known', () => {
+  test('sends no appends until a snapshot is delivered or fails', () => {
     const pr = make(4, 5)
     pr.becomeSnapshot(20)
     expect([pr.blocked, pr.next]).toEqual([true, 21])
@@ -67,17 +67,17 @@ describe('states', () => {
   })
 
   test.each([
-    // state, match, next, rejected, hint → stale?, next
+    // Columns: state, match, next, rejected index, hint, whether the rejection counts, and the new next index.
     ['replicate', 5, 10, 5, 5, false, 10],
     ['replicate', 5, 10, 4, 4, false, 10],
     ['replicate', 5, 10, 9, 9, true, 6],
-    ['probe', 0, 10, 8, 8, false, 10], // not the answer to the probe that is out
+    ['probe', 0, 10, 8, 8, false, 10], // This does not answer the outstanding probe.
     ['probe', 0, 10, 9, 9, true, 9],
     ['probe', 0, 10, 9, 2, true, 3],
     ['probe', 0, 2, 1, 0, true, 1],
-    ['probe', 4, 10, 9, 2, true, 5], // never below what is known to match
+    ['probe', 4, 10, 9, 2, true, 5], // The next index stays above the match index.
   ] as const)(
-    '%s match=%d next=%d rejected at %d with hint %d',
+    'handles a rejected append (state=%s match=%d next=%d rejected=%d hint=%d)',
     (state, match, next, rejected, hint, useful, after) => {
       const pr = make(match, next)
       if (state === 'replicate') {
@@ -89,18 +89,18 @@ describe('states', () => {
     },
   )
 
-  test('the commit index is told again only when it would help', () => {
+  test('resends the commit index only when the follower can advance', () => {
     const pr = make(4, 5)
     pr.becomeReplicate()
     pr.sentAppend(3, 1, 4)
     expect(pr.canBumpCommit(4)).toBe(false)
     expect(pr.canBumpCommit(6)).toBe(true)
     pr.sentHeartbeat(7)
-    expect(pr.canBumpCommit(9)).toBe(false) // it has nothing beyond 7
+    expect(pr.canBumpCommit(9)).toBe(false) // The follower has no entry beyond 7.
   })
 })
 
-test('match never falls, and stays below next, whatever happens', () => {
+test('never lowers the match index, and keeps it below the next index', () => {
   const index = fc.nat(30)
   const event = fc.oneof(
     fc.record({ kind: fc.constant('ack' as const), index }),

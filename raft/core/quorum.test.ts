@@ -16,16 +16,19 @@ test.each([
   [[1, 2, 3], { 1: 12, 2: 5 }, 5],
   [[1, 2, 3], { 1: 12, 2: 5, 3: 14 }, 12],
   [[1, 2, 3, 4], { 1: 101, 2: 101, 3: 103, 4: 104 }, 101],
-  [[1, 2, 3, 4], { 1: 9, 2: 9, 3: 8, 4: 8 }, 8], // half is no majority
+  [[1, 2, 3, 4], { 1: 9, 2: 9, 3: 8, 4: 8 }, 8], // Half is not a majority.
   [[1, 2, 3, 4, 5], { 1: 5, 2: 4, 3: 3, 4: 2, 5: 1 }, 3],
-])('majority of %j with %j is %d', (voters, acked: Record<number, number>, expected) => {
-  expect(majorityIndex(voters, (id) => acked[id] ?? 0)).toBe(expected)
-})
+])(
+  'computes the majority index of voters %j with acknowledgements %j as %d',
+  (voters, acked: Record<number, number>, expected) => {
+    expect(majorityIndex(voters, (id) => acked[id] ?? 0)).toBe(expected)
+  },
+)
 
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 })
 const acks = fc.dictionary(fc.constantFrom(...'123456789'), fc.nat(12))
 
-test('the quorum index is the largest that a majority of each half has: counted the slow way', () => {
+test('computes the same joint quorum index as a brute-force count', () => {
   fc.assert(
     fc.property(ids, ids, acks, (voters, outgoing, acked) => {
       fc.pre(voters.length > 0)
@@ -43,7 +46,7 @@ describe('votes', () => {
   const vote = (c: ConfState, yes: NodeId[], no: NodeId[] = []) =>
     quorumVote(c, new Map([...yes.map((id) => [id, true] as const), ...no.map((id) => [id, false] as const)]))
 
-  test('need a majority of each half', () => {
+  test('requires a majority of both old and new voters to win an election', () => {
     expect(vote(conf([1, 2, 3]), [1])).toBe('pending')
     expect(vote(conf([1, 2, 3]), [1, 2])).toBe('won')
     expect(vote(conf([1, 2, 3]), [1], [2, 3])).toBe('lost')
@@ -52,10 +55,10 @@ describe('votes', () => {
     expect(vote(conf([1, 2, 3], [3, 4, 5]), [1, 2])).toBe('pending')
     expect(vote(conf([1, 2, 3], [3, 4, 5]), [1, 2, 4, 5])).toBe('won')
     expect(vote(conf([1, 2, 3], [3, 4, 5]), [1, 2], [4, 5])).toBe('lost')
-    expect(vote(conf([1, 2, 3]), [7, 8, 9])).toBe('pending') // strangers do not count
+    expect(vote(conf([1, 2, 3]), [7, 8, 9])).toBe('pending') // Non-members do not count.
   })
 
-  test('cannot be won by two sides at a time', () => {
+  test('never lets two candidates win the same election', () => {
     fc.assert(
       fc.property(
         ids,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { LogTail } from './tail.ts'
 import { entryBytes } from './types.ts'
 
-test('an entry does not keep the buffer that it was cut from', () => {
+test('copies a small log entry instead of retaining its large source buffer', () => {
   const received = new Uint8Array(65_536).fill(7)
   const tail = new LogTail(0, 0)
   tail.append([
@@ -18,14 +18,14 @@ test('an entry does not keep the buffer that it was cut from', () => {
 const filled = (index: number, term: number, length: number) =>
   ({ index, term, kind: 'normal', data: Buffer.alloc(length, index + term) }) as const
 
-test('small entries share few buffers, and come back as they went in', () => {
+test('packs small log entries into shared buffers and reads them back unchanged', () => {
   const entries = Array.from({ length: 1000 }, (_, at) => filled(at + 1, 1, at % 400))
   const read = new LogTail(0, 0, entries).slice(1, 1001, Infinity)
   expect(read).toEqual(entries)
   expect(new Set(read.map(({ data }) => data.buffer)).size).toBeLessThan(20)
 })
 
-test('an entry that was handed out stays as it was when another takes its place', () => {
+test('does not mutate a returned log entry when it is replaced', () => {
   const tail = new LogTail(0, 0, [filled(1, 1, 10), filled(2, 1, 10)])
   const sent = tail.slice(2, 3, Infinity)
   tail.append([filled(2, 2, 4)])

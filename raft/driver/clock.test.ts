@@ -10,11 +10,11 @@ import type { Message } from '../core/types.ts'
 const options = { ...defaultDriverOptions, tickMs: 100, heartbeatMs: 300, electionMs: 800 }
 const config = { heartbeatTicks: 3, electionTicks: 8 }
 
-/** A real core, which times out after eight ticks, whose time, timer and deferred work are moved by hand. */
-function byHand(role: 'follower' | 'leader') {
+/** Wraps a real core (election timeout: eight ticks) with a manual clock, timer and deferred queue. */
+function manualClock(role: 'follower' | 'leader') {
   const one = new One({ config })
   if (role === 'leader') one.lead(2)
-  const seen = { wakes: 0, told: 0, sent: [] as string[] }
+  const seen = { wakes: 0, timeUpdates: 0, sent: [] as string[] }
   let now = 0
   let timer: { at: number; f: () => void } | undefined
   const deferred: (() => void)[] = []
@@ -31,7 +31,7 @@ function byHand(role: 'follower' | 'leader') {
   const pump = () => {
     for (const { to, type } of one.drain()) if (to === 3) seen.sent.push(`${now} ${type}`)
   }
-  const clock = new Clock(member as unknown as Member, { timePassed: () => seen.told++, pump })
+  const clock = new Clock(member as unknown as Member, { timePassed: () => seen.timeUpdates++, pump })
   const fire = () => {
     const { f } = timer ?? {}
     timer = undefined
@@ -45,57 +45,57 @@ function byHand(role: 'follower' | 'leader') {
     node: one.node,
     fire,
     runDeferred,
-    /** The process does nothing meanwhile. */
+    /** Advances time without running timers, as in a paused process. */
     stall: (ms: number) => (now += ms),
     pass(ms: number) {
       for (const until = now + ms; now < until; runDeferred()) if (++now >= (timer?.at ?? Infinity)) fire()
     },
-    /** From member 2. */
-    hear(type: 'heartbeat' | 'heartbeatReply') {
+    /** Delivers a message from member 2. */
+    receive(type: 'heartbeat' | 'heartbeatReply') {
       clock.step({ type, from: 2, to: 1, term: one.node.term, commit: 0, read: 0 })
       pump()
     },
   }
 }
 
-test('a follower that hears every heartbeat is never woken by its timer, and still hears that time passes', () => {
-  const c = byHand('follower')
+test("advances a follower's time on heartbeats without waking its timer", () => {
+  const c = manualClock('follower')
   for (let beat = 0; beat < 10; beat++) {
     c.pass(300)
-    c.hear('heartbeat')
+    c.receive('heartbeat')
   }
-  expect(c.seen).toEqual({ wakes: 0, told: 10, sent: [] })
+  expect(c.seen).toEqual({ wakes: 0, timeUpdates: 10, sent: [] })
 })
 
 test.each([1, 50, 99])(
-  'a follower campaigns at the eighth tick after a heartbeat %i ms into one',
+  'campaigns on the eighth tick after a heartbeat that arrived %i ms into a tick',
   (offset) => {
-    const c = byHand('follower')
+    const c = manualClock('follower')
     c.pass(200 + offset)
-    c.hear('heartbeat')
+    c.receive('heartbeat')
     c.pass(800)
     expect(c.seen.sent).toEqual(['1000 preVote'])
   },
 )
 
-test('a leader wakes for its heartbeats and to count who answers, and for no other tick', () => {
-  const c = byHand('leader')
+test('wakes a leader only for heartbeats and quorum checks', () => {
+  const c = manualClock('leader')
   for (let beat = 0; beat < 4; beat++) {
     c.pass(300)
-    c.hear('heartbeatReply')
+    c.receive('heartbeatReply')
   }
   expect(c.seen.sent).toEqual(['300 heartbeat', '600 heartbeat', '900 heartbeat', '1200 heartbeat'])
   expect(c.seen.wakes).toBe(5)
 })
 
 test.each(['timer', 'heartbeat'])(
-  'a follower that stood still does not campaign, when the %s comes first',
+  'does not campaign after a process pause when the %s is handled first',
   (first) => {
-    const c = byHand('follower')
+    const c = manualClock('follower')
     c.stall(10_000)
-    if (first === 'heartbeat') for (let i = 0; i < 30; i++) c.hear('heartbeat')
+    if (first === 'heartbeat') for (let i = 0; i < 30; i++) c.receive('heartbeat')
     c.fire()
-    if (first === 'timer') c.hear('heartbeat')
+    if (first === 'timer') c.receive('heartbeat')
     c.runDeferred()
     expect(c.node.electionElapsed).toBe(2)
     expect(c.metrics.ticksDropped).toBe(100 - 3 - 2)
@@ -103,35 +103,35 @@ test.each(['timer', 'heartbeat'])(
   },
 )
 
-test('what has already arrived is heard before the tick that would start an election', () => {
-  const c = byHand('follower')
+test('handles received messages before the tick that would start an election', () => {
+  const c = manualClock('follower')
   c.pass(799)
   c.stall(1)
   c.fire()
-  c.hear('heartbeat')
+  c.receive('heartbeat')
   c.runDeferred()
   expect(c.node.role).toBe('follower')
   expect(c.seen.sent).toEqual([])
 })
 
 test.each([0, 300, 600, 900, 1200, 1500])(
-  'a leader that stands still after %i ms sends a heartbeat at once',
+  'sends a heartbeat immediately when a leader paused at %i ms resumes',
   (ms) => {
-    const c = byHand('leader')
+    const c = manualClock('leader')
     for (let at = 0; at < ms; at += 100) {
       c.pass(100)
-      c.hear('heartbeatReply')
+      c.receive('heartbeatReply')
     }
     c.stall(10_000)
     c.fire()
-    c.hear('heartbeatReply')
+    c.receive('heartbeatReply')
     c.runDeferred()
     expect(c.seen.sent.at(-1)).toBe(`${ms + 10_000} heartbeat`)
   },
 )
 
-test('a timer that fires a moment early is its tick, and the next one is not earlier for it', () => {
-  const c = byHand('leader')
+test('counts an early timer as its tick without shifting the next tick', () => {
+  const c = manualClock('leader')
   c.pass(299)
   c.fire()
   c.runDeferred()
@@ -139,7 +139,7 @@ test('a timer that fires a moment early is its tick, and the next one is not ear
   expect(c.seen.sent).toEqual(['299 heartbeat', '600 heartbeat'])
 })
 
-test('ticks that the core calls quiet send nothing and change no role, whatever came before', () => {
+test('sends no message and changes no role during the ticks counted by quietTicks', () => {
   const rng = new Rng(1)
   const voters = [1, 2, 3]
   const all = voters.map((id) => new One({ id, conf: { voters }, config, rng: () => rng.float() }))
@@ -157,7 +157,7 @@ test('ticks that the core calls quiet send nothing and change no role, whatever 
   expect(quietAs).toEqual(new Set(['follower', 'preCandidate', 'candidate', 'leader']))
 })
 
-test('times shorter than a tick do not become none at all', () => {
+test('rounds an interval shorter than a tick up to one tick', () => {
   const { electionTicks, heartbeatTicks } = coreConfig(
     1,
     { ...defaultDriverOptions, tickMs: 50, electionMs: 60, heartbeatMs: 1 },

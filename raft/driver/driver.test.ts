@@ -14,7 +14,7 @@ async function agree(ids: readonly number[], list: readonly string[]): Promise<v
   for (const id of ids) expect(members.get(id).machine.list).toEqual(list)
 }
 
-test('one member alone: proposes, reads, and finds everything again after a crash', async () => {
+test('commits, reads and recovers from a crash with a single member', async () => {
   members = new Members()
   await members.found([1])
   const { driver } = members.get(1)
@@ -25,19 +25,19 @@ test('one member alone: proposes, reads, and finds everything again after a cras
   expect(machine.list).toEqual(Array.from({ length: 20 }, (_, i) => `c${i}`))
 })
 
-test('three members: a follower proposes and reads its own write', async () => {
+test('lets a follower propose a command and read its own write', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
   const follower = members.get(leader.id === 1 ? 2 : 1)
   const { index, result } = await follower.driver.propose(cmd('x'))
   expect(text(result)).toBe('1')
-  expect(follower.machine.list).toEqual(['x']) // applied here, not only there
+  expect(follower.machine.list).toEqual(['x']) // The follower has applied it too.
   expect(await follower.driver.barrier()).toBeGreaterThanOrEqual(index)
   await agree([1, 2, 3], ['x'])
 })
 
-test('a barrier sees what another member acknowledged', async () => {
+test('sees writes acknowledged by other members after a read barrier', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   await members.leader()
@@ -49,13 +49,13 @@ test('a barrier sees what another member acknowledged', async () => {
   }
 })
 
-test('the leader dies with commands under way: each runs exactly once', async () => {
+test('applies each in-flight command exactly once when the leader crashes', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
   const ids = [1, 2, 3].filter((id) => id !== leader.id)
   const proposer = members.get(ids[0] as number)
-  // Answers about appended entries vanish for a while, so that commands are appended and their fate is unknown.
+  // Drop appends to the proposer, so that it cannot learn the outcome of its commands.
   members.hub.filter = (m) => !(m.type === 'append' && m.to === proposer.id && m.from === leader.id)
   const sent: string[] = []
   const results = Array.from({ length: 50 }, (_, i) => {
@@ -71,7 +71,7 @@ test('the leader dies with commands under way: each runs exactly once', async ()
   await agree(ids, proposer.machine.list)
 })
 
-test('every command is forwarded twice, and runs once', async () => {
+test('applies a command once when it is forwarded twice', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -88,14 +88,14 @@ test('every command is forwarded twice, and runs once', async () => {
   expect(proposer.machine.list.length).toBe(20)
 })
 
-/** Copies of the messages in which a member forwards commands, to be delivered once more. */
+/** Collects forwarded proposals so that a test can deliver duplicates. */
 function copies(): { readonly taken: Message[]; deliver: () => void } {
   const taken: Message[] = []
   const wire = members.hub.connect(99)
   return { taken, deliver: () => wire.send(taken.splice(0)) }
 }
 
-test('what was appended is not reported as refused when its message comes a second time', async () => {
+test('does not reject an appended command when its proposal is delivered twice', async () => {
   members = new Members({ maxUncommittedBytes: 100 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -108,23 +108,23 @@ test('what was appended is not reported as refused when its message comes a seco
     return m.type !== 'appendReply'
   }
   const result = proposer.driver.propose(Buffer.alloc(200, 'x'))
-  let told = 'nothing'
+  let outcome = 'nothing'
   result.then(
-    () => (told = 'done'),
-    (e: RaftError) => (told = e.code),
+    () => (outcome = 'done'),
+    (e: RaftError) => (outcome = e.code),
   )
   await until(
     () => again.taken.length > 0 && leader.driver.status().lastIndex > leader.driver.status().commit,
   )
   again.deliver()
   await until(() => arrived === 2)
-  await proposer.driver.barrier() // a round trip later than any refusal
-  expect(told).toBe('nothing')
+  await proposer.driver.barrier() // Any rejection arrives before this round trip ends.
+  expect(outcome).toBe('nothing')
   members.hub.filter = () => true
   await result
 })
 
-test('what was refused is not appended when its message comes a second time', async () => {
+test('does not append a rejected command when its proposal is delivered twice', async () => {
   members = new Members({ maxUncommittedBytes: 100 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -146,14 +146,14 @@ test('what was refused is not appended when its message comes a second time', as
   expect(leader.machine.list).toEqual(['warm', 'warm', 'x'.repeat(200), 'after'])
 })
 
-test('who does not lead in the term that is meant says nothing certain, and appends nothing', async () => {
+test('rejects a proposal as uncertain when the receiver is not the leader of its term', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
   const other = members.get(leader.id === 1 ? 2 : 1)
-  const heard: Message[] = []
+  const replies: Message[] = []
   const wire = members.hub.connect(99)
-  wire.onMessage((m) => heard.push(m))
+  wire.onMessage((m) => replies.push(m))
   const { term, lastIndex } = leader.driver.status()
   for (const [to, about] of [
     [leader.id, term - 1],
@@ -162,19 +162,19 @@ test('who does not lead in the term that is meant says nothing certain, and appe
     wire.send([
       { type: 'propose', from: 99, to, term: about, origin: 99, number: 1, commands: [cmd('late')] },
     ])
-  await until(() => heard.length === 2)
-  expect(heard).toMatchObject([
+  await until(() => replies.length === 2)
+  expect(replies).toMatchObject([
     { type: 'proposeRefused', number: 1, certain: false, busy: false },
     { type: 'proposeRefused', number: 1, certain: false, busy: false },
   ])
   expect(leader.driver.status()).toMatchObject({ term, lastIndex })
 })
 
-test('without a leader a command fails as not done; with an unknown fate as timeout', async () => {
+test('fails a command with timeout if it may have run, and with no_leader if it did not', async () => {
   members = new Members({ timeoutMs: 300 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
-  await leader.driver.propose(cmd('warm')) // registered
+  await leader.driver.propose(cmd('warm')) // This registers the client session.
   const [a, b] = [1, 2, 3].filter((id) => id !== leader.id) as [number, number]
   for (const id of [a, b]) members.hub.isolate(id)
   await expect(leader.driver.propose(cmd('lost?'))).rejects.toMatchObject({ code: 'timeout' })
@@ -183,7 +183,7 @@ test('without a leader a command fails as not done; with an unknown fate as time
   await expect(leader.driver.barrier()).rejects.toMatchObject({ code: 'no_leader' })
 })
 
-test('a deposed leader that does not know it serves no read', async () => {
+test('serves no stale read from a partitioned former leader', async () => {
   members = new Members({ timeoutMs: 8000 })
   await members.found([1, 2, 3])
   const old = await members.leader()
@@ -200,7 +200,7 @@ test('a deposed leader that does not know it serves no read', async () => {
   expect(old.machine.list).toEqual(['new'])
 })
 
-test('growth from one to three voters by learners, with snapshots to the new', async () => {
+test('grows from one to three voters through learners and snapshots', async () => {
   members = new Members()
   await members.found([1])
   const { driver } = members.get(1)
@@ -225,29 +225,29 @@ test('growth from one to three voters by learners, with snapshots to the new', a
   await members.get(2).driver.propose(cmd('without the founder'))
 })
 
-test('a member that missed more than the log holds gets a snapshot, the sessions with it', async () => {
+test('sends a snapshot with client sessions to a member behind the compacted log', async () => {
   members = new Members({ snapshotEntries: 50, trailingEntries: 10 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
-  const away = [1, 2, 3].find((id) => id !== leader.id) as number
-  await members.get(away).driver.propose(cmd('registered'))
-  members.hub.isolate(away)
-  const proposing = members.get(away).driver.propose(cmd('while away'), { timeoutMs: 15_000 })
+  const lagging = [1, 2, 3].find((id) => id !== leader.id) as number
+  await members.get(lagging).driver.propose(cmd('registered'))
+  members.hub.isolate(lagging)
+  const proposing = members.get(lagging).driver.propose(cmd('while away'), { timeoutMs: 15_000 })
   for (let i = 0; i < 120; i++) await leader.driver.propose(cmd(`c${i}`))
-  await until(() => leader.driver.status().firstIndex > members.get(away).driver.status().lastIndex)
-  members.hub.heal(away)
+  await until(() => leader.driver.status().firstIndex > members.get(lagging).driver.status().lastIndex)
+  members.hub.heal(lagging)
   await proposing
-  await until(() => members.get(away).machine.list.length === 122)
-  expect(members.get(away).driver.metrics().snapshotsInstalled).toBeGreaterThan(0)
-  expect(members.get(away).machine.list).toEqual(leader.machine.list)
+  await until(() => members.get(lagging).machine.list.length === 122)
+  expect(members.get(lagging).driver.metrics().snapshotsInstalled).toBeGreaterThan(0)
+  expect(members.get(lagging).machine.list).toEqual(leader.machine.list)
 })
 
-test('the larger the state, the more log there is between its snapshots', async () => {
+test('takes snapshots less often as the state grows', async () => {
   members = new Members({ snapshotEntries: 5, trailingEntries: 0 })
   await members.found([1])
   const { driver } = members.get(1)
   const taken: number[] = []
-  // 12 MB in all: a snapshot of all that is there each 5 entries would be 12 of them, and write 78 MB.
+  // The state grows to 12 MB. A snapshot every 5 entries would mean 12 snapshots and 78 MB of writes.
   for (let i = 1; i <= 60; i++) {
     await driver.propose(Buffer.alloc(200_000, `${i % 10}`))
     const count = () => driver.metrics()['snapshotsTaken'] ?? 0
@@ -259,7 +259,7 @@ test('the larger the state, the more log there is between its snapshots', async 
   expect(between.at(-1)).toBeGreaterThan(1.5 * (between[0] as number))
 })
 
-test('a state that was thrown away is rebuilt from the own snapshot and log', async () => {
+test('rebuilds a deleted state machine from the local snapshot and log', async () => {
   members = new Members({ snapshotEntries: 30, trailingEntries: 5 })
   await members.found([1])
   for (let i = 0; i < 100; i++) await members.get(1).driver.propose(cmd(`c${i}`))
@@ -271,7 +271,7 @@ test('a state that was thrown away is rebuilt from the own snapshot and log', as
   expect(again.machine.list).toEqual(before)
 })
 
-test('all members crash and come back', async () => {
+test('retains all commands when every member crashes and restarts', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   await members.leader()
@@ -285,11 +285,11 @@ test('all members crash and come back', async () => {
   await agree([1, 2, 3], list)
 })
 
-test('several changes at once go through a joint configuration that is left by itself', async () => {
+test('applies several membership changes through a temporary joint configuration', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
-  const gone = leader.id === 3 ? 2 : 3
+  const demoted = leader.id === 3 ? 2 : 3
   await members.start(4)
   await leader.driver.changeMembers({ changes: [{ type: 'learner', id: 4 }] })
   await until(() => leader.driver.status().progress.get(4)?.state === 'replicate')
@@ -298,16 +298,16 @@ test('several changes at once go through a joint configuration that is left by i
   const conf = await leader.driver.changeMembers({
     changes: [
       { type: 'voter', id: 4 },
-      { type: 'learner', id: gone },
+      { type: 'learner', id: demoted },
     ],
   })
-  expect(conf.learners).toEqual([gone])
+  expect(conf.learners).toEqual([demoted])
   expect(conf.voters).toContain(4)
   expect(seen).toContain(true)
   expect(conf.votersOutgoing).toEqual([])
 })
 
-test('members are changed at the leader only, and never to nobody', async () => {
+test('rejects membership changes on a follower, and the removal of the last voter', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -322,7 +322,7 @@ test('members are changed at the leader only, and never to nobody', async () => 
   await leader.driver.propose(cmd('alone'))
 })
 
-test('a leader that removes itself leaves a cluster that works', async () => {
+test('keeps the cluster available after the leader removes itself', async () => {
   members = new Members()
   await members.found([1, 2])
   const leader = await members.leader()
@@ -333,7 +333,7 @@ test('a leader that removes itself leaves a cluster that works', async () => {
   expect(other.driver.status().conf.voters).toEqual([other.id])
 })
 
-test('leadership is handed over', async () => {
+test('transfers leadership to the requested member', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -343,7 +343,7 @@ test('leadership is handed over', async () => {
   await expect(leader.driver.transferLeadership(2)).rejects.toMatchObject({ code: 'not_leader' })
 })
 
-test('too large, and stopped', async () => {
+test('rejects an oversized command, and all calls after the driver is closed', async () => {
   members = new Members({ maxCommandBytes: 100 })
   await members.found([1])
   const { driver } = members.get(1)
@@ -353,7 +353,7 @@ test('too large, and stopped', async () => {
   await expect(driver.barrier()).rejects.toMatchObject({ code: 'stopped' })
 })
 
-test('too much uncommitted data is answered with busy, and ends', async () => {
+test('rejects commands as busy until the uncommitted backlog clears', async () => {
   members = new Members({ maxUncommittedBytes: 10_000 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -370,7 +370,7 @@ test('too much uncommitted data is answered with busy, and ends', async () => {
   await members.get(rest[0] as number).driver.propose(Buffer.alloc(4000))
 })
 
-test('a failed write stops the member at once, and nothing is acknowledged after it', async () => {
+test('stops the member and acknowledges nothing after a failed log write', async () => {
   members = new Members()
   const store = new MemoryStore({ ...EMPTY_CONF, voters: [1] })
   const { driver, failures } = await members.start(1, store)
@@ -381,7 +381,7 @@ test('a failed write stops the member at once, and nothing is acknowledged after
   await expect(driver.propose(cmd('c'))).rejects.toMatchObject({ code: 'stopped' })
 })
 
-test('a state machine that throws, or cannot flush, stops the member', async () => {
+test('stops the member when its state machine throws or cannot flush', async () => {
   members = new Members()
   await members.found([1])
   const { driver, machine, failures } = members.get(1)
@@ -400,7 +400,7 @@ test('a state machine that throws, or cannot flush, stops the member', async () 
   expect(again.failures.map((e) => e.message)).toEqual(['unknown command'])
 })
 
-test('a log that is shorter than what the state machine has applied is refused', async () => {
+test('refuses to start when the log ends before the applied index', async () => {
   members = new Members()
   await members.found([1])
   for (let i = 0; i < 5; i++) await members.get(1).driver.propose(cmd(`c${i}`))
@@ -410,7 +410,7 @@ test('a log that is shorter than what the state machine has applied is refused',
   await expect(members.start(1, empty, machine)).rejects.toMatchObject({ code: 'corrupt' })
 })
 
-test('a damaged snapshot is refused for what it is, before anything of it is used', async () => {
+test('reports a corrupt snapshot at startup before using its data', async () => {
   members = new Members()
   const conf = { ...EMPTY_CONF, voters: [1] }
   const store = new MemoryStore(conf)
@@ -422,7 +422,7 @@ test('a damaged snapshot is refused for what it is, before anything of it is use
   await expect(members.start(1, store)).rejects.toMatchObject({ code: 'corrupt' })
 })
 
-test('a change of the members outlives a power cut, also when nothing is written after it', async () => {
+test('persists the commit of a membership change even when no write follows', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Arrivals, Outbox } from './forwards.ts'
 import type { ProposeMessage } from '../core/types.ts'
 
-test('commands for the leader leave in messages of bounded size, in their order, each with its own number', () => {
+test('batches forwarded commands in order into numbered messages of bounded size', () => {
   const outbox = new Outbox(10)
   const numbers = [3, 4, 3, 12, 1, 1].map((length) => outbox.add(new Uint8Array(length)))
   expect(numbers).toEqual([1, 1, 1, 2, 3, 3])
@@ -26,7 +26,7 @@ const message = (term: number, origin: number, number: number): ProposeMessage =
   commands: [],
 })
 
-test('each message is handled once, in whatever order they come, also after the sender began anew', () => {
+test('deduplicates forwarded messages across reordering and sender restarts', () => {
   const arrivals = new Arrivals()
   const first = (origin: number, number: number) => arrivals.first(message(7, origin, number))
   expect([1, 3, 2, 3, 1, 2, 4].map((n) => first(10, n))).toEqual([
@@ -43,7 +43,7 @@ test('each message is handled once, in whatever order they come, also after the 
   expect(first(11, 1)).toBe(false)
 })
 
-test('a message that many others overtook counts as lost', () => {
+test('drops a forwarded message that arrives after 64 newer ones', () => {
   const arrivals = new Arrivals()
   for (let n = 2; n <= 65; n++) expect(arrivals.first(message(7, 10, n))).toBe(true)
   expect(arrivals.first(message(7, 10, 1))).toBe(false)

@@ -8,7 +8,7 @@ let forwarded: Uint8Array[]
 let appended: Uint8Array[]
 let leader: number
 
-/** A follower of member 2 with a session; its nth forwarded message holds its nth forwarded command. */
+/** Sets up a follower of member 2 with a client session. Each forwarded message holds one command. */
 beforeEach(async () => {
   now = 0
   forwarded = []
@@ -38,7 +38,7 @@ beforeEach(async () => {
   await first
 })
 
-/** The outcome of one command that is given a second. */
+/** Proposes a command with a one-second timeout, and tracks its outcome. */
 function propose(): { code: string | undefined } {
   const outcome: { code: string | undefined } = { code: undefined }
   proposals.propose(Buffer.from('x'), 1000).then(
@@ -48,7 +48,7 @@ function propose(): { code: string | undefined } {
   return outcome
 }
 
-/** What a member says of the message; by default the last one. */
+/** Delivers a rejection of a forwarded message, by default the last one. */
 function refuse(how: { certain: boolean; busy: boolean }, number = forwarded.length): void {
   const command = forwarded[number - 1] as Uint8Array
   proposals.onRefused({
@@ -70,7 +70,7 @@ async function timeOut(): Promise<void> {
 
 const certain = { certain: true, busy: false }
 
-test('a command that no leader took did certainly not run', async () => {
+test('fails a command with no_leader when no leader accepted it', async () => {
   const outcome = propose()
   refuse(certain)
   leader = 0
@@ -78,14 +78,14 @@ test('a command that no leader took did certainly not run', async () => {
   expect(outcome.code).toBe('no_leader')
 })
 
-test('a refusal that is not certain leaves the outcome open', async () => {
+test('fails a command with timeout after an uncertain rejection', async () => {
   const outcome = propose()
   refuse({ certain: false, busy: false })
   await timeOut()
   expect(outcome.code).toBe('timeout')
 })
 
-test('a refusal says nothing of a later send', async () => {
+test('ignores the rejection of an earlier send after a command is resent', async () => {
   const outcome = propose()
   const message = forwarded.length
   refuse(certain)
@@ -97,7 +97,7 @@ test('a refusal says nothing of a later send', async () => {
   expect(outcome.code).toBe('timeout')
 })
 
-test('a refusal says nothing of what lies in the own log by now', async () => {
+test('ignores a late rejection of a command that is now in the local log', async () => {
   const outcome = propose()
   refuse(certain)
   leader = 1
@@ -108,7 +108,7 @@ test('a refusal says nothing of what lies in the own log by now', async () => {
   expect(outcome.code).toBe('timeout')
 })
 
-test('after a send of unknown fate no refusal is certain', async () => {
+test('treats a rejection as uncertain when an earlier send got no response', async () => {
   const outcome = propose()
   now += 200
   proposals.tick()
@@ -117,7 +117,7 @@ test('after a send of unknown fate no refusal is certain', async () => {
   expect(outcome.code).toBe('timeout')
 })
 
-test('busy is told at once', async () => {
+test('fails a command immediately when the leader is busy', async () => {
   const outcome = propose()
   refuse({ certain: true, busy: true })
   await Promise.resolve()

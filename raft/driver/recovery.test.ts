@@ -7,7 +7,7 @@ import { encodeCommand } from './sessions.ts'
 import { EMPTY_CONF, type Entry } from '../core/types.ts'
 import type { StateMachine } from './driver-api.ts'
 
-/** Remembers what was applied, in order; its image is that list. */
+/** A state machine that records applied commands in order. Its snapshot is that list. */
 function listMachine(): StateMachine & { list: string[] } {
   const machine = {
     list: [] as string[],
@@ -54,15 +54,15 @@ function survivorLog(): MemoryStore {
   return store
 }
 
-describe('a log whose group is lost', () => {
-  it('is applied to its end, committed or not, each command once', async () => {
+describe('recovery after the loss of quorum', () => {
+  it('replays every logged command once during recovery, including uncommitted ones', async () => {
     const stateMachine = listMachine()
     const end = await replayAll({ store: survivorLog(), stateMachine })
     expect(stateMachine.list).toEqual(['a', 'b', 'c'])
     expect(end).toMatchObject({ index: 7, term: 3, commit: 4, conf: { voters: [1], learners: [7] } })
   })
 
-  it('goes on as a new group of one, from the state and at the index given', async () => {
+  it('starts a new single-member group from a given state and index', async () => {
     const store = new MemoryStore(EMPTY_CONF)
     const at = { index: 1000, term: 4, conf: { ...EMPTY_CONF, voters: [9] } }
     await beginWith(store, at, () => image(['a', 'b']))

@@ -4,8 +4,8 @@ import { Sender } from './sender.ts'
 import type { Snapshots } from './snapshots.ts'
 import type { AppendMessage, Message } from '../core/types.ts'
 
-/** A sender whose time passes by hand, and what left. */
-function byHand() {
+/** Creates a sender with a manual timer, and records the messages that it sends. */
+function manualSender() {
   const sent: Message[] = []
   let timer: (() => void) | undefined
   const member = {
@@ -38,8 +38,8 @@ const append = (to: number, commit: number, entries = 0): AppendMessage => ({
   })),
 })
 
-test('a commit index alone waits a moment, and goes when nothing else has said it', () => {
-  const { sender, sent, pass, waits } = byHand()
+test('briefly delays an append that only updates the commit index', () => {
+  const { sender, sent, pass, waits } = manualSender()
   sender.send([append(2, 5), append(3, 5)])
   expect(sent).toEqual([])
   pass()
@@ -47,8 +47,8 @@ test('a commit index alone waits a moment, and goes when nothing else has said i
   expect(waits()).toBe(false)
 })
 
-test('the next entries take its place, for the follower that gets them', () => {
-  const { sender, sent, pass } = byHand()
+test('drops a delayed commit update when new entries go to the same follower', () => {
+  const { sender, sent, pass } = manualSender()
   sender.send([append(2, 5), append(3, 5)])
   sender.send([append(2, 5, 1)])
   expect(sent).toEqual([append(2, 5, 1)])
@@ -56,34 +56,34 @@ test('the next entries take its place, for the follower that gets them', () => {
   expect(sent).toEqual([append(2, 5, 1), append(3, 5)])
 })
 
-test('a follower whose client waits for the entry hears of its commit at once', () => {
-  const { sender, sent } = byHand()
+test('sends a commit update immediately to a follower with a waiting client', () => {
+  const { sender, sent } = manualSender()
   sender.awaits(3, 6)
   sender.send([append(2, 5, 1), append(3, 5, 1)])
   sender.send([append(2, 6), append(3, 6)])
   expect(sent.slice(2)).toEqual([append(3, 6)])
   sender.send([append(3, 7)])
-  expect(sent.slice(3), 'what comes after it is nobody waiting for').toEqual([])
+  expect(sent.slice(3), 'no client waits for later commits').toEqual([])
 })
 
-test('a reader hears of the commit before it is told to read', () => {
-  const { sender, sent } = byHand()
+test('sends a delayed commit update before a read index reply', () => {
+  const { sender, sent } = manualSender()
   const reply: Message = { type: 'readIndexReply', from: 1, to: 2, term: 2, id: 'r', index: 5 }
   sender.send([append(2, 5), append(3, 5)])
   sender.send([reply])
   expect(sent).toEqual([append(2, 5), reply])
 })
 
-test('heartbeats and entries are not held, nothing is sent to itself', () => {
-  const { sender, sent, waits } = byHand()
+test('sends heartbeats and entries immediately, but never to the local member', () => {
+  const { sender, sent, waits } = manualSender()
   const heartbeat: Message = { type: 'heartbeat', from: 1, to: 2, term: 2, commit: 5, read: 0 }
   sender.send([heartbeat, append(3, 5, 2), append(1, 5, 1)])
   expect(sent).toEqual([heartbeat, append(3, 5, 2)])
   expect(waits()).toBe(false)
 })
 
-test('at the end nothing is kept back', () => {
-  const { sender, sent, waits } = byHand()
+test('flushes delayed commit updates when the sender is released', () => {
+  const { sender, sent, waits } = manualSender()
   sender.send([append(2, 5)])
   sender.release()
   expect(sent).toEqual([append(2, 5)])

@@ -12,7 +12,7 @@ const register = (index: number) => at(index, encodeCommand({ kind: 'register', 
 const command = (index: number, client: number, seq: number, low = 1, text = `c${seq}`) =>
   at(index, encodeCommand({ kind: 'command', client, seq, low, data: Buffer.from(text) }))
 
-test('a repeated command gets the first answer and does not run again', () => {
+test('returns the cached result of a duplicate command without running it again', () => {
   ran = []
   const s = new Sessions()
   expect(s.apply(register(5), run)).toEqual({ kind: 'registered', nonce: 'n5', client: 5 })
@@ -22,7 +22,7 @@ test('a repeated command gets the first answer and does not run again', () => {
   expect(ran).toEqual(['c1', 'c2'])
 })
 
-test('what the client waits for no more is forgotten, and never run late', () => {
+test('discards results that the client no longer awaits, and skips stale commands', () => {
   ran = []
   const s = new Sessions()
   s.apply(register(1), run)
@@ -34,11 +34,11 @@ test('what the client waits for no more is forgotten, and never run late', () =>
   expect(ran).toEqual(['c1', 'c4'])
 })
 
-test('a client that was forgotten is told so instead of running twice', () => {
+test('evicts the least recently used client session and rejects its commands as expired', () => {
   ran = []
   const s = new Sessions()
   for (let i = 1; i <= MAX_SESSIONS; i++) s.apply(register(i), run)
-  s.apply(command(5000, 1, 1), run) // the oldest is used again, so the second oldest goes
+  s.apply(command(5000, 1, 1), run) // Using the oldest session makes the second oldest expire.
   s.apply(register(5001), run)
   expect([s.size, s.has(1), s.has(2)]).toEqual([MAX_SESSIONS, true, false])
   expect(s.apply(command(5002, 2, 1), run)).toEqual({ kind: 'expired', client: 2, seq: 1 })
@@ -46,7 +46,7 @@ test('a client that was forgotten is told so instead of running twice', () => {
   expect(s.takeDirty().filter((r) => r.value === undefined)).toEqual([{ key: '2', value: undefined }])
 })
 
-test('the table survives flushes and snapshots', async () => {
+test('restores client sessions from flushed rows and from a snapshot', async () => {
   ran = []
   const s = new Sessions()
   s.apply(register(1), run)

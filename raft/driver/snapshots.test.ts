@@ -10,26 +10,26 @@ import { EMPTY_CONF, type SnapshotMessage } from '../core/types.ts'
 let members: Members
 afterEach(() => members.close())
 
-/** Each snapshot that is sent: which one, and from where on. */
+/** A snapshot transfer: the snapshot's index and the starting byte offset. */
 interface Sent {
   readonly index: number
   readonly from: number
 }
 
-/** Transfers pass, or are cut after so many bytes, or wait. */
+/** Records transfers. Optionally interrupts each after `cutAfter` bytes, or blocks it until `gate` resolves. */
 function watchTransfers(o: { cutAfter?: () => number; gate?: Promise<void> } = {}): Sent[] {
   const sent: Sent[] = []
   members.hub.transfer = (m: SnapshotMessage, data: SnapshotBytes): SnapshotBytes =>
     async function* (from) {
       sent.push({ index: m.meta.index, from })
       await o.gate
-      const most = o.cutAfter?.() ?? Infinity
+      const limit = o.cutAfter?.() ?? Infinity
       let passed = 0
       for await (const piece of data(from)) {
-        const left = most - passed
+        const left = limit - passed
         yield piece.subarray(0, left)
         passed += Math.min(left, piece.length)
-        if (passed >= most) throw new Error('the line broke')
+        if (passed >= limit) throw new Error('the line broke')
       }
     }
   return sent
@@ -42,86 +42,86 @@ async function write(to: Member, count: number, bytes = 20): Promise<void> {
     )
 }
 
-/** Three members, one of them away until there is a snapshot and no log that reaches back to it. */
-async function withOneBehind(): Promise<{ leader: Member; away: number }> {
+/** Starts three members, and isolates one until the entries that it needs are compacted. */
+async function withOneBehind(): Promise<{ leader: Member; lagging: number }> {
   await members.found([1, 2, 3])
   const leader = await members.leader()
-  const away = leader.id === 3 ? 2 : 3
-  members.hub.isolate(away)
+  const lagging = leader.id === 3 ? 2 : 3
+  members.hub.isolate(lagging)
   await write(leader, 200)
   await until(() => leader.store.firstIndex() > 100)
-  return { leader, away }
+  return { leader, lagging }
 }
 
-async function caughtUp(leader: Member, away: number): Promise<void> {
-  await until(() => members.get(away).machine.list.length === leader.machine.list.length)
-  expect(members.get(away).machine.list).toEqual(leader.machine.list)
+async function caughtUp(leader: Member, lagging: number): Promise<void> {
+  await until(() => members.get(lagging).machine.list.length === leader.machine.list.length)
+  expect(members.get(lagging).machine.list).toEqual(leader.machine.list)
 }
 
-const often = { snapshotEntries: 40, trailingEntries: 5 }
+const frequentSnapshots = { snapshotEntries: 40, trailingEntries: 5 }
 
-describe('a snapshot is never sent without end', () => {
-  test('newer ones are taken meanwhile: one transfer is enough, the log goes on after it', async () => {
-    members = new Members(often)
-    const { leader, away } = await withOneBehind()
+describe('slow and interrupted snapshot transfers', () => {
+  test('retains the log during a snapshot transfer so that one transfer is enough', async () => {
+    members = new Members(frequentSnapshots)
+    const { leader, lagging } = await withOneBehind()
     const gate = Promise.withResolvers<void>()
     const sent = watchTransfers({ gate: gate.promise })
-    members.hub.heal(away)
+    members.hub.heal(lagging)
     await until(() => sent.length === 1)
     const first = sent[0] as Sent
     await write(leader, 400)
     await until(() => (leader.store.snapshot()?.index ?? 0) > first.index + 200)
     expect(leader.store.firstIndex()).toBeLessThanOrEqual(first.index + 1)
     gate.resolve()
-    await caughtUp(leader, away)
+    await caughtUp(leader, lagging)
     expect(sent).toEqual([{ index: first.index, from: 0 }])
-    // And then the log is cut again.
+    // Compaction resumes after the transfer.
     await write(leader, 100)
     await until(() => leader.store.firstIndex() > first.index + 400)
   })
 
-  test('a line that breaks every 500 bytes: each attempt goes on where the last one was, with the same snapshot', async () => {
-    members = new Members(often)
-    const { leader, away } = await withOneBehind()
+  test('resumes the same snapshot over a connection that breaks every 500 bytes', async () => {
+    members = new Members(frequentSnapshots)
+    const { leader, lagging } = await withOneBehind()
     const sent = watchTransfers({ cutAfter: () => 500 })
-    members.hub.heal(away)
-    while (members.get(away).driver.metrics()['snapshotsInstalled'] === 0) await write(leader, 20)
-    await caughtUp(leader, away)
+    members.hub.heal(lagging)
+    while (members.get(lagging).driver.metrics()['snapshotsInstalled'] === 0) await write(leader, 20)
+    await caughtUp(leader, lagging)
     expect(new Set(sent.map((s) => s.index)).size).toBe(1)
     expect(sent.map((s) => s.from)).toEqual(sent.map((_, i) => i * 500))
     expect(sent.length).toBeGreaterThan(5)
   })
 
-  test('attempts that bring nothing are given up for the newest snapshot', async () => {
-    members = new Members(often)
-    const { leader, away } = await withOneBehind()
+  test('switches to the newest snapshot when transfers make no progress', async () => {
+    members = new Members(frequentSnapshots)
+    const { leader, lagging } = await withOneBehind()
     let broken = true
     const sent = watchTransfers({ cutAfter: () => (broken ? 0 : Infinity) })
-    members.hub.heal(away)
+    members.hub.heal(lagging)
     while (new Set(sent.map((s) => s.index)).size < 2) await write(leader, 20)
     broken = false
-    await caughtUp(leader, away)
+    await caughtUp(leader, lagging)
   })
 
-  test('a receiver that is slower than the log grows does not keep it for ever', async () => {
-    members = new Members({ ...often, snapshotBytes: 4_000 })
-    const { leader, away } = await withOneBehind()
+  test('compacts the log when a slow snapshot receiver would make it grow too large', async () => {
+    members = new Members({ ...frequentSnapshots, snapshotBytes: 4_000 })
+    const { leader, lagging } = await withOneBehind()
     const gate = Promise.withResolvers<void>()
     const sent = watchTransfers({ gate: gate.promise })
-    members.hub.heal(away)
+    members.hub.heal(lagging)
     await until(() => sent.length === 1)
     const { index } = sent[0] as Sent
     await write(leader, 1200, 100)
     await until(() => leader.store.firstIndex() > index + 1)
     expect(leader.store.bytesAfter(0)).toBeLessThan(8 * 4_000 + 40 * 200 * 4)
-    // What it was sent can still be read, and is: it needs another one afterwards, which it gets.
+    // The old snapshot is still readable. The receiver finishes it and then gets a newer one.
     gate.resolve()
-    await caughtUp(leader, away)
+    await caughtUp(leader, lagging)
     expect(sent.length).toBeGreaterThan(1)
   })
 })
 
-test('a limit of bytes per second is kept to, whatever the time that reading takes', async () => {
+test('limits the snapshot transfer rate, allowing for time spent reading', async () => {
   members = new Members()
   let now = 0
   const waits: number[] = []
@@ -142,19 +142,19 @@ test('a limit of bytes per second is kept to, whatever the time that reading tak
     }
   }
   for await (const _ of paced(data(), env, 1000)) continue
-  // The slow piece in the middle is made up for.
+  // The time lost on the slow second chunk shortens the next wait.
   expect(waits).toEqual([900, 700 - 100])
   waits.length = 0
   for await (const _ of paced(data(), env, Infinity)) continue
   expect(waits).toEqual([])
 })
 
-test('a snapshot at whose index the receiver has another entry replaces all of its log, once', async () => {
-  members = new Members(often)
+test('replaces a conflicting log with a single snapshot transfer', async () => {
+  members = new Members(frequentSnapshots)
   await members.found([1, 2, 3])
   const old = await members.leader()
-  await write(old, 20) // registers its client
-  // The old leader appends entries that nobody else gets; at the same indexes the others commit theirs.
+  await write(old, 20) // This registers the client session.
+  // The old leader appends unreplicated entries while the others commit different ones at the same indexes.
   members.hub.isolate(old.id)
   for (let i = 0; i < 300; i++)
     old.driver.propose(Buffer.from(`lost ${i}`), { timeoutMs: 50 }).catch(() => {})
@@ -176,9 +176,9 @@ test('a snapshot at whose index the receiver has another entry replaces all of i
   expect(old.failures).toEqual([])
 })
 
-test('a sender that vanished in the middle does not keep the next leader’s snapshot out', async () => {
-  members = new Members(often)
-  const { leader, away } = await withOneBehind()
+test("accepts a new leader's snapshot after the old leader dies during a transfer", async () => {
+  members = new Members(frequentSnapshots)
+  const { leader, lagging } = await withOneBehind()
   let sends = 0
   const dead = new Promise<void>(() => {})
   members.hub.transfer = (_m, data) =>
@@ -189,38 +189,38 @@ test('a sender that vanished in the middle does not keep the next leader’s sna
         if (first) await dead
       }
     }
-  members.hub.heal(away)
+  members.hub.heal(lagging)
   await until(() => sends === 1)
   const { store, machine } = await members.kill(leader.id)
   const next = await members.leader()
   await members.start(leader.id, store, machine)
-  await caughtUp(next, away)
+  await caughtUp(next, lagging)
   expect(sends).toBe(2)
 })
 
-test('a snapshot that arrives damaged is asked for again, from its beginning, and stops nobody', async () => {
-  members = new Members(often)
-  const { leader, away } = await withOneBehind()
+test('restarts the transfer of a snapshot that arrives corrupt', async () => {
+  members = new Members(frequentSnapshots)
+  const { leader, lagging } = await withOneBehind()
   let damaged = 0
-  const froms: number[] = []
+  const offsets: number[] = []
   members.hub.transfer = (_m, data) =>
     async function* (from) {
-      froms.push(from)
+      offsets.push(from)
       for await (const piece of data(from)) {
         const copy = Uint8Array.from(piece)
         if (damaged++ === 0) copy[0] = (copy[0] as number) ^ 4
         yield copy
       }
     }
-  members.hub.heal(away)
-  await caughtUp(leader, away)
-  expect(froms).toEqual([0, 0])
-  expect(members.get(away).failures).toEqual([])
+  members.hub.heal(lagging)
+  await caughtUp(leader, lagging)
+  expect(offsets).toEqual([0, 0])
+  expect(members.get(lagging).failures).toEqual([])
 })
 
-test('a snapshot of its own that a leader cannot read ends the leader, not the receiver', async () => {
-  members = new Members(often)
-  const { leader, away } = await withOneBehind()
+test("stops the leader, not the receiver, when the leader's snapshot is unreadable", async () => {
+  members = new Members(frequentSnapshots)
+  const { leader, lagging } = await withOneBehind()
   const { store } = leader
   store.holdSnapshot = () => ({
     meta: store.snapshot() ?? expect.fail('there is a snapshot'),
@@ -230,23 +230,23 @@ test('a snapshot of its own that a leader cannot read ends the leader, not the r
     },
     release: () => Promise.resolve(),
   })
-  members.hub.heal(away)
+  members.hub.heal(lagging)
   await until(() => leader.failures.length === 1)
   expect(leader.failures[0]?.message).toBe('a rotten snapshot')
   members.hub.remove(leader.id)
   members.running.delete(leader.id)
   await members.leader()
-  await caughtUp(members.get([1, 2, 3].find((id) => id !== leader.id && id !== away) ?? 0), away)
+  await caughtUp(members.get([1, 2, 3].find((id) => id !== leader.id && id !== lagging) ?? 0), lagging)
 })
 
-test('the memory store keeps what came of a snapshot, for exactly the same one', async () => {
+test('resumes a partial snapshot in the memory store only if its metadata matches', async () => {
   members = new Members()
   const store = new MemoryStore(EMPTY_CONF)
   const text = Buffer.from('imported')
   const meta = { index: 9, term: 2, conf: EMPTY_CONF, bytes: 8, crc32c: crc32c(text) }
-  const asked: number[] = []
+  const offsets: number[] = []
   const part = async function* (from: number) {
-    asked.push(from)
+    offsets.push(from)
     yield text.subarray(from, from + 3)
     if (from < 6) throw new Error('the line broke')
   }
@@ -255,5 +255,5 @@ test('the memory store keeps what came of a snapshot, for exactly the same one',
   await expect(store.receiveSnapshot(meta, part)).rejects.toThrow('broke')
   await expect(store.receiveSnapshot(meta, part)).rejects.toThrow('broke')
   await store.receiveSnapshot(meta, part)
-  expect(asked).toEqual([0, 0, 0, 3, 6])
+  expect(offsets).toEqual([0, 0, 0, 3, 6])
 })

@@ -59,17 +59,17 @@ const all = (s: DiskStore) =>
 async function* chunks(...list: string[]): AsyncIterable<Uint8Array> {
   for (const c of list) yield Buffer.from(c)
 }
-/** A sender of a snapshot: what it was asked for, and the bytes from there on, two at a time. */
+/** Fakes a snapshot sender that yields two bytes at a time and records the requested offsets. */
 function sender(text: string, o: { breakAt?: number } = {}) {
-  const asked: number[] = []
+  const offsets: number[] = []
   async function* data(from: number): AsyncIterable<Uint8Array> {
-    asked.push(from)
+    offsets.push(from)
     for (let at = from; at < text.length; at += 2) {
       if (at === o.breakAt) throw new Error('the line broke')
       yield Buffer.from(text.slice(at, at + 2))
     }
   }
-  return { asked, data }
+  return { offsets, data }
 }
 async function collect(data: AsyncIterable<Uint8Array>): Promise<string> {
   let s = ''
@@ -84,7 +84,7 @@ const metaOf = (index: number, term: number, text: string): SnapshotMeta => ({
   crc32c: crc32c(Buffer.from(text)),
 })
 
-/** Changes the database while no store has it open, as nothing but damage would. */
+/** Corrupts the database while no store has it open. */
 async function tamper(f: (db: Level<string, Buffer>) => Promise<void>): Promise<void> {
   await close()
   const db = new Level<string, Buffer>(path.join(dir, 'log'), { compression: false, valueEncoding: 'buffer' })
@@ -94,8 +94,8 @@ async function tamper(f: (db: Level<string, Buffer>) => Promise<void>): Promise<
 }
 const refused = { code: 'corrupt', message: expect.stringContaining('new id') as string }
 
-describe('what was written is found again', () => {
-  test('a founder and a joiner', async () => {
+describe('persistence of the Raft store', () => {
+  test('initializes the Raft store for a first member and for a joining member', async () => {
     const s = await create()
     expect(s.initial()).toEqual({ hard: { term: 1, vote: 0, commit: 1 }, conf, index: 1 })
     expect([s.firstIndex(), s.lastIndex(), s.term(1)]).toEqual([2, 1, 1])
@@ -106,7 +106,7 @@ describe('what was written is found again', () => {
     expect([j.firstIndex(), j.lastIndex(), j.term(0)]).toEqual([1, 0, 0])
   })
 
-  test('entries, hard state, truncation in the middle of a batch', async () => {
+  test('persists entries, hard state and a truncation in the middle of a batch', async () => {
     const s = await create()
     await s.append(range(2, 5), { term: 1, vote: 7, commit: 1 }, true)
     await s.append(range(6, 9), undefined, true)
@@ -120,7 +120,7 @@ describe('what was written is found again', () => {
     expect(all(await reopen())).toEqual([...expected, '3/5/20', '3/6/20'])
   })
 
-  test('snapshot, compaction, and the trailing entries', async () => {
+  test('persists a snapshot and the entries that remain after compaction', async () => {
     const s = await create()
     for (let i = 2; i < 40; i += 4) await s.append(range(i, i + 3), { term: 1, vote: 7, commit: i }, true)
     await s.createSnapshot({ index: 30, term: 1, conf }, chunks('sta', 'te'))
@@ -135,7 +135,7 @@ describe('what was written is found again', () => {
     expect(all(await reopen())).toEqual([...range(31, 39).map((e) => `1/${e.index}/20`), '5/40/20'])
   })
 
-  test('a received snapshot replaces the log when it is installed, and not before', async () => {
+  test('replaces the log with a received snapshot only when it is installed', async () => {
     const s = await create()
     await s.append(range(2, 9), { term: 1, vote: 7, commit: 5 }, true)
     const meta = metaOf(50, 4, 'imported')
@@ -145,10 +145,10 @@ describe('what was written is found again', () => {
     const again = await DiskStore.open(levelDisk(dir), me)
     open.push(again)
     expect(again.lastIndex()).toBe(9)
-    // It arrived whole, so nothing is asked for again.
+    // The snapshot was fully received, so no bytes are sent again.
     const rest = sender('imported')
     await again.receiveSnapshot(meta, rest.data)
-    expect(rest.asked).toEqual([8])
+    expect(rest.offsets).toEqual([8])
     await again.installSnapshot(meta, { term: 4, vote: 0, commit: 50 })
     await again.append(range(51, 52, 4), undefined, true)
     const last = await reopen()
@@ -157,7 +157,7 @@ describe('what was written is found again', () => {
     expect(await collect(last.openSnapshot())).toBe('imported')
   })
 
-  test('a snapshot that arrives damaged is refused and leaves nothing', async () => {
+  test('rejects a snapshot that arrives corrupt and leaves no file', async () => {
     const s = await create()
     const meta = metaOf(50, 4, 'imported')
     for (const wrong of ['imparted', 'import', 'imported again'])
@@ -165,12 +165,12 @@ describe('what was written is found again', () => {
         code: 'codec',
       })
     expect(await readdir(path.join(dir, 'snapshots'))).toEqual([])
-    // Not the store's failure: it goes on, and takes the right one.
+    // This is not a storage failure, so the store still accepts writes and a valid snapshot.
     await s.append(range(2, 3), undefined, true)
     await s.receiveSnapshot(meta, sender('imported').data)
   })
 
-  test('a snapshot that broke off is gone on with, over a restart too, if it is exactly the same one', async () => {
+  test('resumes an interrupted snapshot transfer after a restart', async () => {
     const meta = metaOf(50, 4, 'imported')
     const s = await create()
     const first = sender('imported', { breakAt: 4 })
@@ -180,13 +180,13 @@ describe('what was written is found again', () => {
     await expect(again.receiveSnapshot(meta, second.data)).rejects.toThrow('broke')
     const third = sender('imported')
     await again.receiveSnapshot(meta, third.data)
-    expect([first.asked, second.asked, third.asked]).toEqual([[0], [4], [6]])
+    expect([first.offsets, second.offsets, third.offsets]).toEqual([[0], [4], [6]])
     await again.installSnapshot(meta, { term: 4, vote: 0, commit: 50 })
     expect(await collect(again.openSnapshot())).toBe('imported')
     expect(await readdir(path.join(dir, 'snapshots'))).toEqual(['50-4.snap'])
   })
 
-  test('a part of another snapshot is of no use, and goes', async () => {
+  test('deletes a partial snapshot when a different snapshot replaces it', async () => {
     const s = await create()
     const parts = () => readdir(path.join(dir, 'snapshots'))
     const half = (meta: SnapshotMeta) => s.receiveSnapshot(meta, sender('imported', { breakAt: 4 }).data)
@@ -201,14 +201,14 @@ describe('what was written is found again', () => {
     }
     const next = sender('transported')
     await s.receiveSnapshot(metaOf(51, 5, 'transported'), next.data)
-    expect(next.asked).toEqual([0])
+    expect(next.offsets).toEqual([0])
     await s.append(range(2, 60), { term: 1, vote: 7, commit: 60 }, true)
     await s.createSnapshot({ index: 60, term: 1, conf }, chunks('own'))
     await reopen()
     expect(await parts()).toEqual(['60-1.snap'])
   })
 
-  test('a part that rotted costs a transfer, and no more', async () => {
+  test('restarts the transfer when a partial snapshot is corrupt on disk', async () => {
     const meta = metaOf(50, 4, 'imported')
     const s = await create()
     await expect(s.receiveSnapshot(meta, sender('imported', { breakAt: 4 }).data)).rejects.toThrow('broke')
@@ -217,10 +217,10 @@ describe('what was written is found again', () => {
     await expect(s.receiveSnapshot(meta, sender('imported').data)).rejects.toMatchObject({ code: 'codec' })
     const last = sender('imported')
     await s.receiveSnapshot(meta, last.data)
-    expect(last.asked).toEqual([0])
+    expect(last.offsets).toEqual([0])
   })
 
-  test('a snapshot that is held stays readable when newer ones come, and goes when it is released', async () => {
+  test('keeps an old snapshot readable until its last reference is released', async () => {
     const s = await create()
     const files = () => readdir(path.join(dir, 'snapshots'))
     await s.append(range(2, 20), { term: 1, vote: 7, commit: 20 }, true)
@@ -241,19 +241,23 @@ describe('what was written is found again', () => {
     expect(await collect(s.openSnapshot())).toBe('twelve')
   })
 
-  test('a snapshot that is let go while it is read stays until it is read', async () => {
+  test('deletes a released snapshot only after its active reads finish', async () => {
     const s = await create()
     const files = () => readdir(path.join(dir, 'snapshots'))
     await s.append(range(2, 20), { term: 1, vote: 7, commit: 20 }, true)
     await s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))
     const held = s.holdSnapshot()
     const reading = [held.read(0), held.read(1), held.read(0)].map((data) => data[Symbol.asyncIterator]())
-    const [whole, givenUp, late] = reading as [(typeof reading)[0], (typeof reading)[0], (typeof reading)[0]]
-    const first = whole.next() // the disk works on it
-    await givenUp.next()
+    const [whole, abandoned, late] = reading as [
+      (typeof reading)[0],
+      (typeof reading)[0],
+      (typeof reading)[0],
+    ]
+    const first = whole.next() // This read is in progress.
+    await abandoned.next()
     await held.release()
     await s.createSnapshot({ index: 9, term: 1, conf }, chunks('nine'))
-    await givenUp.return?.()
+    await abandoned.return?.()
     expect((await files()).toSorted()).toEqual(['5-1.snap', '9-1.snap'])
     expect(String((await first).value)).toBe('five')
     expect((await whole.next()).done).toBe(true)
@@ -262,7 +266,7 @@ describe('what was written is found again', () => {
     await s.append(range(21, 21), undefined, true)
   })
 
-  test('many batches over several opens', async () => {
+  test('retains many batches of log entries across several restarts', async () => {
     let s = await create()
     let next = 2
     for (let round = 0; round < 4; round++) {
@@ -274,8 +278,8 @@ describe('what was written is found again', () => {
   })
 })
 
-describe('what is not as it was is refused', () => {
-  test('nothing there, somebody else’s, or already there', async () => {
+describe('validation of the Raft store', () => {
+  test('refuses to open a missing or foreign Raft store, or to create one twice', async () => {
     await expect(DiskStore.open(levelDisk(dir), me)).rejects.toMatchObject({ code: 'missing' })
     await create()
     await close()
@@ -288,12 +292,12 @@ describe('what is not as it was is refused', () => {
     await expect(DiskStore.open(levelDisk(dir), me)).rejects.toMatchObject({ code: 'corrupt' })
   })
 
-  test('in use by another', async () => {
+  test('refuses to open a Raft store that is already in use', async () => {
     await create()
     await expect(DiskStore.open(levelDisk(dir), me)).rejects.toMatchObject({ code: 'locked' })
   })
 
-  test('a batch that is missing, at the beginning, in the middle, at the end', async () => {
+  test('detects a missing batch at the start, middle or end of the log', async () => {
     const s = await create()
     for (let i = 2; i < 14; i += 3) await s.append(range(i, i + 2), undefined, true)
     for (const first of [2, 8, 11]) {
@@ -308,7 +312,7 @@ describe('what is not as it was is refused', () => {
     expect((await reopen()).lastIndex()).toBe(13)
   })
 
-  test('a wrong value with an intact database: batch, hard state, base, snapshot record', async () => {
+  test('detects a corrupt Raft record inside a valid LevelDB database', async () => {
     const s = await create()
     await s.append(range(2, 5), undefined, true)
     for (const key of [batchKey(2), 'hard', 'base', 'snapshot']) {
@@ -326,7 +330,7 @@ describe('what is not as it was is refused', () => {
     await expect(reopen()).rejects.toMatchObject(refused)
   })
 
-  test('a snapshot file that is lost, or read damaged', async () => {
+  test('detects a corrupt or missing snapshot file', async () => {
     const s = await create()
     await s.append(range(2, 5), { term: 1, vote: 7, commit: 5 }, true)
     await s.createSnapshot({ index: 5, term: 1, conf }, chunks('state'))
@@ -338,17 +342,17 @@ describe('what is not as it was is refused', () => {
   })
 })
 
-describe('after one error of the storage nothing is acknowledged any more', () => {
+describe('storage errors', () => {
   /** A disk on which one operation fails, once. */
-  async function failing(): Promise<{ s: DiskStore; fail: (what: Fault) => void }> {
+  async function failing(): Promise<{ s: DiskStore; fail: (operation: Fault) => void }> {
     await create()
     await close()
     const real = levelDisk(dir)
     let next: Fault | undefined
-    const check = (what: Fault) => {
-      if (what !== next) return
+    const check = (operation: Fault) => {
+      if (operation !== next) return
       next = undefined
-      throw Object.assign(new Error(`${what} failed`), { code: 'EIO' })
+      throw Object.assign(new Error(`${operation} failed`), { code: 'EIO' })
     }
     const disk: Disk = {
       ...real,
@@ -374,7 +378,7 @@ describe('after one error of the storage nothing is acknowledged any more', () =
     open.push(s)
     await s.append(range(2, 5), { term: 1, vote: 7, commit: 5 }, true)
     await s.createSnapshot({ index: 3, term: 1, conf }, chunks('three'))
-    return { s, fail: (what) => (next = what) }
+    return { s, fail: (operation) => (next = operation) }
   }
   type Fault = 'batch' | 'write' | 'sync' | 'rename' | 'read'
   const meta = metaOf(50, 4, 'imported')
@@ -383,23 +387,23 @@ describe('after one error of the storage nothing is acknowledged any more', () =
     ['an append', 'batch', (s) => s.append(range(6, 6), undefined, true)],
     ['an append that is not synced', 'batch', (s) => s.append(range(6, 6), undefined, false)],
     ['a compaction', 'batch', (s) => s.compact(3)],
-    ['writing an image', 'write', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
-    ['syncing an image', 'sync', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
-    ['naming an image', 'rename', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
-    ['recording an image', 'batch', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
-    ['writing what is received', 'write', (s) => s.receiveSnapshot(meta, sender('imported').data)],
-    ['syncing what is received', 'sync', (s) => s.receiveSnapshot(meta, sender('imported').data)],
-    ['reading an image', 'read', (s) => collect(s.openSnapshot())],
-    ['reading an image for another', 'read', (s) => collect(s.holdSnapshot().read(1))],
+    ['writing a snapshot', 'write', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
+    ['syncing a snapshot', 'sync', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
+    ['renaming a snapshot', 'rename', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
+    ['recording a snapshot', 'batch', (s) => s.createSnapshot({ index: 5, term: 1, conf }, chunks('five'))],
+    ['writing a received snapshot', 'write', (s) => s.receiveSnapshot(meta, sender('imported').data)],
+    ['syncing a received snapshot', 'sync', (s) => s.receiveSnapshot(meta, sender('imported').data)],
+    ['reading a snapshot', 'read', (s) => collect(s.openSnapshot())],
+    ['reading a snapshot for a peer', 'read', (s) => collect(s.holdSnapshot().read(1))],
     [
-      'installing',
+      'installing a snapshot',
       'rename',
       async (s) => {
         await s.receiveSnapshot(meta, sender('imported').data)
         await s.installSnapshot(meta, undefined)
       },
     ],
-  ])('%s', async (_, fault, work) => {
+  ])('rejects all further operations after an I/O error in %s', async (_, fault, work) => {
     const { s, fail } = await failing()
     fail(fault)
     await expect(work(s)).rejects.toMatchObject({
@@ -417,7 +421,7 @@ describe('after one error of the storage nothing is acknowledged any more', () =
     expect([again.lastIndex(), again.initial().index]).toEqual([5, 3])
   })
 
-  test('a state machine that cannot be read', async () => {
+  test('rejects further writes after the state machine fails during a snapshot', async () => {
     const { s } = await failing()
     const broken = async function* (): AsyncIterable<Uint8Array> {
       yield Buffer.from('x')

@@ -7,7 +7,7 @@ import { DiskStore } from './disk-store.ts'
 import { levelDisk } from './level-disk.ts'
 import { EMPTY_CONF, type Entry } from '../core/types.ts'
 
-// On real LevelDB: what it would answer with older, wrong or no data is noticed before it opens the files.
+// These tests use real LevelDB. Damage that would make it return stale, wrong or no data must be found before it opens.
 
 const me = { id: 7, clusterId: 'lab' }
 let root: string
@@ -25,7 +25,7 @@ const entry = (index: number, size: number): Entry => ({
   data: Buffer.alloc(size, index),
 })
 
-/** A log of entries 2 … last, one record each; the sizes of its records differ. */
+/** Writes entries 2 to `last`, one record each, with varying sizes. */
 async function makeLog(last: number, size = 300): Promise<void> {
   const store = await DiskStore.create(levelDisk(dir), { ...me, conf: { ...EMPTY_CONF, voters: [7] } })
   for (let i = 2; i <= last; i++)
@@ -33,7 +33,7 @@ async function makeLog(last: number, size = 300): Promise<void> {
   await store.close()
 }
 
-/** Opened and closed: LevelDB has moved the log into a table. */
+/** Opens and closes the store, which makes LevelDB move its log into a table. */
 async function reopen(): Promise<void> {
   await (await DiskStore.open(levelDisk(dir), me)).close()
 }
@@ -49,7 +49,7 @@ const refused = { code: 'corrupt', message: expect.stringContaining('new id') as
 const expectRefused = (what: string) =>
   expect(DiskStore.open(levelDisk(dir), me), what).rejects.toMatchObject(refused)
 
-/** The last entry that is found; the folder is as it was afterwards. */
+/** Returns the last index after opening the store, and then restores the directory. */
 async function lastFound(): Promise<number> {
   await cp(dir, path.join(root, 'kept'), { recursive: true })
   const store = await DiskStore.open(levelDisk(dir), me)
@@ -61,7 +61,7 @@ async function lastFound(): Promise<number> {
   return last
 }
 
-/** Each of these bits, one after the other, in an otherwise good file. */
+/** Flips each of these bits in turn, and asserts that the store refuses to open. */
 async function expectEveryFlipRefused(file: string, bits: Iterable<number>): Promise<void> {
   const good = await readFile(file)
   for (const bit of bits) {
@@ -78,20 +78,20 @@ function* every(step: number, from: number, to: number): Generator<number> {
 }
 
 describe('the write-ahead log', () => {
-  test('one flipped bit anywhere, the last record included', async () => {
+  test('detects a flipped bit anywhere in the write-ahead log, including the last record', async () => {
     await makeLog(120)
     const file = await theFile(/\.log$/)
     const bits = (await readFile(file)).length * 8
     expect(bits).toBeGreaterThan(33_000 * 8)
     await expectEveryFlipRefused(file, every(4999, 3, bits))
-    // Of the last record more, of its header most.
+    // Test the last record more densely, especially its header.
     const last = bits - (await sizeOfLastRecord(file)) * 8
     await expectEveryFlipRefused(file, every(37, last, bits))
     await expectEveryFlipRefused(file, every(2, last, last + 7 * 8))
     expect(await lastFound()).toBe(120)
   })
 
-  test('a last record that is cut anywhere is what a power cut leaves: the log ends before it', async () => {
+  test('treats a truncated last log record as a torn write and drops it', async () => {
     await makeLog(9)
     const file = await theFile(/\.log$/)
     const good = await readFile(file)
@@ -102,7 +102,7 @@ describe('the write-ahead log', () => {
     }
   })
 
-  test('a last record whose end was never written, and an end of zeros, are torn too', async () => {
+  test('treats trailing zeros in the write-ahead log as a torn write', async () => {
     await makeLog(9)
     const file = await theFile(/\.log$/)
     const good = await readFile(file)
@@ -118,7 +118,7 @@ describe('the write-ahead log', () => {
     }
   })
 
-  test('a wrong record before others is never a torn one', async () => {
+  test('treats damage in the middle of the write-ahead log as corruption', async () => {
     await makeLog(30)
     const file = await theFile(/\.log$/)
     const good = await readFile(file)
@@ -128,7 +128,7 @@ describe('the write-ahead log', () => {
     await expectRefused('a hole')
   })
 
-  test('lost', async () => {
+  test('detects a missing write-ahead log', async () => {
     await makeLog(9)
     await reopen()
     await rm(await theFile(/\.log$/))
@@ -136,7 +136,7 @@ describe('the write-ahead log', () => {
   })
 })
 
-test('one flipped bit anywhere in the manifest, and the manifest lost', async () => {
+test('detects a corrupt or missing LevelDB manifest', async () => {
   await makeLog(9)
   await reopen()
   const file = await theFile(/^MANIFEST/)
@@ -146,13 +146,13 @@ test('one flipped bit anywhere in the manifest, and the manifest lost', async ()
   await expectRefused('lost')
 })
 
-test('CURRENT: lost, empty, cut, any flipped bit; and nothing is deleted', async () => {
+test('detects a corrupt or missing LevelDB CURRENT file and deletes nothing', async () => {
   await makeLog(20)
   await reopen()
   const before = await readdir(path.join(dir, 'log'))
   const file = inLog('CURRENT')
   const good = await readFile(file)
-  // Of the newline at its end nothing depends.
+  // The trailing newline does not matter.
   await expectEveryFlipRefused(file, every(3, 0, (good.length - 1) * 8))
   for (const bad of ['', good.subarray(0, 8), 'MANIFEST-999999\n']) {
     await writeFile(file, bad)
@@ -163,7 +163,7 @@ test('CURRENT: lost, empty, cut, any flipped bit; and nothing is deleted', async
   expect(await readdir(path.join(dir, 'log'))).toEqual(before.filter((name) => name !== 'CURRENT'))
 })
 
-test('a table: one flipped bit anywhere, cut, lost', async () => {
+test('detects a corrupt, truncated or missing LevelDB table', async () => {
   await makeLog(60, 1000)
   await reopen()
   const tables = (await readdir(path.join(dir, 'log'))).filter((name) => name.endsWith('.ldb'))
@@ -171,7 +171,7 @@ test('a table: one flipped bit anywhere, cut, lost', async () => {
   const file = inLog(tables[sizes.indexOf(Math.max(...sizes))] as string)
   const good = await readFile(file)
   expect(good.length).toBeGreaterThan(60_000)
-  // What pads the footer is never looked at.
+  // The footer's padding is never read.
   const footer = (good.length - 48) * 8
   await expectEveryFlipRefused(file, every(8009, 0, footer))
   await expectEveryFlipRefused(file, every(41, footer - 400 * 8, footer + 4 * 8))
@@ -182,7 +182,7 @@ test('a table: one flipped bit anywhere, cut, lost', async () => {
   await expectRefused('lost')
 })
 
-test('what a crash of LevelDB leaves beside the files in use does not matter', async () => {
+test('ignores temporary files left by a LevelDB crash', async () => {
   await makeLog(9)
   await reopen()
   await writeFile(inLog('000999.ldb'), 'half of a table that a compaction was making')
@@ -190,7 +190,7 @@ test('what a crash of LevelDB leaves beside the files in use does not matter', a
   expect(await lastFound()).toBe(9)
 })
 
-test('a single bit’s effect on a checksum is told from every other one', () => {
+test('distinguishes a one-bit error from a two-bit error by the checksum', () => {
   const good = Buffer.from('the quick brown fox jumps over the lazy dog')
   const sum = crc32c(good)
   for (let bit = 0; bit < good.length * 8; bit++) {
@@ -203,7 +203,7 @@ test('a single bit’s effect on a checksum is told from every other one', () =>
   }
 })
 
-/** The last physical record: the blocks are walked as LevelDB does. */
+/** Returns the size of the last physical record, walking the blocks as LevelDB does. */
 async function sizeOfLastRecord(file: string): Promise<number> {
   const data = await readFile(file)
   let last = 0

@@ -8,7 +8,7 @@ interface Port {
   snapshot: (m: SnapshotMessage, data: SnapshotBytes) => Promise<void>
 }
 
-/** Connects the drivers of one process. Messages go through the codec, like on a wire; links can be cut and watched. */
+/** Connects drivers in one process. Messages pass through the codec, and tests can cut or observe links. */
 export class Hub {
   readonly #ports = new Map<NodeId, Port>()
   /** False drops the message. */

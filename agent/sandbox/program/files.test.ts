@@ -8,7 +8,7 @@ vi.mock('./http.ts', () => {
   return { openUrl: () => ({ key: '', reader: { children } }) }
 })
 
-test('a listing with very long names ends early', async () => {
+test('truncates a directory listing with very long names', async () => {
   const page = await list({ source: { url: 'https://data.lab.example' }, path: '' })
   expect(JSON.stringify(page).length).toBeLessThan(limits.pageBytes)
   expect(page.truncated).toBe(true)

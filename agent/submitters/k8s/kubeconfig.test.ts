@@ -26,7 +26,7 @@ describe('a kubeconfig', () => {
       config({ [key]: '/etc/shadow' }),
     ]),
     ['certificate-authority', config({}, { 'certificate-authority': '/etc/shadow' })],
-  ])('may use %s only if the host allows it', (key = '', source = '') => {
+  ])('accepts %s in a kubeconfig only if the host allows it', (key = '', source = '') => {
     expect(() => readKubeconfig(source, undefined, false)).toThrow(`"${key}", but this host`)
     expect(readKubeconfig(source, undefined, true).server).toBe('https://k8s.lab')
   })
@@ -37,18 +37,21 @@ describe('a kubeconfig', () => {
     ['https://', config({}, { server: 'http://k8s.lab' })],
     ['link-local', config({}, { server: 'https://169.254.169.254' })],
     [/^The kubeconfig is not a YAML or JSON object.$/, 'token: "confidential'],
-  ])('is refused with the message %s', (message, source) => {
+  ])('rejects an invalid kubeconfig with an error that matches %s', (message, source) => {
     expect(() => readKubeconfig(source, undefined, true)).toThrow(message)
   })
 
   it.each([
     ['2999-01-01T00:00:00Z', 1],
     ['2001-01-01T00:00:00Z', 2],
-  ])('with a login that expires at %s, runs the program %i times for two requests', async (end, runs) => {
-    const access = readKubeconfig(config({ exec: exec(end) }), 'lab', true)
-    const sent = [await access.options(), await access.options()].map(({ headers }) =>
-      JSON.stringify(headers),
-    )
-    expect(new Set(sent).size).toBe(runs)
-  })
+  ])(
+    'with a token that expires at %s, runs the exec plug-in %i time(s) for two requests',
+    async (end, runs) => {
+      const access = readKubeconfig(config({ exec: exec(end) }), 'lab', true)
+      const sent = [await access.options(), await access.options()].map(({ headers }) =>
+        JSON.stringify(headers),
+      )
+      expect(new Set(sent).size).toBe(runs)
+    },
+  )
 })

@@ -65,7 +65,7 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(directory, { recursive: true }))
 
-it('has a checksum over every column', () => {
+it('covers every column of the run database with a checksum', () => {
   const db = new Connection(':memory:')
   for (const [table, some] of Map.groupBy(Object.values(parts), (part) => part.table))
     expect(some.flatMap(({ columns }) => columns.split(' '))).toEqual(
@@ -73,7 +73,7 @@ it('has a checksum over every column', () => {
     )
 })
 
-it('names every run that loses data with any one page', () => {
+it('reports every run that loses data when any one database page is zeroed', () => {
   const counts: number[] = []
   for (let at = 0; at < original.length; at += 4096) {
     writeFileSync(file, Buffer.from(original).fill(0, at, at + 4096))
@@ -91,7 +91,7 @@ it('reports runs that are lost together with their indexes', () => {
   expect(db.column('SELECT id FROM runs')).toEqual([])
 })
 
-it('loses nothing while the state still has every batch', () => {
+it('rebuilds a destroyed run database when the cluster state still has every batch', () => {
   writeFileSync(file, Buffer.alloc(original.length))
   const db = new Connection(':memory:')
   const batch = { writes: writesOfRun(0), time: 1, resource_version: 9, previous: 0, bytes: 1 }
@@ -99,7 +99,7 @@ it('loses nothing while the state still has every batch', () => {
   expect(contentOf(db, runId(0))).toBe(expected[0])
 })
 
-it('recovers the runs before the end of a truncated file', () => {
+it('salvages the earlier runs from a truncated database file', () => {
   writeFileSync(file, original.subarray(0, -10_000))
   expect(salvaged()).not.toContain(ids[0])
 })
@@ -111,7 +111,7 @@ it.each([
   ["a file's size", 'UPDATE files SET bytes = 6 WHERE run = 1', 1],
   ["a chunk's range", 'UPDATE chunks SET max_step = 1 WHERE n = 1', 1],
   ['a latest value', 'UPDATE series SET last = -last WHERE run = 1', 0],
-])('refuses to read %s that has changed, and salvages the rest', (_, sql, lost) => {
+])('detects corruption of %s and salvages the other data', (_, sql, lost) => {
   changeDirectly(sql)
   expect(() => withFile((db) => contentOf(db, runId(0)))).toThrow('checksum mismatch')
   expect(withFile((db) => contentOf(db, runId(1)))).toBe(expected[1])
@@ -147,13 +147,13 @@ it.each([
 it.each([
   ['UPDATE series SET last = -last WHERE n = 1', 0],
   ['UPDATE chunks SET points = zeroblob(length(points)) WHERE n = 1', 1],
-])('finds damage from before the upgrade: %s', (sql, lost) => {
+])('detects corruption in a database from before the upgrade: %s', (sql, lost) => {
   changeDirectly(`DROP TRIGGER any_batch; DROP TABLE checksums; ${sql}`)
   expect(() => withFile(verifyAll)).toThrow('checksum mismatch')
   expect(salvaged()).toEqual(ids.slice(0, lost))
 })
 
-it('keeps the checksums right through updates and deletions', () => {
+it('keeps database checksums valid through updates and deletions', () => {
   const [db, id] = [new Connection(':memory:'), runId(0)]
   const changes: TrackingWrite[] = [
     ...writesOfRun(0),

@@ -11,7 +11,7 @@ function stored(batches: readonly Point[][]) {
   return { db, series: seriesOf(db, 1, 'loss') as SeriesRow }
 }
 
-it('stores each point once, in any order of arrival, and pages through all of them', () => {
+it('deduplicates and paginates metric points that arrive in any order', () => {
   const value = fc.oneof(fc.integer({ min: -3, max: 3 }), fc.constantFrom(NaN, Infinity, -Infinity))
   const point = fc.tuple(fc.integer({ min: -5, max: 20 }), value, fc.nat(6))
   const batch = fc.array(point, { minLength: 1, maxLength: 200, size: 'max' })
@@ -29,7 +29,7 @@ it('stores each point once, in any order of arrival, and pages through all of th
   )
 })
 
-it('retains the ends, spikes and NaN when it downsamples, and is exact when zoomed in', () => {
+it('preserves endpoints, spikes and NaN when downsampling, and is exact when zoomed in', () => {
   const special = new Map([
     [12_345, 99],
     [54_321, -99],

@@ -1,4 +1,4 @@
-// A plug-in for tests. `submit` misbehaves in the way that the job's name says.
+// A plug-in for tests. The job's name selects the fault that `submit` simulates.
 import { spawn } from 'node:child_process'
 import { writeSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -32,7 +32,7 @@ const create: SubmitterFactory = ({ settings, credentials, trustsCredentials, he
   return {
     async check(progress) {
       progress?.('Starting a test job')
-      // Longer than one request of a client, which therefore sees the step.
+      // This outlasts one client request, so the client sees the progress step.
       await delay(2100)
       return [
         {
