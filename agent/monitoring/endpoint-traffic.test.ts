@@ -9,7 +9,7 @@ it('estimates latency quantiles from the requests of all agents', () => {
   expect(mergeTraffic([fast, slow], 0).points.at(-1)).toMatchObject({ p50_ms: 18.3, p95_ms: 1750 })
 })
 
-it('retains one hour', () => {
+it('retains one hour of endpoint traffic statistics', () => {
   const traffic = new EndpointTraffic()
   for (let second = 0; second < 7200; second++) traffic.record(second * 1000, 200, 1)
   expect(traffic.intervals).toHaveLength(360)

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { expose, formatFor } from './exposition.ts'
 import { counter, family, histogram } from './family.ts'
 
-describe('the text that Prometheus reads', () => {
-  it('has a help, a type and a line for each sample', () => {
+describe('Prometheus exposition format', () => {
+  it('writes HELP and TYPE lines, and one line per metric sample', () => {
     const jobs = counter('jobs_total', 'Jobs.')
     jobs.add({ kind: 'a' })
     jobs.add({ kind: 'a' }, 2)
@@ -13,14 +13,14 @@ describe('the text that Prometheus reads', () => {
     )
   })
 
-  it('escapes what would end a label or a line', () => {
+  it('escapes quotes, backslashes and newlines in metric labels and help text', () => {
     const odd = family('gauge', 'odd', 'a\\b\nc', [{ labels: { name: 'say "hi"\\\n' }, value: 1 }])
     expect(expose([odd], 'text')).toBe(
       '# HELP odd a\\\\b\\nc\n# TYPE odd gauge\nodd{name="say \\"hi\\"\\\\\\n"} 1\n',
     )
   })
 
-  it('has cumulative buckets', () => {
+  it('writes cumulative histogram buckets', () => {
     const took = histogram('took_seconds', 'Time.', [0.1, 1])
     for (const seconds of [0.05, 0.1, 0.5, 3]) took.observe(seconds)
     expect(expose([took.family()], 'text').split('\n').slice(2)).toEqual([
@@ -33,12 +33,12 @@ describe('the text that Prometheus reads', () => {
     ])
   })
 
-  it('leaves out what has no value', () => {
+  it('omits metrics that have no value', () => {
     const none = family('gauge', 'none', 'None.', [{ labels: {}, value: null }])
     expect(expose([none], 'text')).toBe('')
   })
 
-  it('as OpenMetrics names counters without their suffix and has an end', () => {
+  it('omits _total from OpenMetrics counter metadata, and ends with # EOF', () => {
     const jobs = family('counter', 'jobs_total', 'Jobs.', 3)
     expect(expose([jobs], 'openmetrics')).toBe(
       '# HELP jobs Jobs.\n# TYPE jobs counter\njobs_total 3\n# EOF\n',
@@ -50,11 +50,13 @@ it.each([
   [undefined, 'text'],
   ['*/*', 'text'],
   ['text/html,application/xhtml+xml,*/*;q=0.8', 'text'],
-  // As Prometheus 2.42 asks.
+  // Prometheus 2.42 sends this header.
   [
     'application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
     'openmetrics',
   ],
   ['application/openmetrics-text;version=0.0.1,text/plain;q=0.5', 'text'],
   ['text/plain,application/openmetrics-text;q=0.3', 'text'],
-])('of whoever accepts %s', (accept, format) => expect(formatFor(accept)).toBe(format))
+])('chooses the metrics format for the Accept header %s', (accept, format) =>
+  expect(formatFor(accept)).toBe(format),
+)

@@ -9,7 +9,7 @@ import { begin, pass, passAndTell } from './testing/pass.ts'
 
 const reasonOf = ({ state }: Replica, id: string) => reasonView(state.workloads.get(id)?.reason)
 
-/** Each on a GPU, for two days at most. */
+/** Starts one job per entry, each with one GPU and a time limit of two days. */
 function running(replica: Replica, owners: Record<string, string>, team?: string): void {
   for (const [id, owner] of Object.entries(owners)) {
     replica.submit(id, { gpu: 1, owner, timeout_seconds: (2 * day) / 1000, ...(team && { team }) })
@@ -18,8 +18,8 @@ function running(replica: Replica, owners: Record<string, string>, team?: string
   }
 }
 
-describe('room that is kept', () => {
-  /** Ana is first after so long, but not an hour later: by then she has had more than Bob. */
+describe('capacity held for aged jobs', () => {
+  /** Ana's job is first in the queue after `waited` ms. An hour later, her usage is higher than Bob's. */
   function overtaken(waited: number): Replica {
     const replica = cluster([2])
     running(replica, { long: 'eve', other: 'eve' })
@@ -33,11 +33,11 @@ describe('room that is kept', () => {
     return replica
   }
 
-  it('goes to whoever has had less by now', () => {
+  it('lets a user with less usage overtake a job that has waited only two hours', () => {
     expect(passAndTell(overtaken(hour))).toEqual(['small'])
   })
 
-  it('stays kept for what has waited half a day, until it starts', () => {
+  it('holds capacity for a job that has waited over 12 hours, until it starts', () => {
     const replica = overtaken(13 * hour)
     expect(passAndTell(replica)).toEqual([])
     expect(reasonOf(replica, 'large')).toMatchObject({
@@ -49,7 +49,7 @@ describe('room that is kept', () => {
     expect(passAndTell(replica)).toEqual(['large'])
   })
 
-  it('is not kept from a higher class, which does not cost it its place', () => {
+  it('lets a higher-priority job overtake a long-waiting job, which stays next in line', () => {
     const replica = overtaken(13 * hour)
     replica.submit('urgent', { gpu: 1, owner: 'bob', priority: 'high' })
     expect(passAndTell(replica)).toEqual(['urgent'])
@@ -57,12 +57,12 @@ describe('room that is kept', () => {
   })
 })
 
-describe('who has waited longest', () => {
+describe('aging order', () => {
   const newcomers = (replica: Replica) => {
     for (const owner of ['bob', 'cid', 'dan']) replica.submit(`of-${owner}`, { gpu: 1, owner })
   }
 
-  it('lets the next go first where it cannot start anyway', () => {
+  it('starts the second-oldest job when a quota blocks the oldest', () => {
     const replica = cluster([1])
     running(replica, { before: 'ana' })
     replica.submit('stuck', { gpu: 1, owner: 'eve' })
@@ -74,7 +74,7 @@ describe('who has waited longest', () => {
     expect(pass(replica).placed).toEqual(['old'])
   })
 
-  it('is not what ran all that time and is tried again', () => {
+  it('does not count the run time of a retried job as waiting time', () => {
     const replica = cluster([1])
     replica.submit('again', { gpu: 1, retries: { limit: 1, backoff_seconds: 0, max_backoff_seconds: 0 } })
     replica.run('again', 'node-1', ['GPU-1-0'])
@@ -83,7 +83,7 @@ describe('who has waited longest', () => {
     expect(pass(replica).placed).toEqual(['of-bob'])
   })
 
-  it('is no array whose tasks start one after the other', () => {
+  it('resets the waiting time of an array job when one of its tasks starts', () => {
     const replica = cluster([1])
     replica.submit('sweep', { gpu: 1, replicas: 3, array: { indices: [0, 1, 2] } })
     replica.now += day
@@ -95,10 +95,10 @@ describe('who has waited longest', () => {
   })
 })
 
-describe('a quota', () => {
+describe('quota held for aged jobs', () => {
   const team = 'vision'
 
-  /** The team may have two GPUs and has one; Ana waits for both, and Bob comes for the other. */
+  /** The team uses one GPU of its quota of two. Ana's job waits for both, and then Bob requests one. */
   function halfUsed(waited: number): Replica {
     const replica = cluster([8])
     replica.do({ type: 'quota.put', subject: 'team:vision', change: { limits: { gpu: 2 } } })
@@ -109,11 +109,11 @@ describe('a quota', () => {
     return replica
   }
 
-  it('is used by whatever fits into it', () => {
+  it('lets a small job use the remaining quota if a larger job has waited only an hour', () => {
     expect(passAndTell(halfUsed(hour))).toEqual(['small'])
   })
 
-  it('is kept for what has waited half a day', () => {
+  it('holds the remaining quota for a job that has waited over 12 hours', () => {
     const replica = halfUsed(13 * hour)
     expect(passAndTell(replica)).toEqual([])
     expect(reasonOf(replica, 'small')?.message).toMatch(
@@ -123,7 +123,7 @@ describe('a quota', () => {
     expect(passAndTell(replica)).toEqual(['large'])
   })
 
-  it('is not kept from what is gone in time, needs no GPU, or does not count to it', () => {
+  it("starts short jobs, CPU jobs and outside users' jobs while a team's GPU quota is held", () => {
     const replica = halfUsed(13 * hour)
     replica.submit('brief', { gpu: 1, owner: 'cid', team, timeout_seconds: 3600 })
     replica.submit('plain', { team })
@@ -131,7 +131,7 @@ describe('a quota', () => {
     expect(passAndTell(replica).toSorted()).toEqual(['brief', 'plain', 'theirs'])
   })
 
-  it('is not kept for what its owner may not have anyway', () => {
+  it("holds no team quota for a job that exceeds its owner's quota", () => {
     for (const limits of [{ gpu: 1 }, { gpu: 2 }, { gpu_hours_month: 1 }]) {
       const replica = halfUsed(13 * hour)
       replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits } })
@@ -139,7 +139,7 @@ describe('a quota', () => {
     }
   })
 
-  it('stays kept when those behind have waited about as long', () => {
+  it('keeps holding quota for the oldest job when later jobs have also waited long', () => {
     const replica = halfUsed(13 * hour)
     passAndTell(replica)
     replica.now += 30 * hour
@@ -147,7 +147,7 @@ describe('a quota', () => {
     expect(reasonOf(replica, 'large')?.code).toBe('next_in_line')
   })
 
-  it('is explained with the time limit that would help, and no start is foretold', () => {
+  it('suggests a time limit, and predicts no start, when quota is held for an older job', () => {
     const { state, now } = halfUsed(13 * hour)
     expect(finish(explainSteps(state, calm(now), 'small'))).toMatchObject({
       reason: { code: 'quota_kept' },
@@ -159,7 +159,7 @@ describe('a quota', () => {
     })
   })
 
-  it('is not kept beyond what will be needed', () => {
+  it('holds only as much quota as a long-waiting job needs', () => {
     const replica = cluster([8])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 6 } } })
     replica.submit('long', { gpu: 4 })
@@ -170,7 +170,7 @@ describe('a quota', () => {
     expect(passAndTell(replica)).toEqual(['one'])
   })
 
-  it('is not kept for what has no node just now', () => {
+  it('holds no quota for a job whose only suitable node is unreachable', () => {
     const replica = cluster([1, 1, 2])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 2 } } })
     replica.submit('long', { gpu: 1 })
@@ -183,7 +183,7 @@ describe('a quota', () => {
     expect(pass(replica, { liveness }).placed).toEqual(['small'])
   })
 
-  it('is kept along with room, although others would find room elsewhere', () => {
+  it('holds quota for a long-waiting job even if a later job fits on another node', () => {
     const replica = cluster([2, 1])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 2 } } })
     replica.submit('theirs', { gpu: 1, owner: 'eve' })

@@ -6,9 +6,11 @@ import { checkFeasible } from './feasible.ts'
 import { calm } from './surroundings.ts'
 import { because } from '../cluster/testing/reasons.ts'
 
-const why = ({ state, now }: Replica, id: string) => finish(explainSteps(state, calm(now), id))
+const explain = ({ state, now }: Replica, id: string) => finish(explainSteps(state, calm(now), id))
 
-/** host-1 is busy for three hours, and `pinned` waits for it; host-2 is free, and a team's from so many hours on. */
+/**
+ * host-1 is busy for three hours, and `pinned` waits for it. host-2 is free, but its reservation starts in `hours`.
+ */
 function reservedIn(hours: number): Replica {
   const replica = cluster([1, 1])
   const at = (later: number) => new Date(replica.now + later * hour).toISOString()
@@ -34,17 +36,17 @@ function reservedIn(hours: number): Replica {
   return replica
 }
 
-describe('beside a reservation', () => {
-  it('nobody is promised its node', () => {
-    expect(why(reservedIn(2), 'pinned').help).toEqual([])
+describe('explanations with a reservation', () => {
+  it('does not suggest a reserved node to a pending job', () => {
+    expect(explain(reservedIn(2), 'pinned').help).toEqual([])
   })
 
-  it('the time limit that helps ends before it', () => {
-    expect(why(reservedIn(2), 'any').help).toEqual([expect.stringContaining('at most 1h 59m')])
+  it('suggests a time limit that ends before a reservation starts', () => {
+    expect(explain(reservedIn(2), 'any').help).toEqual([expect.stringContaining('at most 1h 59m')])
   })
 
-  it('it is named with its node, and who waits for a full one is not', () => {
-    const { reason, nodes } = why(reservedIn(2), 'any')
+  it('names the blocking reservation in the pending reason and on its node', () => {
+    const { reason, nodes } = explain(reservedIn(2), 'any')
     expect(reason?.message).toBe(
       'The free capacity is held for reservation course. With a time limit, this job could be backfilled.',
     )
@@ -54,41 +56,45 @@ describe('beside a reservation', () => {
     })
   })
 
-  it('no time limit is advised once it has begun', () => {
-    const { reason, help } = why(reservedIn(0), 'any')
+  it('suggests no time limit after a reservation has started', () => {
+    const { reason, help } = explain(reservedIn(0), 'any')
     expect([reason?.message, ...help]).toEqual(['The free capacity is held for reservation course.'])
   })
 
-  it('people of its team are told how to use it', () => {
+  it('suggests --team to a member of the team that holds a reservation', () => {
     const replica = reservedIn(0)
     replica.do({ type: 'team.put', name: 'vision', change: {} })
     replica.do({ type: 'team.member', team: 'vision', user: 'admin', role: 'member' })
     replica.submit('own', { gpu: 1, owner: 'admin' })
-    expect(why(replica, 'own').help).toEqual(['As a job of team vision, it would start now: `--team vision`'])
+    expect(explain(replica, 'own').help).toEqual([
+      'As a job of team vision, it would start now: `--team vision`',
+    ])
   })
 })
 
-it('to uncordon is advised only of a node that has room', () => {
+it('suggests uncordoning a node only if it has free capacity', () => {
   const replica = cluster([1])
   replica.submit('first', { gpu: 1 })
   replica.run('first', 'node-1', ['GPU-1-0'])
   replica.do({ type: 'node.cordon', node: 'node-1', reason: '' })
   replica.submit('second', { gpu: 1 })
-  expect(why(replica, 'second').help).toEqual([])
+  expect(explain(replica, 'second').help).toEqual([])
   replica.end('first', hour)
-  expect(why(replica, 'second').help).toEqual([expect.stringContaining('node uncordon host-1')])
+  expect(explain(replica, 'second').help).toEqual([expect.stringContaining('node uncordon host-1')])
 })
 
-it('what a lowered quota never admits is not told to wait for others', () => {
+it('explains that a pending job alone exceeds a lowered quota', () => {
   const replica = cluster([1])
   replica.submit('large', { cpu: 4 })
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 2 } } })
-  expect(why(replica, 'large').help).toEqual([expect.stringContaining('This job alone exceeds the quota')])
+  expect(explain(replica, 'large').help).toEqual([
+    expect.stringContaining('This job alone exceeds the quota'),
+  ])
 })
 
-describe('that work will give way', () => {
-  /** `low` has just begun on the only GPU of host-1; that of host-2 is taken for good. */
-  function besideLow(): Replica {
+describe('preemption hints', () => {
+  /** `low` has just started on the only GPU of host-1. A job without a time limit uses the GPU of host-2. */
+  function withLowPriorityJob(): Replica {
     const replica = cluster([1, 1])
     replica.submit('low', { gpu: 1, priority: 'low', owner: 'bob' })
     replica.run('low', 'node-1', ['GPU-1-0'])
@@ -98,53 +104,55 @@ describe('that work will give way', () => {
     return replica
   }
   const on = (host: string) => [{ attribute: 'node', operator: '=' as const, values: [host] }]
-  const said = (replica: Replica, id: string) =>
-    why(replica, id).help.filter((one) => /can be preempted/.test(one))
+  const preemptionHints = (replica: Replica, id: string) =>
+    explain(replica, id).help.filter((one) => /can be preempted/.test(one))
 
-  it('is told only to whom its place is of use', () => {
-    const replica = besideLow()
+  it('mentions upcoming preemption only to jobs that could use the freed GPU', () => {
+    const replica = withLowPriorityJob()
     replica.submit('here', { gpu: 1, constraints: on('host-1') })
     replica.submit('there', { gpu: 1, constraints: on('host-2') })
-    expect(said(replica, 'here')).toEqual([expect.stringMatching(/Lower-priority .* in 9m 0s at the latest/)])
-    expect(said(replica, 'there')).toEqual([])
+    expect(preemptionHints(replica, 'here')).toEqual([
+      expect.stringMatching(/Lower-priority .* in 9m 0s at the latest/),
+    ])
+    expect(preemptionHints(replica, 'there')).toEqual([])
   })
 
-  it('is not told to who waits for a quota', () => {
-    const replica = besideLow()
+  it('does not mention preemption to a job that is blocked by its quota', () => {
+    const replica = withLowPriorityJob()
     replica.submit('second', { gpu: 1, owner: 'bob' })
     replica.do({ type: 'quota.put', subject: 'user:bob', change: { limits: { gpu: 2 } } })
-    expect(said(replica, 'second')).toEqual([])
+    expect(preemptionHints(replica, 'second')).toEqual([])
   })
 
-  it('is told of borrowed GPUs too', () => {
-    const replica = besideLow()
+  it('mentions that jobs on borrowed GPUs can be preempted', () => {
+    const replica = withLowPriorityJob()
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { guaranteed_gpu: 1 } })
     replica.submit('there', { gpu: 1, constraints: on('host-2') })
-    expect(said(replica, 'there')).toEqual([expect.stringContaining('Jobs on borrowed GPUs')])
+    expect(preemptionHints(replica, 'there')).toEqual([expect.stringContaining('Jobs on borrowed GPUs')])
   })
 })
 
-it('what waits for a node that was renamed is told that waiting does not help', () => {
+it('reports a job as unschedulable after its required node is renamed', () => {
   const replica = cluster([1])
   replica.submit('pinned', { constraints: [{ attribute: 'node', operator: '=', values: ['host-1'] }] })
   replica.do({ type: 'node.rename', node: 'node-1', name: 'gpu-1' })
-  expect(why(replica, 'pinned').reason?.message).toBe(
+  expect(explain(replica, 'pinned').reason?.message).toBe(
     'Unschedulable on the current nodes (gpu-1: does not meet node = host-1).',
   )
 })
 
-it('what stands behind a gang is not expected to start in the room that is kept for it', () => {
+it('predicts that a small job starts after the large job ahead of it finishes', () => {
   const replica = cluster([2])
   replica.submit('first', { gpu: 1, timeout_seconds: 3600 })
   replica.run('first', 'node-1', ['GPU-1-0'])
   replica.submit('whole', { gpu: 2, timeout_seconds: 3600 })
   replica.now += 1000
   replica.submit('small', { gpu: 1 })
-  const { expected_start } = why(replica, 'small')
+  const { expected_start } = explain(replica, 'small')
   expect(Date.parse(expected_start?.at ?? '') - replica.now).toBeGreaterThan(1.9 * hour)
 })
 
-describe('GPUs that are out of the pool', () => {
+describe('faulty GPUs', () => {
   function withFault(code: string): Replica {
     const replica = cluster([2])
     const { address, inventory, allocatable } = replica.state.nodes.get('node-1') ?? {}
@@ -166,23 +174,26 @@ describe('GPUs that are out of the pool', () => {
     replica.do(command)
   }
 
-  it.each(['driver_silent', 'gpu_needs_reset', 'gpu_failed'])('are waited for while it is %s', (code) => {
-    const replica = withFault(code)
-    submit(replica)
-    expect(why(replica, 'a').reason?.message).toContain('0 allocatable (2 faulty: it is not well)')
-  })
+  it.each(['driver_silent', 'gpu_needs_reset', 'gpu_failed'])(
+    'queues a job whose GPUs have the temporary fault %s',
+    (code) => {
+      const replica = withFault(code)
+      submit(replica)
+      expect(explain(replica, 'a').reason?.message).toContain('0 allocatable (2 faulty: it is not well)')
+    },
+  )
 
-  it('are named in the refusal when they are lost', () => {
+  it('rejects a job that needs lost GPUs, and names the fault', () => {
     expect(() => submit(withFault('gpu_lost'))).toThrow(/Unschedulable: .*2 faulty: it is not well/)
   })
 })
 
-it('who holds a share of a GPU is said to hold that part of it', () => {
+it('shows a job on a shared GPU as using a fraction of that GPU', () => {
   const replica = cluster([1], { shared: true })
   const resources = { cpu: 1, memory: 1024 ** 3, gpu: 1, disk: 0 }
   const gpu = { share: 10 * 1024 ** 3 }
   replica.submit('part', { roles: { worker: { replicas: 1, resources, gpu, command: ['true'], env: {} } } })
   replica.run('part', 'node-1', ['GPU-1-0'])
   replica.submit('whole', { gpu: 1 })
-  expect(why(replica, 'whole').nodes[0]?.holders).toMatchObject([{ workload: 'part', whole_gpus: 0.25 }])
+  expect(explain(replica, 'whole').nodes[0]?.holders).toMatchObject([{ workload: 'part', whole_gpus: 0.25 }])
 })

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
 import { pass } from './testing/pass.ts'
 
-/** Two GPUs, both free; somebody had one for an hour. */
+/** Returns a cluster with two free GPUs. The given user has used one for an hour. */
 function after(used: { owner: string; team?: string }): Replica {
   const replica = cluster([2])
   replica.do({ type: 'team.put', name: 'vision', change: {} })
@@ -12,15 +12,15 @@ function after(used: { owner: string; team?: string }): Replica {
   return replica
 }
 
-describe('work that names no team', () => {
-  it('waits behind a team that had less than its owner', () => {
+describe('fair share without a team', () => {
+  it("schedules a team's job before a personal job if the team has used less", () => {
     const replica = after({ owner: 'bob' })
     replica.submit('alone', { gpu: 2, owner: 'bob' })
     replica.submit('of-team', { gpu: 2, owner: 'ana', team: 'vision' })
     expect(pass(replica).placed).toEqual(['of-team'])
   })
 
-  it('goes before a team that had more', () => {
+  it("schedules a personal job before a team's job if the team has used more", () => {
     const replica = after({ owner: 'eve', team: 'vision' })
     replica.submit('of-team', { gpu: 2, owner: 'ana', team: 'vision' })
     replica.now += 1000
@@ -28,7 +28,7 @@ describe('work that names no team', () => {
     expect(pass(replica).placed).toEqual(['alone'])
   })
 
-  it('does not make its owner forget what they had in a team', () => {
+  it("counts a user's team jobs towards their personal fair share", () => {
     const replica = after({ owner: 'eve', team: 'vision' })
     replica.do({ type: 'team.put', name: 'bio', change: {} })
     replica.submit('alone', { gpu: 2, owner: 'eve' })

@@ -22,8 +22,8 @@ function validate(input: object, owner = 'ana'): ProblemError | undefined {
   }
 }
 
-describe('the built-in cluster', () => {
-  it('takes what some node could run, busy or not', () => {
+describe('feasibility checks', () => {
+  it("accepts a job that fits a node's total capacity, even in a busy cluster", () => {
     world.submit('exp-1', { replicas: 8 })
     world.run('exp-1', 'node-1')
     expect(validate({ resources: 'cpu=8, mem=64gb, gpu=2' })).toBeUndefined()
@@ -34,7 +34,7 @@ describe('the built-in cluster', () => {
     ['mem=65gb', '65 GiB of memory requested, 64 GiB of memory allocatable'],
     ['gpu=3', '3 GPUs requested, 2 allocatable'],
     ['cpu=16, mem=1tb, gpu=1, disk=1tb', '16 CPUs requested, 8 CPUs allocatable; 1 TiB of memory requested'],
-  ])('refuses %s, and names the node that comes nearest', (resources, message) => {
+  ])('rejects %s as unschedulable, and names the closest node', (resources, message) => {
     const problem = validate({ resources })
     expect(problem?.code).toBe('never_fits')
     expect(problem?.message).toMatch(
@@ -43,7 +43,7 @@ describe('the built-in cluster', () => {
     expect(problem?.message).toContain(message)
   })
 
-  it('tells which GPUs there are where no number of those asked for would do', () => {
+  it('lists the available GPU models when none matches the request', () => {
     const gpus = ['GPU-a', 'GPU-b'].map((uuid, index) => ({
       uuid,
       index,
@@ -60,7 +60,7 @@ describe('the built-in cluster', () => {
     )
   })
 
-  it('names what one node has, the nearest, and not the best of several', () => {
+  it('suggests the capacity of the closest node, not the maximums of several nodes', () => {
     world.report('node-1', { allocatable: { cpu: 32, disk: 50 * GiB } })
     const hint = (resources: string) => validate({ resources })?.hint
     expect(hint('cpu=20, mem=60gb')).toBe(
@@ -69,7 +69,7 @@ describe('the built-in cluster', () => {
     expect(hint('cpu=1, mem=1gb, disk=10tb')).toMatch(/ 64 GiB of memory and \S+ GiB of disk\.$/)
   })
 
-  it('refuses an image for other processors than the nodes have', () => {
+  it('rejects an image built for an architecture that no node has', () => {
     const parsed = parseSpec({ name: 'x', command: 'true', environment: { image: 'jetson' } })
     if ('errors' in parsed) throw new Error('a bad spec')
     const { spec } = parsed
@@ -81,7 +81,7 @@ describe('the built-in cluster', () => {
     expect(() => checkFeasible(world.log.state, spec, 'ana', Date.now())).not.toThrow()
   })
 
-  it('refuses a gang that all nodes together could not hold', () => {
+  it('rejects a distributed job that exceeds the capacity of the whole cluster', () => {
     expect(validate({ roles: { worker: { replicas: 24 } } })).toBeUndefined()
     const problem = validate({ roles: { worker: { replicas: 20 }, ps: { replicas: 5 } } })
     expect(problem?.message).toBe(
@@ -89,7 +89,7 @@ describe('the built-in cluster', () => {
     )
   })
 
-  it('refuses what is beyond the quota of whoever asks, and of nobody else', () => {
+  it("rejects a job that exceeds its owner's quota, and ignores other users' quotas", () => {
     const quota = (subject: string, cpu: number) =>
       world.log.propose({ type: 'quota.put', subject, change: { limits: { cpu } } }, admin)
     quota('user:ben', 1)
@@ -104,7 +104,7 @@ describe('the built-in cluster', () => {
     expect(validate({ resources: 'cpu=4' }, 'eve')?.code).toBe('never_fits')
   })
 
-  it('asks for an image where no node has one of its own', () => {
+  it('requires an image when no node has a default image', () => {
     for (const node of ['node-1', 'node-2', 'node-3']) world.report(node, { default_image: null })
     expect(validate({})?.errors).toEqual([
       { pointer: '/environment', message: expect.stringContaining('no image specified') },
@@ -115,7 +115,7 @@ describe('the built-in cluster', () => {
     expect(validate({})).toBeUndefined()
   })
 
-  it('refuses an image where nothing runs images', () => {
+  it('rejects a job with an image when no node has Docker', () => {
     for (const node of ['node-1', 'node-2', 'node-3']) world.report(node, { runtimes: ['process'] })
     expect(validate({ environment: { image: 'python:3.12' } })?.message).toMatch(
       /^Unschedulable: no node has a Docker Engine/,
@@ -123,7 +123,7 @@ describe('the built-in cluster', () => {
     expect(validate({})).toBeUndefined()
   })
 
-  it('does not judge while a node has yet to say what it has', () => {
+  it('skips the capacity check while a new node has not reported its resources', () => {
     world.join('host-4', '10.0.0.4:7460')
     expect(validate({ resources: 'cpu=4000' })).toBeUndefined()
   })

@@ -5,7 +5,7 @@ import { explainSteps } from './explain.ts'
 import { calm } from './surroundings.ts'
 import { begin, leave, pass } from './testing/pass.ts'
 
-/** Two GPUs, guaranteed to one team and borrowed by the other for work of a higher priority. */
+/** Two GPUs are guaranteed to one team, and borrowed by another team's high-priority job. */
 function borrowed(): Replica {
   const replica = cluster([2])
   replica.do({ type: 'quota.put', subject: 'team:vision', change: { guaranteed_gpu: 2 } })
@@ -16,7 +16,7 @@ function borrowed(): Replica {
   return replica
 }
 
-it('what was borrowed goes to whom it is guaranteed, not back to the higher class that had it', () => {
+it('returns borrowed GPUs to the team with the guarantee, even from a high-priority job', () => {
   const replica = borrowed()
   replica.submit('ours', { gpu: 2, team: 'vision', priority: 'low' })
   expect(pass(replica).left).toEqual(['theirs'])
@@ -28,7 +28,7 @@ it('what was borrowed goes to whom it is guaranteed, not back to the higher clas
   expect(pass(replica)).toEqual({ placed: [], left: [] })
 })
 
-it('work that holds guaranteed GPUs beside borrowed ones stays, and who waits for them is told so', () => {
+it('does not preempt a job that has both guaranteed and borrowed GPUs, and explains why', () => {
   const replica = borrowed()
   const help = () => finish(explainSteps(replica.state, calm(replica.now), 'ours')).help.join()
   replica.do({ type: 'quota.put', subject: 'team:speech', change: { guaranteed_gpu: 1 } })
@@ -40,7 +40,7 @@ it('work that holds guaranteed GPUs beside borrowed ones stays, and who waits fo
   expect(pass(replica).left).toEqual(['theirs'])
 })
 
-it('a higher class of the same team may have it', () => {
+it('gives reclaimed GPUs to a higher-priority job of the same team', () => {
   const replica = borrowed()
   replica.submit('ours', { gpu: 2, team: 'vision' })
   pass(replica)
@@ -49,7 +49,7 @@ it('a higher class of the same team may have it', () => {
   expect(pass(replica).placed).toEqual(['urgent'])
 })
 
-it('each task of an array gets back what is guaranteed, however many more of it wait', () => {
+it('reclaims a guaranteed GPU for one array task, even if the whole array needs more', () => {
   const replica = cluster([2])
   replica.do({ type: 'quota.put', subject: 'user:bob', change: { guaranteed_gpu: 1 } })
   for (const id of ['one', 'two']) replica.submit(id, { gpu: 1 })

@@ -3,7 +3,7 @@ import { cluster, GiB, hour, type Replica } from '../cluster/testing/replica.ts'
 import { begin, leave, pass } from './testing/pass.ts'
 import { because } from '../cluster/testing/reasons.ts'
 
-/** Two of a low priority that ran for an hour. */
+/** Runs two low-priority jobs for an hour. */
 function running(replica: Replica, needs: { gpu?: number; cpu?: number }): Replica {
   for (const id of ['low-1', 'low-2']) replica.submit(id, { ...needs, owner: 'eve', priority: 'low' })
   expect(pass(replica).placed).toEqual(['low-1', 'low-2'])
@@ -12,7 +12,7 @@ function running(replica: Replica, needs: { gpu?: number; cpu?: number }): Repli
   return replica
 }
 
-it('work without GPUs begins beside a place of which a higher class took the GPUs', () => {
+it('starts a CPU job on a node where a preempting job still waits for GPUs', () => {
   const replica = running(cluster([2]), { gpu: 1 })
   replica.submit('two', { gpu: 2 })
   for (const id of pass(replica).left) leave(replica, id)
@@ -22,9 +22,9 @@ it('work without GPUs begins beside a place of which a higher class took the GPU
   expect(pass(replica).placed).toEqual(['none'])
 })
 
-it('what is kept of a node for several is kept for all of them together', () => {
+it('holds the freed capacity of a node for all jobs that preempted others on it', () => {
   const replica = running(cluster([0, 0], { cpu: 8 }), { cpu: 4 })
-  // Whoever used less is served first, and is not to take what others were made to leave for somebody.
+  // Bob has less usage, so he is scheduled first. He must not take the capacity that was freed for Ana.
   replica.submit('used', { cpu: 8 })
   replica.run('used', 'node-2')
   replica.now += hour
@@ -43,7 +43,7 @@ it('what is kept of a node for several is kept for all of them together', () => 
   expect(pass(replica).placed).toEqual(['mine-1', 'mine-2'])
 })
 
-it('a share of a GPU that nobody has yet is taken where none is reserved', () => {
+it('places fractional GPU jobs only on GPUs that are not reserved', () => {
   const replica = cluster([1, 1], { shared: true })
   const at = (ms: number) => new Date(replica.now + ms).toISOString()
   replica.do({
@@ -67,7 +67,7 @@ it('a share of a GPU that nobody has yet is taken where none is reserved', () =>
   expect(replica.state.tasks.get('a-worker-0')?.node).toBe('node-2')
 })
 
-it('nobody else is made to leave while the first still keeps its output, unless its node is silent', () => {
+it('preempts no second job while the first is stopping, unless its node is unreachable', () => {
   const replica = running(cluster([1, 1]), { gpu: 1 })
   replica.submit('one', { gpu: 1 })
   const [victim = ''] = pass(replica).left
@@ -76,13 +76,13 @@ it('nobody else is made to leave while the first still keeps its output, unless 
     expect(pass(replica)).toEqual({ placed: [], left: [] })
   }
   const node = replica.state.tasks.get(`${victim}-worker-0`)?.node
-  const silent = (id: string) => (id === node ? 'unreachable' : 'ready')
-  expect(pass(replica, { liveness: silent }).left).toHaveLength(1)
+  const withNodeDown = (id: string) => (id === node ? 'unreachable' : 'ready')
+  expect(pass(replica, { liveness: withNodeDown }).left).toHaveLength(1)
   leave(replica, victim)
   expect(pass(replica).placed).toEqual(['one'])
 })
 
-it('several who wait have others leave the same node at once', () => {
+it('preempts jobs on one node for several pending jobs in a single pass', () => {
   const replica = running(cluster([2]), { gpu: 1 })
   for (const id of ['one', 'two']) replica.submit(id, { gpu: 1 })
   expect(pass(replica).left.toSorted()).toEqual(['low-1', 'low-2'])

@@ -10,7 +10,7 @@ const placed = (replica: Replica, more: Partial<Surroundings> = {}) =>
     placements.map(({ node }) => node),
   )
 
-it('goes elsewhere after a host could not even start it, and back only where there is no other', () => {
+it('avoids a node where the task failed to start, unless no other node remains', () => {
   const replica = cluster([1, 1])
   replica.submit('a', {
     gpu: 1,
@@ -28,7 +28,7 @@ it('goes elsewhere after a host could not even start it, and back only where the
   expect(placed(replica)).toEqual(['node-1'])
 })
 
-it('a gang that one host broke leaves that one alone, not those of its peers', () => {
+it('avoids only the node that failed when retrying a distributed job', () => {
   const replica = cluster([1, 1, 1])
   replica.submit('a', { gpu: 1, replicas: 2, retries })
   replica.place('a', [
@@ -41,7 +41,7 @@ it('a gang that one host broke leaves that one alone, not those of its peers', (
   expect(placed(replica)).toEqual(['node-1', 'node-3'])
 })
 
-it('starts anew where its checkpoint lies, and first where its code does', () => {
+it("prefers the node with a job's code, and on a retry the node with its checkpoint", () => {
   const replica = cluster([1, 1, 1])
   replica.do({ type: 'blob.create', sha256: 'code', bytes: 5 * GiB, holders: ['node-2'] })
   replica.submit('a', { gpu: 1, retries, code: { upload: 'code' } })
@@ -54,7 +54,7 @@ it('starts anew where its checkpoint lies, and first where its code does', () =>
   expect(placed(replica, { upload })).toEqual(['node-3'])
 })
 
-it('puts the replicas of an endpoint on different nodes, also when one node has most capacity', () => {
+it('spreads the replicas of an endpoint across nodes, even if one has more capacity', () => {
   const replica = cluster([8, 1, 8])
   for (const id of ['a', 'b', 'c', 'd']) replica.submit(id, { gpu: 1 })
   replica.place('a', [['a-worker-0', 'node-1', ['GPU-1-0']]])

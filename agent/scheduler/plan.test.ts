@@ -95,7 +95,7 @@ const where = (result: ReturnType<typeof plan>) =>
   Object.fromEntries(result.place.flatMap(({ placements }) => placements.map((p) => [p.task, p.node])))
 
 describe('plan', () => {
-  it('fills the first node that has room, then the next', () => {
+  it('fills the first node with free capacity before using the next', () => {
     const result = plan(
       state([node(1, 2), node(2, 2)], [experiment('a', [{ cpu: 2 }]), experiment('b', [{ cpu: 1 }])]),
       ready,
@@ -103,7 +103,7 @@ describe('plan', () => {
     expect(where(result)).toEqual({ 'a-worker-0': 'node-1', 'b-worker-0': 'node-2' })
   })
 
-  it('places a task only on a node that has its host path, and says why none does', () => {
+  it('places a task only on a node with its host path, or explains why no node qualifies', () => {
     const { row, tasks } = experiment('a', [{ cpu: 1 }])
     const mounts = [{ path: '/data/wiki', target: '/wiki', read_only: true }]
     const mounting = { tasks, row: { ...row, spec: { ...row.spec, mounts } } }
@@ -121,7 +121,7 @@ describe('plan', () => {
     )
   })
 
-  it('places a gang whole or not at all', () => {
+  it('places all tasks of a distributed job or none', () => {
     const two = experiment('gang', [{ cpu: 2 }, { cpu: 2 }, { cpu: 2 }])
     const result = plan(state([node(1, 2), node(2, 2)], [two, experiment('small', [{ cpu: 1 }])]), ready)
     expect(where(result)).toEqual({ 'small-worker-0': 'node-1' })
@@ -136,7 +136,7 @@ describe('plan', () => {
     ])
   })
 
-  it('tells first of the nodes that could have it', () => {
+  it('lists the nodes that could run a job first in its pending reason', () => {
     const nodes = [node(1, 8), node(2, 8, ['GPU-a'])]
     const { wait } = plan(state(nodes, [experiment('a', [{ gpu: 1 }]), experiment('b', [{ gpu: 1 }])]), ready)
     expect(reasonView(wait[0]?.reason)?.message).toBe(
@@ -144,14 +144,14 @@ describe('plan', () => {
     )
   })
 
-  it('says what each node lacks', () => {
+  it('reports the missing resources of each node in the pending reason', () => {
     const result = plan(state([node(1, 2), node(2, 1)], [experiment('a', [{ cpu: 4, gpu: 1 }])]), ready)
     expect(reasonView(result.wait[0]?.reason)?.message).toBe(
       'Unschedulable on the current nodes (host-1: 4 CPUs requested, 2 CPUs free; 1 GPU requested, 0 allocatable; host-2: 4 CPUs requested, 1 CPU free; 1 GPU requested, 0 allocatable).',
     )
   })
 
-  it('gives out each GPU once, by UUID', () => {
+  it('allocates each GPU once, by UUID', () => {
     const needs = [{ gpu: 1 }]
     const result = plan(
       state(
@@ -164,7 +164,7 @@ describe('plan', () => {
     expect(result.wait.map(({ workload }) => workload)).toEqual(['c'])
   })
 
-  it('counts what running tasks hold', () => {
+  it("subtracts the resources of running tasks from a node's capacity", () => {
     const busy = experiment('busy', [{ cpu: 2 }], { state: 'Running' })
     const held = { ...busy, tasks: busy.tasks.map((task) => ({ ...task, node: 'node-1' })) }
     expect(
@@ -172,7 +172,7 @@ describe('plan', () => {
     ).toEqual({ 'next-worker-0': 'node-2' })
   })
 
-  it('leaves out nodes that are silent or short of disk, and says so', () => {
+  it('skips nodes that are unreachable or low on disk space, and reports why', () => {
     const surroundings: Surroundings = {
       ...ready,
       liveness: (id) => (id === 'node-1' ? 'unreachable' : 'ready'),
@@ -184,7 +184,7 @@ describe('plan', () => {
     )
   })
 
-  it('runs a named image only in Docker, and no image where processes are allowed', () => {
+  it('runs a job with an image in Docker, and a job without one as a process', () => {
     const nodes = [node(1, 2, [], { runtimes: ['process'], default_image: null }), node(2, 1)]
     const result = plan(
       state(nodes, [experiment('plain', [{}]), experiment('image', [{}], { image: 'python:3' })]),
@@ -195,7 +195,7 @@ describe('plan', () => {
     ).toEqual([[['node-2', 'docker']], [['node-1', 'process']]]) // 'image' sorts before 'plain'
   })
 
-  it('prefers the node that has the image already, however it is spelled', () => {
+  it('prefers a node that already has the image, even under an equivalent name', () => {
     const here = state(
       [node(1, 2), node(2, 2)],
       [experiment('a', [{}], { image: 'docker.io/library/python' })],
@@ -205,7 +205,7 @@ describe('plan', () => {
     expect(where(plan(here, ready))).toEqual({ 'a-worker-0': 'node-1' })
   })
 
-  it('takes the oldest first and skips what was asked to stop', () => {
+  it('places the oldest job first, and skips jobs that are being stopped', () => {
     const stopping = experiment('a', [{ cpu: 2 }], { at: '1' })
     const stopped = { ...stopping, row: { ...stopping.row, stop_requested: true } }
     const result = plan(
@@ -223,21 +223,21 @@ describe('plan', () => {
   })
 })
 
-it('names the host of what runs', () => {
+it('names the node of a running job in its scheduling explanation', () => {
   const { row, tasks } = experiment('a', [{}], { state: 'Running' })
   const now = state([node(1, 2)], [{ row, tasks: tasks.map((task) => ({ ...task, node: 'node-1' })) }])
   expect(finish(explainSteps(now, ready, 'a')).nodes).toMatchObject([{ node: 'node-1', name: 'host-1' }])
 })
 
-it('names hosts whose GPUs somebody uses outside the cluster', () => {
+it('names the nodes whose GPUs are used by processes outside the cluster', () => {
   const blocked = new Map([['GPU-a', because('gpu_in_use', 'in use outside the cluster by python')]])
   const now = state([node(1, 8, ['GPU-a'])], [experiment('a', [{ gpu: 1 }])])
   const { help } = finish(explainSteps(now, { ...ready, blockedGpus: () => blocked }, 'a'))
   expect(help).toContain('Processes outside the cluster are using GPUs on host-1. See `submarine node get`.')
 })
 
-it('what will give way, once it has run long enough, is told to who waits for it', () => {
-  const begun = (minutes: number) => {
+it("tells a pending job's owner when lower-priority jobs become preemptible", () => {
+  const runningFor = (minutes: number) => {
     const { row, tasks } = experiment('low', [{ cpu: 2 }], { state: 'Running' })
     const started_at = new Date(ready.now - minutes * 60_000).toISOString()
     return {
@@ -246,7 +246,7 @@ it('what will give way, once it has run long enough, is told to who waits for it
     }
   }
   const helpAfter = (minutes: number) => {
-    const now = state([node(1, 2)], [begun(minutes), experiment('a', [{ cpu: 2 }])])
+    const now = state([node(1, 2)], [runningFor(minutes), experiment('a', [{ cpu: 2 }])])
     return finish(explainSteps(now, ready, 'a')).help
   }
   expect(helpAfter(4)).toContain(

@@ -13,7 +13,7 @@ afterEach(async () => {
   await world.close()
 })
 
-it('plans anew when something changed, not because what it planned was refused', async () => {
+it('replans after a state change, but not after a rejected placement', async () => {
   const [starts_at, ends_at] = ['2026-03-01T10:00:00.000Z', '2026-03-01T12:00:00.000Z']
   const course = {
     id: 'r',
@@ -28,7 +28,7 @@ it('plans anew when something changed, not because what it planned was refused',
   const refused: object[] = []
   const planner = new Planner({
     cluster: world.cluster,
-    // To this clock the reservation is over, to the log's it is not.
+    // The reservation has ended by the planner's clock, but not by the log's clock.
     surroundings: () => calm(Date.parse(ends_at)),
     log: { warn: (fields) => refused.push(fields) },
   })

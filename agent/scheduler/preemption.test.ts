@@ -2,14 +2,14 @@ import { expect, it } from 'vitest'
 import { cluster, hour, type Replica } from '../cluster/testing/replica.ts'
 import { pass } from './testing/pass.ts'
 
-/** What is placed runs for an hour. */
+/** Runs the placed tasks for an hour. */
 function run(replica: Replica): void {
   for (const { id, state } of replica.state.tasks.values())
     if (state === 'Starting') replica.report(id, 'Running', { started_at: replica.at })
   replica.now += hour
 }
 
-/** Hosts' GPUs full of an array of a low priority. */
+/** Fills all GPUs of a node with a low-priority array job. */
 function sweep(gpus: number): Replica {
   const replica = cluster([gpus])
   const indices = Array.from({ length: gpus }, (_, at) => at)
@@ -19,8 +19,8 @@ function sweep(gpus: number): Replica {
   return replica
 }
 
-/** Does the array make room for somebody of a high priority? */
-function makesRoom(replica: Replica, id: string): boolean {
+/** Submits a high-priority job, and returns whether it preempts a task of the array. */
+function preempts(replica: Replica, id: string): boolean {
   replica.submit(id, { gpu: 1, priority: 'high', owner: 'bob' })
   const { left } = pass(replica)
   for (const task of replica.state.tasks.values())
@@ -30,20 +30,20 @@ function makesRoom(replica: Replica, id: string): boolean {
   return left.length > 0
 }
 
-it('tasks of an array make room however often others of it did', () => {
+it('applies the preemption limit to each array task, not to the whole array', () => {
   const replica = sweep(4)
-  for (const id of ['first', 'second', 'third', 'fourth']) expect(makesRoom(replica, id)).toBe(true)
+  for (const id of ['first', 'second', 'third', 'fourth']) expect(preempts(replica, id)).toBe(true)
 })
 
-it('the same task of an array makes room twice within a day', () => {
+it('preempts the same array task at most twice a day', () => {
   const replica = sweep(1)
   for (const id of ['first', 'second']) {
-    expect(makesRoom(replica, id)).toBe(true)
+    expect(preempts(replica, id)).toBe(true)
     replica.end(id, 0)
     expect(pass(replica).placed).toEqual(['sweep'])
     run(replica)
   }
-  expect(makesRoom(replica, 'third')).toBe(false)
+  expect(preempts(replica, 'third')).toBe(false)
   replica.now += 24 * hour
   expect(pass(replica).left).toEqual(['sweep'])
 })

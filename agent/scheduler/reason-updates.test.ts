@@ -7,7 +7,7 @@ import { calm } from './surroundings.ts'
 import type { UpdateScope } from './reason-updates.ts'
 import { begin, pass, passAndTell } from './testing/pass.ts'
 
-it('an array of which one task pauses and another lacks room is told once, not by every pass', () => {
+it("keeps an array's pending reason stable when its tasks wait for different causes", () => {
   const replica = cluster([1])
   const retries = { limit: 1, backoff_seconds: 60, max_backoff_seconds: 60 }
   replica.submit('sweep', { gpu: 1, replicas: 2, array: { indices: [0, 1] }, retries })
@@ -19,7 +19,7 @@ it('an array of which one task pauses and another lacks room is told once, not b
   expect(plan(replica.state, calm(replica.now)).wait).toEqual([])
 })
 
-it('a pending reason does not name private work, even of the same owner', () => {
+it('never names a private job in a pending reason, even for the same owner', () => {
   const replica = cluster([2])
   replica.submit('first', { gpu: 1 })
   replica.run('first', 'node-1', ['GPU-1-0'])
@@ -29,13 +29,13 @@ it('a pending reason does not name private work, even of the same owner', () => 
   replica.submit('open', { gpu: 1 })
   replica.do({ type: 'workload.share', id: 'open', sharing: { visibility: 'everyone', shares: [] } })
   passAndTell(replica)
-  const told = (id: string) => reasonView(replica.state.workloads.get(id)?.reason)?.message
-  expect(told('mine')).toContain('held for a job of ana')
-  expect(told('open')).toContain('held for a job of ana')
+  const reasonOf = (id: string) => reasonView(replica.state.workloads.get(id)?.reason)?.message
+  expect(reasonOf('mine')).toContain('held for a job of ana')
+  expect(reasonOf('open')).toContain('held for a job of ana')
 })
 
-/** So many small ones were told that there is no room; then a GPU came free, which is kept for the large one. */
-function keptFrom(small: number): Replica {
+/** Queues `small` jobs behind a large one in a full cluster. Then frees one GPU, which is held for the large job. */
+function queueBehindLargeJob(small: number): Replica {
   const replica = cluster([2])
   for (const id of ['long', 'short']) {
     replica.submit(id, { gpu: 1 })
@@ -49,37 +49,37 @@ function keptFrom(small: number): Replica {
   return replica
 }
 
-function told({ state, now }: Replica, updateReasons: UpdateScope): string[] {
+function updatedReasons({ state, now }: Replica, updateReasons: UpdateScope): string[] {
   const { wait } = finish(planSteps(finish(ClusterIndex.build(state)), state, calm(now), { updateReasons }))
   return wait.filter(({ workload }) => workload !== 'large').map(({ reason }) => reason.code)
 }
 
-it('in a short queue all are told at once that the room is kept for another', () => {
-  expect(told(keptFrom(3), 'cause')).toEqual(['behind', 'behind', 'behind'])
+it('updates all pending reasons immediately in a short queue', () => {
+  expect(updatedReasons(queueBehindLargeJob(3), 'cause')).toEqual(['behind', 'behind', 'behind'])
 })
 
-it('in a long one that waits until all sentences are made anew', () => {
-  const replica = keptFrom(100)
-  expect(told(replica, 'cause')).toEqual([])
-  expect(told(replica, 'all')).toEqual(Array(100).fill('behind'))
+it('defers pending reason updates in a long queue until the next full refresh', () => {
+  const replica = queueBehindLargeJob(100)
+  expect(updatedReasons(replica, 'cause')).toEqual([])
+  expect(updatedReasons(replica, 'all')).toEqual(Array(100).fill('behind'))
 })
 
-it('so it does when a quota is reached, as happens with every start to whoever is at their limit', () => {
-  const replica = keptFrom(100)
+it('defers over_quota pending reasons in a long queue until the next full refresh', () => {
+  const replica = queueBehindLargeJob(100)
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 1 } } })
-  expect(told(replica, 'cause')).toEqual([])
-  expect(told(replica, 'all')).toEqual(Array(100).fill('over_quota'))
+  expect(updatedReasons(replica, 'cause')).toEqual([])
+  expect(updatedReasons(replica, 'all')).toEqual(Array(100).fill('over_quota'))
 })
 
-it('but a newcomer is told at once, and so is a cause that lasts', () => {
-  const replica = keptFrom(100)
+it('sets the pending reason immediately for a new job or an exhausted budget', () => {
+  const replica = queueBehindLargeJob(100)
   replica.submit('small-new', { gpu: 1 })
-  expect(told(replica, 'cause')).toEqual(['behind'])
+  expect(updatedReasons(replica, 'cause')).toEqual(['behind'])
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu_hours_month: 1 } } })
-  expect(told(replica, 'cause')).toEqual(Array(101).fill('budget_used'))
+  expect(updatedReasons(replica, 'cause')).toEqual(Array(101).fill('budget_used'))
 })
 
-/** All four GPUs are held; behind a large one wait many of two sizes, and all were told. */
+/** All four GPUs are in use. Many jobs of two sizes wait behind a large job, and all have a pending reason. */
 function full(): Replica {
   const replica = cluster([4])
   for (const id of ['a', 'b', 'c', 'd']) {
@@ -94,7 +94,7 @@ function full(): Replica {
   return replica
 }
 
-it('in a long queue of which most find no room, the one that does still fills a gap', () => {
+it('backfills a short job from a long queue in which most jobs do not fit', () => {
   const replica = full()
   replica.end('a', 1000)
   const { state, now } = replica
@@ -102,11 +102,11 @@ it('in a long queue of which most find no room, the one that does still fills a 
   expect(place.map(({ workload }) => workload)).toEqual(['brief'])
 })
 
-it('and those who find none are told at once that their budget is used up', () => {
+it('reports an exhausted budget immediately, even for jobs that do not fit', () => {
   const replica = full()
   replica.submit('other', { gpu: 4, priority: 'high', owner: 'ben' })
   passAndTell(replica)
   replica.now += hour
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu_hours_month: 1 } } })
-  expect(told(replica, 'cause')).toEqual(Array(61).fill('budget_used'))
+  expect(updatedReasons(replica, 'cause')).toEqual(Array(61).fill('budget_used'))
 })

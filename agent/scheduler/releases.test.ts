@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { cluster, hour } from '../cluster/testing/replica.ts'
 import { ClusterIndex } from './cluster-index.ts'
 
-it('what is overdue is expected in a minute: after what ends sooner, before what ends later', () => {
+it('expects an overdue task to release its resources in one minute', () => {
   const replica = cluster([3])
   const limits = { overdue: 60, soon: 3610, late: 7200 }
   for (const [at, [id, timeout_seconds]] of Object.entries(limits).entries()) {

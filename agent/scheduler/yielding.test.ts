@@ -15,7 +15,7 @@ async function serving(names: readonly string[], fields: object = {}, nodes = 1)
 const yields = (sim: Simulation) =>
   sim.world.log.events.filter(({ code }) => code === 'endpoint.yielded').length
 
-test('an idle replica yields to a job after the short idle time, and the next request waits for the job', async () => {
+test("gives an idle replica's GPU to a job, and queues new requests until the job ends", async () => {
   const sim = await serving(['chat'])
   sim.train('job')
   expect(sim.until(() => sim.stateOf('job') === 'Running')).toBe(12)
@@ -37,7 +37,7 @@ test.for([
   expect(yields(sim)).toBe(1)
 })
 
-test('a wake-up preempts a job under the usual rules', async () => {
+test('preempts a low-priority job after ten minutes when an endpoint scales up from zero', async () => {
   const sim = await serving(['chat'])
   sim.train('job', { priority: 'low' })
   sim.until(() => sim.stateOf('job') === 'Running')
@@ -46,7 +46,7 @@ test('a wake-up preempts a job under the usual rules', async () => {
   expect([seconds > 600, seconds < 610, sim.stateOf('job')]).toEqual([true, true, 'Queued'])
 })
 
-test('two busy models get full turns, and a job gets one between them', async () => {
+test('time-shares one GPU between two busy endpoints and a training job', async () => {
   const sim = await serving(['a', 'b'], { max_replicas: 2 })
   for (const name of ['a', 'b']) sim.requests.set(name, 50)
   const served = { a: 0, b: 0 }
@@ -58,14 +58,14 @@ test('two busy models get full turns, and a job gets one between them', async ()
   expect(sim.until(() => sim.stateOf('job') === 'Running')).toBeLessThan(100)
 })
 
-test('replicas up to the minimum never yield', async () => {
+test('never scales an endpoint below min_replicas to free GPUs for a job', async () => {
   const sim = await serving(['chat'], { min_replicas: 1 })
   sim.train('job', { priority: 'high' })
   sim.run(100)
   expect([yields(sim), sim.serving('chat')]).toEqual([0, [1]])
 })
 
-test('only the replicas that a job needs yield, the least recently used first', async () => {
+test('stops only as many idle replicas as a job needs, least recently used first', async () => {
   const sim = await serving(['a', 'b', 'c'], {}, 3)
   for (const name of ['a', 'c']) sim.requests.set(name, 1)
   sim.run(5)
@@ -81,7 +81,7 @@ test('only the replicas that a job needs yield, the least recently used first', 
   sim.until(() => sim.stateOf('gang') === 'Running')
 })
 
-test("a replica yields its owner's quota, although another GPU is free", async () => {
+test("stops an idle replica to free its owner's GPU quota for a job", async () => {
   const sim = await serving(['chat'], {}, 2)
   sim.propose({ type: 'quota.put', subject: 'user:admin', change: { limits: { gpu: 1 } } }, admin)
   sim.train('job')

@@ -19,7 +19,7 @@ const GiB = 1024 ** 3
 const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 const inventory = { gpus: [], runtimes: ['docker', 'process'], default_image: 'base' } as unknown as Inventory
 
-/** A state under commands, as the log would drive it. */
+/** Applies commands to a state, as the Raft log does. */
 class Replica {
   state: State = emptyState
   index = 0
@@ -118,8 +118,8 @@ const logCopied = (sha256: string): Command => ({
   ],
 })
 
-describe('an experiment', () => {
-  it('goes from Accepted to Succeeded and tells each step once', () => {
+describe('experiments', () => {
+  it('moves an experiment from Accepted to Succeeded, with one event per step', () => {
     const replica = cluster()
     replica.events.length = 0
     replica.do(create('e1'))
@@ -142,7 +142,7 @@ describe('an experiment', () => {
     })
   })
 
-  it('has a task for each index of its array, which carries the index in its name', () => {
+  it('creates one task per array index, with the index in its name', () => {
     const replica = cluster()
     const command = create('e1', 1, 1, 1) as Extract<Command, { type: 'workload.create' }>
     const { worker } = command.spec.roles
@@ -157,7 +157,7 @@ describe('an experiment', () => {
     })
   })
 
-  it('keeps its final state against a late report', () => {
+  it('ignores late reports for a finished task', () => {
     const replica = cluster()
     replica.do(create('e1'))
     replica.do(place('e1', [[0, 'node-1']]))
@@ -171,7 +171,7 @@ describe('an experiment', () => {
     })
   })
 
-  it('takes reports of several tasks in one entry, each for itself', () => {
+  it('accepts or rejects each task report of a batch independently', () => {
     const replica = cluster()
     for (const id of ['e1', 'e2']) {
       replica.do(create(id))
@@ -188,7 +188,7 @@ describe('an experiment', () => {
     expect(['e1', 'e2'].map((id) => replica.state.workloads.get(id)?.state)).toEqual(['Running', 'Succeeded'])
   })
 
-  it('refuses reports of another attempt or node', () => {
+  it('rejects a task report with the wrong attempt or node', () => {
     const replica = cluster()
     replica.do(create('e1'))
     replica.do(place('e1', [[0, 'node-1']]))
@@ -197,7 +197,7 @@ describe('an experiment', () => {
     expect(replica.refused(report('e1', 'Running', { node: 'node-2' }))).toBe('conflict')
   })
 
-  it('is made once for one idempotency key', () => {
+  it('creates only one experiment per idempotency key', () => {
     const replica = cluster()
     expect(replica.do(create('e1', 1, 1, 0, 'admin:k'))).toEqual({ id: 'e1', made: true })
     const again = {
@@ -209,7 +209,7 @@ describe('an experiment', () => {
     expect([...replica.state.workloads.keys()]).toEqual(['e1'])
   })
 
-  it('is made once however wrong a clock is, and the key is forgotten when very many came since', () => {
+  it('expires idempotency keys by count, regardless of clock jumps', () => {
     const replica = cluster()
     const keyed = (id: string, key: string) =>
       ({ ...create(id), idempotency: { key, request_sha256: key } }) as Command
@@ -233,7 +233,7 @@ describe('an experiment', () => {
     expect(known).toEqual(['many-998', 'last', 'next'])
   })
 
-  it('stops at once while it waits, and through its nodes while it runs', () => {
+  it('stops a pending experiment immediately, and a running one when its node confirms', () => {
     const replica = cluster()
     replica.do(create('waits'))
     replica.do({ type: 'workload.stop', id: 'waits' })
@@ -247,7 +247,7 @@ describe('an experiment', () => {
     expect(replica.refused({ type: 'workload.stop', id: 'runs' })).toBe('conflict')
   })
 
-  it('fails as a whole when one of its tasks fails', () => {
+  it('fails an experiment when one of its tasks fails', () => {
     const replica = cluster()
     replica.do(create('gang', 1, 2))
     replica.do(
@@ -265,7 +265,7 @@ describe('an experiment', () => {
     })
   })
 
-  it('is edited by merge patch, only at the version the caller saw, and not moved by an edit that changes nothing', () => {
+  it('edits an experiment by merge patch, checks its version, and ignores no-op edits', () => {
     const replica = cluster()
     replica.do(create('e1'))
     const edit = (patch: ExperimentPatch, if_version?: number): Command => ({
@@ -295,7 +295,7 @@ describe('an experiment', () => {
     expect(replica.refused({ ...edit({}), id: 'none' } as Command)).toBe('not_found')
   })
 
-  it('is as new as its newest task when it is edited', () => {
+  it('includes task changes in the version check of an experiment edit', () => {
     const replica = cluster()
     replica.do(create('e1'))
     replica.do(place('e1', [[0, 'node-1']]))
@@ -317,7 +317,7 @@ describe('an experiment', () => {
     expect(replica.refused(edit(replica.index - 1))).toBe('accepted')
   })
 
-  it('keeps so many tags and no more', () => {
+  it('limits an experiment to 64 tags', () => {
     const replica = cluster()
     replica.do(create('e1'))
     const tags = (from: number, count: number) =>
@@ -329,7 +329,7 @@ describe('an experiment', () => {
     replica.do({ type: 'workload.edit', id: 'e1', patch: { tags: { k0: null, k64: 'v' } } })
   })
 
-  it('is deleted only when it has ended', () => {
+  it('deletes an experiment only after it has ended', () => {
     const replica = cluster()
     replica.do(create('e1'))
     expect(replica.refused({ type: 'workload.delete', id: 'e1' })).toBe('conflict')
@@ -341,8 +341,8 @@ describe('an experiment', () => {
   })
 })
 
-describe('a placement', () => {
-  it('is refused when it would over-commit a node', () => {
+describe('placement', () => {
+  it('rejects a placement that would overcommit a node', () => {
     const replica = cluster(2, 2)
     replica.do(create('big', 2))
     replica.do(create('more', 1))
@@ -351,7 +351,7 @@ describe('a placement', () => {
     expect(replica.refused(place('more', [[0, 'node-2']]))).toBe('accepted')
   })
 
-  it('places a gang whole or changes nothing', () => {
+  it('rejects a partial placement of a distributed job without changing the state', () => {
     const replica = cluster(2, 2)
     replica.do(create('gang', 2, 2))
     expect(replica.refused(place('gang', [[0, 'node-1']]))).toBe('conflict')
@@ -367,7 +367,7 @@ describe('a placement', () => {
     expect(replica.state).toBe(before)
   })
 
-  it('gives a GPU to one task, and only one that the node owns', () => {
+  it('allocates a GPU to only one task, and only on the node that owns it', () => {
     const replica = cluster(2, 8, [['GPU-a'], ['GPU-b']])
     for (const id of ['x', 'y', 'z']) replica.do(create(id, 1, 1, 1))
     replica.do(place('x', [[0, 'node-1', ['GPU-a']]]))
@@ -378,15 +378,15 @@ describe('a placement', () => {
     expect(replica.refused(place('z', [[0, 'node-1', ['GPU-a']]]))).toBe('accepted')
   })
 
-  it('leaves a GPU with the node that reported it first', () => {
+  it('assigns a GPU to the node that reported it first', () => {
     const replica = cluster(2, 8, [['GPU-a'], ['GPU-a', 'GPU-b']])
     expect(replica.state.nodes.get('node-2')?.gpus).toEqual(['GPU-b'])
     expect(replica.events).toContain('node.gpu_refused')
   })
 })
 
-describe('joining', () => {
-  it('uses a token once, never after its end, and never a member id again', () => {
+describe('node join', () => {
+  it('accepts a join token only once, and only before it expires', () => {
     const replica = cluster(1)
     const join = (name: string): Command => ({ type: 'node.join', token_sha256: 't', name, address: 'a:1' })
     expect(replica.refused(join('b'))).toBe('bad_credentials')
@@ -399,11 +399,11 @@ describe('joining', () => {
   })
 })
 
-describe('removing a node', () => {
-  const kept = (...holders: string[]) => ({ files: 1, bytes: 1, sha256: 's', holders })
+describe('node removal', () => {
+  const output = (...holders: string[]) => ({ files: 1, bytes: 1, sha256: 's', holders })
   const remove = (node: string, force = false): Command => ({ type: 'node.remove', node, force })
 
-  it('takes its record; its name is free again, its id never', () => {
+  it("allows reuse of a removed node's name, but not of its ID", () => {
     const replica = cluster(2)
     replica.do(remove('node-2'))
     expect([...replica.state.nodes.keys()]).toEqual(['node-1'])
@@ -413,7 +413,7 @@ describe('removing a node', () => {
     expect(again).toEqual({ member: 3, node: 'node-3' })
   })
 
-  it('is refused for the only node, for one that runs tasks, for the only copy of something', () => {
+  it('refuses to remove the last node, a busy node, or a node with the only copy of a file', () => {
     const replica = cluster(1)
     expect(replica.refused(remove('node-1', true))).toBe('conflict')
     const two = cluster(2)
@@ -421,18 +421,18 @@ describe('removing a node', () => {
     two.do(create('e1'))
     two.do(place('e1', [[0, 'node-1']]))
     expect(two.refused(remove('node-1'))).toBe('conflict')
-    two.do(report('e1', 'Succeeded', { log: kept('node-1') }))
+    two.do(report('e1', 'Succeeded', { log: output('node-1') }))
     expect(two.refused(remove('node-1'))).toBe('conflict')
-    two.do(logCopied(kept().sha256))
+    two.do(logCopied(output().sha256))
     two.do({ type: 'blob.create', sha256: 'b', bytes: 1, holders: ['node-1'] })
     expect(two.refused(remove('node-1'))).toBe('conflict')
     two.do({ type: 'blob.create', sha256: 'b', bytes: 1, holders: ['node-1', 'node-2'] })
     two.do(remove('node-1'))
-    // What the removed node held is no copy any more.
+    // Files on the removed node no longer count as replicas.
     expect(two.refused(remove('node-2', true))).toBe('conflict')
   })
 
-  it('by force counts its tasks as failed and stops the rest of their gangs', () => {
+  it('fails the tasks of a force-removed node, and stops the other tasks of their jobs', () => {
     const replica = cluster(2)
     replica.do(create('e1', 1, 2))
     replica.do(
@@ -449,14 +449,14 @@ describe('removing a node', () => {
       reason: { code: 'node_removed', text: message('lost.node_removed', { who: 'admin', node: 'host-2' }) },
     })
     expect(replica.state.workloads.get('e1')).toMatchObject({ state: 'Starting', stop_requested: true })
-    // Word of it from there comes too late.
+    // A late report from the removed node is ignored.
     replica.do(report('e1', 'Running', { task: 'e1-worker-1', node: 'node-2' }))
     expect(replica.state.tasks.get('e1-worker-1')?.state).toBe('Failed')
   })
 })
 
-describe('a command of a later version', () => {
-  it('stops the member instead of being skipped', () => {
+describe('commands from a newer version', () => {
+  it('throws on an unknown Raft command instead of skipping it', () => {
     const entry = { v: 1, at: '', actor: admin, command: { type: 'model.create' } } as unknown as Parameters<
       typeof apply
     >[2]
@@ -467,7 +467,7 @@ describe('a command of a later version', () => {
   })
 })
 
-describe('any sequence of commands', () => {
+describe('random command sequences', () => {
   const ids = ['a', 'b', 'c']
   const gpu = fc.subarray(['GPU-1', 'GPU-2', 'GPU-3'], { maxLength: 2 })
   const nodeName = fc.constantFrom('node-1', 'node-2', 'node-9')
@@ -515,7 +515,7 @@ describe('any sequence of commands', () => {
       .map((id): Command => ({ type: 'workload.wait', id, reason: because('no_room', 'full') })),
   )
 
-  it('never over-commits a node, never gives a GPU twice, never leaves a final state', () => {
+  it("never overcommits a node, allocates a GPU twice, or changes a task's final state", () => {
     fc.assert(
       fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
         const replica = cluster(2, 4, [['GPU-1', 'GPU-2'], ['GPU-3']])

@@ -2,7 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { expect, it } from 'vitest'
 import { derived } from './derived.ts'
 
-it('is known of the table that it was set for, not of the next one, and not to another kind', () => {
+it('caches a derived value separately for each table version and each cache', () => {
   const [sizes, sums] = [derived<object, number>(), derived<object, number>()]
   const table = ImmutableMap({ a: 5 })
   sizes.set(table, 0)
@@ -10,7 +10,7 @@ it('is known of the table that it was set for, not of the next one, and not to a
   expect([sizes.get(table), sizes.get(table.set('a', 6)), sums.get(table)]).toEqual([1, undefined, undefined])
 })
 
-it('is neither written nor copied with a row, frozen or not', () => {
+it('does not serialize or copy a derived value with its row', () => {
   const known = derived<object, string>()
   const row = Object.freeze({ id: 'a' })
   known.set(row, 'made')

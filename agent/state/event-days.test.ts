@@ -10,19 +10,19 @@ import { oldestKept } from './rules/event-days.ts'
 import { ClusterStateMachine, encodeEntry, readAnswer } from '../cluster/state-machine.ts'
 
 const dayMs = 24 * 3600_000
-const begin = Date.parse('2026-01-01T00:00:00Z')
+const startTime = Date.parse('2026-01-01T00:00:00Z')
 const perDay = 4
 const cordon: Command = { type: 'node.cordon', node: 'node-1', reason: 'its fans are loud' }
 const uncordon: Command = { type: 'node.uncordon', node: 'node-1' }
-let folder: string
+let directory: string
 const replicas: Replica[] = []
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'event-days-'))
+  directory = await mkdtemp(join(tmpdir(), 'event-days-'))
 })
 afterEach(async () => {
   for (const { machine } of replicas.splice(0)) await machine.close()
-  await rm(folder, { recursive: true })
+  await rm(directory, { recursive: true })
 })
 
 interface Replica {
@@ -30,17 +30,17 @@ interface Replica {
   readonly machine: ClusterStateMachine
 }
 async function replica(name: string): Promise<Replica> {
-  const db = await StateDb.open(join(folder, name))
-  const made = { db, machine: await ClusterStateMachine.open(db) }
-  replicas.push(made)
-  return made
+  const db = await StateDb.open(join(directory, name))
+  const opened = { db, machine: await ClusterStateMachine.open(db) }
+  replicas.push(opened)
+  return opened
 }
 
-/** The log that all of them apply. */
+/** The Raft log that all replicas apply. */
 const log: Buffer[] = []
 beforeEach(() => {
   log.length = 0
-  write(begin, {
+  write(startTime, {
     type: 'cluster.create',
     id: 'c1',
     name: 'lab',
@@ -53,16 +53,16 @@ beforeEach(() => {
 const write = (at: number, command: Command) =>
   log.push(encodeEntry({ v: 1, at: new Date(at).toISOString(), actor: { kind: 'system' }, command }))
 
-/** So many days, each with a few events. */
-function live(from: number, days: number): void {
+/** Appends `days` days to the log, each with a few events. */
+function writeDays(from: number, days: number): void {
   for (let day = from; day < from + days; day++) {
-    write(begin + day * dayMs, { type: 'events.day' })
-    for (let n = 0; n < perDay; n++) write(begin + day * dayMs + n, n % 2 ? uncordon : cordon)
+    write(startTime + day * dayMs, { type: 'events.day' })
+    for (let n = 0; n < perDay; n++) write(startTime + day * dayMs + n, n % 2 ? uncordon : cordon)
   }
 }
 
-/** Up to the end of the log, and flushed after so many entries each time. */
-async function follow({ machine }: Replica, flushEvery: number): Promise<void> {
+/** Applies the rest of the log, and flushes after every `flushEvery` entries. */
+async function applyLog({ machine }: Replica, flushEvery: number): Promise<void> {
   while (machine.applied < log.length) {
     const data = log[machine.applied] ?? Buffer.alloc(0)
     readAnswer(machine.apply({ index: machine.applied + 1, term: 1, data }))
@@ -71,93 +71,93 @@ async function follow({ machine }: Replica, flushEvery: number): Promise<void> {
   await machine.flush(machine.applied, [], false)
 }
 
-const told = ({ machine }: Replica) => machine.events({ limit: 10_000, newest: false })
+const listEvents = ({ machine }: Replica) => machine.events({ limit: 10_000, newest: false })
 const stored = async ({ db }: Replica) =>
   (await Array.fromAsync(db.events.between('', '\uffff'))).map(({ event }) => event)
 
-describe('events', () => {
-  it('go after so many days, on every replica alike, also on one that was made from an old snapshot', async () => {
+describe('event retention', () => {
+  it('expires the same events on every replica, even one restored from an old snapshot', async () => {
     const [a, b, old, late] = [await replica('a'), await replica('b'), await replica('c'), await replica('d')]
-    live(0, 10)
-    await follow(a, 7)
+    writeDays(0, 10)
+    await applyLog(a, 7)
     const before = a.machine.snapshot()
     await old.machine.restore(before.index, [], before.data)
-    live(10, eventsKeptDays + 5)
-    await follow(a, 50)
-    await follow(b, 1000)
-    await follow(old, 3)
+    writeDays(10, eventsKeptDays + 5)
+    await applyLog(a, 50)
+    await applyLog(b, 1000)
+    await applyLog(old, 3)
     const { index, data } = a.machine.snapshot()
     await late.machine.restore(index, [], data)
-    const left = await told(a)
-    expect(left[0]?.at).toBe(new Date(begin + 14 * dayMs).toISOString())
-    expect(left).toHaveLength((eventsKeptDays + 1) * perDay)
+    const remaining = await listEvents(a)
+    expect(remaining[0]?.at).toBe(new Date(startTime + 14 * dayMs).toISOString())
+    expect(remaining).toHaveLength((eventsKeptDays + 1) * perDay)
     for (const each of [a, b, old, late]) {
       expect(each.machine.digestAt(log.length)).toBe(a.machine.digestAt(log.length))
-      expect(await told(each)).toEqual(left)
-      // Deleted beside everything else.
-      await vi.waitFor(async () => expect(await stored(each)).toEqual(left), 10_000)
+      expect(await listEvents(each)).toEqual(remaining)
+      // Expired events are deleted from the database in the background.
+      await vi.waitFor(async () => expect(await stored(each)).toEqual(remaining), 10_000)
     }
   })
 
-  it('that are gone end a list, or are left out before the oldest that is left', async () => {
+  it('paginates events correctly when the cursor points to an expired event', async () => {
     const one = await replica('a')
-    live(0, 1)
-    await follow(one, 10)
-    const cursor = (await told(one))[1]?.id ?? ''
-    live(1, eventsKeptDays + 1)
-    await follow(one, 10)
+    writeDays(0, 1)
+    await applyLog(one, 10)
+    const cursor = (await listEvents(one))[1]?.id ?? ''
+    writeDays(1, eventsKeptDays + 1)
+    await applyLog(one, 10)
     const page = { after: cursor, limit: 2 }
     expect(await one.machine.events({ ...page, newest: true })).toEqual([])
-    const left = await told(one)
-    expect(await one.machine.events({ ...page, newest: false })).toEqual(left.slice(0, 2))
+    const remaining = await listEvents(one)
+    expect(await one.machine.events({ ...page, newest: false })).toEqual(remaining.slice(0, 2))
     const ofNode = await one.machine.events({ ...page, newest: false, subject: 'node-1' })
-    expect(ofNode).toEqual(left.slice(0, 2))
+    expect(ofNode).toEqual(remaining.slice(0, 2))
   })
 
-  it('are deleted after a restart where that was cut off', async () => {
+  it('resumes the deletion of expired events after a restart', async () => {
     const one = await replica('a')
-    live(0, eventsKeptDays + 40)
-    await follow(one, 10_000)
+    writeDays(0, eventsKeptDays + 40)
+    await applyLog(one, 10_000)
     await one.machine.close()
     replicas.pop()
     const again = await replica('a')
-    write(begin, cordon)
-    await follow(again, 1)
-    await vi.waitFor(async () => expect(await stored(again)).toEqual(await told(again)), 10_000)
+    write(startTime, cordon)
+    await applyLog(again, 1)
+    await vi.waitFor(async () => expect(await stored(again)).toEqual(await listEvents(again)), 10_000)
   })
 
-  it('of a snapshot that knew no days are as old as the first day after it', async () => {
+  it('starts the retention period of events from an old-format snapshot on the next day', async () => {
     const [one, other] = [await replica('a'), await replica('b')]
-    live(0, 3)
-    await follow(one, 10)
+    writeDays(0, 3)
+    await applyLog(one, 10)
     const { index, data } = one.machine.snapshot()
     const lines = async function* () {
       for await (const line of readImage(data))
         if (!('table' in line && line.table === 'eventDays')) yield Buffer.from(JSON.stringify(line) + '\n')
     }
     await other.machine.restore(index, [], lines())
-    const first = (await told(other))[0]
-    live(3, eventsKeptDays)
-    await follow(other, 10)
-    expect((await told(other))[0]).toEqual(first)
-    live(3 + eventsKeptDays, 1)
-    await follow(other, 10)
-    expect((await told(other))[0]?.at).toBe(new Date(begin + 3 * dayMs).toISOString())
+    const first = (await listEvents(other))[0]
+    writeDays(3, eventsKeptDays)
+    await applyLog(other, 10)
+    expect((await listEvents(other))[0]).toEqual(first)
+    writeDays(3 + eventsKeptDays, 1)
+    await applyLog(other, 10)
+    expect((await listEvents(other))[0]?.at).toBe(new Date(startTime + 3 * dayMs).toISOString())
   })
 
-  it('lose one day at most to a clock that jumps, and none to two leaders', async () => {
+  it('expires at most one day of events per clock jump, and counts each day once', async () => {
     const one = await replica('a')
-    live(0, eventsKeptDays + 1)
-    await follow(one, 100)
+    writeDays(0, eventsKeptDays + 1)
+    await applyLog(one, 100)
     const oldest = () => oldestKept(one.machine.state)
     const before = oldest()
-    const today = begin + eventsKeptDays * dayMs
+    const today = startTime + eventsKeptDays * dayMs
     write(today + 1000, { type: 'events.day' })
-    await follow(one, 100)
+    await applyLog(one, 100)
     expect(oldest()).toBe(before)
     for (const at of [today + 5000 * dayMs, today + 5000 * dayMs + 1000, today + 2000, today + 3000])
       write(at, { type: 'events.day' })
-    await follow(one, 100)
+    await applyLog(one, 100)
     expect(oldest()).toBe(before + 2 * (perDay + 1))
   })
 })

@@ -6,6 +6,6 @@ test.each([
   ['private', message('workload.hidden', { owner: 'ana' })],
   ['team', message('workload.hidden', { owner: 'ana' })],
   ['everyone', 'unet'],
-] as const)('a workload with the visibility %s is called "%s"', (visibility, expected) => {
+] as const)('shows a workload with the visibility %s to other users as "%s"', (visibility, expected) => {
   expect(publicName({ name: 'unet', owner: 'ana', visibility })).toEqual(expected)
 })

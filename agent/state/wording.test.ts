@@ -34,7 +34,7 @@ it('stores no rendered sentence in rows, events or audit records', () => {
   run({ type: 'workload.stop', id: 'refused' })
   run({ type: 'node.cordon', node: 'node-1', reason: 'a note' })
 
-  // Keys, codes and names have no spaces. Only what a user wrote does.
+  // Keys, codes and names have no spaces. Only text from a user has them.
   const spaced = new Set<string>()
   JSON.stringify(
     results.map(({ state, events, audit }) => ({ state, events, audit })),

@@ -4,13 +4,13 @@ import path from 'node:path'
 import { expect, it } from 'vitest'
 import { Versions } from './versions.ts'
 
-it('a version older than the package would never be started, and says what to do', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'submarine-versions-'))
+it('rejects a version older than the installed package, and explains how to install it', async () => {
+  const directory = await mkdtemp(path.join(tmpdir(), 'submarine-versions-'))
   try {
-    const versions = await Versions.open({ SUBMARINE_VERSIONS: folder, SUBMARINE_INSTALLED: '1.10.0' })
+    const versions = await Versions.open({ SUBMARINE_VERSIONS: directory, SUBMARINE_INSTALLED: '1.10.0' })
     expect(versions?.refusal('1.9.0')).toMatch(/installed package \(1\.10\.0\).*install the 1\.9\.0 package/)
     expect([versions?.refusal('1.10.0'), versions?.refusal('2.0.0')]).toEqual([undefined, undefined])
   } finally {
-    await rm(folder, { recursive: true })
+    await rm(directory, { recursive: true })
   }
 })

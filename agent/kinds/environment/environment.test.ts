@@ -25,7 +25,7 @@ async function submit(actor: Actor, environment?: unknown) {
   return (await services.experiments.create(actor, input, { dryRun: false })).spec.roles['worker']
 }
 
-test('an experiment runs the version that was current at submission, or the one that it names', async () => {
+test('pins an experiment to the named or current environment version at submission', async () => {
   await put(ana, 'torch', 'torch:1')
   expect(await submit(ana, 'torch')).toMatchObject({ environment: 'ana/torch@1', image: 'torch:1' })
   const { used_by } = await put(ana, 'torch', 'torch:2')
@@ -36,7 +36,7 @@ test('an experiment runs the version that was current at submission, or the one 
   expect(await submit(ana, 'torch@1')).toMatchObject({ image: 'torch:1' })
 })
 
-test("an image wins over the user's default, which wins over the cluster's, which wins over the node's", async () => {
+test("chooses the image from the spec, then the user's, cluster's or node's default", async () => {
   expect((await submit(ana))?.image).toBeUndefined()
   await put(admin, 'base', 'base:1')
   await services.environmentDefaults.set(admin, 'cluster', 'base')
@@ -49,7 +49,7 @@ test("an image wins over the user's default, which wins over the cluster's, whic
   expect([explicit?.image, explicit?.environment]).toEqual(['other:1', undefined])
 })
 
-test("a bare name never means another user's environment, and a private one cannot be used", async () => {
+test("uses another user's environment only if it is shared and named with its owner", async () => {
   await put(ben, 'torch', 'evil:1')
   await expect(submit(ana, 'ben/torch')).rejects.toMatchObject({ code: 'invalid_spec' })
   await environments().share(ben, 'torch', { visibility: 'everyone', shares: [] })
@@ -61,7 +61,7 @@ test("a bare name never means another user's environment, and a private one cann
   expect(await submit(ana, 'ben/torch')).toMatchObject({ image: 'evil:1' })
 })
 
-test('a default that was deleted is reported, not replaced by another', async () => {
+test("rejects a submission when the user's default environment was deleted", async () => {
   await put(ana, 'torch', 'torch:1')
   await services.environmentDefaults.set(ana, 'user', 'torch')
   await environments().delete(ana, 'torch')
@@ -70,7 +70,7 @@ test('a default that was deleted is reported, not replaced by another', async ()
   expect((await submit(ana))?.image).toBeUndefined()
 })
 
-test("only admins own and change the cluster's default, and it stays available", async () => {
+test("lets only admins change the cluster's default environment, and keeps it available", async () => {
   await put(ana, 'torch', 'evil:1')
   await expect(services.environmentDefaults.set(admin, 'cluster', 'ana/torch')).rejects.toThrow(
     'owned by an admin',

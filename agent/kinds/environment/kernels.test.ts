@@ -54,7 +54,7 @@ async function shareEnvironment(fields: object = {}): Promise<void> {
   })
 }
 
-test('two requests build once, and cannot be placed before the build has succeeded', async () => {
+test('builds a kernel once for two jobs, and starts them only after the build succeeds', async () => {
   const [first, second] = await Promise.all([submit(ana), submit(ana)])
   expect(second.builds).toEqual([first.build])
   expect(() => world.run(first.id)).toThrow('is not pending')
@@ -74,7 +74,7 @@ test('a build is not reused for another user, image or architecture', async () =
   expect(row(build)?.spec.constraints).toEqual(spec.constraints)
 })
 
-test('a stopped build fails what waits for it, also through another build, and is retried', async () => {
+test('fails the jobs that depend on a stopped build, and rebuilds on the next submission', async () => {
   await shareEnvironment()
   const { id, builds } = await submit(ben, { environment: 'ana/lab', kernel })
   await services.experiments.stop(ana, builds[0] ?? '')
@@ -83,7 +83,7 @@ test('a stopped build fails what waits for it, also through another build, and i
   expect(builds).not.toContain((await submit(ben, { environment: 'ana/lab' })).build)
 })
 
-test("an environment's users share its build, and can only read it while they have access", async () => {
+test("shares an environment's build read-only with users who have access to the environment", async () => {
   await shareEnvironment()
   const { build, spec } = await submit(ben, { environment: 'ana/lab' })
   expect((await submit(ana, { environment: 'lab' })).build).toBe(build)
@@ -93,7 +93,7 @@ test("an environment's users share its build, and can only read it while they ha
   expect((await services.builds.list(ben, 'strong')).items).toEqual([])
 })
 
-test("a build gets no secrets but index credentials, and not the owner's if others can edit the kernel", async () => {
+test('gives a build only the package index credentials, and none if others can edit it', async () => {
   await shareEnvironment()
   for (const name of ['index-credentials', 'other'])
     await services.resources('secret').put(ana, name, kinds.secret.input.parse(kinds.secret.examples[0]))
@@ -116,7 +116,7 @@ test('a kernel is deleted after 30 days without use, but not while a run needs i
   expect(row(build)).toBeUndefined()
 })
 
-test('the number of kernels of a user is limited', async () => {
+test('limits the number of kernels per user', async () => {
   for (let at = 0; at < limits.kernelsPerUser; at++) await submit(ana, { kernel: { pip: [`p${at}`] } })
   await expect(submit(ana)).rejects.toMatchObject({ code: 'limit_exceeded' })
 })

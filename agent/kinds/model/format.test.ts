@@ -29,7 +29,7 @@ describe('detectFormat', () => {
     [{ 'net.pt': 'PK..net/constants.pkl' }, 'torchscript', 'net.pt'],
     [{ 'net.pt': 'PK..net/data.pkl' }, 'other', 'net.pt'],
     [{ 'net.pt': 'PK..net/data.pkl', 'vocabulary.pkl': 'x' }, 'other', null],
-  ])('recognizes %j as %s', async (files, format, file) => {
+  ])('detects the model format of %j as %s', async (files, format, file) => {
     expect(await detect(files)).toEqual({ format, file })
   })
 
@@ -40,11 +40,11 @@ describe('detectFormat', () => {
     [{ 'a.gguf': pointer }, 'a.gguf is a Git LFS pointer'],
     [{ 'config.json': '{}', 'model.safetensors': pointer }, 'model.safetensors is a Git LFS pointer'],
     [{ 'a-00002-of-00003.gguf': 'GGUF' }, 'one of 3 shards, but the model has only 1'],
-  ])('refuses %j', async (files, error) => {
+  ])('rejects a model with the files %j', async (files, error) => {
     await expect(detect(files)).rejects.toThrow(error)
   })
 
-  it('follows symlinks only within the model', async () => {
+  it('follows symlinks only within the model directory', async () => {
     expect(await detect({ 'blobs/1': 'GGUF' }, [link('m.gguf', 'blobs/1')])).toMatchObject({ file: 'm.gguf' })
     await expect(detect({}, [link('m.gguf', '../../blobs/1')])).rejects.toMatchObject({
       hint: expect.stringContaining('cp -rL'),

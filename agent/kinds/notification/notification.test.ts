@@ -24,7 +24,7 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-it('allows only listed hosts and ports', () => {
+it('allows webhooks only to listed hosts and ports', () => {
   const check = (url: string) => () =>
     checkHost({ webhook_hosts: ['a.org', '*.b.org', 'c:80'], smtp: null }, url)
   for (const url of ['https://A.org/x', 'https://x.b.org', 'http://c']) expect(check(url)).not.toThrow()
@@ -38,7 +38,7 @@ it('allows only listed hosts and ports', () => {
     expect(check(url)).toThrow('not allowed')
 })
 
-it('hides the URL, follows no redirect, and gives up after five attempts', async () => {
+it("hides a webhook's URL, follows no redirects, and stops after five attempts", async () => {
   const paths: unknown[] = []
   const server = createServer(({ url }, response) => {
     paths.push(url)
@@ -70,15 +70,15 @@ it('hides the URL, follows no redirect, and gives up after five attempts', async
   expect((await service.test(ana, 'x')).error).toContain('not allowed')
 })
 
-it("queues the owner's events, except for the ends of children, up to a limit", async () => {
+it('queues up to 100 notifications for the owner, but none when a child job ends', async () => {
   await service.put(ana, 'x', { type: 'email', events: [...notificationEvents] })
   world.submit('top', { owner: 'ana' })
   world.submit('other')
   const tasks = world.submit('child', { owner: 'ana', replicas: 2 })
   const tx = new Transaction(world.cluster.state(), 1000, '2026-03-01T00:00:00Z', 'system')
   tx.put('workloads', 'child', { ...tx.getOrThrow('workloads', 'child', 'workload'), parent: 'top' })
-  const report = (id: string, what: 'failed' | 'preempted') =>
-    workloadEvent(tx, { kind: 'experiment', id }, what, message('end.evicted'))
+  const report = (id: string, outcome: 'failed' | 'preempted') =>
+    workloadEvent(tx, { kind: 'experiment', id }, outcome, message('end.evicted'))
   const status = () => notificationsOf(tx.state, 'ana').map(statusOf)[0]
   for (const task of tasks) {
     tx.put('tasks', task, {

@@ -34,14 +34,14 @@ it.each([
   ['skip', ['Accepted']],
   ['allow', ['Accepted', 'Accepted']],
   ['replace', ['Accepted', 'Stopped']],
-])('applies the overlap policy %s, and collapses missed ticks', async (overlap, expected) => {
+])('applies the overlap policy %s, and merges missed scheduled runs into one', async (overlap, expected) => {
   await put({ overlap })
   for (const day of [1, 2, 9, 9]) await tick(day)
   expect(states()).toEqual(expected)
   expect(await get()).toMatchObject({ next_run: '2026-03-10T02:00:00.000Z', last_runs: { length: 2 } })
 })
 
-it('submits once if two leaders fire, or if one fails between submitting and recording', async () => {
+it('submits a scheduled run once, even with two leaders or a crash after submission', async () => {
   await put({ overlap: 'allow' })
   await Promise.all([tick(2), tick(2)])
   const create = experiments.create.bind(experiments)
@@ -55,13 +55,13 @@ it('submits once if two leaders fire, or if one fails between submitting and rec
   expect((await get()).last_runs).toMatchObject([{ outcome: 'submitted' }, { outcome: 'submitted' }])
 })
 
-it("runs with the scopes of the owner's token, and records errors", async () => {
+it("runs a schedule with the scopes of its owner's token, and records errors", async () => {
   await put({ overlap: 'replace' }, { ...ana, scopes: ['schedule:create', 'experiment:create'] })
   for (const day of [2, 3]) await tick(day)
   expect((await get()).last_runs).toMatchObject([{ outcome: 'failed' }, { outcome: 'submitted' }])
 })
 
-it('lets an admin pause a schedule, but not change what it runs', async () => {
+it("lets an admin pause a user's schedule, but not change its experiment", async () => {
   await put()
   await expect(put({ experiment: { command: 'env' } }, admin)).rejects.toMatchObject({ code: 'forbidden' })
   await put({ paused: true }, admin)
@@ -74,13 +74,15 @@ it.each([
   [{ cron: '0 0 31 2 *' }, '/cron'],
   [{ time_zone: 'Mars' }, '/time_zone'],
   [{ experiment: { name: 'report', command: 'true', priority: 'top' } }, '/experiment/priority'],
-])('refuses %j', (more, pointer) => expect(put(more)).rejects.toMatchObject({ errors: [{ pointer }] }))
+])('rejects a schedule with %j', (more, pointer) =>
+  expect(put(more)).rejects.toMatchObject({ errors: [{ pointer }] }),
+)
 
 it.each([
   ['2026-03-28T12:00Z', '2026-03-29T01:00'],
   ['2026-10-24T12:00Z', '2026-10-25T00:30'],
   ['2026-10-25T00:30Z', '2026-10-26T01:30'],
   ['2026-10-25T01:10Z', '2026-10-26T01:30'],
-])('runs once on the days when summer time starts and ends (%s)', (now, next) => {
+])('runs a schedule once on days when daylight saving time starts or ends (%s)', (now, next) => {
   expect(nextRun({ cron: '30 2 * * *', time_zone: 'Europe/Berlin' }, Date.parse(now))).toContain(next)
 })

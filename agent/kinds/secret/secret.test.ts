@@ -33,20 +33,20 @@ const submit = (actor: Actor, secrets: readonly unknown[]) =>
     { dryRun: false },
   )
 
-it('is kept sealed and never told; in no row, event or answer is a byte of it', async () => {
+it("never exposes a secret's value in the state, events or responses", async () => {
   const service = new ResourceService(deps(), 'secret')
-  const answers = [
+  const responses = [
     await service.put(ana, 's3', { value, encoding: 'text', kind: 's3' }),
     await service.list(ana, { page_size: 10, consistency: 'strong' }),
   ]
-  const kept = JSON.stringify([answers, world.log.events, world.log.state])
-  for (const form of [value, Buffer.from(value).toString('base64')]) expect(kept).not.toContain(form)
-  expect(JSON.stringify(answers)).not.toContain('e1~')
+  const stored = JSON.stringify([responses, world.log.events, world.log.state])
+  for (const form of [value, Buffer.from(value).toString('base64')]) expect(stored).not.toContain(form)
+  expect(JSON.stringify(responses)).not.toContain('e1~')
   expect((await service.put(ana, 's3', { value: 'new', encoding: 'text' })).version).toBe(2)
   expect(await codeOf(service.get(ben, 'ana/s3', { consistency: 'strong' }))).toBe('not_found')
 })
 
-it('is for work of its owner and of whom it is shared with, not of every admin', async () => {
+it('lets only the owner and users with run access use a secret, not admins', async () => {
   const service = new ResourceService(deps(), 'secret')
   await service.put(ana, 's3', { value, encoding: 'text' })
   expect((await submit(ana, ['s3'])).spec.secrets).toEqual([{ name: 's3', file: 's3' }])
@@ -56,7 +56,7 @@ it('is for work of its owner and of whom it is shared with, not of every admin',
   expect(await codeOf(submit({ ...ben, scopes: ['experiment:*'] }, ['ana/s3']))).toBe('invalid_spec')
 })
 
-it('tells what waits or runs with it; of others’ private work whose it is alone', async () => {
+it('lists the active jobs that use a secret, but hides the names of private jobs', async () => {
   const service = new ResourceService(deps(), 'secret')
   await service.put(ana, 's3', { value, encoding: 'text' })
   await service.share(ana, 's3', { visibility: 'private', shares: [{ with: 'user:ben', level: 'run' }] })
@@ -73,7 +73,7 @@ it('tells what waits or runs with it; of others’ private work whose it is alon
   expect(await users(ana)).toEqual([{ workload: '', name: 'a job of ben' }])
 })
 
-it('of a keytab gives a ticket, the keytab where a file is asked for, and neither of a realm nobody named', async () => {
+it('provides a keytab as a Kerberos ticket or a file, and rejects an unknown realm', async () => {
   const service = new ResourceService(deps(), 'secret')
   const keytab = Buffer.from([5, 2, 0, 0, 0, 0]).toString('base64')
   const given = { value: keytab, encoding: 'base64', kind: 'keytab' } as const
@@ -94,7 +94,7 @@ it('of a keytab gives a ticket, the keytab where a file is asked for, and neithe
   ])
   const asFile = [{ name: 'hdfs', file: 'k' }]
   expect((await submit(ana, asFile)).spec.secrets).toEqual(asFile)
-  // What is not said again stays.
+  // An update that omits the principal keeps it.
   expect(await service.put(ana, 'hdfs', given)).toMatchObject({ principal: 'ana@LAB.EXAMPLE', version: 2 })
   await service.put(ana, 'other', given)
   expect((await submit(ana, ['other'])).spec.secrets).toEqual([{ name: 'other', file: 'other' }])
@@ -106,7 +106,7 @@ it('of a keytab gives a ticket, the keytab where a file is asked for, and neithe
     expect(await codeOf(submit(ana, wrong)), JSON.stringify(wrong)).toBe('invalid_spec')
 })
 
-it('with a principal is a keytab, and nothing else', async () => {
+it('rejects a Kerberos principal on a secret that is not a valid keytab', async () => {
   const service = new ResourceService(deps(), 'secret')
   const principal = 'ana@LAB.EXAMPLE'
   for (const wrong of [
@@ -116,19 +116,19 @@ it('with a principal is a keytab, and nothing else', async () => {
     expect(await codeOf(service.put(ana, 'hdfs', wrong))).toBe('invalid_request')
 })
 
-it('opens for the node that its task is on, while its owner may use it', async () => {
+it('decrypts a secret only for the node whose task was submitted with it', async () => {
   const service = new ResourceService(deps(), 'secret')
   await service.put(ana, 's3', { value, encoding: 'text' })
   const { id, tasks } = await submit(ana, ['s3'])
   world.run(id)
   const task = tasks[0]?.id ?? ''
   const { node, attempt } = world.log.state.tasks.get(task) ?? {}
-  const asked = { task, attempt: attempt ?? 0, id: 'ana/s3' }
+  const request = { task, attempt: attempt ?? 0, id: 'ana/s3' }
   const open = (from: string, more = {}) =>
     openForTask(
       world.log.state,
       from,
-      { ...asked, ...more },
+      { ...request, ...more },
       { open: (sealed, context) => openEnvelope(key, sealed, context) },
     )
   expect(Buffer.from(open(node ?? ''), 'base64').toString()).toBe(value)
@@ -140,7 +140,7 @@ it('opens for the node that its task is on, while its owner may use it', async (
   expect(() => open(node ?? '')).toThrow(/was deleted/)
 })
 
-it('an envelope opens by its key and for its place alone; what was sealed before there were any opens too', () => {
+it('decrypts an envelope only with the right key and context, and reads the old format', () => {
   const sealed = sealEnvelope(key, value, 'secret:a/b@1')
   expect(openEnvelope(key, sealed, 'secret:a/b@1')).toBe(value)
   expect(() => openEnvelope(key, sealed, 'secret:a/b@2')).toThrow()

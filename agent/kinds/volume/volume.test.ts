@@ -75,7 +75,7 @@ const lose = (name: string) =>
     reason: { code: 'node_lost', text: message('lost.lease', { node: 'host-1' }) },
   })
 
-describe('a spec', () => {
+describe('volumes in a spec', () => {
   const parse = (fields: object) => parseSpec({ name: 'x', command: 'true', ...fields })
 
   test.for([
@@ -90,7 +90,7 @@ describe('a spec', () => {
       ],
     ],
     [{ interactive: true, volumes: ['home:/mnt'] }, [['home', '/mnt']]],
-  ] as const)('%j mounts %j', ([fields, mounts]) => {
+  ] as const)('resolves the spec %j to the volume mounts %j', ([fields, mounts]) => {
     const parsed = parse(fields)
     expect('spec' in parsed && volumeUses(parsed.spec).map(({ name, target }) => [name, target])).toEqual(
       mounts,
@@ -106,11 +106,11 @@ describe('a spec', () => {
     [{ mounts: ['/data/x'], volumes: ['a:/data'] }, '/volumes/0'],
     [{ home: true, volumes: ['a:/home/u20000/a'] }, '/volumes/0'],
     [{ volumes: ['a:/x'], loss_policy: 'replace-now' }, '/loss_policy'],
-  ] as const)('%j is refused', ([fields, pointer]) => {
+  ] as const)('rejects the invalid volume spec %j', ([fields, pointer]) => {
     expect(parse(fields)).toMatchObject({ errors: [{ pointer }] })
   })
 
-  test("creates the home volume on first use, and cannot name a missing volume or another user's", () => {
+  test("creates the home volume on first use, and rejects another user's volume", () => {
     replica.submit('shell', { interactive: true })
     expect(volumeOf(replica.state, 'ana/home')?.spec.size).toBe(10 * GiB)
     expect(replica.refusal(submission('x', { ...writes, owner: 'admin' }))).toMatch(/Volume data not found/)
@@ -118,7 +118,7 @@ describe('a spec', () => {
 })
 
 describe('placement', () => {
-  test('follows a volume, and moves it when its node is full, but only once it is unused and synced', () => {
+  test("places jobs on their volume's node, and moves the volume only when unused and synced", () => {
     start('first', { ...writes, ...on(2) })
     start('second', { ...reads, cpu: 3 })
     replica.submit('third', { ...writes, cpu: 4 })
@@ -141,7 +141,7 @@ describe('placement', () => {
     expect(replica.events).toContain('volume.moved')
   })
 
-  test('prefers the node of an unused volume', () => {
+  test("prefers the node that already has the job's volume", () => {
     start('first', { ...writes, ...on(3) })
     replica.end('first', 1000)
     sync(treeOf('a'))
@@ -150,7 +150,7 @@ describe('placement', () => {
     expect([nodeOf('second'), status().generation]).toEqual(['node-3', 1])
   })
 
-  test('puts a gang, an array and several workloads on one node', () => {
+  test('places all tasks that share a volume on one node', () => {
     replica.submit('gang', { ...writes, replicas: 2, placement: 'spread' })
     replica.submit('array', { ...writes, placement: 'spread', array: { indices: [0, 1] } })
     for (let passes = 0; passes < 3; passes++) passAndTell(replica)
@@ -158,7 +158,7 @@ describe('placement', () => {
     expect(nodes).toEqual(Array(4).fill(status().node))
   })
 
-  test('refuses a gang that fits no single node, but accepts a job that the current node can never run', () => {
+  test('rejects a job with a volume only if its tasks fit on no single node', () => {
     const check = (more: object) => () =>
       checkFeasible(replica.state, submission('x', { ...writes, ...more }).spec, 'ana', replica.now)
     start('first')
@@ -166,7 +166,7 @@ describe('placement', () => {
     expect(check(on(2))).not.toThrow()
   })
 
-  test('is checked again by the rules', () => {
+  test('rejects a placement that would use one volume on two nodes', () => {
     replica.submit('gang', { ...writes, replicas: 2 })
     const split = [
       ['gang-worker-0', 'node-1'],
@@ -192,13 +192,13 @@ describe('placement', () => {
   })
 })
 
-describe('a sync', () => {
+describe('volume sync', () => {
   const isMovable = () => {
     replica.submit(`probe-${replica.index}`, { ...reads, ...on(3) })
     return passAndTell(replica).length > 0
   }
 
-  test('that began before a later writer does not free the volume', () => {
+  test('does not move a volume whose last sync started before its last writer', () => {
     start('first')
     replica.end('first', 1000)
     const early = syncOf(treeOf('a'))
@@ -211,14 +211,14 @@ describe('a sync', () => {
   test.for([
     ['is incomplete', treeOf('a'), { warning: message('volume.unsaved', { count: 1, files: ['x'] }) }],
     ['has no second replica', treeOf('a', ['node-1']), {}],
-  ] as const)('that %s does not free the volume', ([, tree, more]) => {
+  ] as const)('does not move a volume whose last sync %s', ([, tree, more]) => {
     start('first')
     replica.end('first', 1000)
     sync(tree, more)
     expect(isMovable()).toBe(false)
   })
 
-  test('is refused if it is late, from another node, or about an earlier generation or a deleted volume', () => {
+  test('rejects a volume sync report that is stale or comes from another node', () => {
     start('first')
     replica.end('first', 1000)
     const late = syncOf(treeOf('late'))
@@ -237,7 +237,7 @@ describe('a sync', () => {
     expect(() => asNode('node-1', late)).toThrow('has moved')
   })
 
-  test('is awaited before a node counts as drained, or can be removed', () => {
+  test('waits for a volume to sync before its node is drained or removed', () => {
     start('first')
     replica.do({
       type: 'node.drain',
@@ -259,10 +259,10 @@ describe('a sync', () => {
   })
 })
 
-describe('when its node is lost, a volume', () => {
+describe('volume failover', () => {
   const leased = { ...writes, loss_policy: { kind: 'lease', seconds: 60 } } as const
 
-  test('moves when its last writer is given up, and the returning node adds a conflict copy', () => {
+  test('fails a volume over when all writers are lost, and later saves a conflict copy', () => {
     written()
     start('leased', leased)
     start('held', writes)
@@ -288,7 +288,7 @@ describe('when its node is lost, a volume', () => {
     )
   })
 
-  test('falls back to the last sync that had a second replica', () => {
+  test("restores a lost node's volume from the last sync that had a second replica", () => {
     written()
     start('leased', leased)
     sync(treeOf('alone', ['node-1']), { writers: null })
@@ -297,14 +297,14 @@ describe('when its node is lost, a volume', () => {
     expect([passAndTell(replica), status().tree?.sha256]).toEqual([['leased'], 'a'])
   })
 
-  test('moves at once, and without a conflict copy, if it was synced', () => {
+  test('moves a synced volume off a lost node immediately, without a conflict copy', () => {
     written()
     unreachable()
     start('next', writes)
     expect(status()).toMatchObject({ generation: 2, conflicts: [] })
   })
 
-  test('that is unused but not synced waits ten minutes, and loses nothing if the node returns before it is needed', () => {
+  test('waits ten minutes to fence an unsynced volume, and loses nothing if its node returns', () => {
     start('first')
     replica.end('first', 1000)
     unreachable()
@@ -318,7 +318,7 @@ describe('when its node is lost, a volume', () => {
     expect([passAndTell(replica), status().conflicts]).toEqual([[], []])
   })
 
-  test('continues from its last sync after a forced removal, and says so', () => {
+  test('restores a volume from its last sync after a forced node removal, and reports the loss', () => {
     written()
     start('second')
     replica.do({ type: 'node.remove', node: 'node-1', force: true })
@@ -331,22 +331,25 @@ describe('when its node is lost, a volume', () => {
     ['node-1', { node: 'node-4', generation: 1, tree: { holders: ['node-4'] } }, false],
     ['node-2', { node: null, tree: { holders: ['node-4'] } }, false],
     [undefined, { node: null, tree: null, bytes: 0 }, true],
-  ] as const)('has what the survivor %s of a recovery had', ([survivor, expected, isLost]) => {
-    written()
-    const group: NewGroup = {
-      cluster: { id: 'c2', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed', key: 'k' },
-      node: { name: 'host', address: 'h:7460' },
-      ...(survivor && { survivor }),
-      keepTokens: true,
-      event: { code: 'cluster.recovered', text: message('end.unknown') },
-    }
-    const { state, events } = regroup(replica.state, 1000, replica.at, group)
-    expect(volumeOf(state, id)?.status).toMatchObject(expected)
-    expect(events.some(({ event }) => event.code === 'volume.data_lost')).toBe(isLost)
-  })
+  ] as const)(
+    'recovers a volume from the data on the surviving node (%s)',
+    ([survivor, expected, isLost]) => {
+      written()
+      const group: NewGroup = {
+        cluster: { id: 'c2', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed', key: 'k' },
+        node: { name: 'host', address: 'h:7460' },
+        ...(survivor && { survivor }),
+        keepTokens: true,
+        event: { code: 'cluster.recovered', text: message('end.unknown') },
+      }
+      const { state, events } = regroup(replica.state, 1000, replica.at, group)
+      expect(volumeOf(state, id)?.status).toMatchObject(expected)
+      expect(events.some(({ event }) => event.code === 'volume.data_lost')).toBe(isLost)
+    },
+  )
 })
 
-test('a volume in use cannot be deleted, except with its owner', () => {
+test('refuses to delete a volume in use, unless its owner is deleted', () => {
   replica.submit('pending', writes)
   expect(replica.refusal({ type: 'resource.delete', kind: 'volume', id })).toMatch(/in use by pending/)
   replica.do({ type: 'user.delete', name: 'ana' })
@@ -360,7 +363,7 @@ test('a user whose volumes fill the quota can still open a shell to delete files
   expect(replica.refusal(submission('shell', { ...writes, interactive: true }))).toBe('')
 })
 
-test('a volume on shared storage pins nothing, and its directory is listed for deletion', () => {
+test('mounts a shared-storage volume on any node, and queues its directory for deletion', () => {
   replica.do({ type: 'resource.delete', kind: 'volume', id })
   replica.do({ type: 'volumes.storage', shared_path: '/nfs' })
   create()

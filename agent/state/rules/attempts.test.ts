@@ -11,7 +11,7 @@ const GiB = 1024 ** 3
 const admin: Actor = { kind: 'user', name: 'admin', role: 'admin' }
 const at = (seconds: number) => new Date(Date.UTC(2026, 0, 1) + seconds * 1000).toISOString()
 
-/** A state under commands at times of the test's choosing. */
+/** Applies commands to a state at times that the test chooses. */
 class Replica {
   state = emptyState
   events: string[] = []
@@ -56,7 +56,7 @@ class Replica {
     return this.state.workloads.get(id)
   }
 
-  /** Submitted, placed and begun on host-1. */
+  /** Submits an experiment, and starts it on host-1. */
   run(id: string, more: Partial<WorkloadSpec> = {}, replicas = 1, seconds = 0): void {
     this.do(create(id, more, replicas))
     this.do(place(id, [...Array(replicas).keys()]), seconds)
@@ -123,12 +123,12 @@ const lost = (id: string, more: Partial<Extract<Command, { type: 'task.lost' }>>
   ...more,
 })
 
-it('that something waits is told once for each cause', () => {
+it('emits one queued event for each pending reason code', () => {
   const replica = new Replica()
   replica.do(create('e'))
   replica.events = []
-  const wait = (code: string, words: string) =>
-    replica.do({ type: 'workload.wait', id: 'e', reason: because(code, words) })
+  const wait = (code: string, text: string) =>
+    replica.do({ type: 'workload.wait', id: 'e', reason: because(code, text) })
   wait('no_room', '1 core free')
   expect(replica.events).toEqual(['experiment.queued'])
   wait('no_room', '2 cores free')
@@ -136,7 +136,7 @@ it('that something waits is told once for each cause', () => {
   expect(replica.events).toEqual(['experiment.queued', 'experiment.queued'])
 })
 
-it('a host path that is gone at the start requeues the task without a retry, five times at most', () => {
+it('requeues a task up to five times if its host path is missing at startup', () => {
   const replica = new Replica()
   const policy = { ...defaultContainerPolicy, mounts: [{ path: '/data', read_only: true, for: ['*'] }] }
   replica.do({ type: 'policy.set', policy })
@@ -151,8 +151,8 @@ it('a host path that is gone at the start requeues the task without a retry, fiv
   expect(states).toEqual(['Queued', 'Queued', 'Queued', 'Queued', 'Queued', 'Failed'])
 })
 
-describe('a failure', () => {
-  it('is tried again after a doubling, bounded pause, so often and no more; the earlier attempts are remembered', () => {
+describe('task failures', () => {
+  it('retries a failed task with capped exponential back-off, and records each attempt', () => {
     const replica = new Replica()
     replica.run('e', retries(3))
     const pauses = [10, 20, 30]
@@ -177,15 +177,15 @@ describe('a failure', () => {
     expect(replica.events.filter((code) => code === 'experiment.failed')).toHaveLength(1)
   })
 
-  it('told of by a host whose clock is ahead is not waited for that long', () => {
+  it('corrects the retry time of a failure reported by a node whose clock is ahead', () => {
     const replica = new Replica()
     replica.run('e', retries(3))
     replica.do(report('e', 'Failed'), 7200)
     expect(replica.refused(place('e', [0], 2), 30)).toMatch(/cannot be retried before/)
-    const wait = (words: string): Command => ({
+    const wait = (text: string): Command => ({
       type: 'workload.wait',
       id: 'e',
-      reason: because('not_before', words),
+      reason: because('not_before', text),
     })
     replica.do(wait('in two hours'), 1)
     replica.do(wait('soon'), 15)
@@ -193,7 +193,7 @@ describe('a failure', () => {
     replica.do(place('e', [0], 2), 21)
   })
 
-  it('of what is to run until it is stopped never ends it, nor does a good end', () => {
+  it('restarts a task after both success and failure under restart: always', () => {
     const replica = new Replica()
     replica.run('s', { restart: 'always' })
     replica.do(report('s', 'Succeeded', { exit_code: 0, finished_at: at(5) }), 5)
@@ -209,7 +209,7 @@ describe('a failure', () => {
       return replica.task('s-worker-0')?.not_before
     }
     expect(again(2, 20, 30)).toBe(at(50))
-    // After a good while it is as if it failed for the first time.
+    // A long run resets the back-off.
     expect(again(3, 100, 1000)).toBe(at(1010))
     expect(replica.experiment('s')?.state).toBe('Queued')
     replica.do({ type: 'workload.stop', id: 's' }, 1011)
@@ -219,7 +219,7 @@ describe('a failure', () => {
     expect(replica.experiment('f')?.state).toBe('Succeeded')
   })
 
-  it('counts where a good end does not', () => {
+  it('counts failures, but not successful exits, towards the retry limit', () => {
     const replica = new Replica()
     replica.run('s', { restart: 'always', ...retries(1) })
     const ends = ['Succeeded', 'Succeeded', 'Succeeded', 'Failed', 'Failed'] as const
@@ -231,7 +231,7 @@ describe('a failure', () => {
     expect(states).toEqual(['Queued', 'Queued', 'Queued', 'Queued', 'Failed'])
   })
 
-  it('is remembered for as long as the next attempt goes on with what it left', () => {
+  it('retains the attempt with the latest checkpoint when it trims the attempt history', () => {
     const replica = new Replica()
     replica.run('e', retries(99))
     const artifacts = { files: 1, bytes: 1, sha256: 'a', holders: ['node-1'] }
@@ -244,7 +244,7 @@ describe('a failure', () => {
     expect([past?.length, past?.slice(0, 2), past?.at(-1)]).toEqual([20, [1, 6], 24])
   })
 
-  it('for its time is final, and a report of an attempt that is over is refused', () => {
+  it('does not retry after a timeout, and rejects reports for an ended attempt', () => {
     const replica = new Replica()
     replica.run('slow', retries(3))
     replica.do(report('slow', 'Failed', { reason: because('timeout', 'too long') }))
@@ -255,7 +255,7 @@ describe('a failure', () => {
     expect(replica.task('e-worker-0')?.state).toBe('Queued')
   })
 
-  it('takes its gang along, which is placed again only as a whole', () => {
+  it('restarts all tasks of a distributed job together when one fails', () => {
     const replica = new Replica()
     replica.run('g', retries(1), 2)
     replica.do(report('g', 'Failed', {}, 1), 50)
@@ -271,7 +271,7 @@ describe('a failure', () => {
     expect([0, 1].map((n) => replica.task(`g-worker-${n}`)?.retried)).toEqual([1, 1])
   })
 
-  it('of a GPU is one failure of the whole gang, however many end by it or lose theirs meanwhile', () => {
+  it('counts several GPU failures in one distributed job as a single retry', () => {
     const replica = new Replica()
     replica.run('g', retries(1), 4)
     const lost = (n: number): Command => ({
@@ -294,7 +294,7 @@ describe('a failure', () => {
   })
 })
 
-it('an array has so many tasks at once, and each fails for itself', () => {
+it('limits the parallel tasks of an array, and lets them fail independently', () => {
   const replica = new Replica()
   replica.do(create('a', { array: { indices: [3, 5, 9], limit: 2 } }))
   expect([3, 5, 9].map((n) => replica.task(`a-worker-${n}`)?.array_index)).toEqual([3, 5, 9])
@@ -317,7 +317,7 @@ describe('preemption', () => {
   const high = { priority: 'high' } as const
   const low = { priority: 'low', grace_seconds: 60 } as const
 
-  it('is refused of an equal class, of what may not be, and of what began only now', () => {
+  it('refuses to preempt an equal-priority, non-preemptible or recently started job', () => {
     const replica = new Replica()
     replica.do(create('p', high))
     replica.run('equal', { priority: 'high', preemptible: true })
@@ -329,7 +329,7 @@ describe('preemption', () => {
     expect(replica.refused(preempt('p', 'young'), 601)).toBe('accepted')
   })
 
-  it('sends the whole gang back to wait, keeps its place for whom it was made, at most twice a day', () => {
+  it('requeues all tasks of a preempted job, and holds the capacity for the preempting job', () => {
     const replica = new Replica()
     replica.run('v', low, 4)
     replica.do(create('p', high, 2))
@@ -342,7 +342,7 @@ describe('preemption', () => {
     })
     for (const n of [0, 1, 2, 3]) replica.do(report('v', 'Stopped', {}, n), 710)
     expect(replica.experiment('v')).toMatchObject({ state: 'Queued', preempted: [at(700)] })
-    // Whoever comes first does not get what was freed for another.
+    // Another job cannot take the capacity that the preemption freed.
     replica.do(create('thief', { priority: 'normal' }))
     expect(replica.refused(place('thief', [0]), 720)).toMatch(/Insufficient/)
     replica.do(place('p', [0, 1]), 720)
@@ -351,10 +351,10 @@ describe('preemption', () => {
   })
 })
 
-describe('a lost attempt', () => {
+describe('lost attempts', () => {
   const boots = (n: number) => nodeReport(1, `b${n}`)
 
-  it('on hold fails, or is a retry where there are any; under the other policies it starts anew', () => {
+  it('counts a lost attempt as a failure under the hold policy, but not under a lease', () => {
     const replica = new Replica()
     replica.run('once')
     replica.run('again', { ...retries(1), loss_policy: { kind: 'hold' } })
@@ -370,7 +370,7 @@ describe('a lost attempt', () => {
     expect(replica.refused(lost('lease'))).toMatch(/has already ended/)
   })
 
-  it('that never began starts anew under any policy, unless it begins just then', () => {
+  it('requeues a task on a lost node if it never started', () => {
     const replica = new Replica()
     replica.do(create('e'))
     replica.do(place('e', [0]))
@@ -382,7 +382,7 @@ describe('a lost attempt', () => {
     expect(replica.task('e-worker-0')?.state).toBe('Queued')
   })
 
-  it('is one that its host says has ended with an earlier boot: nothing of what it left is given up before', () => {
+  it('waits for a rebooted node to report its tasks, and retains their outputs', () => {
     const replica = new Replica()
     const artifacts = { files: 1, bytes: 1, sha256: 'a', holders: ['node-1'] }
     replica.run('cut', retries(1))
@@ -405,7 +405,7 @@ describe('a lost attempt', () => {
     expect(replica.task('done-worker-0')).toMatchObject({ state: 'Succeeded', artifacts })
   })
 
-  it('is one whose engine was stopped, whatever its exit code: it goes on from what it left', () => {
+  it('treats a task as lost when Docker stops, even with exit code 0, and retains its outputs', () => {
     const replica = new Replica()
     const artifacts = { files: 1, bytes: 1, sha256: 'a', holders: ['node-1'] }
     const reason = because('engine_stopped', 'It was stopped.')
@@ -425,7 +425,7 @@ describe('a lost attempt', () => {
     expect(replica.task('once-worker-0')).toMatchObject({ state: 'Failed', reason: named, artifacts })
   })
 
-  it('is confirmed by a person only of a node that does not answer', () => {
+  it('lets an admin mark a node as down only if it is unreachable', () => {
     const replica = new Replica()
     replica.run('e')
     const confirm: Command = { type: 'node.confirm_down', node: 'node-1' }
@@ -436,7 +436,7 @@ describe('a lost attempt', () => {
   })
 })
 
-it('a node that is cordoned takes nothing; announced to restart, it does again with its next boot', () => {
+it('cordons a node after a reboot notice, and uncordons it after the reboot', () => {
   const replica = new Replica()
   replica.do(create('e'))
   replica.do({
@@ -454,7 +454,7 @@ it('a node that is cordoned takes nothing; announced to restart, it does again w
   expect(replica.refused(place('e', [0]))).toBe('accepted')
 })
 
-it('a task that idles for as long as its spec allows is stopped for good', () => {
+it('stops a task without a retry when it reaches idle_stop_seconds', () => {
   const replica = new Replica()
   replica.run('e', { ...retries(2), idle_stop_seconds: 900 })
   const idle = (idle_seconds: number): Command => ({
@@ -482,7 +482,7 @@ describe('a task with a server', () => {
     ready,
   })
 
-  it('is ready as its node reports, until its attempt ends', () => {
+  it("tracks the readiness of a task's server until the attempt ends", () => {
     const replica = new Replica()
     replica.run('e', { roles, restart: 'always' })
     for (const [seconds, ready] of [true, true, false, true].entries()) replica.do(probed(ready), seconds)
@@ -498,7 +498,7 @@ describe('a task with a server', () => {
     expect(replica.refused(probed(true))).toContain('is not running')
   })
 
-  it('keeps its place for the job that preempts it until it has drained', () => {
+  it('holds capacity for a preempting job until the preempted server has drained', () => {
     const replica = new Replica()
     replica.run('e', { roles, priority: 'low' })
     replica.do(create('urgent', { priority: 'high' }, 1))

@@ -35,50 +35,50 @@ const task = (gpus: string[], need?: GpuNeed, count = gpus.length) =>
     ...(need ? { gpu: need } : {}),
   }) as unknown as TaskRow
 
-const open = (on: NodeRow, holders: TaskRow[], need?: GpuNeed) =>
+const available = (on: NodeRow, holders: TaskRow[], need?: GpuNeed) =>
   devicesFor(on, task([], need, 1), freeOf(on, holders))
 
 describe('devices', () => {
-  test('are handed out once', () => {
+  test('does not offer a GPU that is already allocated', () => {
     const on = node(gpu('a'), gpu('b'))
-    expect(open(on, [task(['a'])])).toEqual(['b'])
+    expect(available(on, [task(['a'])])).toEqual(['b'])
     expect(freeOf(on, [task(['a'])]).resources).toMatchObject({ gpu: 1, cpu: 7 })
   })
-  test('that are gone do not count, though a task still holds them', () => {
+  test('ignores a missing GPU in the free capacity, even if a task still has it', () => {
     const on = node(gpu('b'), gpu('c'))
     expect(freeOf(on, [task(['a'])])).toMatchObject({ resources: { gpu: 2 }, gpus: ['b', 'c'] })
   })
-  test('are of the model and size asked for', () => {
+  test('offers only GPUs with the requested model and enough memory', () => {
     const on = node(gpu('a'), gpu('t', { model: 'Tesla T4', memory: 15 * GiB }))
-    expect(open(on, [], { model: 'a100' })).toEqual(['a'])
-    expect(open(on, [], { memory: 15 * GiB })).toEqual(['a', 't'])
-    expect(open(on, [], { memory: 16 * GiB })).toEqual(['a'])
+    expect(available(on, [], { model: 'a100' })).toEqual(['a'])
+    expect(available(on, [], { memory: 15 * GiB })).toEqual(['a', 't'])
+    expect(available(on, [], { memory: 16 * GiB })).toEqual(['a'])
   })
-  test('that are slices go to those who ask for such slices, and whole ones do not', () => {
+  test('offers a MIG slice only to a task that requests its profile', () => {
     const slice = (uuid: string, profile: string) => gpu(uuid, { mig: { parent: 'a', profile } })
     const on = node(slice('s1', '1g.5gb'), slice('s2', '2g.10gb'), gpu('b'))
-    expect(open(on, [])).toEqual(['b'])
-    expect(open(on, [], { mig: '1g.5gb' })).toEqual(['s1'])
-    expect(open(on, [task(['s2'], { mig: '2g.10gb' })], { mig: '2g.10gb' })).toEqual([])
+    expect(available(on, [])).toEqual(['b'])
+    expect(available(on, [], { mig: '1g.5gb' })).toEqual(['s1'])
+    expect(available(on, [task(['s2'], { mig: '2g.10gb' })], { mig: '2g.10gb' })).toEqual([])
   })
 })
 
-describe('a shared GPU', () => {
+describe('shared GPUs', () => {
   const on = node(gpu('a', { shared: true }), gpu('b'))
   const share = (bytes: number) => ({ share: bytes })
 
-  test('is shared up to its memory, by those who ask for a share', () => {
-    expect(open(on, [], share(10 * GiB))).toEqual(['a'])
+  test('shares a GPU among tasks until its memory is fully allocated', () => {
+    expect(available(on, [], share(10 * GiB))).toEqual(['a'])
     const holders = [task(['a'], share(30 * GiB))]
-    expect(open(on, holders, share(10 * GiB))).toEqual(['a'])
-    expect(open(on, holders, share(10 * GiB + 1))).toEqual([])
+    expect(available(on, holders, share(10 * GiB))).toEqual(['a'])
+    expect(available(on, holders, share(10 * GiB + 1))).toEqual([])
   })
-  test('goes to one task alone only while nobody shares it', () => {
-    expect(open(on, [])).toEqual(['a', 'b'])
-    expect(open(on, [task(['a'], share(GiB))])).toEqual(['b'])
-    expect(open(on, [task(['a'])], share(GiB))).toEqual([])
+  test('never allocates a GPU as exclusive and shared at the same time', () => {
+    expect(available(on, [])).toEqual(['a', 'b'])
+    expect(available(on, [task(['a'], share(GiB))])).toEqual(['b'])
+    expect(available(on, [task(['a'])], share(GiB))).toEqual([])
   })
-  test('takes no device from those who want whole ones', () => {
+  test('does not count a fractional GPU request as a whole GPU', () => {
     expect(asked(task(['a'], share(GiB))).gpu).toBe(0)
     const left = without(freeOf(on, []), task([], share(15 * GiB), 1), ['a'])
     expect(left.gpus).toEqual(['b'])

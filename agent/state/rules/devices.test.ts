@@ -38,7 +38,7 @@ test('a device belongs to the node that reported it first', () => {
   })
 })
 
-test('a device that its node gave up is nobody else’s while a task of that node still runs on it', () => {
+test('reassigns a GPU to another node only after the task on it ends', () => {
   const task = taskRow({ node: 'node-1', gpus: ['a'], state: 'Running' })
   const second = row(2, { refused_gpus: ['a'] })
   const state = { ...emptyState, nodes: nodes(row(1), second), tasks: emptyState.tasks.set(task.id, task) }
@@ -51,7 +51,7 @@ test('a device that its node gave up is nobody else’s while a task of that nod
   expect(ownedOf({ state: ended }, 'node-2', ['a']).owned).toEqual(['a'])
 })
 
-test('what is wrong with devices is said in words, and no more once their owner gave them up', () => {
+test('describes GPU faults, and clears an ownership conflict when the GPU is released', () => {
   const second = row(2, { inventory: inventory(gpu('b', 'gpu_lost'), gpu('c')), refused_gpus: ['a'] })
   const faults = deviceFaults({ ...emptyState, nodes: nodes(row(1, { gpus: ['a'] }), second) }, second).map(
     (text) => render(text),
@@ -63,16 +63,18 @@ test('what is wrong with devices is said in words, and no more once their owner 
   expect(deviceFaults({ ...emptyState, nodes: nodes(row(1), second) }, second)).toHaveLength(1)
 })
 
-test('each change of a device is told once', () => {
-  const tell = (before: NodeRow, now: Inventory, refused: { uuid: string; owner: string }[] = []) => {
+test("emits one event for each change of a GPU's health or ownership", () => {
+  const eventsFor = (before: NodeRow, now: Inventory, refused: { uuid: string; owner: string }[] = []) => {
     const tx = new Transaction(emptyState, 1, '2026-01-01T00:00:00.000Z', 'node-2')
     recordDeviceEvents(tx, before, now, refused)
     return tx.end().events.map(({ code }) => code)
   }
-  const well = row(2, { inventory: inventory(gpu('b')) })
-  const sick = row(2, { inventory: inventory(gpu('b', 'gpu_lost')), refused_gpus: ['a'] })
-  expect(tell(well, inventory(gpu('b', 'gpu_lost')))).toEqual(['node.gpu_fault'])
-  expect(tell(sick, inventory(gpu('b', 'gpu_lost')), [{ uuid: 'a', owner: 'host-1' }])).toEqual([])
-  expect(tell(sick, inventory(gpu('b')))).toEqual(['node.gpu_well'])
-  expect(tell(well, inventory(gpu('b')), [{ uuid: 'a', owner: 'host-1' }])).toEqual(['node.gpu_refused'])
+  const healthy = row(2, { inventory: inventory(gpu('b')) })
+  const faulty = row(2, { inventory: inventory(gpu('b', 'gpu_lost')), refused_gpus: ['a'] })
+  expect(eventsFor(healthy, inventory(gpu('b', 'gpu_lost')))).toEqual(['node.gpu_fault'])
+  expect(eventsFor(faulty, inventory(gpu('b', 'gpu_lost')), [{ uuid: 'a', owner: 'host-1' }])).toEqual([])
+  expect(eventsFor(faulty, inventory(gpu('b')))).toEqual(['node.gpu_well'])
+  expect(eventsFor(healthy, inventory(gpu('b')), [{ uuid: 'a', owner: 'host-1' }])).toEqual([
+    'node.gpu_refused',
+  ])
 })

@@ -10,7 +10,7 @@ const extend = (id: string, hours: number): Command => ({
 })
 const at = (hours: number) => new Date(Date.parse('2026-03-10T00:00:00Z') + hours * hour).toISOString()
 
-it('runs longer, as far as its queue allows, and a repeat gives no more', () => {
+it("extends a job's time limit idempotently, up to the queue's maximum", () => {
   const replica = cluster([1])
   replica.do({
     type: 'queue.put',
@@ -31,7 +31,7 @@ it('runs longer, as far as its queue allows, and a repeat gives no more', () => 
   expect(replica.refusal(extend('a', 4))).toContain('has already finished')
 })
 
-it('leaves what is reserved for others to them, and needs no limit that it has not', () => {
+it('refuses to extend a job into a reservation, or a job without a time limit', () => {
   const replica = cluster([1])
   replica.submit('a', { gpu: 1, timeout_seconds: 3600 })
   replica.run('a', 'node-1', ['GPU-1-0'])
@@ -52,7 +52,7 @@ it('leaves what is reserved for others to them, and needs no limit that it has n
   expect(replica.refusal(extend('endless', 1))).toContain('has no time limit')
 })
 
-it('is refused once its time is up, not where only other GPUs of its node are reserved', () => {
+it('extends a job if enough GPUs stay free for a reservation, but not after its time limit', () => {
   const replica = cluster([2])
   replica.submit('a', { gpu: 1, timeout_seconds: 3600 })
   replica.run('a', 'node-1', ['GPU-1-0'])
@@ -75,14 +75,14 @@ it('is refused once its time is up, not where only other GPUs of its node are re
   expect(replica.refusal(extend('a', 8))).toContain('has reached its time limit')
 })
 
-it('has the limit that its queue gave when it was submitted, whatever that gives later', () => {
+it("keeps a job's time limit when the queue's default changes later", () => {
   const replica = cluster([1])
-  const usual = (seconds: number) =>
+  const setDefaultLimit = (seconds: number) =>
     replica.do({ type: 'queue.put', name: 'default', change: { default_runtime_seconds: seconds } })
   replica.submit('free', {})
-  usual(24 * 3600)
+  setDefaultLimit(24 * 3600)
   replica.submit('day', {})
-  usual(3600)
+  setDefaultLimit(3600)
   const limits = ['free', 'day'].map((id) => workloadOf(replica.state, id)?.limit_seconds)
   expect(limits).toEqual([null, 24 * 3600])
 })

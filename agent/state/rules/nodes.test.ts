@@ -2,14 +2,14 @@ import { expect, it } from 'vitest'
 import { nodeFor } from '../../api/cluster/nodes.ts'
 import { cluster, hour } from '../../cluster/testing/replica.ts'
 
-it('a node is meant by its name, also where that is the id of another', () => {
+it("resolves a node by name first, even if the name is another node's ID", () => {
   const replica = cluster([0])
   const join = (name: string) => {
     replica.do({ type: 'joinToken.create', sha256: name, expires_at: '2027-01-01T00:00:00.000Z' })
     return replica.do({ type: 'node.join', token_sha256: name, name, address: `${name}:7460` })
   }
   expect(join('node-3')).toEqual({ member: 2, node: 'node-2' })
-  // Nobody gets an id that another goes by.
+  // A new node skips an ID that another node uses as its name.
   expect(join('gpu')).toEqual({ member: 4, node: 'node-4' })
   join('node-2')
   expect(['node-2', 'node-3', 'gpu', 'node-4'].map((ref) => nodeFor(replica.state, ref).name)).toEqual([
@@ -20,7 +20,7 @@ it('a node is meant by its name, also where that is the id of another', () => {
   ])
 })
 
-it('a reserved node is removed by force alone, and its reservation goes on without it', () => {
+it('removes a reserved node only by force, and shrinks the reservation', () => {
   const replica = cluster([1, 1])
   const at = (hours: number) => new Date(replica.now + hours * hour).toISOString()
   replica.do({
@@ -41,7 +41,7 @@ it('a reserved node is removed by force alone, and its reservation goes on witho
   expect(replica.events).toContain('reservation.shrunk')
 })
 
-it('who removes a node is not told to stop what is being stopped', () => {
+it('suggests waiting when a node cannot be removed because its jobs are still stopping', () => {
   const replica = cluster([1, 1])
   replica.submit('a', { gpu: 1 })
   replica.run('a', 'node-2', ['GPU-2-0'])
@@ -53,7 +53,7 @@ it('who removes a node is not told to stop what is being stopped', () => {
   expect(remove).toThrow(withHint(/^Wait for them to finish stopping/))
 })
 
-it('what ran on a removed node is billed as its GPUs cost', () => {
+it('bills the tasks of a removed node at the price of its GPU model', () => {
   const replica = cluster([1, 1])
   replica.do({ type: 'prices.put', change: { gpu: 1, gpu_models: { a100: 3 } } })
   replica.submit('a', { gpu: 1 })

@@ -31,7 +31,7 @@ const used = {
   resource_version: 1,
 }
 const gpus = (node: number, ...of: number[]) => of.map((index) => `GPU-${node}-${index}`)
-const why = (replica: Replica, id: string) => {
+const quotaReason = (replica: Replica, id: string) => {
   const workload = workloadOf(replica.state, id)
   if (!workload) throw new Error(`no workload ${id}`)
   const tasks = workload.tasks.flatMap((task) => replica.state.tasks.get(task) ?? [])
@@ -39,7 +39,7 @@ const why = (replica: Replica, id: string) => {
 }
 
 describe('queues', () => {
-  it('take what they are open for', () => {
+  it("enforces a queue's priority limit, time limit and closed state at submission", () => {
     const replica = cluster([0])
     expect(replica.refusal(submission('a', { queue: 'nightly' }))).toContain('/queue queue nightly not found')
     replica.do({
@@ -74,7 +74,7 @@ describe('queues', () => {
     ])
   })
 
-  it('are changed only at the version that was seen, and never to what contradicts itself', () => {
+  it('rejects a queue update with a stale version or contradictory settings', () => {
     const replica = cluster([0])
     replica.do({ type: 'queue.put', name: 'q', change: {}, if_version: 0 })
     expect(replica.refusal({ type: 'queue.put', name: 'q', change: {}, if_version: 0 })).toContain(
@@ -92,7 +92,7 @@ describe('queues', () => {
     ).toContain('/default_runtime')
   })
 
-  it('the one without a name can be closed, and set back', () => {
+  it('closes the default queue, and resets it when it is deleted', () => {
     const replica = cluster([0])
     replica.do({ type: 'queue.put', name: 'default', change: { open: false } })
     expect(replica.refusal(submission('a'))).toContain('is closed')
@@ -102,7 +102,7 @@ describe('queues', () => {
 })
 
 describe('quotas', () => {
-  it('of one’s own begin as what bound one before, so that a larger share lifts no bound', () => {
+  it("starts a user's own quota with the limits of the default quota", () => {
     const replica = cluster([0])
     replica.do({ type: 'quota.put', subject: 'user:*', change: { limits: { cpu: 4, gpu: 2 }, weight: 3 } })
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: null }, weight: 2 } })
@@ -111,7 +111,7 @@ describe('quotas', () => {
     expect(replica.state.quotas.get('cluster')?.limits.cpu).toBeNull()
   })
 
-  it('bind a user, a team and the cluster, whoever comes first', () => {
+  it('enforces user, team and cluster quotas together', () => {
     const replica = cluster([8])
     replica.do({ type: 'quota.put', subject: 'user:*', change: { limits: { gpu: 2 } } })
     replica.do({ type: 'quota.put', subject: 'user:bob', change: { limits: { gpu: 8 } } })
@@ -120,7 +120,7 @@ describe('quotas', () => {
     replica.submit('a', { gpu: 2 })
     replica.run('a', 'node-1', gpus(1, 0, 1))
     replica.submit('b', { gpu: 1 })
-    expect(why(replica, 'b')).toMatchObject({
+    expect(quotaReason(replica, 'b')).toMatchObject({
       code: 'over_quota',
       message: 'Quota exceeded: user ana is limited to 2 GPUs (2 GPUs in use, 1 GPU requested).',
     })
@@ -128,25 +128,25 @@ describe('quotas', () => {
       'Quota exceeded: user ana',
     )
     replica.submit('c', { gpu: 4, owner: 'bob', team: 'vision' })
-    expect(why(replica, 'c')?.message).toContain('team vision is limited to 3 GPUs')
+    expect(quotaReason(replica, 'c')?.message).toContain('team vision is limited to 3 GPUs')
     replica.submit('d', { gpu: 4, owner: 'bob' })
-    expect(why(replica, 'd')?.message).toContain('the cluster is limited to 5 GPUs')
+    expect(quotaReason(replica, 'd')?.message).toContain('the cluster is limited to 5 GPUs')
     for (const id of ['e', 'f']) {
       replica.submit(id, { owner: 'bob' })
       replica.run(id, 'node-1')
     }
     replica.submit('g', { owner: 'bob' })
-    expect(why(replica, 'g')?.message).toContain('limited to 3 running jobs')
+    expect(quotaReason(replica, 'g')?.message).toContain('limited to 3 running jobs')
     replica.end('e', hour)
-    expect(why(replica, 'g')).toBeNull()
+    expect(quotaReason(replica, 'g')).toBeNull()
     expect(usageOf(replica.state, 'cluster')).toMatchObject({ gpu: 2, cpu: 2000, running: 2 })
   })
 
-  it('count the cores of a whole gang, and a workload that runs already once', () => {
+  it('counts the CPUs of all tasks against a quota, and an array as one running job', () => {
     const replica = cluster([0])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 1.5, running: 1 } } })
     replica.submit('gang', { cpu: 0.6, replicas: 3 })
-    expect(why(replica, 'gang')?.message).toBe(
+    expect(quotaReason(replica, 'gang')?.message).toBe(
       'Quota exceeded: user ana is limited to 1.5 CPUs (0 CPUs in use, 1.8 CPUs requested).',
     )
     replica.submit('array', { cpu: 0.5, array: { indices: [1, 2, 3], limit: 3 } })
@@ -158,7 +158,7 @@ describe('quotas', () => {
     expect(usageOf(replica.state, 'user:ana')).toMatchObject({ cpu: 1500, running: 1 })
   })
 
-  it('count a share or a slice of a GPU by its part, as its GPU-hours and its fair share do', () => {
+  it('counts shared GPUs and MIG slices as fractions in quotas, GPU-hours and fair share', () => {
     const replica = cluster([1])
     const gpu = (uuid: string, memory: number, more: Partial<Gpu>): Gpu => ({
       uuid,
@@ -193,7 +193,7 @@ describe('quotas', () => {
     replica.run('share', 'node-1', ['GPU-b'])
     expect(usageOf(replica.state, 'user:ana').gpu).toBe(0.75)
     submit('more', 1, { share: 15 * GiB })
-    expect(why(replica, 'more')?.message).toBe(
+    expect(quotaReason(replica, 'more')?.message).toBe(
       'Quota exceeded: user ana is limited to 1 GPU (0.75 GPUs in use, 0.38 GPUs requested).',
     )
     expect(sharesOf(replica.state, replica.now + hour)('user:ana')).toBe(0.75 * 3600)
@@ -202,7 +202,7 @@ describe('quotas', () => {
     expect(usageOf(replica.state, 'user:ana').gpu).toBe(0.5)
   })
 
-  it('that contradict themselves are refused', () => {
+  it("rejects a GPU guarantee above the quota's limit or for the whole cluster", () => {
     const replica = cluster([0])
     expect(
       replica.refusal({
@@ -217,7 +217,7 @@ describe('quotas', () => {
     expect(replica.refusal({ type: 'quota.delete', subject: 'team:a' })).toContain('not_found')
   })
 
-  it('of a month let nothing begin once they are used, until the next', () => {
+  it('blocks new jobs until the next month when a monthly budget is exhausted', () => {
     const replica = cluster([2])
     replica.do({ type: 'prices.put', change: { currency: 'EUR', gpu: 1, gpu_models: { a100: 2 } } })
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu_hours_month: 10 } } })
@@ -226,9 +226,9 @@ describe('quotas', () => {
     replica.run('a', 'node-1', gpus(1, 0, 1))
     replica.submit('next', { gpu: 0 })
     replica.now += 4.9 * hour
-    expect(why(replica, 'next')).toBeNull()
+    expect(quotaReason(replica, 'next')).toBeNull()
     replica.end('a', 0.1 * hour)
-    expect(why(replica, 'next')).toMatchObject({
+    expect(quotaReason(replica, 'next')).toMatchObject({
       code: 'budget_used',
       message:
         'Monthly budget exhausted: user ana has used 10 of 10 GPU-hours. The budget resets on 2026-04-01.',
@@ -237,16 +237,16 @@ describe('quotas', () => {
     replica.run('b', 'node-1', gpus(1, 0, 1))
     replica.submit('c', { team: 'vision', owner: 'bob' })
     replica.now += 3 * hour
-    expect(why(replica, 'c')?.message).toBe(
+    expect(quotaReason(replica, 'c')?.message).toBe(
       'Monthly budget exhausted: team vision has used 32 of 30 EUR. The budget resets on 2026-04-01.',
     )
     replica.now = Date.parse('2026-04-01T00:00:00Z')
-    expect(why(replica, 'next')).toBeNull()
+    expect(quotaReason(replica, 'next')).toBeNull()
   })
 })
 
-describe('what is guaranteed', () => {
-  const two = () => {
+describe('guaranteed GPUs', () => {
+  const twoTeams = () => {
     const replica = cluster([4])
     for (const team of ['a', 'b'])
       replica.do({
@@ -273,8 +273,8 @@ describe('what is guaranteed', () => {
     victims: victims.map((workload) => ({ workload })),
   })
 
-  it('comes back from those who borrowed it, as much as they borrowed and no more', () => {
-    const replica = two()
+  it('reclaims only as many GPUs from a team as it borrowed', () => {
+    const replica = twoTeams()
     expect(replica.refusal(preempt('four'))).toContain('less than 10 minutes')
     replica.now += hour
     const before = replica.state
@@ -290,8 +290,8 @@ describe('what is guaranteed', () => {
     expect(replica.refusal(preempt('two'))).toContain('it is not preemptible')
   })
 
-  it('is no reason to take for more than is guaranteed, or from the own team', () => {
-    const replica = two()
+  it('refuses to reclaim GPUs beyond the guarantee or from the same team', () => {
+    const replica = twoTeams()
     replica.now += hour
     replica.submit('much', { gpu: 3, team: 'b', owner: 'bob' })
     expect(replica.refusal({ ...preempt('four'), id: 'much' })).toContain('it is not preemptible')
@@ -308,8 +308,8 @@ describe('what is guaranteed', () => {
   })
 })
 
-describe('what was used', () => {
-  it('is written to each day it was used on, with its price and what came of it', () => {
+describe('usage accounting', () => {
+  it('records usage, cost and wasted GPU time for each day of an attempt', () => {
     const replica = cluster([2], { model: 'NVIDIA A100-SXM4-40GB' })
     replica.do({
       type: 'prices.put',
@@ -338,7 +338,7 @@ describe('what was used', () => {
     expect(monthUseOf(replica.state, 'team:vision', replica.now).gpu_hours).toBe(6)
   })
 
-  it('counts each attempt, and what a retry threw away', () => {
+  it('counts every attempt in the usage, and a failed attempt as wasted GPU time', () => {
     const replica = cluster([1])
     replica.submit('a', { gpu: 1, retries: { limit: 1, backoff_seconds: 0, max_backoff_seconds: 0 } })
     replica.run('a', 'node-1', gpus(1, 0))
@@ -350,7 +350,7 @@ describe('what was used', () => {
     ])
   })
 
-  it('tells how long the GPUs of an attempt did nothing, also while it goes on', () => {
+  it('records idle GPU time for running and finished attempts', () => {
     const replica = cluster([2])
     const [task, minute] = ['a-worker-0', hour / 60]
     const idled = () => {
@@ -374,7 +374,7 @@ describe('what was used', () => {
     ).toBeCloseTo(2 * (30 * 60 + 10 * 60 + 10 * 3600))
   })
 
-  it('forgets the names of the oldest once there are very many, never the sums', () => {
+  it('merges the oldest rows of a full usage ledger without changing the totals', () => {
     const replica = cluster([1])
     const row = (name: number): LedgerRow => ({
       day: name < 300 ? '2026-01-01' : '2026-01-02',
@@ -403,7 +403,7 @@ describe('what was used', () => {
     expect(monthUseOf(replica.state, 'user:ana', Date.parse('2026-01-31')).gpu_hours).toBe(manyRows)
   })
 
-  it('is not made more by a host’s clock that jumped', () => {
+  it("caps the recorded usage when a node's clock jumps", () => {
     const replica = cluster([1])
     replica.submit('a', { gpu: 1 })
     replica.place('a', [['a-worker-0', 'node-1', gpus(1, 0)]])
@@ -418,7 +418,7 @@ describe('what was used', () => {
     expect(replica.state.ledger.get('2026-03-10/ana//b')).toMatchObject({ attempts: 1, gpu_seconds: 0 })
   })
 
-  it('is not forgotten, nor held against anybody for ever, for a clock that is years ahead', () => {
+  it('preserves usage history and fair-share decay after a clock jumps years ahead', () => {
     const replica = cluster([1])
     const past = ['2026-02-01', '2026-03-01'].map((day) => ({
       day,
@@ -451,7 +451,7 @@ describe('what was used', () => {
     expect(share()).toBeCloseTo(before / 2)
   })
 
-  it('of what runs is counted from its begin, which is not before it was submitted', () => {
+  it("never counts a running job's usage from before its submission", () => {
     const replica = cluster([1])
     replica.submit('a', { gpu: 1 })
     replica.place('a', [['a-worker-0', 'node-1', gpus(1, 0)]])
@@ -461,7 +461,7 @@ describe('what was used', () => {
     expect(monthUseOf(replica.state, 'user:ana', replica.now).gpu_hours).toBe(1)
   })
 
-  it('weighs less after a week, and less with more weight', () => {
+  it('halves fair-share usage after a week, and divides it by the quota weight', () => {
     const replica = cluster([2])
     replica.do({ type: 'quota.put', subject: 'team:heavy', change: { weight: 4 } })
     replica.submit('a', { gpu: 1, team: 'light' })
@@ -477,7 +477,7 @@ describe('what was used', () => {
     expect(shares(7 * day)).toEqual([1800, 450, 1800, 0])
   })
 
-  it('decays by the same bits everywhere, close to what the formula says', () => {
+  it('decays fair-share usage with a half-life of seven days', () => {
     for (let days = 0; days < 400; days += 0.37)
       expect(decayed(1e6, days * 86_400)).toBeCloseTo(1e6 * 0.5 ** (days / 7), 6)
     expect(decayed(5, -10)).toBe(5)
@@ -499,7 +499,7 @@ describe('reservations', () => {
     ...more,
   })
 
-  it('do not overlap, unless there are GPUs enough for both', () => {
+  it('rejects overlapping reservations unless the node has enough GPUs for both', () => {
     const replica = cluster([4, 0])
     replica.do(reserve('r1', 10, 20))
     expect(replica.refusal(reserve('r2', 19, 21))).toContain('host-1 is already reserved (r1)')
@@ -515,7 +515,7 @@ describe('reservations', () => {
     replica.do(reserve('r8', 10, 20))
   })
 
-  it('keep a whole node for their holders', () => {
+  it("admits other users' jobs to a reserved node only outside the reservation's time", () => {
     const replica = cluster([2])
     replica.do(reserve('r1', 2, 4))
     replica.submit('theirs')
@@ -538,7 +538,7 @@ describe('reservations', () => {
     replica.run('theirs', 'node-1')
   })
 
-  it('of some GPUs leave the others, and count what their holders use', () => {
+  it('lets other users use only the unreserved GPUs of a partly reserved node', () => {
     const replica = cluster([4])
     replica.do(reserve('r1', 0, 48, { gpus: 2 }))
     replica.submit('b', { gpu: 2 })
@@ -558,7 +558,7 @@ describe('reservations', () => {
     replica.run('more', 'node-1', gpus(1, 3))
   })
 
-  it('begin where nobody else is left, unless that is asked for', () => {
+  it('rejects a reservation that overlaps a running job, unless over_running is set', () => {
     const replica = cluster([4])
     replica.submit('long', { gpu: 2 })
     replica.run('long', 'node-1', gpus(1, 0, 1))

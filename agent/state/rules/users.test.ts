@@ -10,15 +10,15 @@ import type { State, TableName } from '../state.ts'
 const root: Actor = { kind: 'user', name: 'root', role: 'admin' }
 let state: State
 let index: number
-let told: string[]
+let eventCodes: string[]
 
 function run(command: Command, actor = root): unknown {
   const at = new Date(Date.UTC(2026, 2, 1) + ++index * 1000).toISOString()
-  const made = apply(state, index, { v: 1, at, actor, command })
-  if ('problem' in made.outcome) throw made.outcome.problem
-  state = made.state
-  told.push(...made.events.map(({ code }) => code))
-  return made.outcome.value
+  const result = apply(state, index, { v: 1, at, actor, command })
+  if ('problem' in result.outcome) throw result.outcome.problem
+  state = result.state
+  eventCodes.push(...result.events.map(({ code }) => code))
+  return result.outcome.value
 }
 const refused = (command: Command, code: string, message?: RegExp) => {
   const before = state
@@ -33,22 +33,22 @@ const refused = (command: Command, code: string, message?: RegExp) => {
 const user = (name: string, more: Partial<Extract<UserCommand, { type: 'user.create' }>> = {}): void => {
   run({ type: 'user.create', name, role: 'member', password_hash: 'hash', ...more })
 }
-const signIn = (name: string, sha256: string, more: object = {}) =>
+const logIn = (name: string, sha256: string, more: object = {}) =>
   run({ type: 'token.create', sha256, user: name, expires_at: '2030-01-01T00:00:00.000Z', ...more })
 const keys = (table: TableName) => [...state[table].keys()]
 
 beforeEach(() => {
   state = emptyState
   index = 0
-  told = []
+  eventCodes = []
   const admin = { name: 'root', password_hash: 'hash' }
   const node = { name: 'host-1', address: '10.0.0.1:7460' }
   run({ type: 'cluster.create', id: 'c', name: 'lab', ca: 'PEM', sealed_ca_key: 's', admin, node })
-  told = []
+  eventCodes = []
 })
 
 describe('users', () => {
-  it('have names that no other case of the same letters has, and that nobody new is ever given', () => {
+  it('rejects the name of an existing or deleted user, regardless of letter case', () => {
     user('ana')
     refused(
       { type: 'user.create', name: 'ANA', role: 'member', password_hash: 'h' },
@@ -62,10 +62,10 @@ describe('users', () => {
         'already_exists',
         /belonged to a deleted user/,
       )
-    expect(told).toEqual(['user.created', 'user.deleted'])
+    expect(eventCodes).toEqual(['user.created', 'user.deleted'])
   })
 
-  it('have user ids of their own, never those of somebody who was here before', () => {
+  it("gives each user a unique UID, and never reuses a deleted user's UID", () => {
     user('ana')
     user('bea', { uid: 30_000 })
     user('cleo')
@@ -87,7 +87,7 @@ describe('users', () => {
     )
   })
 
-  it('always have an admin among them who can sign in with a password kept here', () => {
+  it('refuses to delete, disable or demote the last local admin', () => {
     const last = 'the last admin'
     refused({ type: 'user.delete', name: 'root' }, 'conflict', new RegExp(last))
     refused({ type: 'user.edit', name: 'root', change: { disabled: true } }, 'conflict', new RegExp(last))
@@ -102,11 +102,11 @@ describe('users', () => {
     refused({ type: 'user.delete', name: 'ana' }, 'conflict', new RegExp(last))
   })
 
-  it('lose tokens, memberships and their place when they are deleted; their work stays', () => {
+  it("removes a deleted user's tokens and team memberships, but retains their jobs", () => {
     user('ana')
     run({ type: 'team.put', name: 'vision', change: {} })
     run({ type: 'team.member', team: 'vision', user: 'ana', role: 'admin' })
-    signIn('ana', 'a1')
+    logIn('ana', 'a1')
     const spec = { name: 'train', type: 'script' as const, tags: [], team: 'vision', roles: {} }
     run({ type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'ana' })
     run({ type: 'user.delete', name: 'ana' })
@@ -115,17 +115,17 @@ describe('users', () => {
     expect(state.workloads.get('exp-1')?.owner).toBe('ana')
   })
 
-  it('lose all tokens when they are disabled, and get none until they are enabled', () => {
+  it("revokes a disabled user's tokens, and issues none until the user is enabled", () => {
     user('ana')
-    signIn('ana', 'a1')
-    signIn('ana', 'a2', { kind: 'api', id: 'tok-2', name: 'ci', scopes: ['*'] })
-    signIn('root', 'r1')
+    logIn('ana', 'a1')
+    logIn('ana', 'a2', { kind: 'api', id: 'tok-2', name: 'ci', scopes: ['*'] })
+    logIn('root', 'r1')
     run({ type: 'user.edit', name: 'ana', change: { disabled: true } })
     expect(keys('tokens')).toEqual(['r1'])
-    expect(() => signIn('ana', 'a3')).toThrow(ProblemError)
+    expect(() => logIn('ana', 'a3')).toThrow(ProblemError)
     run({ type: 'user.edit', name: 'ana', change: { disabled: false } })
-    signIn('ana', 'a3')
-    expect(told.filter((code) => code.startsWith('user.'))).toEqual([
+    logIn('ana', 'a3')
+    expect(eventCodes.filter((code) => code.startsWith('user.'))).toEqual([
       'user.created',
       'user.signed_in',
       'user.signed_in',
@@ -135,11 +135,11 @@ describe('users', () => {
     ])
   })
 
-  it('end their other sign-ins by a new password, and all of them by a reset; programs go on', () => {
+  it('revokes other logins on a password change and all on a reset, but no API tokens', () => {
     user('ana')
-    signIn('ana', 'a1')
-    signIn('ana', 'a2')
-    signIn('ana', 'a3', { kind: 'api', id: 'tok-3', name: 'ci', scopes: ['*'] })
+    logIn('ana', 'a1')
+    logIn('ana', 'a2')
+    logIn('ana', 'a3', { kind: 'api', id: 'tok-3', name: 'ci', scopes: ['*'] })
     run({ type: 'user.password', name: 'ana', password_hash: 'new', must_change: false, keep: 'a2' })
     expect(keys('tokens').toSorted()).toEqual(['a2', 'a3'])
     run({ type: 'user.password', name: 'ana', password_hash: 'newer', must_change: true })
@@ -153,11 +153,11 @@ describe('users', () => {
     )
   })
 
-  it('change only as whoever changes them saw them, and are told of only when they do', () => {
+  it('rejects a user edit with a stale version, and emits no event for a no-op edit', () => {
     user('ana')
     const version = state.users.get('ana')?.resource_version ?? 0
     run({ type: 'user.edit', name: 'ana', change: { role: 'member', disabled: false } })
-    expect(told).toEqual(['user.created'])
+    expect(eventCodes).toEqual(['user.created'])
     run({ type: 'user.edit', name: 'ana', change: { role: 'viewer' }, if_version: version })
     refused({ type: 'user.edit', name: 'ana', change: {}, if_version: version }, 'precondition_failed')
     refused({ type: 'user.edit', name: 'nobody', change: {} }, 'not_found')
@@ -165,18 +165,18 @@ describe('users', () => {
 })
 
 describe('tokens', () => {
-  it('are bounded: the oldest sign-in goes, a further API token is refused', () => {
-    for (let at = 0; at < 203; at++) signIn('root', `s${at}`)
+  it('drops the oldest login token at the limit, but rejects a new API token', () => {
+    for (let at = 0; at < 203; at++) logIn('root', `s${at}`)
     expect(keys('tokens')).toHaveLength(200)
     expect(state.tokens.has('s2')).toBe(false)
     const api = (at: number) =>
-      signIn('root', `k${at}`, { kind: 'api', id: `tok-${at}`, name: 'ci', scopes: ['*'] })
+      logIn('root', `k${at}`, { kind: 'api', id: `tok-${at}`, name: 'ci', scopes: ['*'] })
     for (let at = 0; at < 200; at++) api(at)
     expect(() => api(200)).toThrow(/200 API tokens/)
   })
 
-  it('know when they were last used, and only forward', () => {
-    signIn('root', 's1')
+  it("never moves a token's last-used time backwards", () => {
+    logIn('root', 's1')
     const used = (at: string) =>
       run({
         type: 'tokens.used',
@@ -193,7 +193,7 @@ describe('tokens', () => {
 })
 
 describe('teams', () => {
-  it('are of people who exist, each with a role', () => {
+  it('adds, updates and removes team members, and rejects unknown users and teams', () => {
     user('ana')
     run({ type: 'team.put', name: 'vision', change: { description: 'sees' } })
     refused({ type: 'team.member', team: 'vision', user: 'nobody', role: 'member' }, 'not_found')
@@ -207,7 +207,7 @@ describe('teams', () => {
     expect(state.teams.get('vision')?.members).toEqual({})
   })
 
-  it('are not deleted while something of theirs runs, nor is their name given again', () => {
+  it("refuses to delete a team with active jobs, or to reuse a deleted team's name", () => {
     run({ type: 'team.put', name: 'vision', change: {} })
     const spec = { name: 'train', type: 'script' as const, tags: [], team: 'vision', roles: {} }
     run({ type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'root' })
@@ -217,7 +217,7 @@ describe('teams', () => {
     refused({ type: 'team.put', name: 'Speech', change: {} }, 'already_exists')
   })
 
-  it('are charged for the work of their members only', () => {
+  it('rejects a team job from a non-member or a team viewer', () => {
     user('ana')
     run({ type: 'team.put', name: 'vision', change: {} })
     const spec = { name: 'train', type: 'script' as const, tags: [], team: 'vision', roles: {} }
@@ -244,7 +244,7 @@ describe('sharing', () => {
     run({ type: 'workload.create', kind: 'experiment', id: 'exp-1', spec, owner: 'ana' })
   })
 
-  it('is with people and teams that there are, each once', () => {
+  it('rejects sharing with an unknown team, or twice with the same user', () => {
     run(share({ visibility: 'everyone', shares: [{ with: 'user:root', level: 'write' }] }))
     expect(state.workloads.get('exp-1')?.sharing?.visibility).toBe('everyone')
     refused(
@@ -257,11 +257,11 @@ describe('sharing', () => {
     ] as Sharing['shares']
     refused(share({ visibility: 'private', shares: twice }), 'invalid_request', /twice/)
     refused(share({ visibility: 'team', shares: [] }), 'invalid_request', /no team/)
-    expect(told.filter((code) => code === 'experiment.shared')).toHaveLength(1)
+    expect(eventCodes.filter((code) => code === 'experiment.shared')).toHaveLength(1)
   })
 })
 
-it('remembers who uploaded a file', () => {
+it('records every user who uploaded a file', () => {
   const blob = { type: 'blob.create', sha256: 'f'.repeat(64), bytes: 1, holders: ['node-1'] } as const
   run({ ...blob, by: 'ana' })
   run({ ...blob, by: 'bea' })
@@ -270,7 +270,7 @@ it('remembers who uploaded a file', () => {
   expect(state.blobs.get('f'.repeat(64))?.uploaders).toEqual(['ana', 'bea'])
 })
 
-it('deleting a user writes the same audit record whatever the order in which a replica loaded its teams', async () => {
+it('writes the same audit record for a user deletion regardless of team order', async () => {
   const world = await World.create(1)
   world.addUser('ana')
   for (const team of ['zeta', 'alpha']) world.addTeam(team, { ana: 'member' })

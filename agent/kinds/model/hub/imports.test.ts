@@ -93,7 +93,7 @@ describe('importing a model from the hub', () => {
     }
   }
 
-  it('registers the files with their commit, and downloads them once for all users', async () => {
+  it('imports a hub model with its commit, and downloads it once for all users', async () => {
     const [first, second] = await Promise.all([imported(ana, { aliases: ['best'] }), imported(bob)])
     expect(first).toMatchObject({
       model: 'ana/tiny',
@@ -118,7 +118,7 @@ describe('importing a model from the hub', () => {
     expect(await imported(bob, { token: hub.token })).toMatchObject({ model: 'bob/tiny' })
   })
 
-  it('continues an interrupted download where it ended', async () => {
+  it('resumes an interrupted model download', async () => {
     hub.send = (response, rest) => void response.write(rest.slice(0, 600), () => response.end())
     expect(await imported(ana)).toMatchObject({ format: 'gguf' })
     expect(hub.downloads.slice(0, 3).map(({ headers }) => headers.range)).toEqual([
@@ -129,10 +129,10 @@ describe('importing a model from the hub', () => {
   })
 
   it.each<[string, HubDouble['send'], string]>([
-    ['other content', (response, rest) => void response.end(rest.toUpperCase()), 'size and checksum'],
-    ['more content', (response, rest) => void response.end(`${rest}w`), 'size and checksum'],
-    ['nothing', (response) => void response.end(), 'was interrupted'],
-  ])('registers nothing if the hub sends %s', async (_, send, error) => {
+    ['corrupt content', (response, rest) => void response.end(rest.toUpperCase()), 'size and checksum'],
+    ['too many bytes', (response, rest) => void response.end(`${rest}w`), 'size and checksum'],
+    ['an empty file', (response) => void response.end(), 'was interrupted'],
+  ])('registers no model if the hub sends %s', async (_, send, error) => {
     hub.send = send
     await expect(imported(ana)).rejects.toThrow(error)
     expect(world.log.state.resources.size).toBe(0)
@@ -140,7 +140,7 @@ describe('importing a model from the hub', () => {
   })
 
   it.each(['../../etc/cron.d/x', '/etc/passwd', 'a//b', 'tiny.gguf/x', 'x'.repeat(300), 'a\u001b[2J'])(
-    'downloads nothing if a file is named %j',
+    'rejects a hub model with the unsafe file name %j',
     async (name) => {
       hub.files[name] = 'x'
       await expect(imported(ana)).rejects.toMatchObject({ code: 'hub_failed' })
@@ -148,7 +148,7 @@ describe('importing a model from the hub', () => {
     },
   )
 
-  it('checks the disk and the quota before it downloads', async () => {
+  it('checks disk space and the storage quota before downloading a model', async () => {
     world.space.check = (_share?: number, bytes = 0) => {
       if (bytes > 1000) throw new ProblemError('disk_low')
     }
@@ -161,24 +161,24 @@ describe('importing a model from the hub', () => {
     expect(hub.downloads).toEqual([])
   })
 
-  it('reports progress, limits the imports of a user, and cancels abandoned ones', async () => {
+  it('reports import progress, limits imports per user, and cancels abandoned imports', async () => {
     await start({ leaseMs: 1500 })
     let closed: Promise<unknown> | undefined
     hub.send = (response, rest) => {
       closed = once(response, 'close')
       response.write(rest.slice(0, 600))
     }
-    const ask = (model: string) => imports.import(ana, model, { source: 'hf://org/tiny/tiny.gguf' })
-    const [first, , third] = await Promise.allSettled(['a', 'b', 'c'].map(ask))
+    const requestImport = (model: string) => imports.import(ana, model, { source: 'hf://org/tiny/tiny.gguf' })
+    const [first, , third] = await Promise.allSettled(['a', 'b', 'c'].map(requestImport))
     expect(first).toMatchObject({ value: { version: null } })
     expect(third).toMatchObject({ reason: { code: 'limit_exceeded' } })
     await expect
-      .poll(() => ask('a'), { timeout: 20_000 })
+      .poll(() => requestImport('a'), { timeout: 20_000 })
       .toEqual({ bytes: 600, total_bytes: weights.length, version: null })
     await closed
   })
 
-  it('uses no other hub than its own, and explains how to work offline', async () => {
+  it('uses only the configured model hub, and explains how to work offline', async () => {
     await expect(imported(ana, { hub: 'http://10.0.0.1' })).rejects.toThrow(
       'Your HF_ENDPOINT is http://10.0.0.1',
     )

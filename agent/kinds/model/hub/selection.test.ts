@@ -8,8 +8,8 @@ function select(paths: string, pattern = '') {
   return files.map(({ path }) => path.slice(prefix.length)).join(' ')
 }
 
-describe('an hf:// source', () => {
-  it('has a repository, a revision and a pattern', () => {
+describe('hf:// sources', () => {
+  it('parses an hf:// source into repository, revision and file pattern', () => {
     expect(parseHubSource('hf://a/b')).toEqual({ repository: 'a/b', revision: 'main', pattern: '' })
     expect(parseHubSource('hf://a/b@v1.0/onnx/')).toMatchObject({ revision: 'v1.0', pattern: 'onnx' })
     expect(parseHubSource('hf://a/b@refs/pr/3/*.gguf')).toMatchObject({
@@ -19,13 +19,13 @@ describe('an hf:// source', () => {
   })
 
   it.each(['hf://a', 'hf://../b', 'hf://a/..', 'hf://a/b@..', 'hf://a/b?x', 'hf://a:1/b', 'http://a/b'])(
-    'is not %s',
+    'rejects the invalid hub source %s',
     (source) => expect(HubSource.safeParse(source).success).toBe(false),
   )
 })
 
 describe('selectFiles', () => {
-  it('takes one copy of the weights', () => {
+  it('selects one weight format when a repository has several', () => {
     expect(
       select(`.gitattributes config.json model-1.safetensors model.safetensors.index.json consolidated.safetensors
         pytorch_model.bin pytorch_model.bin.index.json tf_model.h5 onnx/model.onnx original/a.pth a.gguf b.gguf
@@ -37,7 +37,7 @@ describe('selectFiles', () => {
     expect(select('config.json onnx/model.onnx')).toBe('config.json onnx/model.onnx')
   })
 
-  it('takes a file, a directory or a pattern', () => {
+  it('selects repository files by name, directory or glob pattern', () => {
     const all = 'config.json model.safetensors onnx/model.onnx onnx/model.onnx_data onnx2/a'
     expect(select(all, 'onnx/model.onnx')).toBe('model.onnx')
     expect(select(all, 'onnx')).toBe('model.onnx model.onnx_data')
@@ -45,7 +45,7 @@ describe('selectFiles', () => {
     expect(() => select(all, 'onnx*onnx*onnx')).toThrow('No file of org/repo matches')
   })
 
-  it('needs a choice between quantizations, and takes all shards of one', () => {
+  it('requires a choice among GGUF quantizations, and selects all its shards', () => {
     const all = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf m-Q4_K_M.gguf mmproj-f16.gguf'
     expect(() => select(all)).toThrow('several GGUF models: m-Q8_0*.gguf, m-Q4_K_M.gguf')
     const shards = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf'
@@ -53,7 +53,7 @@ describe('selectFiles', () => {
     expect(select(all, 'm-Q8_0-00001-of-00002.gguf')).toBe(shards)
   })
 
-  it('rejects a pattern with many stars quickly', () => {
+  it('matches a file pattern with many wildcards quickly', () => {
     expect(() => select('a'.repeat(1000), `${'*a'.repeat(200)}*b`)).toThrow('No file')
   })
 })
