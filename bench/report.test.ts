@@ -40,7 +40,7 @@ test('averages the two middle values for the median of an even count', () => {
   expect([median([5, 1, 3]), median([4, 1, 2, 3])]).toEqual([3, 2.5])
 })
 
-test('counts only the requests and errors of the measurement window', () => {
+test('counts only the requests that finish within the measurement window', () => {
   const m = new Meter()
   m.add(1)
   m.begin()

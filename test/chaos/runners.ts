@@ -9,12 +9,12 @@ export const large = { team: 'runners', resources: { cpu: 0.25, memory: '2100Mi'
 
 interface Run {
   readonly id: string
-  /** Where its program writes. */
+  /** The file to which the program appends its PID at each start. */
   readonly file: string
   readonly process: ProcessId
 }
 
-/** One experiment on every node that runs until the end. Its program writes down each time it is started. */
+/** One long-running experiment per node, which records each start of its program. */
 export class Runners {
   readonly #runs: readonly Run[]
 
@@ -52,7 +52,7 @@ export class Runners {
     return new Runners(runs)
   }
 
-  /** What is wrong: one that ended, was started twice, or is not known to run. */
+  /** Reports each experiment that has exited, started twice, or is not shown as running. */
   async faults(fleet: Fleet): Promise<string[]> {
     const client = fleet.client(await fleet.leader())
     const wrong: string[] = []

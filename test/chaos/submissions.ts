@@ -6,9 +6,9 @@ import type { Fleet } from './fleet.ts'
 import { endOf, type Tally } from './outcome.ts'
 import { large } from './runners.ts'
 
-/** Submits of experiments, repeated under their key until one is acknowledged, some through two agents at once. */
+/** Submits experiments and retries each with its idempotency key, sometimes through two agents at once. */
 export class Submissions {
-  /** Key → ids it was answered with. */
+  /** The experiment IDs returned for each idempotency key. */
   readonly answers = new Map<string, Set<string>>()
   readonly #tally: Tally
 
@@ -24,7 +24,7 @@ export class Submissions {
         const one = this.#submit(fleet, rng.pick(fleet.agents), key)
         const two = rng.chance(0.3) ? this.#submit(fleet, rng.pick(fleet.agents), key) : false
         const isDone = (await Promise.all([one, two])).includes(true)
-        // Once more after an answer: a repeat is answered with what the first made.
+        // Sometimes repeat an acknowledged request, which must return the same experiment.
         if (isDone && rng.chance(0.7)) break
         await pause(200 + rng.int(500), signal)
       }
@@ -50,11 +50,11 @@ export class Submissions {
     return [...this.answers.values()].filter((ids) => ids.size > 0).length
   }
 
-  /** What is wrong: an acknowledged one that is gone, or one that was made twice. */
+  /** Reports each acknowledged experiment that was lost or created twice. */
   async faults(client: Client): Promise<string[]> {
-    const made = Map.groupBy(await allExperiments(client), ({ name }) => name)
+    const byName = Map.groupBy(await allExperiments(client), ({ name }) => name)
     return [...this.answers].flatMap(([key, answered]) => {
-      const ids = (made.get(key) ?? []).map(({ id }) => id)
+      const ids = (byName.get(key) ?? []).map(({ id }) => id)
       const lost = [...answered].filter((id) => !ids.includes(id))
       return [
         ...(ids.length > 1 ? [`${key} made ${ids.length} experiments: ${ids.join(', ')}`] : []),

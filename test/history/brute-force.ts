@@ -1,6 +1,6 @@
 import type { Model, Operation } from './model.ts'
 
-/** Every order of every choice of unanswered operations, one after the other. For small histories, to check the checker. */
+/** Tries every order with every subset of the unanswered operations. Used to test the checker on small histories. */
 export function isLinearizable<State, Input, Output>(
   history: readonly Operation<Input, Output>[],
   model: Model<State, Input, Output>,

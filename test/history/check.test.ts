@@ -10,21 +10,21 @@ const model = keyValueModel()
 const verdict = (picture: string) => checkLinearizable(diagram(picture), model).verdict
 
 const legal: Record<string, string> = {
-  'nothing at all': '',
-  'one after the other': `
+  'no operations': '',
+  'sequential operations': `
     a: |put 1|  |get 1|  |put 2|  |get 2|`,
-  'a read beside a write sees the old value or the new': `
+  'reads during a write see the old or the new value': `
     a: |get -||put 1          |
     b:          |get -|
     c:                  |get 1|`,
-  'two writes at once, in either order': `
+  'two concurrent writes in either order': `
     a: |put 1      |
     b:   |put 2  |
     c:                |get 1|`,
-  'a read from before the write that it overlaps last': `
+  'a long read that sees neither of two concurrent writes': `
     a: |get -                   |
     b:    |put 1|   |put 2|`,
-  'touching in time is overlapping': `
+  'operations that share an instant count as concurrent': `
     a: |put 1|
     b:       |get -|`,
   'a write without an answer that ran late': `
@@ -39,13 +39,13 @@ const legal: Record<string, string> = {
   'a read without an answer': `
     a: |get 7 ...
     b:          |put 2|  |get 2|`,
-  'a swap that won, and one that lost': `
+  'one successful and one failed compare-and-set': `
     a: |put 1| |cas 1 2   |
     b:         |cas 1 3 no|  |get 2|`,
-  'a swap without an answer explains why another lost': `
+  'an unanswered compare-and-set that makes another fail': `
     a: |put 1| |cas 1 2 ...
     b:                 |cas 1 3 no|`,
-  'creating where nothing is': `
+  'a compare-and-set on a missing key': `
     a: |cas - 1|    |get 1|
     b: |cas - 2 no|`,
   deleting: `
@@ -53,17 +53,17 @@ const legal: Record<string, string> = {
   'a delete without an answer': `
     a: |put 1| |del ...
     b:              |get 1|  |get -|`,
-  'keys do not meet': `
+  'independent keys': `
     a: |x.put 1|  |y.get -|
     b:   |y.put 1 ...
     c:            |x.get 1|   |y.get 1|`,
   'versions that grow': `
     a: |put 1 v4| |put 2 v9|
     b:                      |get 2 v9| |cas v9 3 v12|`,
-  'a write whose version only a later read tells': `
+  'a write whose version only a later read reveals': `
     a: |put 1 v4| |put 2 ...
     b:                  |get 2 v7| |cas v4 3 no|  |cas v7 4 v8|`,
-  'a swap over a version without an answer': `
+  'an unanswered compare-and-set by version': `
     a: |put 1 v4| |cas v4 2 ...
     b:                       |get 1 v4| |get 2 v6|`,
   'reads of many clients agree on one order of writes': `
@@ -76,14 +76,14 @@ const legal: Record<string, string> = {
 const illegal: Record<string, string> = {
   'a stale read': `
     a: |put 1|  |put 2|  |get 1|`,
-  'a value nobody wrote': `
+  'a read of a value that was never written': `
     a: |put 1|  |get 7|`,
   'a lost write': `
     a: |put 1|  |get -|`,
-  'new, then old again': `
+  'one client reads a new value, then the old one': `
     a: |put 1          |
     b:   |get 1| |get -|`,
-  'new, then old again, by two clients': `
+  'one client reads a new value, then another reads the old one': `
     a: |put 1              |
     b:   |get 1|
     c:            |get -|`,
@@ -94,47 +94,51 @@ const illegal: Record<string, string> = {
     d:                     |get 1|`,
   'a read from the future': `
     a: |get 1|  |put 1|`,
-  'an unanswered write seen and unseen': `
+  'an unanswered write that is read and then disappears': `
     a: |put 1 ...
     b:          |get 1|   |get -|`,
   'an unanswered write that runs twice': `
     a: |put 1 ...
     b:          |get 1|  |put 2|  |get 1|`,
-  'two swaps that both won': `
+  'two conflicting compare-and-sets that both succeed': `
     a: |put 1| |cas 1 2|
     b:         |cas 1 3|`,
-  'a swap that lost for no reason': `
+  'a compare-and-set that fails on a matching value': `
     a: |put 1| |cas 1 2 no|`,
-  'a swap that won over another value': `
+  'a compare-and-set that succeeds on a different value': `
     a: |put 1| |cas 2 3|`,
   'two deletes of one value': `
     a: |put 1| |del|
     b:         |del|`,
-  'a delete undone': `
+  'a deleted value that reappears': `
     a: |put 1| |del|  |get 1|`,
-  'deleting nothing': `
+  'a successful delete of a missing key': `
     a: |del|`,
-  'a version that shrinks': `
+  'a decreasing version': `
     a: |put 1 v4| |put 2 v3|`,
-  'a version twice': `
+  'two writes with the same version': `
     a: |put 1 v4  |
     b:  |put 2 v4 |`,
   'a read of a value with the version of another': `
     a: |put 1 v4| |put 2 v5| |get 2 v4|`,
-  'a swap over a version that is gone': `
+  'a compare-and-set that succeeds on an old version': `
     a: |put 1 v4| |put 2 v5| |cas v4 3 v6|`,
-  'a swap refused over the version that is there': `
+  'a compare-and-set that fails on the current version': `
     a: |put 1 v4| |cas v4 3 no|`,
   'one wrong key among good ones': `
     a: |x.put 1|  |y.put 1|  |x.get 1|
     b:                         |y.get -|`,
 }
 
-describe('the checker', () => {
-  test.each(Object.entries(legal))('accepts %s', (_, picture) => expect(verdict(picture)).toBe('ok'))
-  test.each(Object.entries(illegal))('refuses %s', (_, picture) => expect(verdict(picture)).toBe('violation'))
+describe('the linearizability checker', () => {
+  test.each(Object.entries(legal))('accepts a linearizable history: %s', (_, picture) =>
+    expect(verdict(picture)).toBe('ok'),
+  )
+  test.each(Object.entries(illegal))('rejects a non-linearizable history: %s', (_, picture) =>
+    expect(verdict(picture)).toBe('violation'),
+  )
 
-  test('names the key and the shortest beginning that is wrong', () => {
+  test('reports the key and the shortest history prefix that violates linearizability', () => {
     const history = diagram(`
       a: |x.put 1|  |put 2|  |get 1|  |put 3| |get 3|
       b: |y.put 1|                               |put 4 ...`)
@@ -151,7 +155,7 @@ describe('the checker', () => {
     ])
   })
 
-  test('says unknown at its limits, never ok', () => {
+  test('returns "unknown" when the search reaches its step or memory limit', () => {
     const writes = Array.from({ length: 12 }, (_, at) => `c${at}: |put ${at}${' '.repeat(20)}|`)
     const history = diagram([...writes, `r: ${' '.repeat(40)}|get 99|`].join('\n'))
     expect(checkLinearizable(history, model).verdict).toBe('violation')
@@ -164,7 +168,7 @@ describe('the checker', () => {
     })
   })
 
-  test('refuses a history that makes no sense', () => {
+  test('throws on a history with invalid call or return times', () => {
     const [good] = diagram('a: |put 1|')
     const of = (change: object) => () => checkLinearizable([{ ...good, ...change } as never], model)
     expect(of({ return: -1 })).toThrow('operation 0 returns at -1')
@@ -173,7 +177,7 @@ describe('the checker', () => {
     expect(of({ call: Number.NaN })).toThrow(RangeError)
   })
 
-  test('is not lost among writes without an answer', () => {
+  test('checks a history with 60 unanswered writes within its limits', () => {
     const lost = Array.from({ length: 60 }, (_, at) => `l${at}: ${' '.repeat(at % 7)}|put l${at} ...`)
     const versions = (last: number) => `
       a:        |put 1 v5|  |put 2 v9|   |get 2 v9|  |put 3 v40|
@@ -186,7 +190,7 @@ describe('the checker', () => {
     expect(verdict([...lost, seen.replace(/l7.$/, 'l9|')].join('\n'))).toBe('ok')
   })
 
-  test('takes a long history with many clients', () => {
+  test('checks a history of 20,000 operations from ten clients', () => {
     const history: Operation<unknown, unknown>[] = []
     for (let at = 0; at < 20_000; at++)
       history.push({
@@ -200,7 +204,7 @@ describe('the checker', () => {
   })
 })
 
-test('a GPU has one owner', () => {
+test('accepts only histories in which a GPU has one owner at a time', () => {
   const at = (call: number, end: number, kind: 'claim' | 'release', task: string, done?: boolean) => ({
     client: task,
     input: { kind, gpu: 'GPU-1', task },
@@ -219,7 +223,7 @@ test('a GPU has one owner', () => {
   ).toBe('violation')
 })
 
-test('an attempt starts once', () => {
+test('accepts only histories in which each attempt starts once and in order', () => {
   const at = (call: number, end: number, attempt: number, started?: boolean) => ({
     client: 'n',
     input: { run: 'r', attempt },
@@ -234,8 +238,8 @@ test('an attempt starts once', () => {
   expect(check(at(1, 5, 2, true), at(6, 9, 1, true))).toBe('violation')
 })
 
-describe('the recorder', () => {
-  test('keeps answers, leaves out what was refused, and keeps open what has no answer', () => {
+describe('the history recorder', () => {
+  test('records answered and unanswered operations, but omits rejected ones', () => {
     const history = recordHistory<string, number>()
     const one = history.call('a', 'one')
     const two = history.call('b', 'two')

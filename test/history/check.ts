@@ -5,25 +5,25 @@ import { type Found, type Limits, search } from './search.ts'
 const defaults: Limits = { steps: 20_000_000, bytes: 512 * 1024 ** 2 }
 
 export interface Verdict<Input, Output> {
-  /** `unknown`: a limit was met first. It says nothing, so whoever asks must not take it for `ok`. */
+  /** `unknown` means that the search reached a limit. Callers must not treat it as `ok`. */
   readonly verdict: 'ok' | 'violation' | 'unknown'
   readonly keys: number
   readonly operations: number
   readonly steps: number
-  /** The key that decided it, and for people why; absent when ok. */
+  /** The key that caused the verdict, and an explanation. Both are absent for `ok`. */
   readonly key?: string
   readonly report?: string
-  /** The shortest beginning of that key's history that no order explains. */
+  /** The shortest prefix of that key's history that is not linearizable. */
   readonly counterexample?: readonly Operation<Input, Output>[]
 }
 
-/** Is there, for every key, one order of the operations that respects real time and gives every client its answer? */
+/** Checks that each key has an order of operations that respects real time and matches every response. */
 export function checkLinearizable<State, Input, Output>(
   history: readonly Operation<Input, Output>[],
   model: Model<State, Input, Output>,
   limits: Partial<Limits> = {},
 ): Verdict<Input, Output> {
-  history.forEach(mustMakeSense)
+  history.forEach(validateOperation)
   const bounds = { ...defaults, ...limits }
   const byKey = Map.groupBy(history, ({ input }) => model.keyOf(input))
   let steps = 0
@@ -46,7 +46,7 @@ export function checkLinearizable<State, Input, Output>(
   return unknown ? { verdict: 'unknown', ...counts(), ...unknown } : { verdict: 'ok', ...counts() }
 }
 
-function mustMakeSense({ call, return: end, output }: Operation<unknown, unknown>, at: number): void {
+function validateOperation({ call, return: end, output }: Operation<unknown, unknown>, at: number): void {
   if (!(call <= end))
     throw new RangeError(`operation ${at} returns at ${end}, before or beside its call at ${call}`)
   if ((output === undefined) !== (end === Infinity))
@@ -65,8 +65,8 @@ function searchInferred<State, Input, Output>(
 }
 
 /**
- * The history up to a moment is linearizable whenever the whole is, so the first answer that cannot be explained is
- * found by halving. A beginning that meets a limit counts as explained: the counter-example gets longer, never wrong.
+ * Finds the first violation by binary search, because every prefix of a linearizable history is linearizable. A prefix
+ * that reaches a limit counts as linearizable, so the counterexample may be longer but is never wrong.
  */
 function shortestViolation<State, Input, Output>(
   operations: readonly Operation<Input, Output>[],
@@ -91,7 +91,7 @@ function shortestViolation<State, Input, Output>(
   return shortest
 }
 
-/** What was known at that moment. */
+/** Returns the history as it was at time `end`. */
 function until<Input, Output>(
   operations: readonly Operation<Input, Output>[],
   end: number,

@@ -1,10 +1,11 @@
 /**
- * The set of (operations in order so far, state) that a search has tried (Lowe's memo). Exact: words are compared, not
- * only hashes, because a collision would cut off the one good order. In typed arrays, since a Set ends at 2^24 members.
+ * The set of (linearized operations, state) pairs that a search has tried (Lowe's memo). It compares whole keys,
+ * because a hash collision could prune the only valid order. It uses typed arrays, because a Set holds at most 2^24
+ * items.
  */
 export class Configurations {
   readonly #maxBytes: number
-  /** Entry after entry: hash, length, words. */
+  /** Consecutive entries, each stored as hash, length and words. */
   #words = new Uint32Array(1 << 10)
   #used = 0
   /** Open addressing: where an entry starts, plus one; 0 is free. */
@@ -19,7 +20,7 @@ export class Configurations {
     return this.#size
   }
 
-  /** `full`: it was not in, and there is no room to remember it. */
+  /** Returns `full` if the key is new but the memory limit is reached. */
   add(key: Uint32Array, length: number): 'added' | 'known' | 'full' {
     const hash = hashOf(key, length)
     let slot = hash & (this.#slots.length - 1)

@@ -2,15 +2,15 @@ import type { KeyValueInput, KeyValueOutput } from './key-value.ts'
 import type { Operation } from './model.ts'
 
 /**
- * A history as a picture, one line a client, time to the right; an operation runs from bar to bar, one that ends in dots
- * got no answer.
+ * Parses a history diagram with one line per client and time running to the right. An operation runs from bar to bar.
+ * One that ends in dots got no response.
  *
  *     a: |put 1    |        |get 2 v7|
  *     b:     |cas 1 2 v7  |
  *     c:        |put 3 ...
  *
- * `get -` found nothing, `cas 1 2 no` and `del no` were refused, `cas v7 2` writes over a version, `v7` at the end is the
- * version answered, `y.get 1` is about key y (x otherwise).
+ * `get -` found no value. `cas 1 2 no` and `del no` failed. `cas v7 2` expects version 7. A final `v7` is the returned
+ * version. `y.get 1` uses the key y instead of the default x.
  */
 export function diagram(picture: string): Operation<KeyValueInput, KeyValueOutput>[] {
   const lines = picture.split('\n').filter((line) => line.trim())

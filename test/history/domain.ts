@@ -4,7 +4,7 @@ export type ClaimInput =
   | { readonly kind: 'claim'; readonly gpu: string; readonly task: string }
   | { readonly kind: 'release'; readonly gpu: string; readonly task: string }
 export interface ClaimOutput {
-  /** The claim was granted, or the task did hold what it released. */
+  /** Whether the claim was granted, or the task owned the GPU that it released. */
   readonly done: boolean
 }
 

@@ -9,13 +9,13 @@ export interface Shortest<State, Input, Output> {
 /** How many operations before the break are shown. */
 const shown = 8
 
-/** For people: how far an order goes, and which answers cannot come next. */
+/** Describes the longest valid order, and the operations that cannot follow it. */
 export function explain<State, Input, Output>(
   key: string,
   { counterexample, found }: Shortest<State, Input, Output>,
   model: Model<State, Input, Output>,
 ): string {
-  // What was inferred of an operation does not change when it was called, nor by whom.
+  // Inference changes neither the client nor the call time, so these identify an operation.
   const nameOf = ({ client, call }: Operation<Input, Output>) => `${client} ${call}`
   const taken = new Set(found.order.map(nameOf))
   const open = counterexample.filter((operation) => !taken.has(nameOf(operation)))

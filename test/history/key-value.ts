@@ -1,19 +1,19 @@
 import type { Model, Operation } from './model.ts'
 
-/** What clients ask of a key. Values are written once each, so that a read tells whose write it saw. */
+/** A client's request. Each value is written only once, so a read identifies the write that it saw. */
 export type KeyValueInput =
   | { readonly kind: 'get'; readonly key: string }
   | { readonly kind: 'put'; readonly key: string; readonly value: string }
-  /** Writes only over `expect` (null: no value), or only over that version. */
+  /** Writes only if the current value is `expect` (null for none), or if the current version is `version`. */
   | { readonly kind: 'cas'; readonly key: string; readonly expect: string | null; readonly value: string }
   | { readonly kind: 'cas'; readonly key: string; readonly version: number; readonly value: string }
   | { readonly kind: 'delete'; readonly key: string }
 
-/** What they are told. `version` where the store numbers its changes: it only grows on a key. */
+/** The response. If the store has versions, `version` increases with each change of a key. */
 export interface KeyValueOutput {
-  /** Of a get: the value, null for none. */
+  /** The value that a get returned, or null for none. */
   readonly value?: string | null
-  /** Of a cas: whether it was written; of a delete: whether there was a value. */
+  /** Whether a cas wrote its value, or a delete found one. */
   readonly done?: boolean
   readonly version?: number
 }
@@ -21,7 +21,7 @@ export interface KeyValueOutput {
 export interface KeyValueState {
   readonly value: string | null
   readonly version: number
-  /** False after a write whose version nobody was told: the true one is at least `version`. */
+  /** False after a write with an unknown version. `version` is then a lower bound. */
   readonly exact: boolean
 }
 
@@ -44,12 +44,12 @@ export function keyValueModel(
   }
 }
 
-/** Stands for every value that was written without an answer and that nobody ever saw: they are all alike. */
+/** Replaces the value of every unanswered write that no client read, because such values are interchangeable. */
 const unseen = '(unseen)'
 
 /**
- * A write without an answer whose value somebody saw did run, before that answer came, with the version seen: then it is
- * as good as answered. One whose value nobody saw or named matters only for having been there.
+ * If a client read the value of an unanswered write, treats the write as answered by then, with the observed version.
+ * If no operation read or expected the value, replaces it with `unseen`.
  */
 function infer(operations: readonly KeyValueOperation[]): KeyValueOperation[] {
   const writers = Map.groupBy(
@@ -73,7 +73,7 @@ function infer(operations: readonly KeyValueOperation[]): KeyValueOperation[] {
 
 type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>
 
-/** For each value, when the first answer came that shows it, and the version it was seen with. */
+/** Returns the time at which each value was first observed, and its version. */
 function sightings(
   operations: readonly KeyValueOperation[],
 ): Map<string, { first: number; version?: number }> {
@@ -134,7 +134,7 @@ function swap(
   const matches = 'version' in input ? versionMayBe(state, input.version) : state.value === input.expect
   const done = output ? output.done === true : true
   if (done) return matches ? write(state, input.value, output) : undefined
-  // Over a version nobody was told, either answer may be right.
+  // If the current version is unknown, either result is possible.
   return matches && !('version' in input && !state.exact) ? undefined : state
 }
 

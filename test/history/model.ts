@@ -1,31 +1,28 @@
-/** One operation of one client, on one clock for all: `call` when it was sent, `return` when its answer came. */
+/** One client operation. `call` and `return` are the times of its request and response, on a shared clock. */
 export interface Operation<Input, Output> {
   readonly client: number | string
   readonly input: Input
   /** Undefined: no answer came, so it may have run at any time after its call, or never. */
   readonly output: Output | undefined
   readonly call: number
-  /** Infinity exactly where `output` is undefined: what was given up may still run later. */
+  /** Infinity if and only if `output` is undefined, because an abandoned operation may still run later. */
   readonly return: number
 }
 
-/** What a single copy of the object, asked by one client at a time, would do. */
+/** The sequential specification of an object. */
 export interface Model<State, Input, Output> {
   readonly name: string
-  /** Operations on different keys never meet: each key is searched alone. */
+  /** Keys are independent, so each is checked separately. */
   keyOf(input: Input): string
   initial(key: string): State
   /**
-   * The state after `input` was answered with `output`, or undefined where that answer is wrong. Without an output, the
-   * state after it took effect, or undefined where it has none: then it is the same as if it never ran.
+   * Returns the state after the operation, or undefined if `output` is impossible. For an unanswered operation,
+   * undefined means that it has no effect, which is the same as never running.
    */
   step(state: State, input: Input, output: Output | undefined): State | undefined
-  /** Equal for equal states and for no others. */
+  /** Returns a string that uniquely identifies the state. */
   identify(state: State): string
-  /**
-   * Says of one key's history more than the clients were told, where answers to others imply it: what is known narrows
-   * the search. The same orders must explain it afterwards.
-   */
+  /** Narrows the search by filling in results that other responses imply. Must not change which orders are valid. */
   infer?(operations: readonly Operation<Input, Output>[]): readonly Operation<Input, Output>[]
   describe(input: Input, output: Output | undefined): string
   describeState(state: State): string

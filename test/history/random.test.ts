@@ -17,7 +17,7 @@ function randomInput(rng: Rng, at: number): KeyValueInput {
   return { kind, key, expect: rng.chance(0.2) ? null : `${rng.int(6)}`, value: `${at}` }
 }
 
-/** What a real register answers when operation `input` runs on `state`, with versions or without. */
+/** Applies `input` to a correct register, and returns the next state and the response. */
 function run(state: KeyValueState, input: KeyValueInput): [KeyValueState, KeyValueOutput] {
   const next = (value: string | null): KeyValueState => ({ value, version: state.version + 1, exact: true })
   const matches =
@@ -31,7 +31,7 @@ function run(state: KeyValueState, input: KeyValueInput): [KeyValueState, KeyVal
   return state.value === null ? [state, { done: false }] : [next(null), { done: true }]
 }
 
-/** A history of a real register, and the same with one answer bent, which may or may not still be explainable. */
+/** Returns a history of a correct register, often with one response corrupted. It may still be linearizable. */
 function randomHistory(rng: Rng): KeyValueOperation[] {
   const numbered = rng.chance(0.5)
   const count = 3 + rng.int(4)
@@ -51,10 +51,10 @@ function randomHistory(rng: Rng): KeyValueOperation[] {
       return: lost ? Infinity : moment + 1 + rng.int(25),
     }
   })
-  return rng.chance(0.6) ? bend(rng, history) : history
+  return rng.chance(0.6) ? corrupt(rng, history) : history
 }
 
-function bend(rng: Rng, history: KeyValueOperation[]): KeyValueOperation[] {
+function corrupt(rng: Rng, history: KeyValueOperation[]): KeyValueOperation[] {
   const at = rng.int(history.length)
   return history.map((operation, index) => {
     if (index !== at || !operation.output) return operation
@@ -68,7 +68,7 @@ function bend(rng: Rng, history: KeyValueOperation[]): KeyValueOperation[] {
   })
 }
 
-test('agrees with trying every order', () => {
+test('agrees with a brute-force linearizability check on random histories', () => {
   const counts = { ok: 0, violation: 0, unknown: 0 }
   for (let seed = 0; seed < 4000; seed++) {
     const history = randomHistory(new Rng(seed))
@@ -81,7 +81,7 @@ test('agrees with trying every order', () => {
   expect(Math.min(counts.ok, counts.violation), JSON.stringify(counts)).toBeGreaterThan(500)
 })
 
-test('a beginning that is called wrong is wrong by itself, and as short as can be', () => {
+test('returns a minimal counterexample that is itself not linearizable', () => {
   let seen = 0
   for (let seed = 0; seed < 1000; seed++) {
     const { verdict, counterexample } = checkLinearizable(randomHistory(new Rng(seed)), model)
@@ -97,7 +97,7 @@ test('a beginning that is called wrong is wrong by itself, and as short as can b
   expect(seen).toBeGreaterThan(100)
 })
 
-test('the memo holds what it was given, and says when it is full', () => {
+test('remembers visited search states and reports when its memory is full', () => {
   const memo = new Configurations(1024 ** 2)
   const key = new Uint32Array(4)
   const add = (n: number) => {

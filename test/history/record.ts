@@ -1,21 +1,21 @@
 import type { Operation } from './model.ts'
 
-/** An operation under way. Exactly one of these is called, once. */
+/** An operation in progress. Call exactly one of these methods, once. */
 export interface UnderWay<Output> {
   answered(output: Output): void
-  /** It certainly did not and will not run: it leaves no trace. */
+  /** The operation did not and will not run, so it is removed from the history. */
   refused(): void
-  /** No answer, or one that leaves open whether it ran. */
+  /** The outcome is unknown. */
   unknown(): void
 }
 
 export interface HistoryRecorder<Input, Output> {
   call(client: number | string, input: Input): UnderWay<Output>
-  /** What was recorded so far; operations under way count as unanswered. */
+  /** Returns the history so far. Operations in progress count as unanswered. */
   operations(): Operation<Input, Output>[]
 }
 
-/** Records what clients see. Its clock is the order in which it is told, exact where all clients share one process. */
+/** Records client operations on a logical clock, which is exact if all clients share one process. */
 export function recordHistory<Input, Output>(): HistoryRecorder<Input, Output> {
   let now = 0
   const records = new Set<{

@@ -18,9 +18,9 @@ export interface Found<State, Input, Output> {
 }
 
 /**
- * Wing and Gong's search with Lowe's memo: from the initial state, take any operation that was called before the first
- * answer still due came, as long as the model agrees; go back when none is left. Operations without an answer have no
- * place to be due by, and are tried last; of equal ones, only the oldest, for any order has another with the oldest first.
+ * Wing and Gong's search with Lowe's memo. It takes any operation that the model accepts and that was called before the
+ * earliest remaining return, and backtracks when there is none. Unanswered operations have no deadline and are tried
+ * last. Identical unanswered operations are interchangeable, so only the oldest is tried.
  */
 export function search<State, Input, Output>(
   operations: readonly Operation<Input, Output>[],
@@ -31,9 +31,9 @@ export function search<State, Input, Output>(
   return new Search(operations, model, initial, limits).run()
 }
 
-const mostStates = 2 ** 23
+const maxStates = 2 ** 23
 
-/** One operation taken: which, and what to put back when it was the wrong one. */
+/** A linearized operation, and the values to restore when backtracking. */
 interface Frame<State> {
   readonly op: number
   readonly state: State
@@ -43,7 +43,7 @@ interface Frame<State> {
 class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>
   readonly #limits: Limits
-  /** Answered operations by call, then those without an answer by call. An operation's number is its place here. */
+  /** Answered operations, then unanswered ones, each sorted by call time. The index is the operation's number. */
   readonly #ops: readonly Operation<Input, Output>[]
   readonly #answered: number
   /** For each operation without an answer, the next older one with the same input. */
@@ -156,7 +156,7 @@ class Search<State, Input, Output> {
     return ((this.#taken[op >> 5] as number) & (1 << (op & 31))) !== 0
   }
 
-  /** As few words as tell it apart: everything before the first word with a gap is taken, nothing after the highest is. */
+  /** Adds the current configuration to the memo. The key omits leading all-one words and trailing all-zero words. */
   #remember(): 'added' | 'known' | 'full' {
     const key = this.#key
     const first = Math.min(this.#due.firstCall() >> 5, this.#answered >> 5)
@@ -174,12 +174,12 @@ class Search<State, Input, Output> {
     return this.#tried.add(key, length)
   }
 
-  /** Undefined: no room for another, as a Map ends at 2^24. */
+  /** Returns undefined when there are too many states, because a Map holds at most 2^24 entries. */
   #stateId(): number | undefined {
     const text = this.#model.identify(this.#state)
     let id = this.#stateIds.get(text)
     if (id === undefined) {
-      if (this.#stateIds.size === mostStates) return undefined
+      if (this.#stateIds.size === maxStates) return undefined
       this.#stateIds.set(text, (id = this.#stateIds.size))
     }
     return id
@@ -215,7 +215,7 @@ function olderEquals(ops: readonly Operation<unknown, unknown>[], from: number):
   return older
 }
 
-/** Calls and returns of the operations not taken yet, in order of time; taking out and putting back is constant. */
+/** The calls and returns of the remaining operations in time order, with O(1) removal and restoration. */
 class DueList {
   /** Node 0 is the head, node 1 + 2·op the call of an operation, the one after it its return. */
   readonly #next: Int32Array
@@ -227,7 +227,7 @@ class DueList {
       { node: 1 + 2 * op, at: operation.call, kind: 0 },
       { node: 2 + 2 * op, at: operation.return, kind: 1 },
     ])
-    // At the same time a call comes before a return: what touches may overlap.
+    // On a tie, calls sort before returns, so operations that share an instant count as concurrent.
     nodes.sort((a, b) => a.at - b.at || a.kind - b.kind || a.node - b.node)
     this.#next = new Int32Array(nodes.length + 1)
     this.#prev = new Int32Array(nodes.length + 1)
@@ -252,7 +252,7 @@ class DueList {
     return node === 0 ? Infinity : (this.#returns[opOf(node)] as number)
   }
 
-  /** The first operation not taken; beyond all of them when none is left. */
+  /** Returns the first remaining operation, or the number of operations if none remains. */
   firstCall(): number {
     const node = this.#next[0] as number
     return node === 0 ? this.#returns.length : opOf(node)
@@ -263,7 +263,7 @@ class DueList {
     this.#unlink(2 + 2 * op)
   }
 
-  /** Only in the reverse order of removing. */
+  /** Operations must be restored in the reverse order of their removal. */
   restore(op: number): void {
     this.#relink(2 + 2 * op)
     this.#relink(1 + 2 * op)

@@ -1,28 +1,28 @@
 import type { Entry, NodeId, Term } from '../../raft/core/types.ts'
 import { BASE, ELECTION_TICKS, type Member } from './member.ts'
 
-/** What the invariants need to know of one member. */
+/** The part of a member's state that the invariants read. */
 export interface View {
   readonly term: Term
   readonly leads: boolean
   readonly commit: number
-  /** The leader was heard too lately for another to have this vote. */
+  /** The member heard from the leader too recently to vote for another candidate. */
   readonly inLease: boolean
-  /** Entries as texts `term:data`, from the first after the founders' on. */
+  /** The entries after the initial snapshot, as `term:data`. */
   readonly log: readonly string[]
   readonly durable: readonly string[]
   readonly durableTerm: Term
-  /** Where this log stands among all logs seen, so that pairs are compared once. */
+  /** The ID of this log's content, so that each pair of logs is compared only once. */
   readonly logNumber: number
 }
 
-/** What has ever happened and must stay so: part of the state, as it decides what is allowed from there on. */
+/** History variables. They are part of the state, because they restrict which later steps are valid. */
 export interface Ghost {
-  /** Who won which term. */
+  /** The leader of each term. */
   readonly leaders: readonly (readonly [Term, NodeId])[]
-  /** What was committed, and in which term. */
+  /** The committed entries, each with the term in which it was committed. */
   readonly committed: readonly { readonly entry: string; readonly term: Term }[]
-  /** How much was committed when the read was asked for; undefined before. */
+  /** The number of committed entries when the read was requested, or undefined before that. */
   readonly read: number | undefined
 }
 
@@ -48,7 +48,7 @@ export function viewOf({ node, durable }: Member, logNumber: (log: readonly stri
   }
 }
 
-/** Within one life of a member neither its term nor its commit index goes back, nor does the log below that change. */
+/** Checks that a running member's term and commit index never decrease, and that a leader only appends. */
 export function checkStep(before: View, after: View): void {
   if (after.term < before.term) throw new Violation(`the term went back from ${before.term} to ${after.term}`)
   if (after.commit < before.commit)
@@ -57,7 +57,7 @@ export function checkStep(before: View, after: View): void {
     throw new Violation('a leader changed its log (leader append-only)')
 }
 
-/** The history after `changed` (its place among the views) took a step. */
+/** Returns the history after the member at index `changed` took a step. */
 export function witness(g: Ghost, views: readonly View[], changed: number): Ghost {
   const v = views[changed] as View
   let next = v.leads ? elected(g, v.term, changed + 1) : g
@@ -107,7 +107,7 @@ function checkLeader(g: Ghost, v: View, id: NodeId): void {
   })
 }
 
-/** Entries of the same index and term are the same, and so is all before them. */
+/** Checks log matching: logs that share an index and term are identical up to that entry. */
 export function checkLogs(a: readonly string[], b: readonly string[]): void {
   const termOf = (e: string | undefined) => e?.split(':')[0]
   for (let i = Math.min(a.length, b.length) - 1; i >= 0; i--) {
@@ -118,7 +118,7 @@ export function checkLogs(a: readonly string[], b: readonly string[]): void {
   }
 }
 
-/** A read may not be answered with less than was committed when it was asked for. */
+/** Checks that a read includes everything that was committed when it was requested. */
 export function checkRead(g: Ghost, index: number): void {
   if (g.read !== undefined && index - BASE < g.read)
     throw new Violation(

@@ -1,4 +1,4 @@
-/** Copies and texts of whole object graphs: members are nothing but data once their private fields are open. */
+/** Copies and serializes object graphs. Members are plain data once their private fields are exposed. */
 
 /** A deep copy that keeps prototypes, shared references, functions, and whatever is frozen. */
 export function copy<T>(value: T): T {
@@ -27,7 +27,7 @@ function copyOf(v: unknown, seen: Map<object, object>): unknown {
   return out
 }
 
-/** Everything in a graph as a text: equal texts mean equal behaviour. Order of insertion into maps does not count. */
+/** Serializes a graph, ignoring the insertion order of maps. Equal strings mean equal behaviour. */
 export function textOf(value: unknown): string {
   const parts: string[] = []
   write(value, parts, new Map())

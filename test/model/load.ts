@@ -18,8 +18,8 @@ export type Core = typeof node & typeof describe & typeof types
 const raft = path.join(import.meta.dirname, '../../raft/core')
 
 /**
- * The real core, with private fields opened (`#x` is read as `$x`), because the search copies and compares whole
- * members. Must be called before anything else loads raft/, so it has a process of its own.
+ * Loads the real core with its private fields exposed (`#x` becomes `$x`), because the search copies and compares whole
+ * members. It must run before anything else loads raft/, so the search needs its own process.
  */
 export async function loadCore(edits: readonly Edit[] = []): Promise<Core> {
   for (const e of edits) checkEdit(e)

@@ -3,12 +3,12 @@ import type { Entry, HardState, LogView, Message, NodeId, SnapshotMeta, Term } f
 import { copy, freeze } from './graph.ts'
 import type { Core } from './load.ts'
 
-/** The founders' empty snapshot: index 1 of term 1. */
+/** The index of the initial empty snapshot, whose term is 1. */
 export const BASE = 1
 const VOTERS = [1, 2, 3]
 export const ELECTION_TICKS = 2
 
-/** What one member holds: the core, what its log view shows, what a crash would leave, and the write under way. */
+/** A member's core, its log view, its durable state, and its write in progress. */
 export interface Member {
   readonly node: RaftNode
   readonly view: Disk
@@ -23,7 +23,7 @@ export type Event =
   | { readonly type: 'tick' | 'persist' | 'propose' | 'read' }
   | { readonly type: 'crash'; readonly written: boolean }
 
-/** What leaves a member while it takes one event. */
+/** The messages and read results that a member emits for one event. */
 export interface Output {
   readonly messages: Message[]
   readonly reads: { readonly id: string; readonly index: number }[]
@@ -70,7 +70,7 @@ const META: SnapshotMeta = freeze({
   crc32c: 0,
 })
 
-/** A member as it is founded. One that is not `slow` has a disk that writes at once. */
+/** Creates an initial member. Unless it is `slow`, its disk writes complete immediately. */
 export function founder(core: Core, id: NodeId, slow: boolean): Member {
   return start(core, id, slow, new Disk({ term: 1, vote: 0, commit: BASE }, []))
 }
@@ -83,7 +83,7 @@ function start(core: Core, id: NodeId, slow: boolean, durable: Disk): Member {
   return { node, view, durable, slow, writing: undefined }
 }
 
-/** The member afterwards, and what it sent; undefined if the event changes nothing and cannot happen. */
+/** Applies an event and returns the new member and its output, or undefined if the event is not possible. */
 export function happen(
   core: Core,
   before: Member,
@@ -106,7 +106,7 @@ function take(m: Member, event: Exclude<Event, { type: 'crash' }>, out: Output):
       tick(m.node)
       return true
     case 'propose':
-      // With its author in it, an entry of two leaders of one term would differ.
+      // Include the proposer's ID, so that two leaders of one term would propose different entries.
       return typeof m.node.propose(Uint8Array.of(m.node.id)) === 'object'
     case 'read':
       return m.node.readIndex('r')
@@ -117,7 +117,7 @@ function take(m: Member, event: Exclude<Event, { type: 'crash' }>, out: Output):
   }
 }
 
-/** A leader's heartbeat; a follower's end of lease, then its campaign. */
+/** Advances a leader to its next heartbeat, or a follower to its lease expiry and then to its campaign. */
 function tick(node: RaftNode): void {
   if (node.role === 'leader') node.tick()
   else for (let i = 0; i < ELECTION_TICKS && !node.hasReady(); i++) node.tick()
@@ -133,7 +133,7 @@ function finishWrite(m: Member, out: Output): void {
   for (const message of ready.afterSync) if (message.to !== m.node.id) out.messages.push(message)
 }
 
-/** All that a driver does at once: sends, applies, starts the next write; one that needs no disk is over at once. */
+/** Does the driver's synchronous work: sends, applies and starts the next write. Only a slow sync stays pending. */
 function settle(m: Member, out: Output): void {
   while (m.node.hasReady(!m.writing)) {
     const ready = m.node.ready(!m.writing)
@@ -147,7 +147,7 @@ function settle(m: Member, out: Output): void {
   }
 }
 
-/** Whatever was not synced is gone, except that the write under way may have made it. */
+/** Drops all unsynced state. With `written`, the write in progress reaches the disk first. */
 function crash(core: Core, { node, durable, slow, writing }: Member, written: boolean): Member {
   const left = copy(durable)
   if (written && writing) left.write(writing)

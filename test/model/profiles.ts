@@ -14,11 +14,11 @@ const calm: Omit<Bounds, 'states'> = {
   reads: 0,
 }
 
-/** What is searched: each a corner in which some rule is all that stands between two members and disagreement. */
+/** The search profiles. Each targets situations in which safety depends on a single Raft rule. */
 export const profiles: Readonly<Record<string, Omit<Bounds, 'states'>>> = {
-  /** Two candidates, a voter with a slow disk, one crash: votes that are asked for, given and forgotten. */
+  /** Two candidates, a voter with a slow disk, and one crash that can lose a vote. */
   elections: { ...calm, slow: [3], crashes: 1 },
-  /** A leader that may crash with entries half written, replicating over a network that repeats itself. */
+  /** A leader that may crash during a write, on a network that drops and duplicates messages. */
   replication: {
     ...calm,
     led: true,
@@ -30,8 +30,8 @@ export const profiles: Readonly<Record<string, Omit<Bounds, 'states'>>> = {
     drops: 1,
     duplicates: 1,
   },
-  /** A leader is replaced while it goes on proposing and answering reads: two terms, two logs that disagree. */
+  /** A leader is replaced while it still proposes entries and serves reads, which creates conflicting logs. */
   succession: { ...calm, led: true, campaigners: [2], proposals: 1, reads: 1 },
-  /** The same with disks that take their time and a crash, also of the new leader. */
+  /** A leader change with slow disks and one crash, which may hit the new leader. */
   'crash in succession': { ...calm, led: true, slow: [1, 2], beats: 1, proposals: 1, crashes: 1 },
 }

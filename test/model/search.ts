@@ -16,18 +16,18 @@ import { founder, happen, type Event, type Member } from './member.ts'
 import { Numbering, StateSet } from './states.ts'
 
 export interface Bounds {
-  /** Begin where member 1 leads and everybody knows, not where nobody does. */
+  /** Whether to start with member 1 as the established leader. */
   readonly led: boolean
-  /** Distinct states to stop at. */
+  /** The maximum number of distinct states. */
   readonly states: number
-  /** No member passes this term. The founders' is 1. */
+  /** The maximum term. The initial term is 1. */
   readonly maxTerm: number
   readonly maxMessages: number
   /** Followers that campaign when the lease is over. */
   readonly campaigners: readonly number[]
-  /** Members whose disks take their time. */
+  /** Members whose disk writes are asynchronous. */
   readonly slow: readonly number[]
-  /** Ticks of leaders. */
+  /** The maximum number of leader heartbeats. */
   readonly beats: number
   readonly proposals: number
   readonly crashes: number
@@ -44,7 +44,7 @@ export interface Report {
   readonly complete: boolean
   readonly memberStates: number
   readonly histories: number
-  /** The terms that were led, and the most entries committed, in any state. */
+  /** The terms that had a leader, and the highest number of committed entries, over all states. */
   readonly terms: readonly number[]
   readonly committed: number
   readonly messages: number
@@ -94,9 +94,9 @@ const spendable = ['beat', 'propose', 'crash', 'drop', 'duplicate', 'read'] as c
 const shift = (what: (typeof spendable)[number]): number => spendable.indexOf(what) * 4
 
 /**
- * Breadth-first search over all states of three members, their disks and the messages between them. An event changes
- * one member only, so members are numbered and what an event does to one is computed once, on the real core; the
- * states of the whole are rows of numbers.
+ * Breadth-first search over all states of three members, their disks and their messages. An event changes only one
+ * member, so member states get IDs and each transition is computed once, on the real core. A cluster state is a row of
+ * IDs.
  */
 export class Search {
   readonly #core: Core
@@ -150,7 +150,7 @@ export class Search {
     }
   }
 
-  /** Lets member 1 win while nothing goes wrong, one step at a time. False when it has. */
+  /** Takes one step of a fault-free election of member 1. Returns false when the election is complete. */
   #prologue(at: number): boolean {
     this.#states.read(at, this.#row)
     const members = [0, 1, 2].map((i) => this.#members.at(this.#row[i] as number))
@@ -213,7 +213,7 @@ export class Search {
     this.#land(at, i, kind, m, move)
   }
 
-  /** The rest of a step: what the member sent is on its way, and the invariants still hold. */
+  /** Completes a step: checks the invariants and adds the member's messages to the network. */
   #land(at: number, i: number, kind: Kind, m: number, move: Move): void {
     this.#steps++
     const next = this.#next
@@ -246,7 +246,7 @@ export class Search {
     this.#states.add(this.#next, at, this.#code(i, kind, m))
   }
 
-  /** What an event does to a member, computed the first time it is asked for. */
+  /** Returns the effect of an event on a member. The result is cached. */
   #move(i: number, kind: Kind, m: number): Move | undefined {
     const known = this.#members.at(this.#row[i] as number)
     const key = m * 16 + kinds.indexOf(kind)
@@ -297,14 +297,14 @@ export class Search {
     return this.#net(this.#nets.at(net).filter((x) => x !== m))
   }
 
-  /** Messages beyond the bound are lost, the newest first; networks may do that. So are those that nobody will heed. */
+  /** Adds messages to the network. Drops obsolete ones, and the newest ones beyond the bound. */
   #with(net: number, sent: readonly number[]): number {
     const ids = new Set(this.#nets.at(net).filter((m) => !this.#dead(m)))
     for (const m of sent) if (ids.size < this.#bounds.maxMessages && !this.#dead(m)) ids.add(m)
     return this.#net([...ids].sort((a, b) => a - b))
   }
 
-  /** Ignored without an answer, now and ever: terms that are on disk never fall. */
+  /** Returns whether the receiver will always ignore a message, because its durable term is higher. */
   #dead(m: number): boolean {
     const { type, to, term } = this.#messages.at(m)
     if (!ignoredWhenOld.has(type)) return false

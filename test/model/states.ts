@@ -1,4 +1,4 @@
-/** Gives equal things the same small number. */
+/** Assigns the same small ID to equal values. */
 export class Numbering<T> {
   readonly #numbers = new Map<string, number>()
   readonly items: T[] = []
@@ -31,7 +31,7 @@ export class StateSet {
   #table = new Int32Array(1 << 16)
   size = 0
 
-  /** Rows of `width` numbers; two more are kept beside them: the row before, and how it was left. */
+  /** Each row has `width` numbers, plus its parent row and the event that led to it. */
   constructor(width: number, limit: number) {
     this.#width = width
     this.#limit = limit
@@ -41,7 +41,7 @@ export class StateSet {
     return this.size >= this.#limit
   }
 
-  /** True if the row was not there. */
+  /** Returns true if the row is new. */
   add(row: Int32Array, from: number, by: number): boolean {
     if (this.size * 2 >= this.#table.length) this.#grow()
     const mask = this.#table.length - 1

@@ -9,7 +9,7 @@ interface Result {
   readonly reports: Record<string, Report>
 }
 
-/** The search opens the core's private fields while it loads, so it has a process of its own. */
+/** Runs the search in its own process, because it rewrites the core's private fields at load time. */
 function search(...args: string[]): Result {
   const main = path.join(import.meta.dirname, '../model/main.ts')
   const run = spawnSync(process.execPath, ['--max-old-space-size=2000', main, '--json', ...args], {
@@ -29,14 +29,14 @@ test('no reachable state of three members breaks an invariant', { timeout: 600_0
   }
   console.log(`model check: ${states} distinct states`)
   expect(states).toBeGreaterThanOrEqual(1_000_000)
-  // A search that goes nowhere proves nothing.
+  // Check that the search reached elections and commits.
   const all = Object.values(reports)
   expect(new Set(all.flatMap((r) => r.terms))).toEqual(new Set([2, 3]))
   expect(Math.max(...all.map((r) => r.committed))).toBeGreaterThanOrEqual(3)
   expect(all.every((r) => r.memberStates > 100)).toBe(true)
 })
 
-describe('a planted bug is found', () => {
+describe('planted Raft bugs', () => {
   const bugs: [string, string, Edit, RegExp][] = [
     [
       'the election restriction is not checked',
@@ -55,7 +55,7 @@ describe('a planted bug is found', () => {
       /committed is lost|addressed to itself/,
     ],
     [
-      'a vote leaves before it is durable',
+      'a vote is sent before it is durable',
       'elections',
       {
         file: 'core.ts',
@@ -85,7 +85,7 @@ describe('a planted bug is found', () => {
       /truncated or lost/,
     ],
     [
-      'a leader answers reads without asking anybody',
+      'a leader answers reads without confirming its leadership',
       'succession',
       {
         file: 'read-index.ts',
@@ -96,14 +96,14 @@ describe('a planted bug is found', () => {
     ],
   ]
 
-  test.each(bugs)('%s', { timeout: 300_000 }, (_, profile, edit, violation) => {
+  test.each(bugs)('finds a violation when %s', { timeout: 300_000 }, (_, profile, edit, violation) => {
     const { reports } = search('--profile', profile, '--edits', JSON.stringify([edit]), '--states', '1500000')
     const found = reports[profile]?.violation
     expect(found?.what).toMatch(violation)
     expect(found?.path.length).toBeGreaterThan(0)
   })
 
-  test('and an edit that fits nowhere is an error', () => {
+  test('throws when a planted bug matches no source line', () => {
     const edit = { file: 'log.ts', from: 'no such line', to: '' }
     expect(() => search('--edits', JSON.stringify([edit]))).toThrow(/should be one/)
   })
