@@ -24,7 +24,7 @@ const names = (count: number, prefix = 'exp') =>
   Array.from({ length: count }, (_, at) => `${prefix}-${String(at).padStart(4, '0')}`)
 
 describe('event retention', () => {
-  it('records each day for event retention once, and only on the leader', async () => {
+  it('advances the event retention clock once a day, and only on the leader', async () => {
     const now = () => Date.parse(world.log.events.at(-1)?.at ?? '')
     const one = new Archivist({ cluster: world.cluster, now, log: { warn: () => undefined } })
     world.log.setLeader('node-2')

@@ -70,7 +70,7 @@ function report(id: string, fields: Partial<TaskReport>): void {
   propose({ type: 'task.report', task, attempt, node: node!, state: 'Running', ...fields })
 }
 
-test('bills a remote job for its request, but uses no capacity of its supervisor node', async () => {
+test('bills a remote job for its resources, but allocates none on its supervisor node', async () => {
   propose({ type: 'prices.put', change: { gpu: 3600 } })
   propose({ type: 'quota.put', subject: 'user:ana', change: { guaranteed_gpu: 1 } })
   const { id } = await submit({ nodes: 2, command: 'torchrun x.py', resources: 'cpu=64, gpu=8' })
@@ -148,7 +148,7 @@ test('applies quotas to remote jobs in priority order, also in a dry run', async
   expect((await submit({}, true)).plan?.reason?.code).toBe('over_quota')
 })
 
-test('limits the parallel tasks of a remote array, and runs others during a retry back-off', async () => {
+test('limits the parallel tasks of a remote array job, and frees a slot during back-off', async () => {
   const { id } = await submit({ array: '1-2%1', retries: 1 })
   const states = () => (reconcile(), tasks(id).map(({ state }) => state))
   expect(states()).toEqual(['Starting', 'Queued'])

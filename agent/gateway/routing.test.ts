@@ -273,7 +273,7 @@ describe('/v1', () => {
     ['not JSON', undefined],
     [`{${'"a":1,'.repeat(255)}"model":"a"}`, 'a'],
     [`{${'"a":1,'.repeat(256)}"model":"a"}`, undefined],
-  ])('finds only the top-level model field (%#)', async (json, model) => {
+  ])('reads only the top-level model field of a JSON request (case %#)', async (json, model) => {
     expect(await modelIn(Buffer.from(json))).toBe(model)
   })
 })

@@ -52,7 +52,7 @@ beforeAll(async () => {
 afterAll(() => served.close())
 
 describe('private runs and models', () => {
-  it("denies access to private MLflow runs and models through another user's own objects", async () => {
+  it("blocks indirect access to another user's private MLflow runs and models", async () => {
     await send('bob', 'POST mlflow/registered-models/create', { name: 'mine' })
     const paths = [`0/${ids.run_id}/artifacts`, `0/models/${ids.model_id}/artifacts`, 'registry/ana/net/1']
     for (const path of paths) {

@@ -10,7 +10,7 @@ const start = () => {
   return {
     log: log.child({ agent: 'node-1' }),
     read,
-    said: (query = {}) => read(query).lines.map((line) => line.message),
+    messages: (query = {}) => read(query).lines.map((line) => line.message),
   }
 }
 
@@ -38,27 +38,27 @@ it('redacts credentials in recent log lines', () => {
 })
 
 it('filters recent log lines by cursor, level and tail', () => {
-  const { log, read, said } = start()
+  const { log, read, messages } = start()
   log.info('one')
   log.error('two')
   const { next } = read()
-  expect(said({ after: next })).toEqual([])
+  expect(messages({ after: next })).toEqual([])
   log.info('three')
-  expect(said({ after: next })).toEqual(['three'])
-  expect(said({ level: 'warn' })).toEqual(['two'])
-  expect(said({ tail: '2' })).toEqual(['two', 'three'])
-  expect(said({ tail: '0' })).toEqual([])
+  expect(messages({ after: next })).toEqual(['three'])
+  expect(messages({ level: 'warn' })).toEqual(['two'])
+  expect(messages({ tail: '2' })).toEqual(['two', 'three'])
+  expect(messages({ tail: '0' })).toEqual([])
   // A restarted agent does not recognize the cursor, so it returns all its lines.
   expect(start().read({ after: next }).lines).toEqual([])
-  expect(said({ after: 'another:2' })).toEqual(['one', 'two', 'three'])
+  expect(messages({ after: 'another:2' })).toEqual(['one', 'two', 'three'])
 })
 
 it('drops the oldest log lines above the count limit or the size limit', () => {
-  const { log, read, said } = start()
+  const { log, read, messages } = start()
   const { next } = read()
   for (let at = 0; at < mostAgentLines + 5; at++) log.info(`line ${at}`)
-  expect(said()).toHaveLength(mostAgentLines)
-  expect(said({ after: next })[0]).toBe('line 5')
+  expect(messages()).toHaveLength(mostAgentLines)
+  expect(messages({ after: next })[0]).toBe('line 5')
   for (let at = 0; at < 3; at++) log.info({ long: 'x'.repeat(400_000) }, `long ${at}`)
-  expect(said()).toEqual(['long 1', 'long 2'])
+  expect(messages()).toEqual(['long 1', 'long 2'])
 })

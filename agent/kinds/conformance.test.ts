@@ -148,7 +148,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
   })
 
   if (!isAdminOnly)
-    test('denies a team resource to a creator who left, but not to one whose team was deleted', async () => {
+    test("revokes a creator's access to a team resource only if they leave the team", async () => {
       const { world } = served
       world.addTeam('vision', { ana: 'member', ben: 'member' })
       for (const user of ['ana', 'ben'] as const) await send(user, 'PUT', '/x', { ...first, team: 'vision' })

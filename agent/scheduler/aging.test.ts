@@ -123,7 +123,7 @@ describe('quota held for aged jobs', () => {
     expect(passAndTell(replica)).toEqual(['large'])
   })
 
-  it("starts short jobs, CPU jobs and outside users' jobs while a team's GPU quota is held", () => {
+  it("holds a team's GPU quota without blocking short jobs, CPU jobs or non-team jobs", () => {
     const replica = halfUsed(13 * hour)
     replica.submit('brief', { gpu: 1, owner: 'cid', team, timeout_seconds: 3600 })
     replica.submit('plain', { team })

@@ -34,7 +34,7 @@ describe('feasibility checks', () => {
     ['mem=65gb', '65 GiB of memory requested, 64 GiB of memory allocatable'],
     ['gpu=3', '3 GPUs requested, 2 allocatable'],
     ['cpu=16, mem=1tb, gpu=1, disk=1tb', '16 CPUs requested, 8 CPUs allocatable; 1 TiB of memory requested'],
-  ])('rejects %s as unschedulable, and names the closest node', (resources, message) => {
+  ])('rejects %s as unschedulable, and names the best-matching node', (resources, message) => {
     const problem = validate({ resources })
     expect(problem?.code).toBe('never_fits')
     expect(problem?.message).toMatch(
@@ -60,7 +60,7 @@ describe('feasibility checks', () => {
     )
   })
 
-  it('suggests the capacity of the closest node, not the maximums of several nodes', () => {
+  it('suggests resource limits from the single best-matching node', () => {
     world.report('node-1', { allocatable: { cpu: 32, disk: 50 * GiB } })
     const hint = (resources: string) => validate({ resources })?.hint
     expect(hint('cpu=20, mem=60gb')).toBe(

@@ -136,7 +136,7 @@ describe('plan', () => {
     ])
   })
 
-  it('lists the nodes that could run a job first in its pending reason', () => {
+  it("lists suitable nodes first in a job's pending reason", () => {
     const nodes = [node(1, 8), node(2, 8, ['GPU-a'])]
     const { wait } = plan(state(nodes, [experiment('a', [{ gpu: 1 }]), experiment('b', [{ gpu: 1 }])]), ready)
     expect(reasonView(wait[0]?.reason)?.message).toBe(

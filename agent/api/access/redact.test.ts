@@ -126,7 +126,7 @@ describe('usage', () => {
 })
 
 describe('events', () => {
-  it("lists a user's own events even behind many hidden events of other users", async () => {
+  it("finds a user's own events among many hidden events of other users", async () => {
     world.submit('mine', { owner: 'otto' })
     for (let at = 0; at < 20; at++) world.submit(`theirs-${at}`, { owner: 'ana' })
     const page = await createEvents(world.deps()).list(otto, { page_size: 3, ...strong })

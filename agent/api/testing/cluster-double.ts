@@ -41,9 +41,9 @@ export class LogDouble {
 
   /** A new agent of the same cluster. */
   agent(node: string): ClusterDouble {
-    const made = new ClusterDouble(this, node)
-    this.agents.push(made)
-    return made
+    const agent = new ClusterDouble(this, node)
+    this.agents.push(agent)
+    return agent
   }
 
   propose(command: Command, actor: Actor): unknown {

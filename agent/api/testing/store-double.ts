@@ -86,7 +86,7 @@ export class StreamsDouble implements Streams {
   async setLive(): Promise<void> {}
 
   async append(key: StreamKey, records: readonly object[]) {
-    const stream = this.#kept(key)
+    const stream = this.#getOrCreate(key)
     for (const value of records) {
       const next = (stream.records.at(-1)?.next ?? 0) + JSON.stringify(value).length + 1
       stream.records.push({ next, value })
@@ -121,13 +121,13 @@ export class StreamsDouble implements Streams {
   }
 
   async seal(key: StreamKey) {
-    const stream = this.#kept(key)
+    const stream = this.#getOrCreate(key)
     stream.sealed = true
     this.#wake(stream)
     return { sha256: '0'.repeat(64), bytes: stream.records.at(-1)?.next ?? 0, holders: ['node-1'] }
   }
 
-  #kept(key: StreamKey): StoredStream {
+  #getOrCreate(key: StreamKey): StoredStream {
     const known = this.#streams.get(nameOf(key))
     if (known) return known
     const created: StoredStream = { records: [], sealed: false, waiting: new Set() }

@@ -170,7 +170,7 @@ describe('attacks by a member', () => {
   const shares = [{ with: 'user:bob', level: 'write' as const }]
   const share = () => api.resources('project').share(ana, 'vision', { visibility: 'private', shares })
 
-  it('prevents a member from capturing future runs by renaming a shared project', async () => {
+  it("prevents a member with write access from renaming another user's project", async () => {
     await logged('a')
     await share()
     await api.resources('project').put(bob, 'ana/vision', { tags: { task: 'vision' } })

@@ -36,7 +36,7 @@ async function codeOf(sha256: string): Promise<string[]> {
   return names
 }
 
-it('builds the demo image once for all requests, and uploads code in its language', async () => {
+it('builds the demo image only once, and uploads the matching Python code', async () => {
   const api = services()
   const [first, second] = await Promise.all([api.demo.run(admin), api.demo.run(admin)])
   const third = await api.demo.run(admin)

@@ -51,7 +51,7 @@ it('lets an admin extend a backfilled job even if that delays a pending job', as
 })
 
 it.each([{ owner: 'bob' }, { priority: 'low' as const }, { cpu: 7 }])(
-  'extends a job if the pending job has the same owner, lower priority, or still fits: %o',
+  'allows a time limit extension despite a pending job with %o',
   async (more) => {
     submitPending(more)
     expect(await extend(bob, day)).toBe(1800 + day)

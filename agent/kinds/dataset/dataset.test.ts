@@ -85,7 +85,7 @@ describe('storages', () => {
     expect(parse.mock.calls.length).toBeLessThan(200)
   })
 
-  test("never uses another member's storage credentials, or sends credentials as a token", async () => {
+  test('never uses storage credentials of another member, or as a download token', async () => {
     await addSecret(ben, 'bait')
     await services
       .resources('secret')

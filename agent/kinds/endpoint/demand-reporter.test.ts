@@ -5,7 +5,7 @@ import { Simulation } from './testing/simulation.ts'
 
 afterEach(() => vi.useRealTimers())
 
-test("reports to the leader when a follower's first request starts and its last one ends", async () => {
+test('reports the start and end of endpoint demand from a follower to the leader', async () => {
   const sim = await Simulation.create(2)
   await sim.serve('chat', { min_replicas: 0 })
   onTestFinished(() => sim.world.log.close())

@@ -97,7 +97,7 @@ it.each(['__proto__', 'constructor', 'toString'])(
   },
 )
 
-it('refuses a flow whose finished children would block all submissions of its owner', async () => {
+it('rejects a pipeline or sweep whose child jobs exceed the total limits', async () => {
   const one = { command: 'echo {{v}}', sweep: { ...sweep, trials: 1000 } }
   const env = Object.fromEntries(times(4, (at) => [`A${at}`, 'x'.repeat(30_000)]))
   expect(await submit({ steps: times(30, (at) => ({ ...one, name: `s${at}` })) })).toContain('in total')

@@ -80,7 +80,7 @@ test("a shared session gets no home volume, personal secrets or the owner's othe
   expect(await services.workspace.list({ ...lab, workload: id })).toEqual({ items: [] })
 })
 
-test("a guest cannot claim the names of the owner's future notebooks", async () => {
+test('saves notebooks of a shared session under a separate name prefix', async () => {
   world.addSession('ana', 'lab', true)
   world.run('ses-lab')
   await save('train.ipynb', 'planted')

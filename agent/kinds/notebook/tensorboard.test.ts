@@ -42,7 +42,7 @@ test("reuses TensorBoard sessions, and replaces the oldest of three only on a us
   expect(active().map((one) => one.tensorboard)).toEqual([['b'], ['c'], ['d']])
 })
 
-test("TensorBoard has neither the origin nor the home volume of its owner's notebooks", async () => {
+test('isolates TensorBoard from the browser origin and home volume of notebooks', async () => {
   world.addSession('ana', 'lab')
   const { id } = await start(ana, 'a')
   expect(new Set(active().map(({ origin }) => origin)).size).toBe(2)

@@ -262,7 +262,7 @@ describe('volume sync', () => {
 describe('volume failover', () => {
   const leased = { ...writes, loss_policy: { kind: 'lease', seconds: 60 } } as const
 
-  test('fails a volume over when all writers are lost, and later saves a conflict copy', () => {
+  test('moves a volume when all its writers are lost, and later saves a conflict copy', () => {
     written()
     start('leased', leased)
     start('held', writes)

@@ -52,7 +52,7 @@ it('refuses to extend a job into a reservation, or a job without a time limit', 
   expect(replica.refusal(extend('endless', 1))).toContain('has no time limit')
 })
 
-it('extends a job if enough GPUs stay free for a reservation, but not after its time limit', () => {
+it('extends a job on a partly reserved node only if enough GPUs and time remain', () => {
   const replica = cluster([2])
   replica.submit('a', { gpu: 1, timeout_seconds: 3600 })
   replica.run('a', 'node-1', ['GPU-1-0'])

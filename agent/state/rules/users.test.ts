@@ -135,7 +135,7 @@ describe('users', () => {
     ])
   })
 
-  it('revokes other logins on a password change and all on a reset, but no API tokens', () => {
+  it('revokes login tokens, but not API tokens, when a password is changed or reset', () => {
     user('ana')
     logIn('ana', 'a1')
     logIn('ana', 'a2')
