@@ -50,17 +50,20 @@ describe.each<[string, Change]>([
     ['a', 0, 'without'],
     ['c', 0, 'with'],
     ['c', 1, 'without'],
-  ])('is bypassed and repaired when node %s reads from byte %d, %s block sums', async (node, start, sums) => {
-    const sha256 = await storeOn('a', 'b')
-    if (sums === 'without')
-      await rm(path.join(rig.agent('a').data, 'blobs/sums', `${sha256}.sums`), { force: true })
-    await damage(blobFile('a', sha256), change)
-    await expectRange(node, sha256, start)
-    await until(async () => content.equals(await readFile(blobFile('a', sha256))))
-  })
+  ])(
+    'bypasses and repairs a damaged blob when node %s reads from byte %d, %s block checksums',
+    async (node, start, sums) => {
+      const sha256 = await storeOn('a', 'b')
+      if (sums === 'without')
+        await rm(path.join(rig.agent('a').data, 'blobs/sums', `${sha256}.sums`), { force: true })
+      await damage(blobFile('a', sha256), change)
+      await expectRange(node, sha256, start)
+      await until(async () => content.equals(await readFile(blobFile('a', sha256))))
+    },
+  )
 
   it.each(['writer', 'other'])(
-    'of a log is bypassed and repaired when the %s node reads it',
+    'bypasses and repairs a damaged log replica when the %s node reads it',
     async (reader) => {
       const key = { task: 't', attempt: 1, kind: 'log' } as const
       const records = Array.from({ length: 900 }, (_, at) => ({ line: String(at).padEnd(1000, 'x') }))
@@ -90,41 +93,35 @@ it('combines two replicas that are damaged in different places', async () => {
     await until(async () => content.equals(await readFile(blobFile(node, sha256))))
 })
 
-it.each(['a', 'c'])(
-  'reads only the blocks of a range, and fails at a damaged one, on node %s',
-  async (node) => {
-    const sha256 = await storeOn('a')
-    await damage(blobFile('a', sha256), flip(700_000))
-    await expectRange(node, sha256, 5, 300_000)
-    await expectRange(node, sha256, 1_000_000)
-    await expect(expectRange(node, sha256, 1)).rejects.toMatchObject({ code: 'data_damaged' })
-  },
-)
+it.each(['a', 'c'])('fails only range reads that include a damaged block, on node %s', async (node) => {
+  const sha256 = await storeOn('a')
+  await damage(blobFile('a', sha256), flip(700_000))
+  await expectRange(node, sha256, 5, 300_000)
+  await expectRange(node, sha256, 1_000_000)
+  await expect(expectRange(node, sha256, 1)).rejects.toMatchObject({ code: 'data_damaged' })
+})
 
-it('does not take damaged block sums for a damaged file', async () => {
+it('reads an intact blob whose block checksums are damaged', async () => {
   const sha256 = await storeOn('a')
   await damage(path.join(rig.agent('a').data, 'blobs/sums', `${sha256}.sums`), flip(12))
   await expectRange('a', sha256, 1)
 })
 
-it.each(['a', 'c'])(
-  'fails only the damaged file of a pack without another replica, on node %s',
-  async (node) => {
-    const { blobs, data } = rig.agent('a')
-    const writer = await TreeWriter.open(blobs, data)
-    for (const name of ['first', 'other'])
-      await writer.add({ path: name, type: 'file', mode: 0o644, mtime_us: 0, bytes: 5 }, Buffer.from(name))
-    const entries = await gather(readManifest(blobs, { sha256: await writer.finish(), holders: [] }))
-    await writer.close()
-    await damage(blobFile('a', entries[0]?.parts?.[0]?.[0] ?? ''), flip(2))
-    const files = new TreeContent(rig.agent(node).blobs, ['a'])
-    expect(
-      await Promise.allSettled(entries.map((entry) => text(files.read(entry, { start: 1, end: 4 })))),
-    ).toMatchObject([{ reason: { code: 'data_damaged' } }, { value: 'ther' }])
-  },
-)
+it.each(['a', 'c'])('fails only the damaged file in an unreplicated pack, on node %s', async (node) => {
+  const { blobs, data } = rig.agent('a')
+  const writer = await TreeWriter.open(blobs, data)
+  for (const name of ['first', 'other'])
+    await writer.add({ path: name, type: 'file', mode: 0o644, mtime_us: 0, bytes: 5 }, Buffer.from(name))
+  const entries = await gather(readManifest(blobs, { sha256: await writer.finish(), holders: [] }))
+  await writer.close()
+  await damage(blobFile('a', entries[0]?.parts?.[0]?.[0] ?? ''), flip(2))
+  const files = new TreeContent(rig.agent(node).blobs, ['a'])
+  expect(
+    await Promise.allSettled(entries.map((entry) => text(files.read(entry, { start: 1, end: 4 })))),
+  ).toMatchObject([{ reason: { code: 'data_damaged' } }, { value: 'ther' }])
+})
 
-it('verifies ranges on a storage, also if the storage ignores the range', async () => {
+it('verifies range reads from external storage, even if it ignores the range', async () => {
   const [sha256, url] = [await storeOn('a'), path.join(rig.agent('a').data, 'storage')]
   await mkdir(url)
   const remote = await openRemote({ id: 'nfs', type: 'nfs', url, credentials: {} })

@@ -27,17 +27,17 @@ const lines = (...values: unknown[]) =>
   Buffer.from(values.map((value) => JSON.stringify(value) + '\n').join(''))
 
 describe('a full disk under the blob store', needs.namespaces, () => {
-  test('is told as disk_low and leaves nothing half-way', async () => {
+  test('throws disk_low and leaves no partial blob when the disk fills up', async () => {
     const disk = await smallDisk(256)
     try {
       const full = await LocalBlobs.open(disk.folder, new FakeSpace())
-      const { sha256: kept } = await full.put(pieces(bytes(50_000)))
+      const { sha256: stored } = await full.put(pieces(bytes(50_000)))
       const source = pieces(bytes(1_000_000), 10_000)
       await expect(full.put(source)).rejects.toMatchObject({ code: 'disk_low' })
       expect(source.destroyed).toBe(false)
       expect(await tmpOf(disk.folder)).toEqual([])
-      expect(await buffer(full.read(kept))).toEqual(bytes(50_000))
-      // The room that the failed one took is free again.
+      expect(await buffer(full.read(stored))).toEqual(bytes(50_000))
+      // The space that the failed write used is free again.
       expect(await full.put(pieces(bytes(100_000)))).toMatchObject({ bytes: 100_000 })
     } finally {
       await disk.remove()
@@ -46,7 +46,7 @@ describe('a full disk under the blob store', needs.namespaces, () => {
 })
 
 describe('a full disk under the stream store', needs.namespaces, () => {
-  test('refuses the append as disk_low and keeps the stream whole', async () => {
+  test('throws disk_low and leaves a stream intact when an append fills the disk', async () => {
     const disk = await smallDisk(64)
     try {
       const full = await LocalStreams.open(disk.folder, new FakeSpace())
@@ -66,7 +66,7 @@ describe('a full disk under the stream store', needs.namespaces, () => {
 })
 
 describe('a real small disk', needs.namespaces, () => {
-  test('is measured', async () => {
+  test('measures the free space of a real disk before and after releasing the reserve', async () => {
     const scratch = await mkdtemp(path.join(tmpdir(), 'space-'))
     const small = await smallDisk(1024)
     try {

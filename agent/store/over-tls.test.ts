@@ -10,7 +10,7 @@ import { LocalStreams } from './streams/local-streams.ts'
 import type { StreamKey } from './store.ts'
 import { FakeSpace, gather } from './testing/rig.ts'
 
-// The store over the agents' own wire, mutual TLS and all: what the double of the other tests only imitates.
+// These tests use the real peer transport with mutual TLS, which the other store tests fake.
 
 afterEach(cleanUp)
 
@@ -23,7 +23,7 @@ interface Store {
   readonly streams: ReplicatedStreams
 }
 
-async function three(): Promise<[Store, Store, Store]> {
+async function startThree(): Promise<[Store, Store, Store]> {
   const state = new Map<number, string>()
   const store = async (member: number): Promise<Store> => {
     const wire = await startAgent(member, { state })
@@ -45,12 +45,12 @@ async function three(): Promise<[Store, Store, Store]> {
   return [await store(1), await store(2), await store(3)]
 }
 
-test('a file gets its second copy, and a download outlives its holder', async () => {
-  const [one, two, three_] = await three()
+test('replicates a blob and fails over a download over mutual TLS', async () => {
+  const [one, two, third] = await startThree()
   const content = randomBytes(24 * 1024 ** 2)
   const { sha256 } = await one.blobs.put(Readable.from([content]))
   const [, second] = await one.blobs.replicate(sha256)
-  const reader = second === 'node-2' ? three_ : two
+  const reader = second === 'node-2' ? third : two
   const { body, bytes } = await reader.blobs.open(sha256, ['node-1', second!])
   expect(bytes).toBe(content.length)
   const hash = createHash('sha256')
@@ -63,8 +63,8 @@ test('a file gets its second copy, and a download outlives its holder', async ()
   expect(hash.digest('hex')).toBe(sha256)
 })
 
-test('records are on two agents when acknowledged, followed to the seal, and read from either', async () => {
-  const [one, two, three_] = await three()
+test('replicates, follows and seals a stream over mutual TLS', async () => {
+  const [one, two, third] = await startThree()
   const following = gather(two.streams.read(metrics, { from: 0, follow: true, nodes: ['node-1'] }))
   const records = Array.from({ length: 100 }, (_, n) => ({ n }))
   const done = await Promise.all(records.map((record) => one.streams.append(metrics, [record], 2)))
@@ -72,7 +72,7 @@ test('records are on two agents when acknowledged, followed to the seal, and rea
   const { holders } = await one.streams.seal(metrics)
   expect((await following).map(({ value }) => value)).toEqual(records)
   await one.wire.stop()
-  const reader = holders[1] === 'node-2' ? three_ : two
+  const reader = holders[1] === 'node-2' ? third : two
   const read = await gather(reader.streams.read(metrics, { from: 0, follow: true, nodes: holders }))
   expect(read.map(({ value }) => value)).toEqual(records)
 })

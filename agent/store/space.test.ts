@@ -16,7 +16,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true })
 })
 
-/** A disk that the test fills. */
+/** Fakes a disk whose free space the test controls. */
 function disk(free: number, total = 100 * gibi) {
   const state = { free }
   return { state, measure: () => ({ free: state.free, total }) }
@@ -31,12 +31,12 @@ test.each([
   [4 * gibi, 1 * gibi],
   [100 * gibi, 5 * gibi],
   [1000 * gibi, 10 * gibi],
-])('the floor of a disk of %d bytes is %d', async (total, floor) => {
+])('sets the minimum free space of a %d-byte disk to %d bytes', async (total, floor) => {
   space = await DiskSpace.open(folder, { ...disk(total, total), reserve: 0 })
   expect(space.floor).toBe(floor)
 })
 
-test('below the floor it throws with the figures; running work may go a part further', async () => {
+test('throws below the minimum free space, but allows running work a lower limit', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] })
   const { state, measure } = disk(10 * gibi)
   space = await DiskSpace.open(folder, { measure, floor: 4 * gibi, reserve: 0 })
@@ -48,7 +48,7 @@ test('below the floor it throws with the figures; running work may go a part fur
   expect(space.low()).toBe(true)
 })
 
-test('check measures when its figure is older than 250 ms, low each second', async () => {
+test('caches the free disk space and refreshes it within a second', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] })
   const { state, measure } = disk(10 * gibi)
   space = await DiskSpace.open(folder, { measure, floor: gibi, reserve: 0 })
@@ -61,8 +61,8 @@ test('check measures when its figure is older than 250 ms, low each second', asy
   expect(() => space!.check()).toThrow('MiB free')
 })
 
-describe('the reserve', () => {
-  test('really takes its room, survives a restart, and is given back', async () => {
+describe('the disk reserve', () => {
+  test('allocates the disk reserve file, reuses it after a restart and releases it', async () => {
     space = await DiskSpace.open(folder, { floor: 0, reserve: 3 * mebi + 5 })
     expect(await reserved()).toBe(3 * mebi + 5)
     expect((await stat(path.join(folder, 'reserve'))).blocks * 512).toBeGreaterThanOrEqual(3 * mebi)
@@ -74,7 +74,7 @@ describe('the reserve', () => {
     expect(await reserved()).toBe(0)
   })
 
-  test('is taken as soon as the disk has space for it', async () => {
+  test('creates the disk reserve file as soon as there is enough space', async () => {
     const { state, measure } = disk(2 * mebi)
     space = await DiskSpace.open(folder, { measure, reserve: mebi })
     expect(await reserved()).toBe(0)
@@ -83,7 +83,7 @@ describe('the reserve', () => {
   })
 })
 
-test('a full disk is recognised behind other errors', () => {
+test('recognizes a full disk in the cause of a wrapped error', () => {
   const cause = new Error('IO error: /data/log/000005.log: No space left on device')
   expect([new Error('write failed', { cause }), new Error('EIO: i/o error')].map(isDiskFull)).toEqual([
     true,

@@ -95,7 +95,7 @@ export class Members {
   }
 }
 
-/** Polls until a condition is true. Only the test's time limit ends the wait. */
+/** Polls until a condition is true, and throws after about 15 seconds. */
 export async function until<T>(condition: () => T | undefined | false): Promise<T> {
   for (let waited = 0; ; waited += 2) {
     const value = condition()

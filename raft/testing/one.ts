@@ -19,7 +19,7 @@ const BASE = 1
 export interface OneOptions {
   readonly id?: NodeId
   readonly conf?: Partial<ConfState>
-  /** Terms of the stored entries, from index 2 on: the founders' empty snapshot is index 1 in term 1. */
+  /** Terms of the stored entries, starting at index 2. The initial empty snapshot is index 1, term 1. */
   readonly terms?: readonly Term[]
   readonly hard?: Partial<HardState>
   readonly config?: Partial<RaftConfig>
@@ -83,7 +83,7 @@ export class One {
     return out
   }
 
-  /** Wins an election with these voters' help. */
+  /** Wins an election with the votes of these members. */
   lead(...helpers: NodeId[]): Message[] {
     this.node.campaign()
     this.drain()

@@ -25,7 +25,7 @@ let onSnapshot: (m: SnapshotMessage, data: SnapshotBytes) => Promise<void> = () 
   Promise.reject(new Error('early'))
 const streams = new Map<number, PeerStream>()
 
-// One connection per ordered pair; the first byte tells messages from snapshots.
+// Each direction has its own connection. Its first byte selects messages or a snapshot.
 createServer((socket: Socket) => {
   socket.on('error', () => {})
   socket.once('readable', () => {
@@ -62,7 +62,7 @@ const transport: Transport = {
   onSnapshot: (f) => (onSnapshot = f),
 }
 
-/** Writes its state to a file now and then, like a state database that is behind the log at a crash. */
+/** The state is saved only on a flush, so it lags behind the log after a crash, like a real state database. */
 const stateFile = path.join(dir, 'state.json')
 class FileMachine extends ListMachine {
   override async flush(...args: Parameters<ListMachine['flush']>): Promise<void> {

@@ -26,9 +26,9 @@ interface Member {
   node: RaftNode
   /** The Ready that is being written. */
   writing: Ready | undefined
-  /** Handed out and not applied yet. */
+  /** Committed entries that are not applied yet. */
   applying: Entry[]
-  /** The state machine: the commands in their order. */
+  /** The state machine: the applied commands, in order. */
   commands: string[]
   /** Simulates a slow disk: the commands `ready` and `settle` do not complete this member's writes. */
   slow: boolean
@@ -142,7 +142,7 @@ export class Scenario {
     this.#members.set(id, { id, store, node, writing: undefined, applying: [], commands, slow: false })
   }
 
-  /** Starts the member with a log of these terms behind the founders' entry. */
+  /** Restarts the member with log entries of these terms, starting at index 2. */
   #stored({ id, store }: Member, terms: number[]): void {
     const entries = terms.map((term, i): Entry => ({
       term,
@@ -257,7 +257,7 @@ export class Scenario {
     this.#members.get(m.to)?.node.step(m)
   }
 
-  /** Messages on their way, picked by words such as `1->2`, `->2`, `1->`, a type, or `first`. */
+  /** Returns the in-flight messages that match filters such as `1->2`, `->2`, `1->`, a type or `first`. */
   #peek(words: string[]): Message[] {
     const fits = (m: Message, word: string): boolean => {
       const [from, to] = word.split('->')

@@ -39,7 +39,7 @@ async function sockets(): Promise<[Socket, Socket]> {
 const framed = (s: string) => frame(s.length, (w) => w.raw(Buffer.from(s)))
 
 describe('frames', () => {
-  test('come out whole however they are cut', () => {
+  test('reassembles frames from chunks of any size', () => {
     const words = ['', 'a', 'bc'.repeat(500), 'd']
     const wire = Buffer.concat(words.map(framed))
     for (const size of [1, 2, 7, 8, 9, 500, wire.length]) {
@@ -51,7 +51,7 @@ describe('frames', () => {
     }
   })
 
-  test('a changed byte, and a length beyond the bound, are errors', () => {
+  test('rejects a corrupt or oversized frame', () => {
     const wire = framed('hello')
     wire[10] = 0
     expect(() => [...new FrameParser().push(wire)]).toThrow(/damaged/)
@@ -60,7 +60,7 @@ describe('frames', () => {
 })
 
 describe('peer streams', () => {
-  test('carry messages in order', async () => {
+  test('delivers messages over a peer stream in order', async () => {
     const [a, b] = await sockets()
     const from = new PeerStream(a)
     const to = new PeerStream(b)
@@ -71,7 +71,7 @@ describe('peer streams', () => {
     expect(got).toEqual(Array.from({ length: 100 }, (_, i) => beat(i)))
   })
 
-  test('garbage ends the stream, and sending on it says so', async () => {
+  test('closes a peer stream on invalid data and refuses further sends', async () => {
     const [a, b] = await sockets()
     const to = new PeerStream(b)
     let messages = 0
@@ -84,7 +84,7 @@ describe('peer streams', () => {
     expect(to.send([beat(1)])).toBe(false)
   })
 
-  test('a peer that does not read is not queued for without end', () => {
+  test('limits the bytes queued for a peer that does not read', () => {
     const [a] = duplexPair()
     const from = new PeerStream(a, { maxQueued: 10_000 })
     let sent = 0
@@ -102,7 +102,7 @@ describe('snapshot streams', () => {
     }
   }
 
-  test('the sender learns that it was stored', async () => {
+  test('confirms to the sender that a snapshot was stored', async () => {
     const [a, b] = await sockets()
     let stored = 0
     const receiving = receiveSnapshot(b, async (m, data) => {
@@ -114,7 +114,7 @@ describe('snapshot streams', () => {
     expect(stored).toBe(big.length)
   })
 
-  test('is sent from where the receiver says, and not at all from beyond its end', async () => {
+  test('sends a snapshot from the requested offset, and rejects an offset beyond its end', async () => {
     const whole = { ...snapshot, meta: { ...snapshot.meta, bytes: big.length } }
     for (const from of [1, 1_000_000, big.length]) {
       const [a, b] = await sockets()
@@ -136,19 +136,19 @@ describe('snapshot streams', () => {
     await expect(writeSnapshot(a, whole, () => image())).rejects.toMatchObject({ code: 'codec' })
   })
 
-  test('a refusal before the data tells why, and nothing was sent', async () => {
+  test('returns the reason and sends no data when the receiver refuses a snapshot', async () => {
     const [a, b] = await sockets()
-    let asked = 0
+    let reads = 0
     const receiving = receiveSnapshot(b, () => Promise.reject(new Error('another one is being received')))
-    const sending = writeSnapshot(a, snapshot, () => (asked++, image()))
+    const sending = writeSnapshot(a, snapshot, () => (reads++, image()))
     await Promise.all([
       expect(sending).rejects.toThrow('the snapshot was refused: another one is being received'),
       expect(receiving).rejects.toThrow(),
     ])
-    expect(asked).toBe(0)
+    expect(reads).toBe(0)
   })
 
-  test('a frame that is larger than any of a snapshot ends it', async () => {
+  test('closes a snapshot stream on an oversized frame', async () => {
     const [a, b] = await sockets()
     a.on('error', () => {})
     const receiving = receiveSnapshot(b, () => Promise.resolve())
@@ -157,7 +157,7 @@ describe('snapshot streams', () => {
     expect(b.destroyed || b.writableEnded).toBe(true)
   })
 
-  test('a refusal in the middle ends both sides', async () => {
+  test('fails both sides when the receiver aborts during a snapshot transfer', async () => {
     const [a, b] = await sockets()
     b.on('error', () => {})
     const receiving = receiveSnapshot(b, async (_m, data) => {
@@ -170,7 +170,7 @@ describe('snapshot streams', () => {
     expect(b.destroyed).toBe(true)
   })
 
-  test('a handler that does not want it and returns leaves nothing half-read', async () => {
+  test('closes a snapshot stream when the handler returns without reading it', async () => {
     const [a, b] = await sockets()
     const receiving = receiveSnapshot(b, async () => {})
     await expect(writeSnapshot(a, snapshot, () => image())).rejects.toThrow()
@@ -178,7 +178,7 @@ describe('snapshot streams', () => {
     expect(b.destroyed).toBe(true)
   })
 
-  test('a sender that fails is not taken for the end', async () => {
+  test('does not treat a sender failure as the end of a snapshot', async () => {
     const [a, b] = await sockets()
     let ended = false
     const receiving = receiveSnapshot(b, async (_m, data) => {

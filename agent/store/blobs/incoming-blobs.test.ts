@@ -30,7 +30,7 @@ describe('a file that several nodes need', () => {
 
   const content = randomBytes(6 * MiB + 17)
   const sha256 = createHash('sha256').update(content).digest('hex')
-  const hold = (...nodes: string[]) =>
+  const storeOn = (...nodes: string[]) =>
     Promise.all(nodes.map((node) => rig.agent(node).blobs.put(Readable.from([content]))))
   async function read(
     node: string,
@@ -40,12 +40,12 @@ describe('a file that several nodes need', () => {
     const { body } = await (incoming.get(node) as Incoming).read(sha256, content.length, holders, range)
     return buffer(body)
   }
-  const asked = (node: string) =>
+  const requestCount = (node: string) =>
     rig.agent(node).peers.served.filter((line) => line.includes('/incoming/')).length
   const fileOf = (node: string) => path.join(rig.agent(node).data, 'blobs', 'incoming', sha256)
 
-  it('is fetched once however many read it, whole or in part, and is kept', async () => {
-    await hold('a')
+  it('downloads a blob once for concurrent readers and stores it locally', async () => {
+    await storeOn('a')
     const got = await Promise.all([
       read('b', ['a']),
       read('b', ['a']),
@@ -53,49 +53,49 @@ describe('a file that several nodes need', () => {
     ])
     expect(got[0]?.equals(content) && got[1]?.equals(content)).toBe(true)
     expect(got[2]).toEqual(content.subarray(5 * MiB, 5 * MiB + 10))
-    expect(asked('a')).toBe(1)
+    expect(requestCount('a')).toBe(1)
     await until(async () => (await rig.agent('b').blobs.size(sha256)) === content.length)
     expect((await read('b', ['a'])).equals(content)).toBe(true)
-    expect(asked('a')).toBe(1)
+    expect(requestCount('a')).toBe(1)
   })
 
-  it('goes from one reader to the next: the first holder gives it away once', async () => {
-    await hold('a')
-    // While it comes to b, who asks a is sent on.
+  it('relays a blob between downloading nodes so that the source sends it once', async () => {
+    await storeOn('a')
+    // While one node downloads the blob, node a redirects the other readers.
     let release = () => undefined as void
-    const held = new Promise<void>((resolve) => (release = resolve))
+    const gate = new Promise<void>((resolve) => (release = resolve))
     const { local } = rig.agent('a').blobs
-    const whole = local.read.bind(local)
-    let given = 0
+    const originalRead = local.read.bind(local)
+    let sourceReads = 0
     local.read = (...args) => {
-      given++
-      const source = whole(...args)
+      sourceReads++
+      const source = originalRead(...args)
       return Readable.from(
         (async function* () {
           let first = true
           for await (const chunk of source) {
             yield chunk as Buffer
-            if (first) await held
+            if (first) await gate
             first = false
           }
         })(),
       )
     }
     const [b, c, d] = [read('b', ['a']), read('c', ['a']), read('d', ['a'])]
-    await until(() => ['b', 'c', 'd'].reduce((sum, node) => sum + asked(node), 0) >= 2)
+    await until(() => ['b', 'c', 'd'].reduce((sum, node) => sum + requestCount(node), 0) >= 2)
     release()
     for (const got of await Promise.all([b, c, d])) expect(got.equals(content)).toBe(true)
-    expect(given).toBe(1)
+    expect(sourceReads).toBe(1)
   })
 
-  it('is gone on with from another holder when one is killed, at the byte where it stood', async () => {
-    await hold('a', 'b')
+  it('resumes a shared download from another replica when the source node is killed', async () => {
+    await storeOn('a', 'b')
     const killed: string[] = []
     for (const node of ['a', 'b']) {
       const { local } = rig.agent(node).blobs
-      const whole = local.read.bind(local)
+      const originalRead = local.read.bind(local)
       local.read = (digest, range) => {
-        const source = whole(digest, range)
+        const source = originalRead(digest, range)
         if (killed.length > 0) return source
         killed.push(node)
         return Readable.from(
@@ -111,11 +111,11 @@ describe('a file that several nodes need', () => {
     expect((await read('c', ['a', 'b'])).equals(content)).toBe(true)
     expect(killed).toHaveLength(1)
     const survivor = killed[0] === 'a' ? 'b' : 'a'
-    expect(asked(survivor)).toBe(1)
+    expect(requestCount(survivor)).toBe(1)
   })
 
-  it('is gone on with after a restart, and what was damaged meanwhile is fetched anew', async () => {
-    await hold('a')
+  it('resumes a partial download after a restart, and downloads it again if it is corrupt', async () => {
+    await storeOn('a')
     await writeFile(fileOf('b'), content.subarray(0, 4 * MiB))
     expect((await read('b', ['a'])).equals(content)).toBe(true)
 
@@ -131,17 +131,17 @@ describe('a file that several nodes need', () => {
     expect((await read('c', ['a'])).equals(content)).toBe(true)
   })
 
-  it('that no node has is got from its origin by one of those who need it; by the next when that one dies', async () => {
+  it('fetches an external blob through one node, and fails over when that node dies', async () => {
     const from: string[] = []
     let release = () => undefined as void
-    const held = new Promise<void>((resolve) => (release = resolve))
+    const gate = new Promise<void>((resolve) => (release = resolve))
     const get = async (node: string) => {
       const origin = async (at: number) => {
         from.push(node)
         return Readable.from(
           (async function* () {
             yield content.subarray(at, at + MiB)
-            await held
+            await gate
             yield content.subarray(at + MiB)
           })(),
         )
@@ -151,23 +151,23 @@ describe('a file that several nodes need', () => {
     }
     const nodes = ['b', 'c', 'd']
     const got = new Map(nodes.map((node) => [node, get(node)]))
-    const reading = () => nodes.reduce((sum, node) => sum + asked(node), 0)
+    const reading = () => nodes.reduce((sum, node) => sum + requestCount(node), 0)
     await until(() => from.length > 0 && reading() >= 2)
     expect(from).toHaveLength(1)
     const [first = ''] = from
     await rig.agent(first).peers.kill()
     release()
     for (const node of nodes) expect((await got.get(node))?.equals(content), node).toBe(true)
-    // Whoever lost it went there once more, or read from one that had.
+    // Each remaining node fetched from the origin at most once, or read from a node that did.
     expect(from.length).toBeLessThanOrEqual(3)
     expect(new Set(from).size).toBe(from.length)
     expect((await get('a')).equals(content)).toBe(true)
     expect(from).not.toContain('a')
   })
 
-  it('that was given up half-way is freed a day later, on a full disk at once, but never while it comes', async () => {
+  it('deletes an abandoned download after a day or on a full disk, but not an active one', async () => {
     const b = incoming.get('b') as Incoming
-    const left = (node: string) =>
+    const exists = (node: string) =>
       access(fileOf(node)).then(
         () => true,
         () => false,
@@ -175,28 +175,28 @@ describe('a file that several nodes need', () => {
     const tomorrow = Date.now() + 25 * 3600_000
     await writeFile(fileOf('b'), content.subarray(0, MiB))
     await b.sweep()
-    expect(await left('b')).toBe(true)
+    expect(await exists('b')).toBe(true)
     await b.sweep(tomorrow)
-    expect(await left('b')).toBe(false)
+    expect(await exists('b')).toBe(false)
     await writeFile(fileOf('b'), content.subarray(0, MiB))
     rig.agent('b').space.full = true
     await b.sweep()
-    expect(await left('b')).toBe(false)
+    expect(await exists('b')).toBe(false)
 
     let release = () => undefined as void
-    const held = new Promise<void>((resolve) => (release = resolve))
-    const slow = async () => (await held, Readable.from([content]))
+    const gate = new Promise<void>((resolve) => (release = resolve))
+    const slow = async () => (await gate, Readable.from([content]))
     const { body } = await (incoming.get('c') as Incoming).read(sha256, content.length, [], undefined, slow)
     const got = buffer(body)
-    await until(() => left('c'))
+    await until(() => exists('c'))
     await incoming.get('c')?.sweep(tomorrow)
     release()
     expect((await got).equals(content)).toBe(true)
   })
 
-  it('fails when no holder can be reached, and on a full disk', async () => {
+  it('fails a download when no replica is reachable or the disk is full', async () => {
     await expect(read('b', ['a'])).rejects.toMatchObject({ code: 'node_unreachable' })
-    await hold('a')
+    await storeOn('a')
     rig.agent('c').space.full = true
     await expect(read('c', ['a'])).rejects.toMatchObject({ code: 'disk_low' })
   })

@@ -28,7 +28,7 @@ afterEach(() => rm(data, { recursive: true }))
 const tmpOf = (folder: string) => readdir(path.join(folder, 'blobs', 'tmp'))
 const everything = async () => (await readdir(path.join(data, 'blobs'), { recursive: true })).sort()
 
-test('a stored file lies under its digest and is read back whole or in part', async () => {
+test('stores a blob under its digest and reads it whole or by range', async () => {
   const content = bytes(600_000)
   const digest = sha256(content)
   expect(await blobs.put(pieces(content))).toMatchObject({
@@ -46,14 +46,14 @@ test('a stored file lies under its digest and is read back whole or in part', as
   expect(await tmpOf(data)).toEqual([])
 })
 
-test('an empty file is a file', async () => {
+test('stores and reads an empty blob', async () => {
   const { sha256: digest } = await blobs.put(Readable.from([]))
   expect(digest).toBe(sha256(''))
   expect(await blobs.size(digest)).toBe(0)
   expect(await buffer(blobs.read(digest))).toEqual(Buffer.alloc(0))
 })
 
-test('what was stored is found after opening again; leftovers of a crash are not', async () => {
+test('retains blobs and deletes temporary files after a restart', async () => {
   const { sha256: digest } = await blobs.put(pieces(bytes(10)))
   await writeFile(path.join(data, 'blobs', 'tmp', 'half-written'), 'x')
   const again = await LocalBlobs.open(data, new FakeSpace())
@@ -61,7 +61,7 @@ test('what was stored is found after opening again; leftovers of a crash are not
   expect(await tmpOf(data)).toEqual([])
 })
 
-test('the same content from many at once is one file', async () => {
+test('stores one file for concurrent writes of the same content', async () => {
   const content = bytes(5_000)
   await Promise.all(Array.from({ length: 20 }, () => blobs.put(pieces(content))))
   const digest = sha256(content)
@@ -70,14 +70,14 @@ test('the same content from many at once is one file', async () => {
   )
 })
 
-test('another digest than promised is refused and leaves nothing', async () => {
+test('rejects a blob with the wrong digest and leaves no file', async () => {
   const wrong = blobs.put(pieces(bytes(10)), { sha256: sha256('other') })
   await expect(wrong).rejects.toMatchObject({ code: 'invalid_request' })
   expect(await everything()).toEqual(['sums', 'tmp'])
 })
 
 test.each(['', 'ABC', '../../../etc/passwd', 'g'.repeat(64), `${'a'.repeat(64)}/..`])(
-  'the digest %j names no file',
+  'rejects the invalid digest %j',
   async (digest) => {
     const refused = { code: 'invalid_request' }
     await expect(blobs.size(digest)).rejects.toMatchObject(refused)
@@ -87,7 +87,7 @@ test.each(['', 'ABC', '../../../etc/passwd', 'g'.repeat(64), `${'a'.repeat(64)}/
   },
 )
 
-test('a sender that breaks off leaves nothing', async () => {
+test('leaves no file after an interrupted blob upload', async () => {
   const source = new PassThrough()
   const storing = blobs.put(source)
   source.write(bytes(1_000), () => source.destroy(new Error('gone')))
@@ -95,21 +95,21 @@ test('a sender that breaks off leaves nothing', async () => {
   expect(await everything()).toEqual(['sums', 'tmp'])
 })
 
-test('a missing file says so when read', async () => {
+test('throws not_found when reading a missing blob', async () => {
   await expect(buffer(blobs.read(sha256('nothing')))).rejects.toMatchObject({ code: 'not_found' })
   expect(await blobs.size(sha256('nothing'))).toBeUndefined()
   expect(blobs.touch(sha256('nothing'))).toBeUndefined()
 })
 
-test('a reader that leaves half-way lets go of the file', async () => {
+test('closes a blob when its reader stops early', async () => {
   const { sha256: digest } = await blobs.put(pieces(bytes(2_000_000), 100_000))
   const reading = blobs.read(digest)
   for await (const _ of reading) break
   expect(reading.destroyed).toBe(true)
 })
 
-describe('below the floor', () => {
-  test('nothing new is stored, and the sender is left open to be told', async () => {
+describe('low disk space', () => {
+  test('rejects a blob on a full disk, but leaves the source open for the error response', async () => {
     const space = new FakeSpace()
     const full = await LocalBlobs.open(data, space)
     space.full = true
@@ -124,7 +124,7 @@ describe('sweeping', () => {
   const old = new Date('2020-01-01')
   const fileOf = (digest: string) => path.join(data, 'blobs', digest.slice(0, 2), digest)
 
-  test('takes only what nobody touched since', async () => {
+  test('deletes a blob only if it has not been touched since the cutoff time', async () => {
     const { sha256: digest } = await blobs.put(pieces(bytes(10)))
     await utimes(fileOf(digest), old, old)
     expect(blobs.sweep(digest, old.getTime() - 1)).toBe(false)
@@ -138,7 +138,7 @@ describe('sweeping', () => {
     expect(await blobs.size(digest)).toBeUndefined()
   })
 
-  test('the list has every file with its last touch, and nothing else', async () => {
+  test('lists each blob with its size and last-touched time', async () => {
     const { sha256: digest } = await blobs.put(pieces(bytes(10)))
     await utimes(fileOf(digest), old, old)
     await mkdir(path.join(data, 'blobs', 'zz'), { recursive: true })

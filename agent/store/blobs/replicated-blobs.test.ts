@@ -10,13 +10,13 @@ import { type Agent, Rig, until } from '../testing/rig.ts'
 let rig: Rig
 afterEach(() => rig.stop())
 
-/** Far more than the sockets between two agents can hold: a kill comes before the end is sent. */
+/** This exceeds the socket buffers, so a kill always interrupts the transfer. */
 const large = randomBytes(24 * 1024 ** 2)
 const digestOf = (data: Buffer) => createHash('sha256').update(data).digest('hex')
 const store = (agent: Agent, data: Buffer) => agent.blobs.put(Readable.from([data]))
 const requests = (agent: Agent, method: string) =>
   agent.peers.served.filter((line) => line.startsWith(`${method} /blobs/`))
-/** The others in the order in which `node` gives them its copies. */
+/** Returns the other agents in the order that `node` prefers for replicas. */
 const orderOf = (node: string) =>
   ranked(
     node,
@@ -28,8 +28,8 @@ const failures: [string, (agent: Agent) => void | Promise<void>][] = [
   [
     'is known to be unreachable',
     (agent) => {
-      const judged = { liveness: 'unreachable', silent_ms: 9000, usage: null } as const
-      for (const { peers } of rig.agents.values()) peers.judged.set(agent.node, judged)
+      const unreachable = { liveness: 'unreachable', silent_ms: 9000, usage: null } as const
+      for (const { peers } of rig.agents.values()) peers.judged.set(agent.node, unreachable)
     },
   ],
   ['has no space', (agent) => void (agent.space.full = true)],
@@ -43,8 +43,8 @@ const failures: [string, (agent: Agent) => void | Promise<void>][] = [
   ],
 ]
 
-describe('replicate', () => {
-  test('has one other node hold the same bytes, and sends them once', async () => {
+describe('blob replication', () => {
+  test('replicates a blob to one other node and sends it only once', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { blobs } = rig.agent('a')
     const { sha256 } = await store(rig.agent('a'), large)
@@ -56,7 +56,7 @@ describe('replicate', () => {
     expect(requests(first!, 'PUT').length).toBe(1)
   })
 
-  test('what belongs together goes to one node, and different things to different ones', async () => {
+  test("replicates one task's blobs to the same node, and spreads tasks across nodes", async () => {
     rig = await Rig.start('a', 'b', 'c', 'd', 'e')
     const { blobs } = rig.agent('a')
     const places = new Set<string | undefined>()
@@ -72,24 +72,24 @@ describe('replicate', () => {
     expect(places).toEqual(new Set(['b', 'c', 'd', 'e']))
   })
 
-  test('alone in the cluster, one copy is all there can be', async () => {
+  test('stores one replica of a blob in a single-node cluster', async () => {
     rig = await Rig.start('a')
     const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))
     expect(await rig.agent('a').blobs.replicate(sha256)).toEqual(['a'])
   })
 
-  test.each(failures)('falls through to the next node when the first %s', async (_, break_) => {
+  test.each(failures)('replicates a blob to the next node when the first %s', async (_, injectFailure) => {
     rig = await Rig.start('a', 'b', 'c')
     const { sha256 } = await store(rig.agent('a'), large)
     const [first, second] = orderOf('a')
-    await break_(first!)
+    await injectFailure(first!)
     expect(await rig.agent('a').blobs.replicate(sha256)).toEqual(['a', second!.node])
     expect(await first!.blobs.size(sha256)).toBeUndefined()
     expect(digestOf(await buffer(second!.blobs.read(sha256)))).toBe(sha256)
     await until(async () => (await readdir(path.join(first!.data, 'blobs', 'tmp'))).length === 0)
   })
 
-  test('goes on trying until a node comes back', async () => {
+  test('retries blob replication until a node comes back', async () => {
     rig = await Rig.start('a', 'b')
     await rig.agent('b').peers.kill()
     const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))
@@ -98,7 +98,7 @@ describe('replicate', () => {
     expect(await copying).toEqual(['a', 'b'])
   })
 
-  test('answers this node alone when told to stop', async () => {
+  test('returns only the local node when replication is aborted', async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))
     const stop = new AbortController()
@@ -109,7 +109,7 @@ describe('replicate', () => {
     expect(await rig.agent('a').blobs.replicate(sha256, stop.signal)).toEqual(['a'])
   })
 
-  test('a damaged copy is found by the receiver and does not spread', async () => {
+  test('does not replicate a corrupt blob', async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), Buffer.from('right'))
     await writeFile(path.join(rig.agent('a').data, 'blobs', sha256.slice(0, 2), sha256), 'wrong')
@@ -117,15 +117,15 @@ describe('replicate', () => {
     expect(await rig.agent('b').blobs.size(sha256)).toBeUndefined()
   })
 
-  test('what is not here cannot be copied', async () => {
+  test('throws not_found when replicating a missing blob', async () => {
     rig = await Rig.start('a', 'b')
     const missing = rig.agent('a').blobs.replicate(digestOf(large))
     await expect(missing).rejects.toMatchObject({ code: 'not_found' })
   })
 })
 
-describe('open', () => {
-  test('reads it here, or from a holder, whole or in part', async () => {
+describe('blob downloads', () => {
+  test('reads a local or remote blob, whole or by range', async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), large)
     for (const node of ['a', 'b']) {
@@ -141,7 +141,7 @@ describe('open', () => {
     expect(await buffer((await rig.agent('b').blobs.open(empty.sha256, ['a'])).body)).toEqual(Buffer.alloc(0))
   })
 
-  test('finds it on a node that nobody named', async () => {
+  test('finds a blob on a node that is not listed as a replica', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { sha256 } = await store(rig.agent('c'), Buffer.from('x'))
     expect(await buffer((await rig.agent('a').blobs.open(sha256, ['b', 'gone'])).body)).toEqual(
@@ -149,7 +149,7 @@ describe('open', () => {
     )
   })
 
-  test('a download survives the death of its holder: the next goes on at the same byte', async () => {
+  test('resumes a download from another replica when the source node dies', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { sha256 } = await store(rig.agent('a'), large)
     await store(rig.agent('b'), large)
@@ -163,7 +163,7 @@ describe('open', () => {
     expect([requests(rig.agent('a'), 'GET').length, requests(rig.agent('b'), 'GET').length]).toEqual([1, 1])
   })
 
-  test('a download waits for its only holder to come back', async () => {
+  test('resumes a download after its only source node restarts', async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), large)
     const { body } = await rig.agent('b').blobs.open(sha256, ['a'])
@@ -176,11 +176,11 @@ describe('open', () => {
     expect(digestOf(Buffer.concat(read))).toBe(sha256)
   })
 
-  test('a holder that falls silent is given up for the next', async () => {
+  test('switches to another replica when a download stalls', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { sha256 } = await store(rig.agent('a'), large)
     await store(rig.agent('b'), large)
-    // It answers the head and a first byte, then nothing ever again.
+    // Node a sends the headers and one byte, and then stalls.
     rig.agent('a').peers.serve('/blobs/', async (_from, _request, response) => {
       response.writeHead(200, { 'x-size': large.length }).write(large.subarray(0, 1))
     })
@@ -188,7 +188,7 @@ describe('open', () => {
     expect(digestOf(await buffer(body))).toBe(sha256)
   })
 
-  test('says whether nobody has it or nobody could be asked', async () => {
+  test('distinguishes a missing blob from an unreachable replica', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { blobs } = rig.agent('a')
     await expect(blobs.open(digestOf(large), ['b'])).rejects.toMatchObject({ code: 'not_found' })
@@ -196,7 +196,7 @@ describe('open', () => {
     await expect(blobs.open(digestOf(large), ['b'])).rejects.toMatchObject({ code: 'node_unreachable' })
   })
 
-  test('a body that nobody reads lets go of its holder', async () => {
+  test('closes the peer connection when a download is cancelled', async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), large)
     const { body } = await rig.agent('b').blobs.open(sha256, ['a'])
@@ -206,7 +206,7 @@ describe('open', () => {
   })
 })
 
-test('peers cannot delete files, and invalid paths are not found', async () => {
+test('rejects blob deletions, invalid paths and invalid ranges from peers', async () => {
   rig = await Rig.start('a', 'b')
   const { peers } = rig.agent('b')
   const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))

@@ -35,15 +35,15 @@ async function contents(more: { ca?: Pair; cluster?: string; member?: number } =
 
 const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toString(8)
 
-test('what was put in is found again, and secrets are for their owner alone', async () => {
-  const made = await contents()
-  await initFolder(data, made)
+test('creates and reopens a data directory, with keys readable only by their owner', async () => {
+  const initial = await contents()
+  await initFolder(data, initial)
   const folder = await openFolder(data)
   expect(folder.identity).toEqual(identity)
-  expect(folder.credentials).toEqual(made.credentials)
+  expect(folder.credentials).toEqual(initial.credentials)
   expect(folder.clusterKeys).toEqual([clusterKey])
   expect(await readdir(data)).toEqual([
-    // The second of this folder: making it was the first.
+    // This is the second lock, because creating the directory took the first.
     'agent.lock.2',
     'blobs',
     'cluster.key',
@@ -60,9 +60,9 @@ test('what was put in is found again, and secrets are for their owner alone', as
   await folder.close()
 })
 
-test('a learner has no cluster key until it is handed over', async () => {
-  const { clusterKey: _, ...made } = await contents()
-  await initFolder(data, made)
+test('opens a data directory without a cluster key, and loads keys that are saved later', async () => {
+  const { clusterKey: _, ...initial } = await contents()
+  await initFolder(data, initial)
   const folder = await openFolder(data)
   expect(folder.clusterKeys).toEqual([])
   await writeClusterKeys(data, [clusterKey, Buffer.alloc(32, 8)])
@@ -72,46 +72,46 @@ test('a learner has no cluster key until it is handed over', async () => {
   await again.close()
 })
 
-test('no folder, and an empty one, are no data folder', async () => {
+test('throws not_found for a missing or empty data directory', async () => {
   await expect(openFolder(data)).rejects.toMatchObject({ code: 'not_found' })
   await mkdir(data)
   await expect(openFolder(data)).rejects.toMatchObject({ code: 'not_found' })
 })
 
-test('a folder that cannot be made is named, with what stands in the way', async () => {
-  const made = initFolder('/proc/submarine/data', await contents())
-  await expect(made).rejects.toThrow(/Cannot create the data directory: .*\/proc\/submarine/)
+test('reports the path when the data directory cannot be created', async () => {
+  const creating = initFolder('/proc/submarine/data', await contents())
+  await expect(creating).rejects.toThrow(/Cannot create the data directory: .*\/proc\/submarine/)
 })
 
-test('a folder that is used, or holds somebody’s files, is not made anew', async () => {
+test('refuses to initialize a directory that belongs to a cluster or is not empty', async () => {
   await checkUnused(data)
-  const made = await contents()
-  await initFolder(data, made)
-  await expect(initFolder(data, made)).rejects.toThrow(/already belongs to a cluster/)
+  const initial = await contents()
+  await initFolder(data, initial)
+  await expect(initFolder(data, initial)).rejects.toThrow(/already belongs to a cluster/)
   const other = join(root, 'home')
   await mkdir(other)
   await writeFile(join(other, 'thesis.tex'), '')
-  await expect(initFolder(other, made)).rejects.toThrow(/is not empty \(it contains thesis\.tex/)
+  await expect(initFolder(other, initial)).rejects.toThrow(/is not empty \(it contains thesis\.tex/)
   expect(await readdir(other)).toEqual(['thesis.tex'])
 })
 
-test('an interrupted making is refused by open and by a second making, with what to do', async () => {
-  const made = await contents()
+test('rejects a partly created data directory and suggests deleting it', async () => {
+  const initial = await contents()
   const prepare = async () => {
     throw new Error('power cut')
   }
-  await expect(initFolder(data, { ...made, prepare })).rejects.toThrow('power cut')
-  for (const attempt of [openFolder(data), initFolder(data, made)])
+  await expect(initFolder(data, { ...initial, prepare })).rejects.toThrow('power cut')
+  for (const attempt of [openFolder(data), initFolder(data, initial)])
     await expect(attempt).rejects.toMatchObject({
       message: expect.stringContaining('creation was interrupted') as unknown,
       hint: expect.stringContaining('Delete it') as unknown,
     })
 })
 
-test('what is prepared is there before the folder counts', async () => {
-  const made = await contents()
+test('writes identity.json only after the data directory is prepared', async () => {
+  const initial = await contents()
   await initFolder(data, {
-    ...made,
+    ...initial,
     prepare: async (folders) => {
       expect(await readdir(data)).not.toContain('identity.json')
       await writeFile(join(folders.log, 'log'), 'x')
@@ -122,68 +122,72 @@ test('what is prepared is there before the folder counts', async () => {
   await folder.close()
 })
 
-const inFolder = (change: () => Promise<unknown>) => change
+const inDirectory = (change: () => Promise<unknown>) => change
 test.each([
   [
-    'damaged identity',
+    'a corrupt identity file',
     /Identity file .* is corrupt/,
-    inFolder(() => writeFile(join(data, 'identity.json'), '{')),
+    inDirectory(() => writeFile(join(data, 'identity.json'), '{')),
   ],
   [
-    'incomplete identity',
+    'an incomplete identity file',
     /Identity file .* is corrupt/,
-    inFolder(() => writeFile(join(data, 'identity.json'), '{}')),
+    inDirectory(() => writeFile(join(data, 'identity.json'), '{}')),
   ],
   [
-    'newer format',
+    'a newer format',
     /format 2, but this agent supports formats up to 1/,
-    inFolder(() => writeFile(join(data, 'identity.json'), '{"version":2,"all":"new"}')),
+    inDirectory(() => writeFile(join(data, 'identity.json'), '{"version":2,"all":"new"}')),
   ],
   [
     "another cluster's identity",
     /certificate in .* is for member 3 of cluster c1, but identity\.json is for member 3 of cluster c2/,
-    inFolder(() =>
+    inDirectory(() =>
       writeFile(join(data, 'identity.json'), JSON.stringify({ version: 1, ...identity, cluster: 'c2' })),
     ),
   ],
   [
     "another member's certificate",
     /certificate in .* is for member 4/,
-    inFolder(async () =>
+    inDirectory(async () =>
       writeFile(join(data, 'tls/node.pem'), (await contents({ member: 4 })).credentials.cert),
     ),
   ],
   [
-    "another authority's certificate",
+    'a certificate from another CA',
     /do not match/,
-    inFolder(async () => writeFile(join(data, 'tls/node.pem'), (await contents()).credentials.cert)),
+    inDirectory(async () => writeFile(join(data, 'tls/node.pem'), (await contents()).credentials.cert)),
   ],
   [
     'no certificate at all',
     /certificate in .* is for member 0/,
-    inFolder(() => writeFile(join(data, 'tls/node.pem'), '')),
+    inDirectory(() => writeFile(join(data, 'tls/node.pem'), '')),
   ],
-  ['no key', /Cannot read .*node\.key/, inFolder(() => rm(join(data, 'tls/node.key')))],
-  ['no CA', /Cannot read .*ca\.pem/, inFolder(() => rm(join(data, 'tls/ca.pem')))],
+  ['no key', /Cannot read .*node\.key/, inDirectory(() => rm(join(data, 'tls/node.key')))],
+  ['no CA', /Cannot read .*ca\.pem/, inDirectory(() => rm(join(data, 'tls/ca.pem')))],
   [
     'a key that others may read',
     /Permissions 644 for .*node\.key are too open/,
-    inFolder(() => chmod(join(data, 'tls/node.key'), 0o644)),
+    inDirectory(() => chmod(join(data, 'tls/node.key'), 0o644)),
   ],
   [
     'a cluster key that others may read',
     /Permissions 640 for .*cluster\.key are too open/,
-    inFolder(() => chmod(join(data, 'cluster.key'), 0o640)),
+    inDirectory(() => chmod(join(data, 'cluster.key'), 0o640)),
   ],
-  ['a damaged cluster key', /expected 32 bytes/, inFolder(() => writeFile(join(data, 'cluster.key'), 'abc'))],
   [
-    'a folder that others may write',
-    /Permissions 777 for .* are too open/,
-    inFolder(() => chmod(data, 0o777)),
+    'a damaged cluster key',
+    /expected 32 bytes/,
+    inDirectory(() => writeFile(join(data, 'cluster.key'), 'abc')),
   ],
-])('%s: refused with what and where, and the folder is free again', async (_, message, spoil) => {
+  [
+    'world-writable permissions',
+    /Permissions 777 for .* are too open/,
+    inDirectory(() => chmod(data, 0o777)),
+  ],
+])('rejects a data directory with %s, and releases the lock', async (_, message, corrupt) => {
   await initFolder(data, await contents())
-  await spoil()
+  await corrupt()
   await expect(openFolder(data)).rejects.toMatchObject({
     message: expect.stringMatching(message) as unknown,
     hint: expect.stringMatching(/./) as unknown,
@@ -191,12 +195,12 @@ test.each([
   await expect(openFolder(data)).rejects.not.toThrow(/in use/)
 })
 
-test('a folder in use is refused, also while it is being made; afterwards it is free', async () => {
-  const made = await contents()
+test('locks the data directory while it is being created or is open', async () => {
+  const initial = await contents()
   await initFolder(data, {
-    ...made,
+    ...initial,
     prepare: async () => {
-      await expect(initFolder(data, made)).rejects.toThrow(/in use by another agent/)
+      await expect(initFolder(data, initial)).rejects.toThrow(/in use by another agent/)
     },
   })
   const folder = await openFolder(data)
@@ -207,7 +211,7 @@ test('a folder in use is refused, also while it is being made; afterwards it is 
   await (await openFolder(data)).close()
 })
 
-test('the lock of a process that is gone is taken over, and one that only has its pid is not it', async () => {
+test('takes over a stale lock, even when its PID has been reused', async () => {
   await initFolder(data, await contents())
   const child = spawn(process.execPath, ['-e', ''])
   await once(child, 'exit')
@@ -227,7 +231,7 @@ test('the lock of a process that is gone is taken over, and one that only has it
 
 const locks = async () => (await readdir(data)).filter((name) => name.startsWith('agent.lock'))
 
-test('of many that find a stale lock at once, one gets the folder', async () => {
+test('lets only one of several concurrent callers take over a stale lock', async () => {
   await initFolder(data, await contents())
   for (let round = 0; round < 20; round++) {
     const attempts = await Promise.allSettled(Array.from({ length: 8 }, () => openFolder(data)))

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { lockFolder } from './lock.ts'
 
-/** Runs once, at the moment when a process has looked at the last lock and not yet made its own. */
+/** Runs once, after a process has read the latest lock and before it creates its own. */
 let meanwhile: (() => Promise<void>) | undefined
 vi.mock('node:fs/promises', async (original) => {
   const real = await original<typeof Files>()
@@ -20,7 +20,7 @@ vi.mock('node:fs/promises', async (original) => {
   return { ...real, readFile }
 })
 
-test('a process that was slow does not take a number that others have used and removed', async () => {
+test('does not let a slow process acquire the lock with an outdated lock number', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'submarine-lock-'))
   const path = join(folder, 'agent.lock')
   let release: (() => Promise<void>) | undefined

@@ -7,14 +7,14 @@ import { eventsFrom } from './event-table.ts'
 import { StateDb } from './state-db.ts'
 import type { EventRow } from '../../state/state.ts'
 
-/** MiB of this process's address space that are files of the folder. */
+/** Returns how many MiB of files in the directory this process has memory-mapped. */
 async function mapped(dir: string): Promise<number> {
   const lines = (await readFile('/proc/self/maps', 'utf8')).split('\n').filter((line) => line.includes(dir))
   const ranges = lines.map((line) => line.split(/[- ]/, 2).map((address) => parseInt(address, 16)))
   return ranges.reduce((sum, [from = 0, to = 0]) => sum + to - from, 0) / 1024 ** 2
 }
 
-test('a long history that was read whole does not stay in memory', { timeout: 120_000 }, async () => {
+test('does not keep a long event history in memory after reading it', { timeout: 120_000 }, async () => {
   const dir = await mkdtemp(join(tmpdir(), 'state-db-'))
   const db = await StateDb.open(dir)
   onTestFinished(() => db.close().then(() => rm(dir, { recursive: true })))

@@ -25,16 +25,16 @@ afterEach(async () => {
 const pathOf = (suffix: string) => path.join(data, 'streams', name + suffix)
 const lines = (...values: unknown[]) =>
   Buffer.from(values.map((value) => JSON.stringify(value) + '\n').join(''))
-async function lay(content: string | Buffer, suffix = '.jsonl') {
+async function writeRaw(content: string | Buffer, suffix = '.jsonl') {
   await mkdir(path.dirname(pathOf(suffix)), { recursive: true })
   await writeFile(pathOf(suffix), content)
 }
 const reopened = () => LocalStreams.open(data, new FakeSpace())
 const text = async (body: AsyncIterable<Buffer>) => Buffer.concat(await gather(body)).toString()
 
-describe('names', () => {
+describe('stream names', () => {
   test.each(['', '.', '..', '../x', 'a/b', '/a', 'a\\b', 'a\0', '-a', 'a.', 'a'.repeat(201), 'ä'])(
-    'the task id %j names no stream',
+    'rejects the task ID %j in a stream name',
     async (task) => {
       expect(() => streamName({ ...key, task })).toThrow('Invalid stream name')
       expect(parseStreamName(`${task}/1.log`)).toBeUndefined()
@@ -45,11 +45,11 @@ describe('names', () => {
     },
   )
 
-  test.each([0, -1, 1.5, NaN, Infinity])('attempt %d is none', (attempt) => {
+  test.each([0, -1, 1.5, NaN, Infinity])('rejects the attempt number %d in a stream name', (attempt) => {
     expect(() => streamName({ ...key, attempt })).toThrow('Invalid stream name')
   })
 
-  test('a name and its key are each other’s', () => {
+  test('formats and parses stream names', () => {
     expect(streamName(key)).toBe(name)
     expect(parseStreamName(name)).toEqual(key)
     for (const wrong of ['a/1.text', 'a/01.log', 'a/1.log.jsonl', 'a', 'a/b/1.log'])
@@ -57,15 +57,15 @@ describe('names', () => {
   })
 })
 
-describe('after a crash', () => {
+describe('crash recovery', () => {
   test.each([
     ['a torn last record', '{"a":1}\n{"a":2}\n{"a":', '{"a":1}\n{"a":2}\n'],
     ['nothing but a torn record', '{"a', ''],
-    ['zeros that were never written', '{"a":1}\n\0\0\0\0', '{"a":1}\n'],
-    ['whole records', '{"a":1}\n', '{"a":1}\n'],
+    ['trailing zeros', '{"a":1}\n\0\0\0\0', '{"a":1}\n'],
+    ['no damage', '{"a":1}\n', '{"a":1}\n'],
     ['a torn record longer than a block', `{"a":1}\n"${'x'.repeat(200_000)}`, '{"a":1}\n'],
-  ])('%s: only whole records stay', async (_, before, after) => {
-    await lay(before)
+  ])('retains only complete records when opening a stream with %s', async (_, before, after) => {
+    await writeRaw(before)
     const file = await streams.file(key)
     expect(file.size).toBe(after.length)
     expect(await readFile(pathOf('.jsonl'), 'utf8')).toBe(after)
@@ -77,12 +77,12 @@ describe('after a crash', () => {
     await streams.append(key, lines(1, 2), false)
     const sealed = await (await streams.file(key)).seal()
     expect((await (await reopened()).file(key)).sealed).toEqual(sealed)
-    await lay(lines(1))
+    await writeRaw(lines(1))
     expect((await (await reopened()).file(key)).sealed).toEqual(sealed)
   })
 })
 
-test('concurrent appends stand one after the other, whole', async () => {
+test('writes concurrent stream appends in order without interleaving', async () => {
   const all = Array.from({ length: 50 }, (_, index) => streams.append(key, lines({ index }), false))
   const sizes = await Promise.all(all)
   expect(sizes).toEqual(sizes.toSorted((a, b) => a - b))
@@ -90,7 +90,7 @@ test('concurrent appends stand one after the other, whole', async () => {
   expect(values.map(({ value }) => value)).toEqual(Array.from({ length: 50 }, (_, index) => ({ index })))
 })
 
-test('the tail is found backwards over blocks', async () => {
+test('finds the last N records of a stream across block boundaries', async () => {
   const records = Array.from({ length: 3_000 }, (_, index) => `${index}`.padStart(5, '0').repeat(20))
   await streams.append(key, lines(...records), false)
   const file = await streams.file(key)
@@ -102,7 +102,7 @@ test('the tail is found backwards over blocks', async () => {
   expect(await file.tailStart(0)).toBe(file.size)
 })
 
-test('a start inside a record is refused', async () => {
+test('rejects a read offset in the middle of a record', async () => {
   await streams.append(key, lines(1, 22, 333), false)
   const file = await streams.file(key)
   for (const at of [0, 2, 5, 9, 100]) await file.checkStart(at)
@@ -110,27 +110,39 @@ test('a start inside a record is refused', async () => {
     await expect(file.checkStart(at)).rejects.toMatchObject({ code: 'invalid_request' })
 })
 
-describe('placing at an offset', () => {
+describe('appending at an offset', () => {
   const first = lines('aaa', 'bbb')
   test.each([
-    ['at the end', first.length, 'ccc', { accepted: true, size: 18 }, ['aaa', 'bbb', 'ccc']],
-    ['again', 6, 'bbb', { accepted: true, size: 12 }, ['aaa', 'bbb']],
-    ['after a gap', 18, 'ddd', { accepted: false, size: 12 }, ['aaa', 'bbb']],
-    ['other bytes', 6, 'xxx', { accepted: false, size: 12, differs: true }, ['aaa', 'bbb']],
-  ] as const)('%s', async (_, offset, value, answer, after) => {
+    [
+      'accepts a record at the end of the stream',
+      first.length,
+      'ccc',
+      { accepted: true, size: 18 },
+      ['aaa', 'bbb', 'ccc'],
+    ],
+    ['ignores a duplicate record', 6, 'bbb', { accepted: true, size: 12 }, ['aaa', 'bbb']],
+    ['rejects a record after a gap', 18, 'ddd', { accepted: false, size: 12 }, ['aaa', 'bbb']],
+    [
+      'rejects a record that differs from the stored one',
+      6,
+      'xxx',
+      { accepted: false, size: 12, differs: true },
+      ['aaa', 'bbb'],
+    ],
+  ] as const)('appendAt %s', async (_, offset, value, answer, after) => {
     await streams.append(key, first, false)
     const file = await streams.file(key)
     expect(await file.appendAt(offset, lines(value))).toEqual(answer)
     expect(await readFile(pathOf('.jsonl'))).toEqual(lines(...after))
   })
 
-  test('partly known, partly new', async () => {
+  test('appends only the new part of an overlapping write', async () => {
     await streams.append(key, first, false)
     expect(await (await streams.file(key)).appendAt(6, lines('bbb', 'ccc'))).toMatchObject({ size: 18 })
     expect(await readFile(pathOf('.jsonl'))).toEqual(lines('aaa', 'bbb', 'ccc'))
   })
 
-  test('a sealed stream takes the same again, and nothing else', async () => {
+  test('accepts only duplicate writes to a sealed stream', async () => {
     await streams.append(key, first, false)
     const file = await streams.file(key)
     await file.seal()
@@ -142,8 +154,8 @@ describe('placing at an offset', () => {
   })
 })
 
-describe('following', () => {
-  test('wakes on each append, without a timer, and ends at the seal', async () => {
+describe('following a stream', () => {
+  test('delivers each appended record to a following reader until the stream is sealed', async () => {
     const file = await streams.file(key)
     const reading = text(following(file, 0))
     for (const n of [1, 2, 3]) await streams.append(key, lines(n), false)
@@ -151,13 +163,13 @@ describe('following', () => {
     expect(await reading).toBe('1\n2\n3\n')
   })
 
-  test('signs of life come between records, never within one', async () => {
+  test('sends keep-alives only between records', async () => {
     const file = await streams.file(key)
     const body = following(file, 0, { beatMs: 1 })
     await streams.append(key, lines(1), false)
     expect(String((await body.next()).value)).toBe('1\n')
     expect(String((await body.next()).value)).toBe('\n')
-    // A follower's copy may stand in the middle of a record for a while.
+    // A follower's replica may temporarily end in the middle of a record.
     await file.appendAt(2, Buffer.from('"half'))
     let next = body.next()
     for (let part; (part = String((await next).value)) !== '"half'; next = body.next())
@@ -170,7 +182,7 @@ describe('following', () => {
     await body.return(undefined)
   })
 
-  test('ends when the stream is removed, and when told to', async () => {
+  test('stops following a stream when it is removed or the reader aborts', async () => {
     const file = await streams.file(key)
     await streams.append(key, lines(1), false)
     const stop = new AbortController()
@@ -184,7 +196,7 @@ describe('following', () => {
   })
 })
 
-test('removing a stream leaves all others alone', async () => {
+test('removes one stream without affecting others', async () => {
   const other = { ...key, task: 'exp-1-worker-01' }
   const metrics = { ...key, kind: 'metrics' } as const
   for (const one of [key, metrics, other]) await streams.append(one, lines(1), false)
@@ -196,7 +208,7 @@ test('removing a stream leaves all others alone', async () => {
   expect((await streams.find(other))?.size).toBe(2)
 })
 
-test('the list has every stream with its last change', async () => {
+test('lists each stream with its modification time', async () => {
   await streams.append(key, lines(1), false)
   await (await streams.file(key)).seal()
   const old = new Date('2020-01-01')

@@ -21,7 +21,7 @@ const lines = (from: number, to: number) =>
     .map((record) => JSON.stringify(record) + '\n')
     .join('')
 
-/** The agents other than `a` in the order in which they are asked to hold a copy. */
+/** Returns the agents other than `a` in order of preference for the stream's replica. */
 const followersOf = (key: StreamKey) =>
   ranked(
     `${key.task}/${key.attempt}.${key.kind}`,
@@ -35,8 +35,8 @@ async function collect(records: AsyncIterable<StreamRecord>): Promise<unknown[]>
   return values
 }
 
-describe('two copies', () => {
-  test('an acknowledged record is on two disks, the same bytes on both', async () => {
+describe('synchronous stream replication', () => {
+  test('acknowledges a record only when it is on two nodes', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const a = rig.agent('a')
     expect(await a.streams.append(metrics, numbers(0, 3), 2)).toEqual({ size: lines(0, 3).length, copies: 2 })
@@ -46,12 +46,12 @@ describe('two copies', () => {
     expect(await contentOf(second!, metrics)).toBe('')
   })
 
-  test('a cluster of one node acknowledges its single copy', async () => {
+  test('acknowledges a record with one replica in a single-node cluster', async () => {
     rig = await Rig.start('a')
     expect(await rig.agent('a').streams.append(metrics, numbers(0, 1), 2)).toMatchObject({ copies: 1 })
   })
 
-  test('nothing is acknowledged, and nothing kept, while no second node can be had', async () => {
+  test('rejects and rolls back an append when no second node is reachable', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await rig.agent('b').peers.kill()
@@ -65,7 +65,7 @@ describe('two copies', () => {
     expect(await contentOf(rig.agent('b'), metrics)).toBe(lines(5, 6))
   })
 
-  test('what a follower kept of an append that failed is cut by the next one', async () => {
+  test('removes a failed append from the follower on the next append', async () => {
     rig = await Rig.start('a', 'b')
     const [a, b] = [rig.agent('a'), rig.agent('b')]
     await a.streams.append(metrics, numbers(0, 1), 2)
@@ -86,7 +86,7 @@ describe('two copies', () => {
     expect(await contentOf(a, metrics)).toBe(lines(0, 2))
   })
 
-  test('appends that come together share requests, in order', async () => {
+  test('batches concurrent stream appends into few requests, in order', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     const all = numbers(0, 500).map((record) => streams.append(metrics, [record], 2))
@@ -96,7 +96,7 @@ describe('two copies', () => {
     expect(await contentOf(rig.agent('b'), metrics)).toBe(lines(0, 500))
   })
 
-  test('a follower that dies is replaced, and the new one is filled from the beginning', async () => {
+  test('copies the whole stream to a new follower when the old one dies', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     const [first, second] = followersOf(metrics)
@@ -104,14 +104,14 @@ describe('two copies', () => {
     await first!.peers.kill()
     expect(await streams.append(metrics, numbers(10, 12), 2)).toMatchObject({ copies: 2 })
     expect(await contentOf(second!, metrics)).toBe(lines(0, 12))
-    // It stays where it is when the first comes back: no copying to and fro.
+    // The replica stays on the new follower when the old one returns, to avoid needless copying.
     await first!.peers.start()
     await streams.append(metrics, numbers(12, 13), 2)
     expect(await contentOf(first!, metrics)).toBe(lines(0, 10))
     expect(await contentOf(second!, metrics)).toBe(lines(0, 13))
   })
 
-  test('a follower without space is passed over', async () => {
+  test('skips a stream follower whose disk is full', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const [first, second] = followersOf(metrics)
     first!.space.full = true
@@ -120,8 +120,8 @@ describe('two copies', () => {
   })
 })
 
-describe('a follower whose copy differs', () => {
-  test('one that lost its tail is sent the rest from where it is', async () => {
+describe('diverged stream replicas', () => {
+  test('sends only the missing records to a truncated stream replica', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await streams.append(metrics, numbers(0, 10), 2)
@@ -137,7 +137,7 @@ describe('a follower whose copy differs', () => {
     ])
   })
 
-  test('after a restart of the writer it goes on with a copy of its own history', async () => {
+  test('continues stream replication without resending records after the writer restarts', async () => {
     rig = await Rig.start('a', 'b')
     await rig.agent('a').streams.append(metrics, numbers(0, 10), 2)
     await rig.crash('a')
@@ -150,10 +150,10 @@ describe('a follower whose copy differs', () => {
   })
 
   test.each([
-    ['longer than the writer after its crash', lines(0, 20)],
-    ['as long but different', lines(0, 9) + '{"n":8}\n'],
+    ["longer than the writer's copy", lines(0, 20)],
+    ['the same length but different', lines(0, 9) + '{"n":8}\n'],
     ['shorter and different', lines(100, 103)],
-  ])('one that is %s is written anew: the writer is right', async (_, content) => {
+  ])('overwrites a stream replica that is %s', async (_, content) => {
     rig = await Rig.start('a', 'b')
     await rig.agent('a').streams.append(metrics, numbers(0, 10), 2)
     await rig.crash('a')
@@ -165,24 +165,24 @@ describe('a follower whose copy differs', () => {
   })
 })
 
-describe('copying behind', () => {
-  test('is acknowledged here at once and arrives at a follower', async () => {
+describe('asynchronous stream replication', () => {
+  test('acknowledges a log append immediately and replicates it in the background', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     expect(await streams.append(log, numbers(0, 5), 1)).toEqual({ size: lines(0, 5).length, copies: 1 })
     await until(async () => (await contentOf(rig.agent('b'), log)) === lines(0, 5))
   })
 
-  test('an append waits while a copy that is being made lags far behind', async () => {
+  test('blocks appends while background replication lags far behind', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     let copying = false
     let release = () => {}
-    const held = new Promise<void>((resolve) => (release = resolve))
+    const gate = new Promise<void>((resolve) => (release = resolve))
     rig.agent('b').peers.before = ({ method }) => {
       if (method !== 'PUT') return
       copying = true
-      return held
+      return gate
     }
     await streams.append(log, numbers(0, 1), 1)
     await until(() => copying)
@@ -198,7 +198,7 @@ describe('copying behind', () => {
     await until(async () => (await rig.agent('b').streams.size(log)) === file.size)
   })
 
-  test('goes on by itself when the only follower comes back', async () => {
+  test('resumes background replication when the only follower comes back', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await rig.agent('b').peers.kill()
@@ -209,8 +209,8 @@ describe('copying behind', () => {
   })
 })
 
-describe('seal', () => {
-  test('both copies are sealed with the same digest; again is the same', async () => {
+describe('stream sealing', () => {
+  test('seals a stream on two nodes, and returns the same result when repeated', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     await streams.append(log, numbers(0, 1000), 1)
@@ -224,12 +224,12 @@ describe('seal', () => {
     expect(await (await rig.restart('a')).streams.seal(log)).toEqual(sealed)
   })
 
-  test('a stream without any record is sealed too', async () => {
+  test('seals an empty stream', async () => {
     rig = await Rig.start('a', 'b')
     expect(await rig.agent('a').streams.seal(log)).toMatchObject({ bytes: 0, holders: ['a', 'b'] })
   })
 
-  test('finds a copy that was changed in the middle, and writes it anew', async () => {
+  test('repairs a corrupt replica when sealing a stream', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await streams.append(metrics, numbers(0, 10), 2)
@@ -238,7 +238,7 @@ describe('seal', () => {
     expect(await contentOf(rig.agent('b'), metrics)).toBe(lines(0, 10))
   })
 
-  test('with nobody reachable it tries until told to stop, and names itself alone', async () => {
+  test('returns only the local replica when sealing is aborted with no reachable follower', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await rig.agent('b').peers.kill()
@@ -254,8 +254,8 @@ describe('seal', () => {
   })
 })
 
-describe('reading', () => {
-  test('from the start, from any record, and the last few', async () => {
+describe('stream reads', () => {
+  test('reads a stream from the start, from an offset or as a tail', async () => {
     rig = await Rig.start('a', 'b')
     const [a, b] = [rig.agent('a'), rig.agent('b')]
     await a.streams.append(metrics, numbers(0, 10), 2)
@@ -276,7 +276,7 @@ describe('reading', () => {
     }
   })
 
-  test('live rows reach the readers that ask for them, on any agent, and are not stored', async () => {
+  test('delivers live progress lines on request through any agent, without storing them', async () => {
     rig = await Rig.start('a', 'b')
     const a = rig.agent('a')
     const bar = [{ t: '', s: 'e', l: '1/2' }]
@@ -298,7 +298,7 @@ describe('reading', () => {
     expect(await contentOf(a, log)).toBe(lines(0, 1))
   })
 
-  test('follows across agents until the seal', async () => {
+  test('follows a stream from any agent until it is sealed', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     const readers = ['a', 'b', 'c'].map((node) =>
@@ -309,7 +309,7 @@ describe('reading', () => {
     for (const values of await Promise.all(readers)) expect(values).toEqual(numbers(0, 20))
   })
 
-  test('a follower of an idle stream sees only records, however many signs of life pass', async () => {
+  test('hides keep-alives from a reader that follows an idle stream', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await streams.append(log, numbers(0, 1), 1)
@@ -319,7 +319,7 @@ describe('reading', () => {
       for await (const record of rig.agent('b').streams.read(log, options)) seen.push(record)
     })()
     await until(() => seen.length === 1)
-    // Three beats of the rig's 50 ms, counted by the clock: nothing else tells that they passed.
+    // Wait for three 50 ms keep-alives. No event signals them.
     await new Promise((resolve) => setTimeout(resolve, 160))
     await streams.append(log, numbers(1, 2), 1)
     await streams.seal(log)
@@ -330,7 +330,7 @@ describe('reading', () => {
     ])
   })
 
-  test('goes on with the other holder at the same byte when the first dies mid-read', async () => {
+  test('resumes a stream read from another replica when the source node dies', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     const many = numbers(0, 2_000).map((record) => ({ ...record, text: 'x'.repeat(10_000) }))
@@ -348,7 +348,7 @@ describe('reading', () => {
     expect(Number(/from=(\d+)/.exec(served!)?.[1])).toBeGreaterThan(0)
   })
 
-  test('waits for the writer of an unsealed stream to come back, and ends when told to', async () => {
+  test('follows a stream across a restart of its writer until aborted', async () => {
     rig = await Rig.start('a', 'b')
     await rig.agent('a').streams.append(metrics, numbers(0, 2), 2)
     await rig.crash('a')
@@ -367,7 +367,7 @@ describe('reading', () => {
     expect(seen).toEqual(numbers(0, 3))
   })
 
-  test('says so when no holder can be reached', async () => {
+  test('throws node_unreachable when no replica of a stream is reachable', async () => {
     rig = await Rig.start('a', 'b', 'c')
     await rig.agent('a').streams.append(log, numbers(0, 2), 1)
     const [, second] = followersOf(log)

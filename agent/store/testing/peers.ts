@@ -7,7 +7,7 @@ import { ProblemError } from '../../../contract/index.ts'
 import type { NodeLiveness, PeerHandler, PeerRequest, PeerResponse, Peers } from '../../cluster/cluster.ts'
 import { problemIn } from '../../peers/peers.ts'
 
-/** TEST DOUBLE of the peer wire: plain HTTP between agents of one process, each of which can be killed at any byte. */
+/** A fake peer network: plain HTTP between agents in one process. Tests can kill an agent at any point. */
 export class LoopbackNetwork {
   readonly agents = new Map<string, LoopbackPeers>()
 
@@ -107,7 +107,7 @@ export class LoopbackPeers implements Peers {
     try {
       const answered = once(outgoing, 'response') as Promise<[http.IncomingMessage]>
       const body = request.body instanceof Readable ? request.body : Readable.from(bodyOf(request.body))
-      // A peer may answer before it has read everything: the reply counts then, not the broken pipe.
+      // A peer may respond before reading the whole body. Its response then takes precedence over the broken pipe.
       pipeline(body, outgoing).catch((error: Error) => outgoing.destroy(error))
       const [response] = await answered
       return { status: response.statusCode ?? 0, headers: response.headers, body: response }

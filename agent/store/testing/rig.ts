@@ -10,7 +10,7 @@ import { LocalStreams } from '../streams/local-streams.ts'
 import type { Space } from '../store.ts'
 import { LoopbackNetwork, type LoopbackPeers } from './peers.ts'
 
-/** TEST DOUBLE: as much space as the test says. */
+/** Fake disk space that a test can mark as full. */
 export class FakeSpace implements Space {
   full = false
   check(): void {
@@ -56,7 +56,7 @@ export class Rig {
     return this.#open(node, peers)
   }
 
-  /** As after kill -9: connections break, the process's memory is gone, the files stay. */
+  /** Simulates kill -9: connections break and memory is lost, but files remain. */
   async crash(node: string): Promise<void> {
     const { peers, blobs, streams } = this.agent(node)
     await peers.kill()

@@ -42,9 +42,9 @@ const sh = (cwd: string, script: string) =>
   execFileSync('bash', ['-ec', script], { cwd, encoding: 'latin1', maxBuffer: 2 ** 28 })
 
 function directory(script = ''): string {
-  const made = fs.mkdtempSync(path.join(root, 'd'))
-  sh(made, script)
-  return made
+  const created = fs.mkdtempSync(path.join(root, 'd'))
+  sh(created, script)
+  return created
 }
 
 const save = (from: string, more: Partial<SaveOptions> = {}) =>
@@ -87,7 +87,7 @@ interface Item {
   seconds: number
   content: Uint8Array
   target: Buffer
-  /** Which of the directories so far it goes into. */
+  /** Selects the parent among the directories created so far. */
   parent: number
 }
 const item = fc.record<Item>({
@@ -117,11 +117,11 @@ function build(at: string, items: readonly Item[]): void {
   const open = [fs.openSync(at, 'r')]
   const inside = (fd: number | undefined, bytes: Buffer) =>
     Buffer.concat([Buffer.from(`/proc/self/fd/${fd}/`), bytes])
-  const made: [Buffer, Item][] = []
+  const created: [Buffer, Item][] = []
   for (const one of items) {
     const file = inside(open[one.parent % open.length], one.name)
     if (fs.lstatSync(file, { throwIfNoEntry: false })) continue
-    made.push([file, one])
+    created.push([file, one])
     if (one.kind === 'link') fs.symlinkSync(one.target, file)
     else if (one.kind === 'directory' || one.kind === 'deep') {
       // 25 names of 200 bytes are longer than PATH_MAX.
@@ -132,7 +132,7 @@ function build(at: string, items: readonly Item[]): void {
     } else fs.writeFileSync(file, one.kind === 'large' ? randomBytes(MiB + 5) : one.content)
     if (one.kind === 'sparse') fs.truncateSync(file, 3 * MiB)
   }
-  for (const [file, { kind, mode, seconds }] of made) {
+  for (const [file, { kind, mode, seconds }] of created) {
     if (kind !== 'link') fs.chmodSync(file, mode | (kind === 'directory' || kind === 'deep' ? 0o500 : 0o400))
     fs.lutimesSync(file, seconds, seconds)
   }
@@ -157,7 +157,7 @@ test(
   },
 )
 
-test('any bytes in a name can be decoded again, and ordinary names stay as they are', () => {
+test('encodes any file name reversibly and leaves ordinary names unchanged', () => {
   fc.assert(
     fc.property(name, (bytes) => Buffer.from(decodeName(encodeName(bytes))).equals(bytes)),
     { numRuns: 2000 },
@@ -165,7 +165,7 @@ test('any bytes in a name can be decoded again, and ordinary names stay as they 
   expect(['100%.txt', 'a%20b', '模型.pt'].map(encodeName)).toEqual(['100%.txt', 'a%20b', '模型.pt'])
 })
 
-test('a sparse file stays sparse, also on the second node', async () => {
+test('keeps a sparse file sparse when it is replicated and restored', async () => {
   const { tree } = await save(directory('echo a > f; truncate -s 40M f; echo b >> f'))
   expect(await replicateTree(tree, { ...rig.agent('a'), key: 'k', patienceMs: 5000, signal })).toEqual([
     'a',
@@ -176,7 +176,7 @@ test('a sparse file stays sparse, also on the second node', async () => {
   expect(parseInt(sh(rig.agent('b').data, `du -k blobs/*/${blob}`))).toBeLessThan(2048)
 })
 
-test('a file that cannot be saved is named, and the others are saved', async () => {
+test('reports files that cannot be saved and saves the rest', async () => {
   const from = directory(
     'echo weights > model; truncate -s 1T huge; mkfifo pipe; head -c 3M /dev/urandom > big',
   )
@@ -189,7 +189,7 @@ test('a file that cannot be saved is named, and the others are saved', async () 
   ])
 })
 
-test('a copy that would fill the disk is named, and a file that has stopped changing needs no copy', async () => {
+test('skips copying a file on a full disk, but can still hard-link it', async () => {
   const from = directory('echo weights > model; head -c 3M /dev/urandom > big')
   const space = { check: () => rig.agent('b').space.check() }
   rig.agent('b').space.full = true
@@ -206,7 +206,7 @@ test('a copy that would fill the disk is named, and a file that has stopped chan
   expect(fs.statSync(path.join(linkInto, sha256)).ino).toBe(fs.statSync(path.join(from, 'big')).ino)
 })
 
-test('a file that another process may have open is copied, unless the copy does not fit', async () => {
+test('copies a file that may still be open, and hard-links it only if the disk is full', async () => {
   const [from, linkInto] = [directory('head -c 3M /dev/urandom > big'), directory()]
   expect((await save(from, { linkInto, mayBeOpen: true })).tree.files).toBe(1)
   expect(fs.readdirSync(linkInto)).toEqual([])
@@ -217,24 +217,24 @@ test('a file that another process may have open is copied, unless the copy does 
   expect([tree.files, fs.readdirSync(linkInto).map((name) => name.slice(64))]).toEqual([1, ['', '.sums']])
 })
 
-test('a name that has become a symlink is not linked into the store', async () => {
+test('does not hard-link a file that was just replaced by a symlink', async () => {
   const [from, linkInto] = [directory('head -c 3M /dev/urandom > big; ln -s /etc/passwd link'), directory()]
   const [big] = (await gather(walk(from, { signal }))).flat() as Found[]
-  // The name leads to the file when it is opened, and to the symlink when it is linked.
+  // The path is the file when it is opened, and the symlink when it is linked.
   const names = ['big', 'link'].map((one) => Buffer.from(path.join(from, one)))
   const found = Object.defineProperty({ ...big }, 'at', { get: () => names.shift() }) as Found
   await expect(capture(found, { ...rig.agent('a'), linkInto, signal })).rejects.toThrow(Changed)
   expect(fs.readdirSync(linkInto)).toEqual([])
 })
 
-test('many sparse files are read only up to a limit', async () => {
+test('limits the total size of sparse files that a save reads', async () => {
   const from = directory('truncate -s 15G a b c; truncate -s 3G d; echo weights > model')
   const { notes, tree } = await save(from, { budget: 1000 })
   expect(tree.files).toBe(1)
   expect(notes.slice(2)).toEqual(['c (sparse file of 15 GiB)', 'd (sparse file of 3 GiB)'])
 })
 
-test('a deletion does not follow a symlink that replaces a directory meanwhile', async () => {
+test('does not follow a symlink that replaces a directory during deletion', async () => {
   const fill = 'seq 3000 | xargs touch'
   const [outside, from] = [
     directory(fill),
@@ -249,10 +249,10 @@ test('a deletion does not follow a symlink that replaces a directory meanwhile',
   expect(fs.readdirSync(outside)).toHaveLength(3000)
 })
 
-/** File times advance in ticks, so a change counts as earlier than a save only after a moment. */
+/** File timestamps are coarse, so wait until earlier changes are clearly older than the next save. */
 const tick = () => delay(50)
 
-test('a second save stores only what changed, also if the size and time are the same', async () => {
+test('saves only changed files, even when their size and mtime are unchanged', async () => {
   const from = directory(
     'head -c 2M /dev/urandom > big; for i in $(seq 50); do echo $i > f$i; done; touch -d @5 f7',
   )
@@ -269,8 +269,8 @@ test('a second save stores only what changed, also if the size and time are the 
   expect(described(await restored(second.tree))).toEqual(described(from))
 })
 
-describe('while a program writes', () => {
-  test('a changing file stays at its previous version, and the checkpoint that it replaces is retained', async () => {
+describe('saving during writes', () => {
+  test('retains previous file versions and checkpoints while new ones are being written', async () => {
     const from = directory('mkdir step1; echo one > step1/model; echo old > log')
     const { tree: previous } = await save(from)
     sh(from, 'rm -r step1; echo two > step2; echo new > log')
@@ -282,7 +282,7 @@ describe('while a program writes', () => {
     expect(await pathsOf(after.tree)).toEqual(['log', 'step2'])
   })
 
-  test('a new directory is taken as a whole or not at all', async () => {
+  test('saves a new directory completely or not at all', async () => {
     const from = directory('mkdir step1 step2; echo > step1/config; echo > step2/config')
     const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000)
     onTestFinished(() => now.mockRestore())
@@ -294,14 +294,14 @@ describe('while a program writes', () => {
     expect(await pathsOf((await save(from, { stableMs, fillMs: 1000 })).tree)).toContain('step2/config')
   })
 
-  test('a file that changes during the copy is not taken', async () => {
+  test('skips a file that changes while it is copied', async () => {
     const from = directory('head -c 3M /dev/urandom > big')
     await tick()
     const space = { check: () => fs.appendFileSync(path.join(from, 'big'), 'more') }
     expect(await save(from, { space, stableMs: 10 })).toMatchObject({ tree: { files: 0 }, changing: ['big'] })
   })
 
-  test('swapping a directory or a file for a symlink reads nothing outside', async () => {
+  test('reads nothing outside the tree when a path is swapped for a symlink', async () => {
     const outside = directory('echo SECRET > f; echo SECRET > g')
     const from = directory('mkdir d; echo inside > d/f; echo inside > d/g')
     const skip: SaveOptions['skip'] = ({ entry }) => {
@@ -320,7 +320,7 @@ test('a restore replaces symlinks instead of following them', async () => {
   expect([sh(outside, 'cat f'), sh(to, 'cat f d/f')]).toEqual(['safe\n', 'new\nnew\n'])
 })
 
-test('an archive gets the files of a corrupt pack from the other replica', async () => {
+test('builds a tar archive from the other replica when a pack is corrupt', async () => {
   const { tree } = await save(directory(`echo ${randomBytes(8).toString('hex')} > a; echo b > b`))
   const { blobs, data } = rig.agent('a')
   await replicateTree(tree, { blobs, key: 'k', patienceMs: 5000, signal })
@@ -331,7 +331,7 @@ test('an archive gets the files of a corrupt pack from the other replica', async
   expect(intact.equals(await read())).toBe(true)
 })
 
-test('GNU tar unpacks an archive to the same directory, and ranges of it add up', async () => {
+test('writes a tar archive that GNU tar extracts correctly and that supports ranges', async () => {
   const long = 'n'.repeat(200)
   const from = directory(
     `mkdir -p d/empty d/${long}; echo x > d/${long}/$'\\xff\\n'; ln -s ${long} d/link; head -c 2M /dev/urandom > d/模型; chmod 750 d/模型`,
@@ -373,7 +373,7 @@ describe('the view of outputs', () => {
     ])
   })
 
-  test('gives up on a symlink that takes too many steps', async () => {
+  test('stops resolving a symlink with too many path components', async () => {
     const from = directory(`mkdir -p output/a; cd output; touch f; ln -s ${'a/../'.repeat(20)}f near
       ln -s ${'a/../'.repeat(800)}f far`)
     const view = await TreeView.ofOutputs(rig.agent('a').blobs, (await save(from)).tree)
@@ -422,6 +422,6 @@ test.each([
   [[{ ...file, path: 'a', type: 'deleted' }], /\/type/],
   [[{ ...file, path: 'a', bytes: 5, parts: [[file.sha256, 0, 4]] }], /do not add up/],
   [[{ ...file, path: 'a', bytes: 2 ** 50 }], /at most/],
-])('an uploaded manifest is refused: %j', async (entries, problem) => {
+])('rejects the invalid uploaded manifest %j', async (entries, problem) => {
   await expect(validateManifest(Readable.from([Buffer.from(manifestOf(entries))]))).rejects.toThrow(problem)
 })

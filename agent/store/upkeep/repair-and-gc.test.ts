@@ -27,7 +27,7 @@ import { Rig, until } from '../testing/rig.ts'
 
 const log: StreamKey = { task: 't', attempt: 1, kind: 'log' }
 
-/** TEST DOUBLE of the replicated state: what the test lays into it. */
+/** A fake replicated state that tests fill directly. */
 class StateDouble {
   state: State = emptyState
   behind = false
@@ -72,7 +72,7 @@ class StateDouble {
     this.state = { ...this.state, images: this.state.images.set(digest, row as unknown as ImageRow) }
   }
 
-  /** Out of the live tables, into the archive. */
+  /** Moves a task from the live tables to the archive. */
   archive(task: string) {
     const row = this.state.tasks.get(task)
     const [id = ''] = task.split('-')
@@ -128,7 +128,7 @@ function repairAndGcOf(node: string, steady = () => now): RepairAndGc {
 const put = async (node: string, content: string) =>
   (await rig.agent(node).blobs.put(Readable.from([content]))).sha256
 
-/** A stream that is on this node alone. */
+/** Creates a sealed stream on this node only. */
 async function sealedOn(node: string, key: StreamKey): Promise<StoredOutput> {
   const { local } = rig.agent(node).streams
   await local.append(key, Buffer.from(`{"of":"${key.task}"}\n`), true)
@@ -136,66 +136,66 @@ async function sealedOn(node: string, key: StreamKey): Promise<StoredOutput> {
   return { files: 1, bytes: 0, sha256: '', ...sealed, holders: [node] }
 }
 
-/** Files and their manifest on one node, as an attempt leaves them. */
+/** Stores files and their manifest on one node, like the outputs of an attempt. */
 async function collected(
   node: string,
   ...contents: string[]
-): Promise<{ kept: StoredOutput; files: string[] }> {
+): Promise<{ output: StoredOutput; files: string[] }> {
   const files = await Promise.all(contents.map((content) => put(node, content)))
   const lines = files.map((sha256, n) => JSON.stringify({ path: `f${n}`, bytes: 1, sha256 }) + '\n')
   const sha256 = await put(node, lines.join(''))
-  return { kept: { files: files.length, bytes: 1, sha256, holders: [node] }, files }
+  return { output: { files: files.length, bytes: 1, sha256, holders: [node] }, files }
 }
 
 describe('images', () => {
   const putAll = (node: string) => Promise.all(['m', 'c', 'l1', 'l2'].map((text) => put(node, text)))
 
-  test('its blobs stay where they are kept; what only passed through goes after an hour', async () => {
+  test('retains image blobs on replica nodes, and deletes cached copies after an hour', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const blobs = await putAll('a')
     await putAll('b')
     cluster.image(blobs, 'a')
-    const there = async (node: string) => {
+    const blobCount = async (node: string) => {
       const sizes = await Promise.all(blobs.map((blob) => rig.agent(node).blobs.size(blob)))
       return sizes.filter((size) => size !== undefined).length
     }
-    const [repairAndGc, passer] = [repairAndGcOf('a'), repairAndGcOf('b')]
-    await passer.collect()
-    expect(await there('b')).toBe(4)
+    const [repairAndGc, cacheGc] = [repairAndGcOf('a'), repairAndGcOf('b')]
+    await cacheGc.collect()
+    expect(await blobCount('b')).toBe(4)
     now += grace.released + 1000
     await repairAndGc.collect()
-    await passer.collect()
-    expect([await there('a'), await there('b')]).toEqual([4, 0])
+    await cacheGc.collect()
+    expect([await blobCount('a'), await blobCount('b')]).toEqual([4, 0])
   })
 })
 
-describe('collect', () => {
-  const kept = async (node: string, digests: string[]) => {
+describe('garbage collection and repair', () => {
+  const exist = async (node: string, digests: string[]) => {
     const sizes = await Promise.all(digests.map((digest) => rig.agent(node).blobs.size(digest)))
     return sizes.map((size) => size !== undefined)
   }
 
-  test('frees what no row refers to any more, after the grace', async () => {
+  test('deletes unreferenced blobs after the grace period', async () => {
     rig = await Rig.start('a')
     cluster.nodes('a')
-    const { kept: artifacts, files } = await collected('a', 'x', 'y')
+    const { output: artifacts, files } = await collected('a', 'x', 'y')
     const upload = await put('a', 'u')
     cluster.upload(upload, 'a')
     cluster.task({ artifacts })
     const repairAndGc = repairAndGcOf('a')
     now += 2 * grace.unknown
     await repairAndGc.collect()
-    expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([true, true, true, true])
+    expect(await exist('a', [artifacts.sha256, ...files, upload])).toEqual([true, true, true, true])
     cluster.drop('t')
     await repairAndGc.collect()
-    expect(await kept('a', [artifacts.sha256, ...files, upload])).toEqual([false, false, false, true])
+    expect(await exist('a', [artifacts.sha256, ...files, upload])).toEqual([false, false, false, true])
   })
 
-  test('gets back what this host is said to keep and its disk has lost', async () => {
+  test("restores blobs that are missing from a replica node's disk", async () => {
     rig = await Rig.start('a', 'b', 'c')
     cluster.nodes('a', 'b', 'c')
-    const { kept: artifacts, files } = await collected('b', 'x', 'y')
+    const { output: artifacts, files } = await collected('b', 'x', 'y')
     const upload = await put('b', 'u')
     const layers = await Promise.all(['m', 'c', 'l'].map((text) => put('b', text)))
     cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
@@ -203,11 +203,11 @@ describe('collect', () => {
     cluster.image(layers, 'b', 'a')
     const all = [artifacts.sha256, ...files, upload, ...layers]
     for (const node of ['a', 'c']) await repairAndGcOf(node).collect()
-    expect(await kept('a', all)).toEqual(all.map(() => true))
-    expect(await kept('c', all)).toEqual(all.map(() => false))
+    expect(await exist('a', all)).toEqual(all.map(() => true))
+    expect(await exist('c', all)).toEqual(all.map(() => false))
   })
 
-  test('gets back logs and metrics, too, of live and archived tasks, and does not wait for what nobody has', async () => {
+  test('restores missing logs and metrics of live and archived tasks, and skips lost ones', async () => {
     rig = await Rig.start('a', 'b', 'c')
     cluster.nodes('a', 'b', 'c')
     const holders = ['a', 'b']
@@ -219,8 +219,8 @@ describe('collect', () => {
     cluster.archive(metrics.task)
     for (const node of ['a', 'c']) await repairAndGcOf(node).collect()
     for (const key of [log, metrics]) {
-      const there = await rig.agent('b').streams.local.find(key)
-      expect((await rig.agent('a').streams.local.find(key))?.sealed).toEqual(there?.sealed)
+      const source = await rig.agent('b').streams.local.find(key)
+      expect((await rig.agent('a').streams.local.find(key))?.sealed).toEqual(source?.sealed)
       expect(await rig.agent('c').streams.size(key)).toBeUndefined()
     }
     expect(await rig.agent('a').streams.size({ ...log, task: 'lost' })).toBeUndefined()
@@ -237,14 +237,14 @@ describe('collect', () => {
         resources: cluster.state.resources.set('model:ana/m', row as never),
       }
     }
-    setVersions(old.kept, current.kept)
+    setVersions(old.output, current.output)
     const repairAndGc = repairAndGcOf('a')
     now += 2 * grace.unknown
     await repairAndGc.collect()
-    expect(await kept('a', old.files)).toEqual([true, true])
-    setVersions(current.kept)
+    expect(await exist('a', old.files)).toEqual([true, true])
+    setVersions(current.output)
     await repairAndGc.collect()
-    expect([await kept('a', old.files), await kept('a', current.files)].flat()).toEqual([
+    expect([await exist('a', old.files), await exist('a', current.files)].flat()).toEqual([
       false,
       true,
       true,
@@ -256,7 +256,7 @@ describe('collect', () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const [sync, conflict] = [await collected('a', 'x'), await collected('a', 'y')]
-    const status = { tree: sync.kept, fallback: null, conflicts: [{ tree: conflict.kept }] }
+    const status = { tree: sync.output, fallback: null, conflicts: [{ tree: conflict.output }] }
     const row = { kind: 'volume', id: 'ana/v', refs: [], past: [], status }
     const before = cluster.state
     cluster.state = { ...before, resources: before.resources.set('volume:ana/v', row as never) }
@@ -264,13 +264,13 @@ describe('collect', () => {
     const files = [...sync.files, ...conflict.files]
     now += 2 * grace.unknown
     await repairAndGc.collect()
-    expect(await kept('a', files)).toEqual([true, true])
+    expect(await exist('a', files)).toEqual([true, true])
     cluster.state = before
     await repairAndGc.collect()
-    expect(await kept('a', files)).toEqual([false, false])
+    expect(await exist('a', files)).toEqual([false, false])
   })
 
-  test('keeps what is on its way when the clock is set ahead, for as long as it might be', async () => {
+  test('does not delete a recent upload early when the clock jumps forward', async () => {
     rig = await Rig.start('a')
     cluster.nodes('a')
     const upload = await put('a', 'u')
@@ -285,14 +285,14 @@ describe('collect', () => {
       steady += after
       now += after
       await repairAndGc.collect()
-      expect(await kept('a', [upload])).toEqual([left])
+      expect(await exist('a', [upload])).toEqual([left])
     }
   })
 
-  test('frees nothing of what lies in the archive', async () => {
+  test('retains the outputs and logs of archived tasks', async () => {
     rig = await Rig.start('a')
     cluster.nodes('a')
-    const { kept: artifacts, files } = await collected('a', 'x', 'y')
+    const { output: artifacts, files } = await collected('a', 'x', 'y')
     const key: StreamKey = { task: 'e-worker-0', attempt: 1, kind: 'log' }
     await rig.agent('a').streams.append(key, [{ n: 1 }], 1)
     const { sha256, bytes, holders } = await rig.agent('a').streams.seal(key)
@@ -301,64 +301,64 @@ describe('collect', () => {
     const repairAndGc = repairAndGcOf('a')
     now += 2 * grace.unknown
     await repairAndGc.collect()
-    expect(await kept('a', [artifacts.sha256, ...files])).toEqual([true, true, true])
+    expect(await exist('a', [artifacts.sha256, ...files])).toEqual([true, true, true])
     expect(await rig.agent('a').streams.size(key)).toBeDefined()
     cluster.archived.length = 0
     await repairAndGc.collect()
-    expect(await kept('a', [artifacts.sha256, ...files])).toEqual([false, false, false])
+    expect(await exist('a', [artifacts.sha256, ...files])).toEqual([false, false, false])
     expect(await rig.agent('a').streams.size(key)).toBeUndefined()
   })
 
-  test('leaves alone what is young: its attempt may still be collecting', async () => {
+  test('retains a new unreferenced blob for a day', async () => {
     rig = await Rig.start('a')
     const sha256 = await put('a', 'x')
     const repairAndGc = repairAndGcOf('a')
     now += grace.released
     await repairAndGc.collect()
-    expect(await kept('a', [sha256])).toEqual([true])
+    expect(await exist('a', [sha256])).toEqual([true])
     now += grace.unknown
     await repairAndGc.collect()
-    expect(await kept('a', [sha256])).toEqual([false])
+    expect(await exist('a', [sha256])).toEqual([false])
   })
 
-  test('reads the manifests that other nodes hold, but does not wait for hosts that are off', async () => {
+  test('reads remote manifests for garbage collection, but skips unreachable nodes', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
-    const { kept: artifacts, files } = await collected('b', 'x')
+    const { output: artifacts, files } = await collected('b', 'x')
     cluster.task({ artifacts })
     await put('a', 'x')
     now += 2 * grace.unknown
     await repairAndGcOf('a').collect()
-    expect(await kept('a', files)).toEqual([true])
+    expect(await exist('a', files)).toEqual([true])
     const unused = await put('a', 'nobody needs it')
     await rig.agent('b').peers.kill()
     now += 2 * grace.unknown
     await repairAndGcOf('a').collect()
-    expect(await kept('a', [unused])).toEqual([false])
+    expect(await exist('a', [unused])).toEqual([false])
   })
 
-  test('frees nothing while what this host keeps is not known', async () => {
+  test('deletes no blobs while the manifest of a local replica is unavailable', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
-    const { kept: artifacts, files } = await collected('a', 'x')
+    const { output: artifacts, files } = await collected('a', 'x')
     cluster.task({ artifacts: { ...artifacts, holders: ['a', 'b'] } })
     rig.agent('a').blobs.sweep(artifacts.sha256, Infinity)
     await rig.agent('b').peers.kill()
     now += 2 * grace.unknown
     await expect(repairAndGcOf('a').collect()).rejects.toMatchObject({ code: 'node_unreachable' })
-    expect(await kept('a', files)).toEqual([true])
+    expect(await exist('a', files)).toEqual([true])
   })
 
-  test('a replica that may lag behind judges nothing', async () => {
+  test('deletes no blobs while the cluster state may be stale', async () => {
     rig = await Rig.start('a')
     const sha256 = await put('a', 'x')
     now += 2 * grace.unknown
     cluster.behind = true
     await expect(repairAndGcOf('a').collect()).rejects.toThrow('no leader')
-    expect(await kept('a', [sha256])).toEqual([true])
+    expect(await exist('a', [sha256])).toEqual([true])
   })
 
-  test('streams of deleted tasks go, others stay', async () => {
+  test('deletes only the streams of deleted tasks', async () => {
     rig = await Rig.start('a')
     const { streams, data } = rig.agent('a')
     cluster.task({ state: 'Running' })
@@ -373,7 +373,7 @@ describe('collect', () => {
   })
 })
 
-test('frees what nobody needs although no other host takes the copies that are lacking', async () => {
+test('deletes unreferenced blobs even while other blobs are under-replicated', async () => {
   rig = await Rig.start('a', 'b')
   cluster.nodes('a', 'b')
   cluster.upload(await put('a', 'u'), 'a')
@@ -395,20 +395,20 @@ test('frees what nobody needs although no other host takes the copies that are l
   await repairAndGc.stop()
 })
 
-test('a checkpoint that newer syncs have replaced is freed within a minute, and the previous sync stays', async () => {
+test('deletes a superseded checkpoint within a minute, but retains the previous sync', async () => {
   rig = await Rig.start('a')
   const gc = repairAndGcOf('a')
   const { blobs } = rig.agent('a')
-  const noted = vi.spyOn(blobs.local, 'touchedAt')
+  const touchedAt = vi.spyOn(blobs.local, 'touchedAt')
   const checkpoints: string[] = []
   let previous: StoredOutput | undefined
   for (const content of ['one', 'two', 'three']) {
-    const { kept, files } = await collected('a', content)
-    const tree = { ...kept, stored: 100 }
+    const { output, files } = await collected('a', content)
+    const tree = { ...output, stored: 100 }
     cluster.task({ state: 'Running', artifacts: { ...tree, ...(previous && { previous }) } })
     for (const listener of cluster.listeners)
       listener({ index: 1, events: [], changed: new Map([['tasks', new Set(['t'])]]) })
-    await until(() => noted.mock.calls.some(([sha256]) => sha256 === files[0]))
+    await until(() => touchedAt.mock.calls.some(([sha256]) => sha256 === files[0]))
     // A sync that finds no changes touches the blobs and publishes nothing.
     await new Promise((resolve) => setTimeout(resolve, 5))
     blobs.local.touch(files[0] ?? '')
@@ -434,7 +434,7 @@ test('a run file is retained until its run is purged', async () => {
   }
 })
 
-test('a replaced or refused run file is freed within a minute, but not by a collection that began before its write', async () => {
+test('deletes an unused run file within a minute, but not one recorded during the collection', async () => {
   rig = await Rig.start('a')
   const gc = repairAndGcOf('a')
   const [unused, used] = [await put('a', 'old'), await put('a', 'newer')]

@@ -4,7 +4,7 @@ import type { NodeRow, State, TaskRow } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
 import { grace, isUselessStream, manifestsOf, mayBeSwept } from './repair-plan.ts'
 
-const kept = (...holders: string[]) => ({ files: 1, bytes: 1, sha256: 'd1', holders })
+const storedOn = (...holders: string[]) => ({ files: 1, bytes: 1, sha256: 'd1', holders })
 
 /** A state of these nodes and one task. */
 function stateOf(nodes: string[], task: Partial<TaskRow> = {}): State {
@@ -16,32 +16,42 @@ function stateOf(nodes: string[], task: Partial<TaskRow> = {}): State {
   }
 }
 
-describe('useless streams', () => {
+describe('garbage collection of streams', () => {
   const now = 10 * grace.released
-  const held = { task: 't', attempt: 2, kind: 'log', touched: now - grace.released } as const
+  const stream = { task: 't', attempt: 2, kind: 'log', touched: now - grace.released } as const
   test.each<[string, Partial<TaskRow>, object, boolean]>([
-    ['of a deleted task', {}, { task: 'deleted' }, true],
+    ['deletes the log of a deleted task', {}, { task: 'deleted' }, true],
     [
-      'of a deleted task, but touched a moment ago',
+      'retains a recently written log of a deleted task',
       {},
       { task: 'deleted', touched: now - grace.released + 1 },
       false,
     ],
-    ['of a task that runs', { state: 'Running' }, {}, false],
-    ['of a task whose log nobody sealed', {}, {}, false],
-    ['counted here', { log: kept('a', 'b') }, {}, false],
-    ['counted twice elsewhere', { log: kept('b', 'c') }, {}, true],
-    ['counted elsewhere, but one of those was removed', { log: kept('b', 'gone') }, {}, false],
-    ['of another kind', { log: kept('b', 'c') }, { kind: 'metrics' }, false],
-    ['of an earlier attempt', { log: kept('b', 'c') }, { attempt: 1 }, false],
-    ['of an attempt whose row says that it runs', { state: 'Running', log: kept('b', 'c') }, {}, false],
-  ])('%s', (_, task, other, expected) => {
+    ['retains the log of a running task', { state: 'Running' }, {}, false],
+    ['retains an unsealed log', {}, {}, false],
+    ['retains a log on one of its replica nodes', { log: storedOn('a', 'b') }, {}, false],
+    ['deletes a log that has two replicas on other nodes', { log: storedOn('b', 'c') }, {}, true],
+    ['retains a log when one of its replica nodes was removed', { log: storedOn('b', 'gone') }, {}, false],
+    [
+      'retains metrics when only the log is replicated',
+      { log: storedOn('b', 'c') },
+      { kind: 'metrics' },
+      false,
+    ],
+    ['retains the log of an earlier attempt', { log: storedOn('b', 'c') }, { attempt: 1 }, false],
+    [
+      'retains a replicated log while its attempt runs',
+      { state: 'Running', log: storedOn('b', 'c') },
+      {},
+      false,
+    ],
+  ])('stream cleanup %s', (_, task, other, expected) => {
     const state = stateOf(['a', 'b', 'c'], task)
-    expect(isUselessStream(state, 'a', { ...held, ...other }, now)).toBe(expected)
+    expect(isUselessStream(state, 'a', { ...stream, ...other }, now)).toBe(expected)
   })
 })
 
-test('a file is left alone for an hour after it was released, for a day when nobody ever referred to it', () => {
+test('retains a released blob for an hour, and a never-referenced blob for a day', () => {
   const touched = 1_000
   const blob = { sha256: 'd', bytes: 1, touched }
   const released = new Map([['d', touched]])
@@ -49,12 +59,12 @@ test('a file is left alone for an hour after it was released, for a day when nob
   expect(mayBeSwept(blob, released, touched + grace.released)).toBe(true)
   expect(mayBeSwept(blob, new Map(), touched + grace.released)).toBe(false)
   expect(mayBeSwept(blob, new Map(), touched + grace.unknown)).toBe(true)
-  // Stored again since: it may belong to something that no row tells of yet.
+  // The blob was stored again, so it may belong to a row that is not committed yet.
   expect(mayBeSwept({ ...blob, touched: 2_000 }, released, 2_000 + grace.released)).toBe(false)
 })
 
-test('manifests come with their holders', () => {
-  expect([...manifestsOf(stateOf(['a'], { artifacts: kept('a', 'b') }).tasks.values())]).toEqual([
+test('lists output manifests with their replica nodes', () => {
+  expect([...manifestsOf(stateOf(['a'], { artifacts: storedOn('a', 'b') }).tasks.values())]).toEqual([
     ['d1', ['a', 'b']],
   ])
 })

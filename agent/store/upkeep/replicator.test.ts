@@ -90,7 +90,7 @@ async function finished(...nodes: string[]) {
   return { key, manifest: artifacts.sha256 }
 }
 
-test('replicates an archived workload in place, once its node has been unreachable for a minute', async () => {
+test('re-replicates an archived workload after its node is unreachable for a minute', async () => {
   const { key } = await finished(a, b)
   propose({ type: 'workloads.archive', ids: ['exp'] })
   await lose(b, 59_000)
@@ -104,7 +104,7 @@ test('replicates an archived workload in place, once its node has been unreachab
   expect(await Array.fromAsync(rig.agent(c).blobs.local.list())).toHaveLength(2)
 })
 
-test("replicates a volume's sync and conflict copy, and releases its fallback", async () => {
+test("replicates a volume's latest sync and conflict copy, and drops its fallback copy", async () => {
   const trees = {
     tree: await tree('x', a),
     fallback: await tree('y', a, b),
@@ -138,16 +138,16 @@ test('frees the surplus replicas when a node returns, after verifying the others
   }
 })
 
-test('copies data off a node before its power-off, the most endangered first', async () => {
+test('copies data off a node before power-off, least replicated first', async () => {
   const [two, one, leaving] = [await upload('x', a, b), await upload('yy', a), await upload('zzz', b)]
   const client = { call: () => status.read() } as unknown as Client
   powerOff(b)
   const err = vi.fn<(text: string) => void>()
   expect(await checkDataSafety({ err }, client, b, 'power off')).toBe(false)
   expect(err.mock.lastCall?.[0]).toMatch(/Not safe to power off.* 1 item \(3 B\)/)
-  const asked = vi.spyOn(scrubber, 'ensureOn')
+  const ensureOn = vi.spyOn(scrubber, 'ensureOn')
   await replicator.repair()
-  expect(asked.mock.calls.slice(0, 3).map(([, item]) => item.sha256)).toEqual([leaving, one, two])
+  expect(ensureOn.mock.calls.slice(0, 3).map(([, item]) => item.sha256)).toEqual([leaving, one, two])
   await lose(b)
   expect((await status.read()).state).toBe('replicated')
 })
@@ -168,13 +168,13 @@ test('finds files that are recorded under a former node ID', async () => {
   expect((await status.read()).state).toBe('replicated')
 })
 
-test('ignores a change that is based on outdated holders', async () => {
+test('ignores a replica update that is based on an outdated node list', async () => {
   const sha256 = await upload('x', a, b)
   propose({ type: 'holders.update', changes: [{ source: 'upload', id: sha256, sha256, from: [a], to: [c] }] })
   expect(await holders()).toEqual([[a, b]])
 })
 
-test('refuses to remove a node while the other holder does not respond', async () => {
+test('refuses to remove a node while the only other replica is unreachable', async () => {
   await upload('x', b, c)
   const ready = { liveness: 'ready', silent_ms: 0, usage: null } as const
   vi.spyOn(world.cluster.peers, 'liveness').mockReturnValue(new Map([a, b, c].map((node) => [node, ready])))
@@ -184,7 +184,7 @@ test('refuses to remove a node while the other holder does not respond', async (
   )
 })
 
-test('does not count a corrupt log or manifest until the scrub has repaired it', async () => {
+test('does not count a corrupt replica until the scrubber has repaired it', async () => {
   const { key, manifest } = await finished(a, b)
   const logFile = path.join(rig.agent(a).data, 'streams', key.task, '1.log.jsonl')
   for (const file of [logFile, fileOf(a, manifest)]) await writeFile(file, '{"l":"c"}\n')
@@ -201,7 +201,7 @@ test('does not count a corrupt log or manifest until the scrub has repaired it',
   expect(await readFile(logFile, 'utf8')).toBe('{"l":"a"}\n')
 })
 
-test('a failed copy for another item with the same content leaves the replica marked as damaged', async () => {
+test('keeps a replica marked as damaged after a failed copy of the same content', async () => {
   const sha256 = await upload('x', a)
   await writeFile(fileOf(a, sha256), 'y')
   await scrubber.scrub()
