@@ -23,15 +23,15 @@ export class TestRealm {
 
   static async start(host = '127.0.0.1'): Promise<TestRealm> {
     const folder = await mkdtemp(path.join(tmpdir(), 'submarine-realm-'))
-    const made = new TestRealm(folder, host, await freePort())
+    const instance = new TestRealm(folder, host, await freePort())
     await writeFile(
       path.join(folder, 'krb5.conf'),
-      `[libdefaults]\n  default_realm = ${realm}\n  dns_lookup_kdc = false\n[realms]\n  ${realm} = {\n    kdc = ${made.kdc}\n  }\n`,
+      `[libdefaults]\n  default_realm = ${realm}\n  dns_lookup_kdc = false\n[realms]\n  ${realm} = {\n    kdc = ${instance.kdc}\n  }\n`,
     )
-    await writeFile(path.join(folder, 'kdc.conf'), made.#configuration())
-    made.#run('kdb5_util', ['create', '-s', '-r', realm, '-P', 'master'])
-    await made.resume()
-    return made
+    await writeFile(path.join(folder, 'kdc.conf'), instance.#configuration())
+    instance.#run('kdb5_util', ['create', '-s', '-r', realm, '-P', 'master'])
+    await instance.resume()
+    return instance
   }
 
   /** The address of the KDC. */

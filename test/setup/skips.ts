@@ -24,7 +24,7 @@ export class SkipReport implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]) {
     const counts = { passed: 0, failed: errors.length, skipped: 0 }
     const skips: Skip[] = []
-    const unsteady: TestCase[] = []
+    const flaky: TestCase[] = []
     for (const module of modules) {
       const tests = [...module.children.allTests()]
       // A file that fails to load, or whose hooks fail, has no failed test. Count it as one failure.
@@ -33,17 +33,17 @@ export class SkipReport implements Reporter {
       for (const test of tests) {
         const { state } = test.result()
         if (state !== 'pending') counts[state]++
-        if (test.diagnostic()?.flaky) unsteady.push(test)
+        if (test.diagnostic()?.flaky) flaky.push(test)
         if (state === 'skipped')
           skips.push({ name: `${module.relativeModuleId} > ${test.fullName}`, lacking: reasonOf(test) })
       }
     }
     // Do not list the tests that a name pattern (-t) filtered out.
-    const asked = this.#vitest?.config.testNamePattern
+    const listed = this.#vitest?.config.testNamePattern
       ? skips.filter(({ lacking }) => lacking !== unexplained)
       : skips
-    for (const line of describeSkips(asked)) console.log(line)
-    for (const test of unsteady) console.log(describeUnsteady(test))
+    for (const line of describeSkips(listed)) console.log(line)
+    for (const test of flaky) console.log(describeFlaky(test))
     const forbidden = process.env['CI'] === 'true' ? skips.filter(({ lacking }) => !lacking.allowedInCi) : []
     if (forbidden.length > 0) {
       console.log(
@@ -51,14 +51,14 @@ export class SkipReport implements Reporter {
       )
       process.exitCode = 1
     }
-    const again = unsteady.length ? ` (${unsteady.length} of them only on a retry)` : ''
+    const again = flaky.length ? ` (${flaky.length} of them only on a retry)` : ''
     console.log(`\n${counts.passed} passed${again}, ${counts.failed} failed, ${counts.skipped} skipped`)
   }
 }
 
-function describeUnsteady(test: TestCase): string {
-  const said = (test.result().errors ?? []).map(({ message }) => message).join('\n')
-  return `\nPassed only on a retry: ${test.module.relativeModuleId} > ${test.fullName}\n${said}`
+function describeFlaky(test: TestCase): string {
+  const messages = (test.result().errors ?? []).map(({ message }) => message).join('\n')
+  return `\nPassed only on a retry: ${test.module.relativeModuleId} > ${test.fullName}\n${messages}`
 }
 
 /** Returns why a test was skipped: an unmet requirement of the test or its suites, or the test's own note. */

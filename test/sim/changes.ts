@@ -13,21 +13,21 @@ interface Nemesis {
   crash(m: Machine, powerCut: boolean): void
 }
 
-/** Fewer voters are never left. */
-const LEAST = 3
+/** The minimum number of voters. */
+const MIN_VOTERS = 3
 
 interface Sides {
-  /** A majority of what two removals leave, the leader among them. */
+  /** A majority of the voters that remain after two removals, including the leader. */
   readonly near: readonly NodeId[]
-  /** Everybody else: a majority of today’s voters, if their number is odd. */
+  /** The other voters. They are a majority of the current voters if the total is odd. */
   readonly far: readonly NodeId[]
 }
 
 function sides(n: Nemesis, leader: Machine): Sides | undefined {
   const { conf } = leader
-  if (!conf || isJoint(conf) || conf.voters.length < LEAST + 2 || !conf.voters.includes(leader.id))
+  if (!conf || isJoint(conf) || conf.voters.length < MIN_VOTERS + 2 || !conf.voters.includes(leader.id))
     return undefined
-  // Removing the healthy would leave a majority of damaged ones.
+  // Removing healthy members could leave a majority of damaged ones.
   if (conf.voters.some((id) => n.t.machines.get(id)?.doomed !== false)) return undefined
   const others = conf.voters.filter((id) => id !== leader.id)
   const near = [leader.id]
@@ -36,8 +36,8 @@ function sides(n: Nemesis, leader: Machine): Sides | undefined {
   return { near, far: others }
 }
 
-/** The far side hears nothing more, although it is still heard. */
-function silence(n: Nemesis, { near, far }: Sides): void {
+/** Drops messages from the near side to the far side, but not the reverse. */
+function cutNearToFar(n: Nemesis, { near, far }: Sides): void {
   const { network } = n.t
   n.later(n.rng.between(0, 40), () => {
     for (const a of near) for (const b of far) network.cut(a, b)
@@ -46,8 +46,8 @@ function silence(n: Nemesis, { near, far }: Sides): void {
 }
 
 /**
- * Two removals at the same moment, and silence before all have heard of them. Were both under way at a time, the near
- * side would go on by the third configuration and the far side by the first.
+ * Requests two removals at once, then partitions the cluster. If both were pending together, the near side would have a
+ * quorum in the third configuration and the far side in the first.
  */
 export function twoChanges(n: Nemesis): boolean {
   const { operator } = n.t
@@ -58,11 +58,11 @@ export function twoChanges(n: Nemesis): boolean {
     leader,
     split.far.slice(0, 2).map((id) => [{ type: 'remove', id }]),
   )
-  silence(n, split)
+  cutNearToFar(n, split)
   return true
 }
 
-/** A leader dies in the middle of its own removal, and the next one is asked for another at once. */
+/** Kills a leader during its own removal, and immediately requests another removal from the next leader. */
 export function changeAtElection(n: Nemesis): boolean {
   const { operator } = n.t
   const first = operator.leader()
@@ -75,7 +75,7 @@ export function changeAtElection(n: Nemesis): boolean {
       const other = split?.far.find((id) => id !== first.id)
       if (!split?.far.includes(first.id) || other === undefined) return
       operator.ask(leader, [[{ type: 'remove', id: other }]])
-      silence(n, split)
+      cutNearToFar(n, split)
     })
   })
   return true
@@ -83,10 +83,10 @@ export function changeAtElection(n: Nemesis): boolean {
 
 function atNextLeader(n: Nemesis, before: Machine, f: (leader: Machine) => void): void {
   const end = n.t.world.now + 5000
-  const look = () => {
+  const poll = () => {
     const leader = n.t.operator.leader()
     if (leader && leader !== before) f(leader)
-    else if (n.t.world.now < end && !n.over) n.later(1, look)
+    else if (n.t.world.now < end && !n.over) n.later(1, poll)
   }
-  look()
+  poll()
 }

@@ -11,25 +11,25 @@ type Attempt =
   | { readonly outcome: 'answered'; readonly output: KeyValueOutput }
   | { readonly outcome: 'refused' | 'unknown' }
 
-/** Refusals that mean: it certainly did not run and never will. */
+/** Error codes that guarantee that the command did not and will not run. */
 const REFUSALS = new Set(['busy', 'no_leader', 'too_large'])
 const KEYS = 6
-/** Chance per operation that a crowd comes with it. */
+/** The probability that an operation triggers a burst of concurrent writes. */
 const CROWDED = 0.03
 
-/** Concurrent clients that ask any member, and write down what they are told. */
+/** Concurrent clients that send requests to random members and record the responses. */
 export class Clients {
   readonly #world: World
   readonly #machines: ReadonlyMap<NodeId, Machine>
   readonly #invariants: Invariants
   readonly #history = recordHistory<Input, KeyValueOutput>()
-  /** What each client last saw of a key: a guess for its next cas. */
+  /** A counter that makes each written value unique. */
   #values = 0
   #clients = 0
   running = true
-  /** Now and then many ask one member at once, of whom some may be told that it is busy. */
+  /** Enables bursts of requests to one member, which may cause `busy` errors. */
   crowds = false
-  /** Operations begun; those of them that were answered. */
+  /** The numbers of started and of answered operations. */
   operations = 0
   answered = 0
 
@@ -43,7 +43,7 @@ export class Clients {
     return this.#history.operations()
   }
 
-  /** One client: an operation at a time, until it gives one up; then another client takes its place. */
+  /** Starts a client that runs one operation at a time. After an unknown outcome, a new client replaces it. */
   start(thinkMs: number): void {
     const client = ++this.#clients
     const seen = new Map<string, string | null>()
@@ -57,7 +57,7 @@ export class Clients {
     next()
   }
 
-  /** Every member must answer, and all must say the same. */
+  /** Reads every key through every member. Returns whether all reads were answered. */
   async readAll(ids: readonly NodeId[]): Promise<boolean> {
     const all = ids.flatMap((id) => Array.from({ length: KEYS }, (_, k) => [id, `k${k}`] as const))
     const results = await Promise.all(
@@ -88,7 +88,7 @@ export class Clients {
     return result.outcome !== 'unknown'
   }
 
-  /** Others ask the same member at the same time: their commands share messages, and may be too many. */
+  /** Sends concurrent writes to one member, so that they are batched and may exceed its limits. */
   #crowd(m: Machine, count: number): void {
     this.#world.count('some crowd of clients')
     for (let i = 0; i < count; i++) {
@@ -119,8 +119,7 @@ export class Clients {
     const record = this.#history.call(client, input)
     this.operations++
     let result = await this.#attempt(choose(), input)
-    // Values are written once each, so a cas that ran finds its own value in the way of the second try: only "done" of
-    // a repeated one says something.
+    // If the first cas ran, its retry fails on the new value. Only a successful retry therefore settles the outcome.
     for (let tries = 1; tries < 3 && input.kind === 'cas' && result.outcome === 'unknown'; tries++) {
       if (!this.#world.rng.workload.chance(0.5)) break
       this.#world.count('some command repeated through another member')
@@ -149,7 +148,7 @@ export class Clients {
     else record.unknown()
   }
 
-  /** Over a connection to one member: it takes time both ways, and ends with the process at its other end. */
+  /** Sends a request to one member, with latency in both directions. The connection breaks if the member dies. */
   async #attempt(m: Machine | undefined, input: Input): Promise<Attempt> {
     const { clock, rng } = this.#world
     await clock.sleep(rng.workload.float() * 3)

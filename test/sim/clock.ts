@@ -7,8 +7,8 @@ interface Event {
 const before = (x: Event, y: Event) => x.at < y.at || (x.at === y.at && x.seq < y.seq)
 
 /**
- * Lets every promise that can go on go on. Ticks run when no microtask is left, so between two events nothing is under
- * way but what waits for a later event, and the order of everything follows from the events' order.
+ * Waits until all microtasks have run. Any remaining work then waits for a later event, so the order of events
+ * determines the whole run.
  */
 const settled = () => new Promise<void>((resolve) => process.nextTick(resolve))
 

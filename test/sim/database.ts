@@ -9,33 +9,33 @@ interface Mount {
 }
 
 /**
- * A key-value database that fails as LevelDB does: what was not synced may be lost from any batch on; after a failed
- * append it goes on saying yes to what it will have forgotten; after a failed sync it refuses everything.
+ * A key-value database with LevelDB's failure modes. A crash may lose any suffix of the unsynced batches. After a
+ * failed append, later writes are acknowledged but lost. After a failed sync, all writes fail.
  */
 export class Database {
-  /** What a crash leaves for certain. */
+  /** The data that survives any crash. */
   readonly durable = new Map<string, Buffer>()
-  /** Written, but only into the operating system's memory. Kept in order: a crash leaves a beginning of it. */
+  /** The batches that are only in the page cache, in order. A power cut preserves a prefix of them. */
   #unsynced: (readonly KvOp[])[] = []
-  /** When the last write that was begun will be done. */
+  /** The completion time of the last started write. */
   busyUntil = 0
-  /** False: the file CURRENT is gone, and with it, for LevelDB, the database. */
+  /** False if the file CURRENT is lost, without which LevelDB cannot open the database. */
   current = true
-  /** A record was torn by a full disk: nothing after it will be found again. */
+  /** A full disk tore a record, so all later records are unrecoverable. */
   #poisoned = false
   #syncFailed = false
 
-  /** The process is gone; with `powerCut` the operating system's memory too. */
+  /** Simulates a process crash. `powerCut` also loses the page cache. */
   crash(powerCut: boolean, rng: Rng): void {
     this.#poisoned = false
     this.#syncFailed = false
     if (!powerCut) return
-    const kept = this.#unsynced.slice(0, rng.int(this.#unsynced.length + 1))
+    const surviving = this.#unsynced.slice(0, rng.int(this.#unsynced.length + 1))
     this.#unsynced = []
-    for (const ops of kept) apply(this.durable, ops)
+    for (const ops of surviving) apply(this.durable, ops)
   }
 
-  /** Opening rewrites what was in the write-ahead log into a table, and syncs that. */
+  /** Makes the write-ahead log durable, as LevelDB does when it opens a database. */
   recover(): void {
     for (const batch of this.#unsynced) apply(this.durable, batch)
     this.#unsynced = []

@@ -5,7 +5,7 @@ import { never, type Life } from './life.ts'
 import type { Rng } from '../../raft/testing/rng.ts'
 import type { World } from './world.ts'
 
-/** An injected failure, so that it is told from an error of the code under test. */
+/** An injected failure. Its class distinguishes it from errors in the code under test. */
 export class DiskFault extends Error {
   readonly code: 'ENOSPC' | 'EIO'
   constructor(code: 'ENOSPC' | 'EIO', where: string) {
@@ -38,13 +38,13 @@ export class SimDisk {
   /** Mean milliseconds of a sync. */
   syncMs: number
   stalledUntil = 0
-  /** Until then each reading of a file may take long, while other calls do not. */
+  /** Until this time, file reads may be slow. Other calls are unaffected. */
   slowReadsUntil = 0
-  /** The next write fails so. */
+  /** The error code with which the next write fails. */
   failNext: 'ENOSPC' | 'EIO' | undefined
-  /** What was destroyed for good; a process on this disk must not serve. */
+  /** Describes permanent damage. A process must refuse to start on such a disk. */
   damage: string | undefined
-  /** Something is damaged that may be found late, or never needed. */
+  /** Whether the disk has latent damage, which may be detected late or never. */
   rot = false
   /** Storage calls until the process is killed in the middle of one. */
   #killIn = Infinity
@@ -88,7 +88,7 @@ export class SimDisk {
     if (powerCut) for (const [name, f] of this.files) this.#cutFile(name, f)
   }
 
-  /** Of what was not synced any part may be there, its last bytes may be garbage, and a new name may be gone. */
+  /** Simulates a power cut: truncates unsynced data, may zero its last bytes, and may lose a new file. */
   #cutFile(name: string, f: File): void {
     if (!f.named && this.rng.chance(0.5)) {
       this.files.delete(name)
@@ -97,9 +97,10 @@ export class SimDisk {
     f.named = true
     if (f.unsynced.length === 0) return
     const rest = Buffer.concat(f.unsynced)
-    const kept = Buffer.from(rest.subarray(0, this.rng.int(rest.length + 1)))
-    if (this.rng.chance(0.5)) for (let i = Math.max(0, kept.length - 64); i < kept.length; i++) kept[i] = 0
-    f.durable = Buffer.concat([f.durable, kept])
+    const surviving = Buffer.from(rest.subarray(0, this.rng.int(rest.length + 1)))
+    if (this.rng.chance(0.5))
+      for (let i = Math.max(0, surviving.length - 64); i < surviving.length; i++) surviving[i] = 0
+    f.durable = Buffer.concat([f.durable, surviving])
     f.unsynced = []
   }
 
@@ -132,12 +133,12 @@ function flip(bytes: Buffer, rng: Rng): void {
   bytes[at] = (bytes[at] as number) ^ (1 << rng.int(8))
 }
 
-/** A disk as one process sees it: every call takes time, may be its last, and may fail. */
+/** One process's view of a disk. Every call takes time, and may fail or kill the process. */
 export class Mount {
   readonly #disk: SimDisk
   readonly #life: Life
   readonly #open = new Set<string>()
-  /** Under way, in order: a crash leaves some of them. */
+  /** The writes in progress, in order. Some of them may survive a crash. */
   readonly #writing = new Set<Write>()
 
   constructor(disk: SimDisk, life: Life) {
@@ -146,7 +147,7 @@ export class Mount {
     life.onDeath(() => this.#interrupt())
   }
 
-  /** A call that changes nothing that a crash could cut in half. */
+  /** Simulates a call that a crash cannot leave half done. */
   async wait(call: string, name: string, ms = 0.05): Promise<void> {
     this.#begin(call, name)
     await this.#done(ms)
@@ -165,7 +166,7 @@ export class Mount {
     await this.#life.sleep(stall + ms)
   }
 
-  /** Writes reach a database in the order in which they were begun. The disk works on while the process is stopped. */
+  /** Writes reach a database in the order in which they started, even while the process is paused. */
   async append(db: Database, name: string, ops: readonly KvOp[], sync: boolean): Promise<void> {
     const disk = this.#disk
     const write = { db, ops }
@@ -185,7 +186,7 @@ export class Mount {
     })
   }
 
-  /** Some of what was under way arrived: of each database a beginning. */
+  /** Applies a random prefix of each database's writes in progress. */
   #interrupt(): void {
     const ended = new Set<Database>()
     for (const { db, ops } of this.#writing)
@@ -299,7 +300,7 @@ export class Mount {
     throw new DiskFault('ENOSPC', `${disk.id}/${name}`)
   }
 
-  /** Before or after, never in between: a journalled file system's promise. */
+  /** Renames atomically, as a journalling file system does. */
   async #rename(from: string, to: string): Promise<void> {
     const { files, rng, syncMs } = this.#disk
     this.#begin('rename', from)

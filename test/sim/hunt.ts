@@ -1,6 +1,6 @@
 import { huntAll, readMutations, type Hunted } from './mutants.ts'
 
-/** Plants every known bug (or those named), simulates until a seed shows it, and prints the table. True: all were. */
+/** Simulates each known (or named) bug until a seed detects it, and prints a table. Returns whether all were found. */
 export async function huntMutations(o: {
   names: string[]
   seeds: number

@@ -10,7 +10,7 @@ import type { World } from './world.ts'
 export interface Watched {
   readonly id: NodeId
   readonly disk: SimDisk
-  /** Of the last life, when there is none now. */
+  /** The store of the current process, or of the last one if the machine is down. */
   readonly store: LogStore | undefined
   /** As the running process sees it. */
   readonly conf: ConfState | undefined
@@ -25,7 +25,7 @@ interface Known {
 
 const key = (index: Index, term: Term): number => index * 2 ** 20 + term
 
-/** What must hold in every run (thesis figure 3.2 and what follows from it). Each check looks only at what changed. */
+/** The safety properties of Raft (thesis, figure 3.2) and their consequences, checked incrementally. */
 export class Invariants {
   readonly #world: World
   readonly #members: ReadonlyMap<NodeId, Watched>
@@ -33,7 +33,7 @@ export class Invariants {
   readonly #votes = new Map<string, NodeId>()
   readonly #entries = new Map<number, Known>()
   readonly #committed: Known[] = []
-  /** The term of the leader that committed it, which may be later than its own. */
+  /** The term in which each entry was committed, which may be later than the entry's own term. */
   readonly #committedIn: Term[] = []
   readonly #puts = new Map<string, Index>()
   readonly #digests: number[] = []
@@ -50,13 +50,13 @@ export class Invariants {
     this.committed = founded
   }
 
-  /** Whether these would still know the last change of the members after a power cut. */
+  /** Returns whether these members have durably committed the last membership change. */
   knowMembers(ids: readonly NodeId[]): boolean {
     const last = this.#committed.findLastIndex((e) => e?.kind === 'config')
     return ids.every((id) => (this.#durable(id)?.commit ?? 0) >= last)
   }
 
-  /** A restart may forget the commit index and what was applied, never what it promised. */
+  /** A restart may lose the commit index and the applied index, but never the durable term. */
   opened(id: NodeId, store: LogStore, applied: Index): void {
     const { term } = store.initial().hard
     const floor = this.#durable(id)
@@ -112,14 +112,14 @@ export class Invariants {
     )
   }
 
-  /** What leaves must be kept: one vote per term over restarts, and nothing is promised that is not on the disk. */
+  /** Checks that a member votes once per term, even across restarts, and acknowledges only durable state. */
   onSend(m: Message): void {
     if (m.type === 'voteReply' && m.granted) this.#votedFor(m.from, m.term, m.to)
     else if (m.type === 'vote') this.#votedFor(m.from, m.term, m.from)
     else if (m.type === 'appendReply' && !m.rejected && m.index > 0) {
       const hard = this.#durable(m.from)
       this.#world.check(
-        // Of an older term it may be gone again, replaced by a newer leader's: who voted for that one knew of it.
+        // If the disk has a newer term, a newer leader may already have replaced the acknowledged entry.
         hard !== undefined && (hard.term > m.term || (hard.term === m.term && hard.lastIndex >= m.index)),
         () =>
           `${m.from} says it has ${m.index} in term ${m.term}, its disk has ${hard?.lastIndex} and ${hard?.term}`,
@@ -173,7 +173,7 @@ export class Invariants {
     }
   }
 
-  /** State machine safety: what is applied is what was committed there, in order, once. */
+  /** State machine safety: members apply only committed entries, in order and once. */
   onApplied(id: NodeId, e: Applied, digest: number): void {
     const before = this.#appliedOf.get(id) ?? 0
     this.#world.check(e.index > before, () => `${id} applies ${e.index} after ${before}`)
@@ -192,7 +192,7 @@ export class Invariants {
     this.#digests[e.index] = digest
   }
 
-  /** Each value is put once, and no client asks for it again: whoever repeats it is the driver, and it runs once. */
+  /** Checks that a put runs once. Clients never repeat a put, so any duplicate comes from the driver's retries. */
   #ranOnce(e: Applied): void {
     const command = Buffer.from(e.data).toString()
     if (!command.startsWith('["put"')) return
@@ -201,7 +201,7 @@ export class Invariants {
     this.#world.check(at === e.index, () => `${command} ran at ${at} and again at ${e.index}`)
   }
 
-  /** A client was told so. */
+  /** Checks that a command that was acknowledged to a client is committed at that index. */
   acknowledged(index: Index, command: Uint8Array): void {
     const known = this.#committed[index]
     this.#world.check(
@@ -210,7 +210,7 @@ export class Invariants {
     )
   }
 
-  /** Commit indexes only grow, everybody commits the same, and only leaders begin it. */
+  /** Checks that commit indexes never decrease, and that a leader commits each index first. */
   #commits(id: NodeId, commit: Index, term: Term): void {
     const before = this.#commitOf.get(id) ?? 0
     this.#world.check(
@@ -227,7 +227,7 @@ export class Invariants {
     }
   }
 
-  /** By count a leader commits entries of its own term only; those before come along. */
+  /** A leader counts replicas only for entries of its own term. Earlier entries are committed with them. */
   #leaderCommits(id: NodeId, commit: Index, term: Term): void {
     const conf = this.#members.get(id)?.conf
     if (conf) for (const half of [conf.voters, conf.votersOutgoing]) this.#onQuorum(half, commit, term)
@@ -265,7 +265,7 @@ export class Invariants {
   }
 }
 
-/** The command stands at the end of its entry, behind the session's header. */
+/** Returns whether an entry contains the command, which follows the session header. */
 function holds(known: Known, command: Uint8Array): boolean {
   const start = known.data.length - command.length
   return start >= 0 && Buffer.compare(known.data.subarray(start), command) === 0

@@ -1,19 +1,19 @@
 import type { Env } from '../../raft/driver/env.ts'
 import type { World } from './world.ts'
 
-/** Never settles: what a promise of a dead process does. One each, since what waits for it is kept as long as it is. */
+/** Returns a promise that never settles, as in a dead process. A shared promise would leak its waiters. */
 export const never = () => new Promise<never>(() => {})
 
 /**
- * One life of a process, from start to crash. Whatever happens to it from outside goes through `enter`: nothing after
- * its death, nothing during a pause, and all that waited when it goes on.
+ * The lifetime of one process. All external events go through `enter`, which delays them during a pause and drops them
+ * after a crash.
  */
 export class Life {
   readonly #world: World
   alive = true
   #pausedUntil = 0
   #waiting: (() => void)[] = []
-  /** This machine's seconds per real one, and what its clock was moved by. */
+  /** The rate and the offset of this machine's clock. */
   readonly #rate: number
   #offset: number
   #deaths: (() => void)[] = []
@@ -55,13 +55,13 @@ export class Life {
     for (const f of this.#deaths) f()
   }
 
-  /** SIGSTOP: it does not know. */
+  /** Simulates SIGSTOP, which the process cannot observe. */
   pause(ms: number): void {
     this.#pausedUntil = Math.max(this.#pausedUntil, this.#world.now + ms)
     this.#world.clock.schedule(ms, () => this.#goOn())
   }
 
-  /** SIGCONT: timers and input that are due meet a process that believes no time has passed. */
+  /** Simulates SIGCONT, and delivers the overdue timers and input. */
   goOn(): void {
     this.#pausedUntil = 0
     this.#goOn()

@@ -13,7 +13,7 @@ import type { World } from './world.ts'
 
 export const CLUSTER = 'simulated'
 
-/** Of what the driver logs, what the simulation is there to reach. */
+/** The driver's log messages that count towards the simulation's coverage. */
 const LOGGED = new Set(['snapshot taken', 'snapshot installed'])
 
 export interface Surroundings {
@@ -25,13 +25,10 @@ export interface Surroundings {
   readonly onExit: (m: Machine) => void
 }
 
-/**
- * `broken`: its data is damaged, so it will never start again. `retired`: it was removed from the cluster and switched
- * off for good.
- */
+/** `broken`: the data is damaged, so the machine cannot start. `retired`: it was removed and shut down permanently. */
 export type MachineState = 'down' | 'starting' | 'up' | 'broken' | 'retired'
 
-/** One machine: a disk that lives on, and on it one process after another. */
+/** A machine with a persistent disk, which runs one process at a time. */
 export class Machine implements Watched {
   readonly id: NodeId
   readonly disk: SimDisk
@@ -43,7 +40,7 @@ export class Machine implements Watched {
   store: LogStore | undefined
   state: MachineState = 'down'
 
-  /** With `conf` its disk is empty, and the first start creates it. */
+  /** The disk starts empty. The first start creates the store with `conf`. */
   constructor(id: NodeId, s: Surroundings, conf: ConfState) {
     this.id = id
     this.#s = s
@@ -54,7 +51,7 @@ export class Machine implements Watched {
   get conf(): ConfState | undefined {
     return this.driver?.status().conf
   }
-  /** Its data is damaged, whether anybody has noticed or not. */
+  /** Whether the data is damaged, even if the damage is not detected yet. */
   get doomed(): boolean {
     return this.state === 'broken' || this.disk.damage !== undefined || this.disk.rot
   }
@@ -110,7 +107,7 @@ export class Machine implements Watched {
     this.#s.invariants.onTrace(e)
   }
 
-  /** Only what was injected may end a process; anything else is a finding. */
+  /** Only an injected fault may end a process. Any other error is a violation. */
   #failed(life: Life, e: unknown): void {
     if (!life.alive) return
     const { world, onExit } = this.#s
@@ -129,7 +126,7 @@ export class Machine implements Watched {
     onExit(this)
   }
 
-  /** The process is gone. */
+  /** Terminates the process. */
   end(): void {
     this.life?.die()
     this.life = undefined
@@ -154,7 +151,7 @@ async function openStore(
   identity: { id: number; clusterId: string },
   conf: ConfState | undefined,
 ): Promise<LogStore> {
-  // A creation that a crash interrupted is done again: nobody has heard of this member yet.
+  // Repeat a creation that a crash interrupted. This is safe because the member has sent no message yet.
   if (conf && !(await disk.exists('identity.json'))) return DiskStore.create(disk, { ...identity, conf })
   return DiskStore.open(disk, identity)
 }

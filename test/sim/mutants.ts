@@ -7,7 +7,7 @@ import { runSeeds } from './pool.ts'
 
 const root = path.resolve(import.meta.dirname, '../..')
 const folder = path.join(import.meta.dirname, 'mutations')
-/** What a simulation consists of. */
+/** The source directories that a simulation needs. */
 const sources = ['raft', 'test/sim', 'test/history']
 
 export async function readMutations(): Promise<Mutation[]> {
@@ -48,13 +48,13 @@ async function withMutant<T>(m: Mutation, f: (dir: string) => Promise<T>): Promi
 
 export interface Hunted {
   readonly mutation: Mutation
-  /** The seed that showed the bug; undefined: none did. */
+  /** The seed that detected the bug, if any. */
   readonly seed: number | undefined
   readonly seeds: number
   readonly violation: string | undefined
 }
 
-/** Simulates the mutant until a seed shows the bug. One thread, so that the seed that does is always the same. */
+/** Simulates the mutant until a seed detects the bug. Uses one thread, so that the result is deterministic. */
 export function hunt(mutation: Mutation, seeds: number): Promise<Hunted> {
   return withMutant(mutation, async (dir) => {
     let found: { seed: number; violation: string } | undefined
@@ -73,13 +73,13 @@ export function hunt(mutation: Mutation, seeds: number): Promise<Hunted> {
   })
 }
 
-/** Hunts several at a time; `onResult` comes in their order. */
+/** Tests several mutations in parallel, and calls `onResult` in their original order. */
 export async function huntAll(
   mutations: readonly Mutation[],
   o: { seeds: number; workers: number; onResult: (h: Hunted) => void },
 ): Promise<Hunted[]> {
   const slots = mutations.map(() => Promise.withResolvers<Hunted>())
-  // A failure is told when its turn comes.
+  // The loop below rethrows failures in order.
   for (const { promise } of slots) promise.catch(() => {})
   const waiting = mutations.entries()
   const worker = async () => {

@@ -12,7 +12,7 @@ interface FilePatch {
   readonly hunks: readonly Hunk[]
 }
 
-/** Lines as they stand now, and as they shall be. */
+/** The lines before and after the patch. */
 interface Hunk {
   readonly before: readonly string[]
   readonly after: readonly string[]
@@ -46,15 +46,15 @@ function parseFile(name: string, part: string): FilePatch {
 
 function parseHunk(body: string): Hunk {
   const lines = body.replace(/\n$/, '').split('\n')
-  // An editor may have cut the blank of an empty context line.
+  // An editor may have trimmed the space of an empty context line.
   const side = (mark: string) =>
     lines.filter((l) => l === '' || l[0] === ' ' || l[0] === mark).map((l) => l.slice(1))
   return { before: side('-'), after: side('+') }
 }
 
 /**
- * The text with the patch applied. Lines may have moved, but must be there word for word and once: a patch that no
- * longer fits would otherwise plant nothing, or something else.
+ * Applies a patch. Each hunk must match exactly once, at any position, so that an outdated patch fails instead of
+ * planting the wrong bug.
  */
 export function applyPatch(name: string, { path, hunks }: FilePatch, text: string): string {
   let lines = text.split('\n')

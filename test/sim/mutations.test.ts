@@ -17,13 +17,13 @@ const diff = `--- a/raft/x.ts
  three
 `
 
-describe('a patch', () => {
-  test('applies where its lines are now', () => {
+describe('mutation patches', () => {
+  test('applies a patch whose lines have moved', () => {
     const file = patch(diff).files[0]!
     expect(applyPatch('p', file, 'zero\none\ntwo\nthree\nfour')).toBe('zero\none\nTWO\nthree\nfour')
   })
 
-  test('that fits nowhere, or in two places, is an error', () => {
+  test('rejects a patch that matches no position or several', () => {
     const file = patch(diff).files[0]!
     for (const text of ['one\n2\nthree', 'one\ntwo\nthree\none\ntwo\nthree'])
       expect(() => applyPatch('p', file, text)).toThrow(
@@ -31,7 +31,7 @@ describe('a patch', () => {
       )
   })
 
-  test('says what it is, and is a diff', () => {
+  test('rejects a patch without its headers or a unified diff', () => {
     expect(() => parseMutation('p', `Bug: b\n\n${diff}`)).toThrow('p: the line "Source: …" is missing')
     expect(() => patch('')).toThrow('p: there is no diff')
     expect(() => patch('--- a/raft/x.ts\n+++ b/raft/y.ts\n')).toThrow('no unified diff')
@@ -78,12 +78,12 @@ const options: ts.CompilerOptions = {
 }
 
 describe('the list of known bugs', () => {
-  test('has at least twenty, each with its source', () => {
+  test('includes at least 20 distinct known Raft bugs', () => {
     expect(mutations.length).toBeGreaterThanOrEqual(20)
     expect(new Set(mutations.map((m) => m.bug)).size).toBe(mutations.length)
   })
 
-  test('all of them apply to raft/, and what comes out compiles', async () => {
+  test('applies and compiles every mutation of raft/', async () => {
     const { program } = compile(new Map())
     for (const m of mutations) {
       const changed = await mutate(m)

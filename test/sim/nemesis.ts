@@ -8,10 +8,10 @@ import type { Target } from './target.ts'
 
 type Fault = (n: Nemesis) => boolean
 
-/** What goes wrong in a run, from the seed: which kinds, how often, and when. */
+/** Injects faults. The seed determines their kinds, frequency and timing. */
 export class Nemesis {
   readonly t: Target
-  /** Faults begin no more. */
+  /** Whether fault injection has ended. */
   over = false
 
   constructor(t: Target) {
@@ -22,14 +22,14 @@ export class Nemesis {
     return this.t.world.rng.nemesis
   }
 
-  /** Not every kind in every run: some bugs need many of one kind, undisturbed. */
+  /** Chooses a subset of the fault kinds, because some bugs need many faults of one kind in a row. */
   start(): void {
     const kinds = Object.entries(faults)
     const chosen = kinds.filter(() => this.rng.chance(0.45))
     while (chosen.length < 4) chosen.push(this.rng.pick(kinds))
     for (const [name, fault] of chosen) this.#repeat(name, fault, this.rng.between(1500, 9000))
-    // Rarely possible, so tried often.
-    const [name, fault] = this.rng.pick(Object.entries(hasty))
+    // Membership faults are rarely possible, so try them often.
+    const [name, fault] = this.rng.pick(Object.entries(membershipFaults))
     this.#repeat(name, fault, this.rng.between(500, 2000))
   }
 
@@ -50,7 +50,7 @@ export class Nemesis {
   get live(): Machine[] {
     return [...this.t.machines.values()].filter((m) => m.state !== 'retired' && m.state !== 'broken')
   }
-  /** Often the leader: most goes wrong there. */
+  /** Picks a running machine. It prefers the leader, where faults expose the most bugs. */
   victim(): Machine | undefined {
     const up = this.live.filter((m) => m.state === 'up')
     const leader = this.t.operator.leader()
@@ -67,7 +67,7 @@ export class Nemesis {
     this.later(this.rng.chance(0.7) ? this.rng.float() * 1500 : this.rng.float() * 8000, () => m.start())
   }
 
-  /** Faults end, and everything that still can runs again. */
+  /** Ends all faults and restarts every machine that can still run. */
   end(): void {
     this.over = true
     const { network, machines } = this.t
@@ -86,7 +86,7 @@ export class Nemesis {
 
 function someWeather(n: Nemesis) {
   const { rng } = n
-  const some = (chance: number, most: number) => (rng.chance(chance) ? rng.float() * most : 0)
+  const some = (chance: number, max: number) => (rng.chance(chance) ? rng.float() * max : 0)
   return {
     loss: some(0.6, 0.2),
     duplicate: n.rng.chance(0.2) ? 0.8 : some(0.4, 0.2),
@@ -108,19 +108,19 @@ function cutSome(n: Nemesis, how: (from: NodeId, to: NodeId) => void): void {
     (_: NodeId, b: NodeId) => b === alone,
     (a: NodeId, b: NodeId) => side.get(a) !== side.get(b),
     () => n.rng.chance(0.3),
-    // Partial: everybody reaches one, who reaches everybody; nobody else reaches anybody.
+    // A partial partition, in which only the links to and from one member work.
     (a: NodeId, b: NodeId) => a !== alone && b !== alone,
   ])
   for (const a of ids) for (const b of ids) if (a !== b && apart(a, b)) how(a, b)
 }
 
-/** At most a minority may lose its data at a time, and nothing about the members may be open. */
+/** Picks a member that may lose its data. A majority must stay intact, and no membership change may be pending. */
 function mayBeDamaged(n: Nemesis): Machine | undefined {
   const { operator, machines } = n.t
   const leader = operator.leader()
   const status = leader?.driver?.status()
   if (!operator.idle || !status || status.conf.votersOutgoing.length > 0) return undefined
-  // Those who do not know yet that a damaged member was removed might need its vote (a removed one has to stay a while).
+  // A member that has not yet applied the removal of a damaged member might still need its vote.
   const settled = n.live.every((m) => m.doomed || m.driver?.status().applied === n.t.invariants.committed)
   if (!settled || status.lastIndex !== n.t.invariants.committed) return undefined
   if (!n.t.invariants.knowMembers(n.live.filter((m) => !m.doomed).map((m) => m.id))) return undefined
@@ -143,8 +143,8 @@ function damage(n: Nemesis, what: string, destroy: (m: Machine) => boolean, cert
   return true
 }
 
-/** Changes of members at the worst moment. */
-const hasty: Record<string, Fault> = {
+/** Badly timed membership changes. */
+const membershipFaults: Record<string, Fault> = {
   'two changes, then silence': twoChanges,
   'a change at an election': changeAtElection,
 }
@@ -246,7 +246,7 @@ const faults: Record<string, Fault> = {
   'clients flood': (n) => {
     const leader = n.t.operator.leader()
     if (!leader || !n.rng.chance(0.15)) return false
-    // More than are remembered: sessions of others expire.
+    // Overflow the session table, so that other clients' sessions expire.
     registerMany(n, leader, MAX_SESSIONS + 10)
     return true
   },
@@ -254,8 +254,8 @@ const faults: Record<string, Fault> = {
 }
 
 /**
- * A leader is heard by nobody and goes on taking commands. When the next one has led for a while and dies, the longest
- * log is that of the deposed.
+ * Cuts a leader's outgoing links while it accepts commands. When its successor dies, the deposed leader has the longest
+ * log.
  */
 function tailOfTheDeposed(n: Nemesis): boolean {
   const { network, operator } = n.t

@@ -6,11 +6,11 @@ import type { Life } from './life.ts'
 import { type Port, sendSnapshot } from './snapshot-streams.ts'
 import type { World } from './world.ts'
 
-/** Chances per message, and milliseconds. */
+/** Network conditions, as probabilities per message and delays in ms. */
 export interface Weather {
   readonly loss: number
   readonly duplicate: number
-  /** Of a message that takes up to `slowMs` instead of about `delayMs`. */
+  /** The probability that a message takes up to `slowMs` instead of about `delayMs`. */
   readonly slow: number
   readonly slowMs: number
   readonly delayMs: number
@@ -18,18 +18,18 @@ export interface Weather {
 
 export const calm: Weather = { loss: 0, duplicate: 0, slow: 0, slowMs: 0, delayMs: 1 }
 
-/** Carries everything between processes, through the real codec: late, twice, in another order, or not at all. */
+/** Carries messages through the real codec, and may delay, duplicate, reorder or drop them. */
 export class Network {
   readonly #world: World
   readonly #ports = new Map<NodeId, Port>()
   /** One-way links, `from>to`. */
   readonly #cut = new Set<string>()
   readonly #held = new Map<string, (() => void)[]>()
-  /** Counts resets: what was under way on a link before one never arrives. */
+  /** Counts the resets of each link. A reset drops the messages in flight. */
   readonly #resets = new Map<string, number>()
   readonly #onSend: (from: Life, m: Message) => void
   weather: Weather = calm
-  /** Chance per piece of a snapshot. */
+  /** The probability that a snapshot stream breaks, per chunk. */
   streamBreaks = 0
 
   constructor(world: World, onSend: (from: Life, m: Message) => void) {
