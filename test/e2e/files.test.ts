@@ -125,7 +125,7 @@ describe('files in the console', needs.chromium, () => {
     await rm(directory, { recursive: true })
   })
 
-  it('submits an input from the form and links to it', async () => {
+  it("submits an experiment with an input from the form, and links to the input's files", async () => {
     const form = new NewExperimentPage(visit.page)
     visit.expect(/status of 404.*demo\.json$/)
     await visit.goto('/experiments/new')

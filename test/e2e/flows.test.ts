@@ -138,7 +138,7 @@ describe('flows in the console', allOf(needs.chromium, commands('python3')), () 
       .toEqual(Array(2).fill(expect.stringContaining('4 of 4 steps')))
   })
 
-  it('shows the errors of a pasted pipeline with their lines', async () => {
+  it('shows the errors of a pasted pipeline with line numbers', async () => {
     await visit.goto('/experiments/new-pipeline')
     await fill(
       {

@@ -1,4 +1,4 @@
-// A real cluster's console: HTTPS under the cluster's own authority, in a browser that trusts it and in one that does not.
+// Tests the console over HTTPS, in browsers that do and do not trust the cluster's CA.
 import { execFile } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
@@ -18,13 +18,13 @@ const exec = promisify(execFile)
 
 describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => {
   let lab: Lab
-  let authority: string
+  let caFile: string
   const homes: string[] = []
   const browsers: Browser[] = []
 
   beforeAll(async () => {
     lab = await Lab.start({ agents: 1 })
-    authority = path.join(lab.agents[0]?.data ?? '', 'tls/ca.pem')
+    caFile = path.join(lab.agents[0]?.data ?? '', 'tls/ca.pem')
   })
   afterAll(async () => {
     await Promise.all(browsers.map((browser) => browser.close()))
@@ -32,14 +32,14 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     await Promise.all(homes.map((home) => rm(home, { recursive: true, force: true })))
   })
 
-  /** The browser of a person with a home of their own, who trusts these authorities. */
-  async function browserOf(...authorities: string[]): Promise<Browser> {
+  /** Launches a browser with a new home directory that trusts these CA certificates. */
+  async function browserOf(...caFiles: string[]): Promise<Browser> {
     const home = await mkdtemp(path.join(tmpdir(), 'submarine-home-'))
     homes.push(home)
     const database = path.join(home, '.pki/nssdb')
     await mkdir(database, { recursive: true })
     await exec('certutil', ['-d', `sql:${database}`, '-N', '--empty-password'])
-    for (const file of authorities)
+    for (const file of caFiles)
       await exec('certutil', ['-d', `sql:${database}`, '-A', '-n', 'lab', '-t', 'C,,', '-i', file])
     const browser = await launch({ ...process.env, HOME: home, XDG_DATA_HOME: undefined })
     browsers.push(browser)
@@ -49,28 +49,28 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
   const visit = (browser: Browser, options: VisitOptions = {}) =>
     Visit.open(browser, `https://127.0.0.1:${lab.agents[0]?.tls}`, options)
 
-  it('is refused by a browser that does not know the authority, and then says how to trust it', async () => {
+  it("shows how to trust the CA when the browser rejects the console's certificate", async () => {
     const browser = await browserOf()
-    const careful = await visit(browser)
-    await expect(careful.goto('/')).rejects.toThrow('ERR_CERT_AUTHORITY_INVALID')
+    const strict = await visit(browser)
+    await expect(strict.goto('/')).rejects.toThrow('ERR_CERT_AUTHORITY_INVALID')
 
-    const careless = await visit(browser, { ignoreHTTPSErrors: true })
-    careless.expect(notLoggedIn)
-    await careless.goto('/')
-    const loginPage = new LoginPage(careless.page)
+    const permissive = await visit(browser, { ignoreHTTPSErrors: true })
+    permissive.expect(notLoggedIn)
+    await permissive.goto('/')
+    const loginPage = new LoginPage(permissive.page)
     await loginPage.heading.waitFor()
     const { text, fingerprint, download } = await loginPage.trust()
-    const pem = await readFile(authority)
+    const pem = await readFile(caFile)
     expect(fingerprint).toBe(new X509Certificate(pem).fingerprint256)
     expect(text).toMatch(/trust store of your browser or system/)
-    const coming = careless.page.waitForEvent('download')
+    const downloadEvent = permissive.page.waitForEvent('download')
     await download.click()
-    expect(await readFile(await (await coming).path(), 'utf8')).toBe(pem.toString())
-    expect(careless.faults).toEqual([])
+    expect(await readFile(await (await downloadEvent).path(), 'utf8')).toBe(pem.toString())
+    expect(permissive.faults).toEqual([])
   })
 
   it("shows the command that installs the CLI, pinned to the agent's key", async () => {
-    const opened = await visit(await browserOf(authority), { token: lab.token })
+    const opened = await visit(await browserOf(caFile), { token: lab.token })
     await opened.goto('/')
     await opened.page.getByRole('button', { name: 'Install CLI' }).click()
     const dialog = opened.page.getByRole('dialog', { name: 'Install CLI' })
@@ -83,8 +83,8 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     expect(opened.faults).toEqual([])
   })
 
-  it('opens without a warning, over HTTP/2, in one that does', async () => {
-    const opened = await visit(await browserOf(authority))
+  it('serves the console over HTTP/2 without a warning when the browser trusts the CA', async () => {
+    const opened = await visit(await browserOf(caFile))
     opened.expect(notLoggedIn)
     await opened.goto('/nodes')
     const { page } = opened

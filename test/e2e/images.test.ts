@@ -1,4 +1,4 @@
-// Images in the console, on real engines: imported, brought to a node over a slow link, removed, and where they come from.
+// Tests image import, pull, removal and registries in the console, on real Docker engines.
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
@@ -70,8 +70,8 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
       .map(({ id, help, nodes }) => `${id}: ${help}: ${nodes.map(({ html }) => html).join(' | ')}`)
   }
 
-  /** Another name for each try: what the first one left must not be in the way. */
-  const fresh = () => `lab/tool-${randomBytes(4).toString('hex')}:v1`
+  /** Returns a new name, so that a retried test does not collide with its first run. */
+  const uniqueName = () => `lab/tool-${randomBytes(4).toString('hex')}:v1`
   async function archiveOf(bytes: number): Promise<string> {
     const file = path.join(root, `${randomBytes(4).toString('hex')}.tar`)
     const layers = [layerOf(randomBytes(bytes))]
@@ -79,9 +79,9 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     return file
   }
 
-  it('are imported with a name, brought to a node whose link is slow, and removed', async () => {
+  it('imports an image, shows the progress of a slow pull, and deletes the image', async () => {
     const main = await open()
-    const name = fresh()
+    const name = uniqueName()
     await button('Import image', main).click()
     await dialog()
       .getByLabel('File')
@@ -126,7 +126,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     })
   })
 
-  it('are sent while people look at other pages, until somebody stops it', async () => {
+  it('continues an image upload across page changes until it is cancelled', async () => {
     const main = await open()
     const network = await page.context().newCDPSession(page)
     const slow = { offline: false, latency: 0, downloadThroughput: -1, uploadThroughput: MB }
@@ -134,7 +134,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await button('Import image', main).click()
     const file = await archiveOf(16 * MB)
     await dialog().getByLabel('File').setInputFiles(file)
-    const name = fresh()
+    const name = uniqueName()
     await dialog().getByLabel('Name').fill(name)
     await button('Import').click()
     await button('Close').first().click()
@@ -150,7 +150,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     })
   })
 
-  it('say what is wrong with a file, and why a node could not get one', async () => {
+  it('shows errors for an invalid image archive and a failed pull', async () => {
     const main = await open()
     await button('Import image', main).click()
     visit.expect(/status of 400.*\/api\/v2\/image-uploads/)
@@ -167,8 +167,8 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     await dialog().waitFor({ state: 'hidden' })
     expect(await page.locator(':focus').innerText()).toBe('Import image')
 
-    // The first node's engine has it, so that it stands in the list; nobody else can get it.
-    const name = `127.0.0.1:1/${fresh()}`
+    // The image is listed because the first node has it, but no other node can pull it.
+    const name = `127.0.0.1:1/${uniqueName()}`
     const load = await engines[0]?.docker.loadImage(await archiveOf(1000))
     load?.resume()
     await expect
@@ -201,7 +201,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     expect(await axe()).toEqual([])
   })
 
-  it('come from registries that are added and removed by the keyboard alone', async () => {
+  it('adds a registry with the keyboard, and deletes it', async () => {
     const main = await open('/images?tab=registries')
     await main.getByText('No registries').waitFor()
     await button('New registry', main).focus()
@@ -227,7 +227,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     expect((await lab.client().call('registries.list', {})).items).toEqual([])
   })
 
-  it('are kept for so long as is said', async () => {
+  it('validates and saves the image cleanup policy', async () => {
     const main = await open('/images?tab=cleanup')
     expect(await main.getByLabel('On nodes (days)').inputValue()).toBe('28')
     await main.getByLabel('In cluster storage (days)').fill('soon')
@@ -250,8 +250,8 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     })
   })
 
-  // Last, since a node goes for good.
-  it('and a node is removed by its button', async () => {
+  // This test comes last, because it removes a node permanently.
+  it('removes a node from the cluster with the Remove button', async () => {
     const main = await open('/nodes/host-3', 'host-3')
     await button('Remove', main).click()
     await button('Cancel').click()

@@ -33,7 +33,7 @@ describe('the console of a member', needs.chromium, () => {
     return { visit, page: visit.page, shell: new ExperimentsPage(visit.page) }
   }
 
-  it('shows the command, project and failure of a job, which is not a cluster problem', async () => {
+  it("shows a failed job's command, project and exit code, and keeps the cluster Healthy", async () => {
     const { visit, page, shell } = await open(memberToken)
     visit.expect(/status of 404.*demo\.json/)
     await visit.goto('/experiments')
@@ -63,7 +63,7 @@ describe('the console of a member', needs.chromium, () => {
     expect(visit.faults).toEqual([])
   })
 
-  it('has no Raft terms where an admin sees them, also during an outage', async () => {
+  it('hides Raft terminology from members, even during an outage', async () => {
     await (await lab.leader()).kill()
     await lab.leader()
     const [admin, member] = [await open(lab.token), await open(memberToken)]

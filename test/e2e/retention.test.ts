@@ -12,7 +12,7 @@ const job = { team: 'vision', resources: 'cpu=0.1, memory=256Mi' }
 const patiently = { timeout: 90_000, interval: 1000 }
 
 it(
-  'frees the disks, but retains pins, models and datasets',
+  'deletes expired logs and outputs, but retains pinned experiments, models and datasets',
   { ...needs.chromium, timeout: 300_000 },
   async () => {
     const [lab, browser] = await Promise.all([Lab.start({ agents: 2 }), launch()])

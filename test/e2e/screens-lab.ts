@@ -1,4 +1,4 @@
-// A lab as it is in use, for pictures: people and teams, GPUs by a double of nvidia-smi, work that runs, waits and failed.
+// Sample users, teams and fake GPUs for the screenshots.
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { createClient, type Experiment, type ExperimentInput } from '../../contract/index.ts'
@@ -16,48 +16,48 @@ const card = (host: number, index: number, [model, mib, watts]: readonly [string
 <gpu_power_readings><power_draw>${busy ? watts : 41} W</power_draw></gpu_power_readings></gpu>`
 }
 
-/** Answers the folder of an `nvidia-smi` that tells each agent of the lab, by its name, of cards of its own. */
-export async function doubleGpus(folder: string): Promise<string> {
+/** Creates a fake `nvidia-smi` that reports different GPUs to each agent. Returns its directory. */
+export async function doubleGpus(directory: string): Promise<string> {
   const cards = [
     [1, 2, ['NVIDIA A100-SXM4-80GB', 81920, 342]],
     [2, 4, ['NVIDIA GeForce RTX 3090', 24576, 288]],
     [3, 2, ['NVIDIA GeForce RTX 3090', 24576, 301]],
   ] as const
-  await mkdir(folder, { recursive: true })
+  await mkdir(directory, { recursive: true })
   for (const [host, count, kind] of cards) {
     const all = Array.from({ length: count }, (_, index) => card(host, index, kind))
     await writeFile(
-      path.join(folder, `host-${host}.xml`),
+      path.join(directory, `host-${host}.xml`),
       `<nvidia_smi_log><driver_version>550.90.07</driver_version><cuda_version>12.4</cuda_version>${all.join('')}</nvidia_smi_log>`,
     )
   }
-  const program = path.join(folder, 'nvidia-smi')
+  const program = path.join(directory, 'nvidia-smi')
   await writeFile(
     program,
     `#!/bin/sh
-[ "$*" = "-q -x" ] && cat "${folder}/$(tr '\\0' '\\n' </proc/$PPID/cmdline | grep -x 'host-[0-9]*' | head -1).xml"
+[ "$*" = "-q -x" ] && cat "${directory}/$(tr '\\0' '\\n' </proc/$PPID/cmdline | grep -x 'host-[0-9]*' | head -1).xml"
 `,
   )
   await chmod(program, 0o755)
-  return folder
+  return directory
 }
 
 /** Creates users and teams. */
 export async function settle(lab: Lab): Promise<void> {
   const admin = lab.client()
-  const people = [
+  const users = [
     ['ana', 'Ana Martins', 'vision'],
     ['bo', 'Bo Lindqvist', 'nlp'],
     ['chen', '陈伟', 'vision'],
   ] as const
-  for (const [name, display_name, team] of people) {
+  for (const [name, display_name, team] of users) {
     await admin.call('users.create', { body: { name, password, display_name } })
     await admin.call('teams.put', { params: { team }, body: {} })
     await admin.call('teams.set_member', { params: { team, user: name }, body: { role: 'member' } })
   }
 }
 
-/** Submits for a person. */
+/** Submits an experiment as the given user. */
 export async function submitAs(lab: Lab, user: string, body: ExperimentInput): Promise<Experiment> {
   const { token } = await lab.client().call('login.create', { body: { user, password } })
   const client = createClient((path, init) => {

@@ -18,8 +18,8 @@ import { takeServing } from './screens-serving.ts'
 
 const out = fileURLToPath(new URL('../../docs/screens', import.meta.url))
 const size = { width: 1280, height: 800 }
-/** Something that takes its place on a node until the cluster ends. */
-const holder = (name: string, team: string, resources: string) => ({
+/** Returns a job that holds its resources until the cluster stops. */
+const longJob = (name: string, team: string, resources: string) => ({
   name,
   command: 'sleep 900',
   team,
@@ -29,8 +29,8 @@ const holder = (name: string, team: string, resources: string) => ({
 
 const script = path.join(import.meta.dirname, 'screens-notebook.py')
 const notebook = execFileSync(path.join(mlflowBin()!, 'python'), [script], { encoding: 'utf8' })
-const folder = await mkdtemp(path.join(tmpdir(), 'submarine-screens-'))
-const env = { PATH: `${await doubleGpus(folder)}:${process.env['PATH']}` }
+const directory = await mkdtemp(path.join(tmpdir(), 'submarine-screens-'))
+const env = { PATH: `${await doubleGpus(directory)}:${process.env['PATH']}` }
 const { lab, spec } = await startDemoLab({ cpu: 4, memory: 16 * 1024 ** 3, env })
 const browser = await launch()
 try {
@@ -45,13 +45,13 @@ try {
 
   const first = await lab.submit({ ...spec, name: 'penguins-fast', env: { EPOCH_SECONDS: '0' } })
   const trace = 'RuntimeError: CUDA out of memory. Tried to allocate 2.50 GiB'
-  const wrong = { ...holder('unet-probe', 'vision', 'cpu=0.5'), command: `echo "${trace}"; exit 1` }
+  const wrong = { ...longJob('unet-probe', 'vision', 'cpu=0.5'), command: `echo "${trace}"; exit 1` }
   const failed = await submitAs(lab, 'ana', wrong)
   for (const { id } of [first, failed]) await lab.ended(id)
-  await submitAs(lab, 'bo', holder('tokenize', 'nlp', 'cpu=1'))
-  await submitAs(lab, 'ana', holder('resnet-finetune', 'vision', 'cpu=1, gpu=1, gpu.model=A100'))
-  await submitAs(lab, 'chen', holder('detector', 'vision', 'cpu=1, gpu=2, gpu.model=3090'))
-  const waiting = await submitAs(lab, 'bo', holder('bert-pretrain', 'nlp', 'cpu=1, gpu=2, gpu.model=A100'))
+  await submitAs(lab, 'bo', longJob('tokenize', 'nlp', 'cpu=1'))
+  await submitAs(lab, 'ana', longJob('resnet-finetune', 'vision', 'cpu=1, gpu=1, gpu.model=A100'))
+  await submitAs(lab, 'chen', longJob('detector', 'vision', 'cpu=1, gpu=2, gpu.model=3090'))
+  const waiting = await submitAs(lab, 'bo', longJob('bert-pretrain', 'nlp', 'cpu=1, gpu=2, gpu.model=A100'))
   const running = await lab.submit(spec)
   await lab.until(running.id, ({ state }) => state === 'Running')
   await lab.until(waiting.id, ({ reason }) => reason !== null)
@@ -72,7 +72,7 @@ try {
 } finally {
   await browser.close()
   await lab.stop()
-  await rm(folder, { recursive: true, force: true })
+  await rm(directory, { recursive: true, force: true })
 }
 
 async function takeNotebook(visit: Visit): Promise<void> {

@@ -1,4 +1,4 @@
-// The console's Security page: what containers may have, ways to sign in, Kerberos, and the audit log.
+// Tests the Security page: container policy, identity providers, Kerberos and the audit log.
 import type { Browser, Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { Lab } from '../cluster/lab.ts'
@@ -36,7 +36,7 @@ describe('the security page', needs.chromium, () => {
   const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click()
   const row = (page: Page, text: string) => page.getByRole('row').filter({ hasText: text })
 
-  it('lets an admin say what containers may have of their host, and take it back', async () => {
+  it('lets an admin add, edit and delete container policy rules', async () => {
     const policy = () => lab.client().call('policy.get', { query: {} })
     const page = await at('/security')
     await page.getByText('No rules').waitFor()
@@ -68,7 +68,7 @@ describe('the security page', needs.chromium, () => {
     expect((await policy()).root).toEqual([])
   })
 
-  it('names Kerberos realms', async () => {
+  it('adds and deletes a Kerberos realm', async () => {
     const page = await at('/security?tab=kerberos')
     await press(page, 'New realm')
     await page.getByRole('textbox', { name: 'Realm' }).fill('lab.example')
@@ -83,7 +83,7 @@ describe('the security page', needs.chromium, () => {
     await page.getByText('No Kerberos realms').waitFor()
   })
 
-  it('adds a way to sign in, tries it, changes and removes it', async () => {
+  it('adds, tests, edits and deletes an identity provider', async () => {
     const issuer = await startIssuer({ people: {}, redirectUris: ['http://127.0.0.1/none'] })
     try {
       const page = await at('/security?tab=providers')
@@ -108,10 +108,10 @@ describe('the security page', needs.chromium, () => {
       await page.getByLabel('Admin groups').fill('staff, lab admins')
       await press(page, 'Save')
       await row(page, 'The campus').waitFor()
-      const kept = await lab
+      const stored = await lab
         .client()
         .call('identityProviders.get', { params: { provider: 'campus' }, query: {} })
-      expect(kept).toMatchObject({ secret: true, settings: { admin_groups: ['staff', 'lab admins'] } })
+      expect(stored).toMatchObject({ secret: true, settings: { admin_groups: ['staff', 'lab admins'] } })
       await press(page, 'Delete campus')
       await press(page, 'Delete')
       await page.getByText('No identity providers').waitFor()
@@ -120,12 +120,12 @@ describe('the security page', needs.chromium, () => {
     }
   })
 
-  it('shows the audit log, finds what was refused, and checks that it is whole', async () => {
+  it('filters, verifies and exports the audit log, and hides it from members', async () => {
     const { token } = await lab
       .client()
       .call('login.create', { body: { user: 'ana', password: 'a long password' } })
-    const asked = { method: 'DELETE', headers: { authorization: `Bearer ${token}` } }
-    expect((await fetch(`${lab.agents[0]?.url}/api/v2/users/admin`, asked)).status).toBe(403)
+    const request = { method: 'DELETE', headers: { authorization: `Bearer ${token}` } }
+    expect((await fetch(`${lab.agents[0]?.url}/api/v2/users/admin`, request)).status).toBe(403)
 
     const page = await at('/security?tab=audit')
     await row(page, 'user.create').first().waitFor()
@@ -143,11 +143,11 @@ describe('the security page', needs.chromium, () => {
     ])
     expect(file.suggestedFilename()).toBe('audit.jsonl')
 
-    // Who is no admin sees what containers may have, and changes nothing.
+    // A member can view the container policy, but cannot change it.
     await visit?.close()
-    const hers = await at('/security?tab=audit', token)
-    await hers.getByRole('tab', { name: 'Kerberos' }).waitFor()
-    expect(await hers.getByRole('tab').allInnerTexts()).toEqual(['Container policy', 'Kerberos'])
-    expect(await hers.getByRole('button', { name: 'New rule' }).count()).toBe(0)
+    const memberPage = await at('/security?tab=audit', token)
+    await memberPage.getByRole('tab', { name: 'Kerberos' }).waitFor()
+    expect(await memberPage.getByRole('tab').allInnerTexts()).toEqual(['Container policy', 'Kerberos'])
+    expect(await memberPage.getByRole('button', { name: 'New rule' }).count()).toBe(0)
   })
 })

@@ -43,7 +43,7 @@ describe('serving in the console', needs.chromium, () => {
     expect([...(await axe(visit.page, visit.page.url())), ...(await tooWide(visit.page))]).toEqual([])
   }
 
-  it('registers an output and an upload, and shows their files, lineage and card', async () => {
+  it('registers models from an output and an upload, and shows their files, lineage and card', async () => {
     const { id } = await lab.submit({
       name: 'train',
       command: 'echo first > $SUBMARINE_OUTPUT/weights.txt',
@@ -105,7 +105,7 @@ describe('serving in the console', needs.chromium, () => {
     await expectAccessible()
   })
 
-  it('sends JSON, streams a chat until it is stopped, and shows the log', async () => {
+  it("calls an endpoint with JSON, streams and stops a chat, and shows the endpoint's log", async () => {
     await tab('Try it')
     await field('Path').fill('/invocations')
     await field('JSON body').fill('{"inputs": [1, 2]}')
@@ -143,9 +143,9 @@ describe('serving in the console', needs.chromium, () => {
     await expectAccessible()
   })
 
-  it('keeps hidden fields in an edit, promotes a canary and rolls it back', async () => {
+  it('preserves hidden fields when an endpoint is edited, and promotes and rolls back a canary', async () => {
     const { model, runtime, code } = await endpoint()
-    const kept = {
+    const unchanged = {
       runtime,
       code,
       command: serverCommand.split(' '),
@@ -154,7 +154,10 @@ describe('serving in the console', needs.chromium, () => {
     }
     await lab
       .client()
-      .call('endpoints.put', { params: { endpoint: 'iris' }, body: { ...kept, model, idle_seconds: 77 } })
+      .call('endpoints.put', {
+        params: { endpoint: 'iris' },
+        body: { ...unchanged, model, idle_seconds: 77 },
+      })
     await expect.poll(async () => (await endpoint()).stable_revision).toBe(2)
 
     // Other pages link to a replica as they do to an experiment.
@@ -163,7 +166,7 @@ describe('serving in the console', needs.chromium, () => {
     await field('Model').fill('iris@champion')
     await field('Canary percentage').fill('10')
     await submit()
-    expect(await endpoint()).toMatchObject({ ...kept, model: 'admin/iris@champion', idle_seconds: 77 })
+    expect(await endpoint()).toMatchObject({ ...unchanged, model: 'admin/iris@champion', idle_seconds: 77 })
     await rows('Revisions')
       .filter({ hasText: /10%\s*admin\/iris@2/ })
       .waitFor()
@@ -185,7 +188,7 @@ describe('serving in the console', needs.chromium, () => {
     await submit('Stop')
     await click('Start')
     await expect.poll(async () => (await endpoint()).stopped).toBe(false)
-    // A read that is under way may still ask for the deleted endpoint.
+    // A request in flight may still refer to the deleted endpoint.
     visit.expect(/status of 404.*endpoints/)
     await click('Delete admin/iris')
     await submit('Delete')

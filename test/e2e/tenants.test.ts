@@ -1,11 +1,11 @@
-// Two people at two browsers: what one keeps to themselves, the other can neither open nor ask for.
+// Checks in two browsers that one user cannot access another user's private experiment.
 import type { Browser } from 'playwright'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Lab } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { launch, Visit } from './browser.ts'
 
-describe('attack: the console of one person, opened at the work of another', needs.chromium, () => {
+describe('console isolation between users', needs.chromium, () => {
   let lab: Lab
   let browser: Browser
   beforeAll(async () => {
@@ -17,7 +17,7 @@ describe('attack: the console of one person, opened at the work of another', nee
     await lab?.stop()
   })
 
-  it('shows none of its logs, files, metrics, names or events', async () => {
+  it("hides the name, logs, files, metrics and events of another user's private experiment", async () => {
     const tokens = await Promise.all(
       ['ana', 'ben'].map(async (user) => {
         await lab.client().call('users.create', { body: { name: user, password: `${user}'s password` } })
@@ -25,26 +25,26 @@ describe('attack: the console of one person, opened at the work of another', nee
         return (await lab.client().call('login.create', { body })).token
       }),
     )
-    const [hers = '', his = ''] = tokens
+    const [anaToken = '', benToken = ''] = tokens
     const command = 'echo moonshot-line; echo moonshot-file > "$SUBMARINE_OUTPUT/moonshot.txt"'
-    const made = await fetch(`${lab.agents[0]?.url}/api/v2/experiments`, {
+    const created = await fetch(`${lab.agents[0]?.url}/api/v2/experiments`, {
       method: 'POST',
-      headers: { authorization: `Bearer ${hers}`, 'content-type': 'application/json' },
+      headers: { authorization: `Bearer ${anaToken}`, 'content-type': 'application/json' },
       body: JSON.stringify({ name: 'moonshot', command, resources: 'cpu=0.1, memory=64Mi' }),
     })
-    const { id } = (await made.json()) as { id: string }
+    const { id } = (await created.json()) as { id: string }
     await lab.ended(id)
     const { items } = await lab
       .client()
       .call('experiments.artifacts', { params: { experiment: id }, query: {} })
     const task = items[0]?.task ?? ''
 
-    const ana = await Visit.open(browser, lab.agents[0]?.url ?? '', { token: hers })
+    const ana = await Visit.open(browser, lab.agents[0]?.url ?? '', { token: anaToken })
     await ana.goto(`/experiments/${id}?tab=log`)
     await ana.page.getByText('moonshot-line').first().waitFor()
 
-    // At another agent, whose browser logs each answer that there is no such thing.
-    const ben = await Visit.open(browser, lab.agents[1]?.url ?? '', { token: his })
+    // Ben uses another agent. His browser logs every 404, so its faults are not checked.
+    const ben = await Visit.open(browser, lab.agents[1]?.url ?? '', { token: benToken })
     for (const tab of ['', '?tab=log', '?tab=artifacts', '?tab=events', '?tab=spec']) {
       await ben.goto(`/experiments/${id}${tab}`)
       await ben.page.getByText('Experiment not found').first().waitFor()
@@ -73,17 +73,17 @@ describe('attack: the console of one person, opened at the work of another', nee
       `/artifacts/${task}/moonshot.txt`,
       '/explanation',
     ]
-    const answers = await ben.page.evaluate(
+    const results = await ben.page.evaluate(
       async (all) => {
-        const ask = async (path: string) => {
-          const answer = await fetch(path)
-          return [answer.status, (await answer.text()).includes('moonshot')] as const
+        const probe = async (path: string) => {
+          const response = await fetch(path)
+          return [response.status, (await response.text()).includes('moonshot')] as const
         }
-        return Promise.all(all.map(ask))
+        return Promise.all(all.map(probe))
       },
       paths.map((path) => `/api/v2/experiments/${id}${path}`),
     )
-    expect(answers).toEqual(paths.map(() => [404, false]))
+    expect(results).toEqual(paths.map(() => [404, false]))
     await Promise.all([ana.close(), ben.close()])
   })
 })

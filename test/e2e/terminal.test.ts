@@ -32,7 +32,7 @@ describe('a terminal in the console', allOf(needs.engine, needs.chromium), () =>
     await rm(root, { recursive: true, force: true, maxRetries: 10 })
   })
 
-  it('is a shell of the task: it answers, goes on while another tab is read, and tells when it has ended', async () => {
+  it('opens a shell in a task, keeps it open across tab changes and reports its exit', async () => {
     const { id } = await lab.submit({
       name: 'train',
       command: 'sleep 600',
@@ -53,7 +53,7 @@ describe('a terminal in the console', allOf(needs.engine, needs.chromium), () =>
     await terminal.locator('.xterm').click()
     await page.keyboard.type('echo "$((6 * 7)) $SUBMARINE_TASK"\n')
     await expect.poll(screen, soon).toContain(`42 ${tasks[0]?.id}`)
-    // In the page's colours, in this window without movement too.
+    // The terminal uses the page's text colour, even with reduced motion.
     const [drawn, text] = await page.evaluate<string[]>(coloursOf('.xterm-rows', 'body'))
     expect(drawn).toBe(text)
 
@@ -77,7 +77,7 @@ describe('a terminal in the console', allOf(needs.engine, needs.chromium), () =>
   })
 })
 
-/** Of their texts, as a screen shows them. */
+/** Returns a script that reads the rendered text colour of each selector. */
 const coloursOf = (...places: string[]) => `${JSON.stringify(places)}.map((place) => {
   const pixel = document.createElement('canvas').getContext('2d')
   pixel.fillStyle = getComputedStyle(document.querySelector(place)).color

@@ -1,4 +1,4 @@
-// People, teams and tokens in the console, by those who may change them and those who may not.
+// Tests users, teams and tokens in the console, as an admin and as a member.
 import type { Browser, Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { Lab } from '../cluster/lab.ts'
@@ -8,7 +8,7 @@ import { launch, notLoggedIn, Visit } from './browser.ts'
 import { Shell } from './pages/shell.ts'
 import { LoginPage } from './pages/login.ts'
 
-describe('people in the console', needs.chromium, () => {
+describe('users and their resources in the console', needs.chromium, () => {
   let lab: Lab
   let browser: Browser
   let visits: Visit[] = []
@@ -31,7 +31,7 @@ describe('people in the console', needs.chromium, () => {
   async function at(path: string, token?: string): Promise<Page> {
     const opened = await Visit.open(browser, lab.agents[0]?.url ?? '', token === undefined ? {} : { token })
     visits.push(opened)
-    // Whoever is disabled is signed out in the midst of watching.
+    // Disabling a user ends the login, so an open watch request gets a 401.
     if (token === undefined) opened.expect(notLoggedIn, /status of 401.*\/watch/)
     await opened.goto(path)
     if (token !== undefined) await new Shell(opened.page).settled('Users')
@@ -40,8 +40,8 @@ describe('people in the console', needs.chromium, () => {
   const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click()
   const row = (page: Page, text: string) => page.getByRole('row').filter({ hasText: text })
 
-  it('get an account with a one-time password, are edited, disabled, enabled and deleted', async () => {
-    // A second try on a busy machine.
+  it('creates a user with a one-time password, then edits, disables, enables and deletes it', async () => {
+    // Remove the leftover user if this test is being retried.
     await lab
       .client()
       .call('users.delete', { params: { user: 'ana' } })
@@ -57,25 +57,25 @@ describe('people in the console', needs.chromium, () => {
     await press(page, 'Done')
     await row(page, 'Ana Li').getByText('one-time password').waitFor()
 
-    const hers = await at('/users')
-    const loginPage = new LoginPage(hers)
+    const memberPage = await at('/users')
+    const loginPage = new LoginPage(memberPage)
     await loginPage.logIn('ana', password)
     await loginPage.choose('a password of her own')
-    await new Shell(hers).settled('Users')
-    expect(await hers.getByRole('button', { name: /Edit|New user|Delete/ }).count()).toBe(0)
+    await new Shell(memberPage).settled('Users')
+    expect(await memberPage.getByRole('button', { name: /Edit|New user|Delete/ }).count()).toBe(0)
     visits.at(-1)?.expect(/status of 401.*\/me\/password/)
-    await hers.goto(new URL('/settings', hers.url()).href)
-    await press(hers, 'Change password')
-    await hers.getByLabel('Current password').fill('not the present one')
-    await hers.getByLabel('New password').fill('another of her own')
-    await hers.getByLabel('Confirm password').fill('another of her own')
-    await press(hers, 'Set password')
-    await hers.getByText('The current password is incorrect.').waitFor()
-    await hers.getByLabel('Current password').fill('a password of her own')
-    await press(hers, 'Set password')
-    await hers.getByText('Password changed').waitFor()
-    // She is told of what follows, and signed out.
-    await hers.close()
+    await memberPage.goto(new URL('/settings', memberPage.url()).href)
+    await press(memberPage, 'Change password')
+    await memberPage.getByLabel('Current password').fill('not the present one')
+    await memberPage.getByLabel('New password').fill('another of her own')
+    await memberPage.getByLabel('Confirm password').fill('another of her own')
+    await press(memberPage, 'Set password')
+    await memberPage.getByText('The current password is incorrect.').waitFor()
+    await memberPage.getByLabel('Current password').fill('a password of her own')
+    await press(memberPage, 'Set password')
+    await memberPage.getByText('Password changed').waitFor()
+    // Close her page, because the next steps would log her out.
+    await memberPage.close()
 
     await page.reload()
     await row(page, 'ana').getByText('active').waitFor()
@@ -91,11 +91,11 @@ describe('people in the console', needs.chromium, () => {
     await press(page, 'Delete ana')
     await press(page, 'Delete')
     await row(page, 'Ana Li').waitFor({ state: 'detached' })
-    // Nobody takes the ground from under their own feet.
+    // Admins cannot delete their own account.
     expect(await page.getByRole('button', { name: 'Delete admin' }).count()).toBe(0)
   })
 
-  it('come into teams, with a role there, and leave them', async () => {
+  it('creates a team, adds and removes a member with a role, and deletes the team', async () => {
     await lab.client().call('users.create', { body: { name: 'mia' } })
     const page = await at('/users?tab=teams', lab.token)
     await page.getByText('No teams').waitFor()
@@ -119,25 +119,25 @@ describe('people in the console', needs.chromium, () => {
     await page.getByText('No teams').waitFor()
   })
 
-  it('are not offered what only an admin may do', async () => {
+  it('hides admin actions from members', async () => {
     const body = { user: 'noor', password: 'a password of her own' }
     await lab.client().call('users.create', { body: { name: body.user, password: body.password } })
     const { token } = await lab.client().call('login.create', { body })
-    const [his, hers] = [await at('/users', lab.token), await at('/users', token)]
+    const [adminPage, memberPage] = [await at('/users', lab.token), await at('/users', token)]
     for (const [path, heading, action] of [
       ['/nodes/host-1', 'host-1', 'Drain'],
       ['/queue?tab=quotas', 'Queue', 'New quota'],
     ] as const) {
-      for (const page of [his, hers]) {
+      for (const page of [adminPage, memberPage]) {
         await page.goto(new URL(path, page.url()).href)
         await new Shell(page).settled(heading)
       }
-      await his.getByRole('button', { name: action }).waitFor()
-      expect(await hers.getByRole('button', { name: action }).count()).toBe(0)
+      await adminPage.getByRole('button', { name: action }).waitFor()
+      expect(await memberPage.getByRole('button', { name: action }).count()).toBe(0)
     }
   })
 
-  it('come by a provider’s own pages, and are told there why they may not', async () => {
+  it('logs in and out through an OIDC provider, and rejects the name of a local account', async () => {
     const url = lab.agents[0]?.url ?? ''
     const issuer = await startIssuer({
       people: { dana: { preferred_username: 'dana' }, admin: { preferred_username: 'admin' } },
@@ -149,7 +149,7 @@ describe('people in the console', needs.chromium, () => {
       const body = { settings, secret: client.secret }
       await lab.client().call('identityProviders.put', { params: { provider: 'campus' }, body })
       const submit = (page: Page) => page.locator('button[type="submit"]').click()
-      const by = async (login: string, page: Page) => {
+      const logInWithProvider = async (login: string, page: Page) => {
         await page.getByRole('link', { name: 'Log in with Campus' }).click()
         await page.locator('input[name="login"]').fill(login)
         await page.locator('input[name="password"]').fill('any')
@@ -157,26 +157,26 @@ describe('people in the console', needs.chromium, () => {
         await submit(page)
         await page.waitForURL(`${url}/**`)
       }
-      const anew = async (login: string) => {
+      const logInNewBrowser = async (login: string) => {
         const context = await browser.newContext()
         const page = await context.newPage()
         await page.goto(url)
-        await by(login, page)
+        await logInWithProvider(login, page)
         return { page, context }
       }
-      const dana = await anew('dana')
+      const dana = await logInNewBrowser('dana')
       await dana.page.getByText('dana', { exact: true }).first().waitFor()
-      // Out here and there: whoever is at this screen next is asked again who they are.
+      // Logout also ends the provider's login, so the next user must authenticate again.
       await press(dana.page, 'Log out')
       await press(dana.page, 'Yes, sign me out')
       await dana.page.waitForURL(`${url}/**`)
-      // Its keys are others by then, which nobody notices.
+      // Login still works after the provider rotates its signing keys.
       issuer.rotate()
-      await by('dana', dana.page)
+      await logInWithProvider('dana', dana.page)
       await dana.page.getByText('dana', { exact: true }).first().waitFor()
       await dana.context.close()
-      // The account of that name has a password that is kept here.
-      const eve = await anew('admin')
+      // This name belongs to a local account.
+      const eve = await logInNewBrowser('admin')
       await eve.page
         .getByRole('alert')
         .getByText(/The name admin already belongs to/)
@@ -188,25 +188,25 @@ describe('people in the console', needs.chromium, () => {
     }
   })
 
-  it('make tokens for programs, and end them', async () => {
+  it('creates a scoped API token and revokes it', async () => {
     const page = await at('/users?tab=tokens', lab.token)
     await press(page, 'New token')
     await page.getByLabel('Name').fill('dashboard')
     await page.getByLabel('Scopes').fill('node:read')
     await press(page, 'Create token')
     const token = (await page.getByRole('dialog').locator('.secret').innerText()).trim().split(/\s/)[0] ?? ''
-    const asked = async (path: string) =>
+    const statusOf = async (path: string) =>
       (await fetch(`${lab.agents[0]?.url}/api/v2${path}`, { headers: { authorization: `Bearer ${token}` } }))
         .status
-    expect([await asked('/nodes'), await asked('/experiments')]).toEqual([200, 403])
+    expect([await statusOf('/nodes'), await statusOf('/experiments')]).toEqual([200, 403])
     await press(page, 'Done')
     await row(page, 'dashboard').getByRole('button').click()
     await press(page, 'Revoke')
     await row(page, 'dashboard').waitFor({ state: 'detached' })
-    expect(await asked('/nodes')).toBe(401)
+    expect(await statusOf('/nodes')).toBe(401)
   })
 
-  it('keep secrets that nobody reads back, replace them, share them and delete them', async () => {
+  it('creates, updates, shares and deletes a secret without showing its value', async () => {
     await lab.client().call('users.create', { body: { name: 'noa' } })
     visits.push(await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token }))
     const { page } = visits[0] as Visit
@@ -218,8 +218,8 @@ describe('people in the console', needs.chromium, () => {
     await page.getByLabel('Value', { exact: true }).fill('under the doormat')
     await press(page, 'Save')
     await row(page, 'admin/bucket').getByText('not shared').waitFor()
-    const kept = async () => lab.client().call('secrets.get', { params: { secret: 'bucket' }, query: {} })
-    expect(await kept()).toMatchObject({ kind: 's3', version: 1, bytes: 17 })
+    const stored = async () => lab.client().call('secrets.get', { params: { secret: 'bucket' }, query: {} })
+    expect(await stored()).toMatchObject({ kind: 's3', version: 1, bytes: 17 })
     expect(await page.content()).not.toContain('under the doormat')
 
     await press(page, 'Edit admin/bucket')
@@ -227,9 +227,9 @@ describe('people in the console', needs.chromium, () => {
       .getByLabel('Or upload a file')
       .setInputFiles({ name: 'key', mimeType: '', buffer: Buffer.alloc(300, 0xff) })
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
-    await expect.poll(kept, { timeout: 20_000 }).toMatchObject({ kind: 's3', version: 2, bytes: 300 })
+    await expect.poll(stored, { timeout: 20_000 }).toMatchObject({ kind: 's3', version: 2, bytes: 300 })
 
-    // Nobody of that name is there.
+    // Sharing with an unknown user fails.
     visits[0]?.expect(/status of 400.*sharing/)
     await press(page, 'Share admin/bucket')
     const dialog = page.getByRole('dialog', { name: 'Share admin/bucket' })
@@ -240,14 +240,14 @@ describe('people in the console', needs.chromium, () => {
     await dialog.getByRole('textbox', { name: 'Name' }).fill('noa')
     await dialog.getByRole('button', { name: 'Share', exact: true }).click()
     await row(page, 'admin/bucket').getByText('noa').waitFor()
-    expect((await kept()).sharing.shares).toEqual([{ with: 'user:noa', level: 'run' }])
+    expect((await stored()).sharing.shares).toEqual([{ with: 'user:noa', level: 'run' }])
 
     await press(page, 'Delete admin/bucket')
     await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
     await page.getByText('No secrets').waitFor()
   })
 
-  it('create an environment, add a version, make it the default, and choose it for an experiment', async () => {
+  it('creates and updates an environment, sets it as default and selects it for an experiment', async () => {
     visits.push(await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token }))
     const { page } = visits[0] as Visit
     await visits[0]?.goto('/environments')
@@ -276,7 +276,7 @@ describe('people in the console', needs.chromium, () => {
     await expect.poll(() => page.getByRole('textbox', { name: /image/i }).isDisabled()).toBe(true)
   })
 
-  it('create a volume, and browse the files that a task left in it', async () => {
+  it('creates a volume and browses the files that a task wrote to it', async () => {
     visits.push(await Visit.open(browser, lab.agents[0]?.url ?? '', { token: lab.token }))
     const { page } = visits[0] as Visit
     await visits[0]?.goto('/volumes')
@@ -296,7 +296,7 @@ describe('people in the console', needs.chromium, () => {
     await page.getByText('remember').waitFor()
   })
 
-  it('share an experiment with who is to see it', async () => {
+  it("sets an experiment's visibility and shares it with a user", async () => {
     await lab.client().call('users.create', { body: { name: 'kim' } })
     const { id } = await lab.submit({
       name: 'shared',

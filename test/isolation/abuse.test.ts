@@ -82,18 +82,18 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     ],
     ['by fallocate, and exits at once', 'fallocate -l 10G /output/x || exit 0'],
     [
-      'below a path that is too long to name',
+      'under a path longer than PATH_MAX',
       `cd; n=0; while [ $((n += 1)) -lt 25 ]; do mkdir ${'d'.repeat(250)}; cd -P d*; done; : > x; ${grab('x')}`,
     ],
     ['with empty files', 'n=0; while true > /output/$((n += 1)); do :; done; sleep 600'],
-  ])('a task that fills the disk %s is stopped, and its neighbour is not', async ([, command, more]) => {
+  ])('stops only the task that fills the disk %s', async ([, command, more]) => {
     const neighbour = await started('ana', 'fallocate -l 100M /code/data; echo started; sleep 600', first)
     await endsForDisk((await site.submit('mallory', command, first, more)).id)
     expect(await site.output('ana', 'echo fine', first)).toEqual(['fine'])
     await stop(neighbour)
   })
 
-  test('an agent that was down while a task filled its disk starts by itself', async () => {
+  test('starts an agent after a task filled its disk while it was down', async () => {
     const id = await started('mallory', `echo started; sleep 3; ${grabUnlinked}`, first)
     await first.kill()
     await eventually('the disk is full', () => statfsSync(disk).bavail < 8)
@@ -101,7 +101,7 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     await endsForDisk(id)
   })
 
-  test('an agent whose write fails on a full disk restarts within its process', async () => {
+  test('restarts an agent in-process when a write fails on a full disk', async () => {
     const restarts = async () => (await first.log()).split('because its disk is full').length
     const hasReserve = async () =>
       (await stat(path.join(first.data, 'reserve')).catch(() => undefined))?.size === 64 * 1024 ** 2
@@ -129,7 +129,7 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     await eventually('the reserve is back', hasReserve)
   })
 
-  test('on a disk that something else filled, the agent starts from its reserve and an admin can stop a task', async () => {
+  test('uses reserved space to start an agent on a full disk, and lets an admin stop a task', async () => {
     const id = await started('ana', 'trap "" TERM; echo started; while :; do sleep 1; done', first, {
       grace: '1h',
     })
@@ -145,7 +145,7 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     }
   })
 
-  test("with every abuse at once, another member's job runs, no agent exits, and memory stays bounded", async () => {
+  test("keeps agents and other users' jobs running, with bounded memory, under combined abuse", async () => {
     const { lab } = site
     const open = (agent: Agent, method: string, route: string) => {
       const headers = { authorization: `Bearer ${site.tokens.mallory}` }

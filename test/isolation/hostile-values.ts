@@ -8,7 +8,7 @@ export type Schema = z.core.JSONSchema.BaseSchema
 export interface Field {
   readonly path: string
   readonly type: 'string' | 'array' | 'object'
-  /** The most characters or items that the schema allows, if it says so. */
+  /** The maximum number of characters or items, if the schema has one. */
   readonly most?: number | undefined
   /** A valid string, or a valid item of a collection. */
   readonly sample: unknown

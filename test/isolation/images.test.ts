@@ -26,7 +26,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
   const load = async (image: Made) =>
     finished((await engine.docker.loadImage(Readable.from([savedArchive([image])]))).resume())
 
-  test('a member cannot replace an image that the engine has, by tag or by digest', async () => {
+  test('prevents a member from replacing an image that Docker already has', async () => {
     const [own, real] = [site.image('mallory'), site.image('real')]
     await load({ ...real, names: ['lab/vision:12'] })
     await expect(site.import(site.as('mallory'), 'lab/vision:12', own, real)).rejects.toMatchObject({
@@ -35,7 +35,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     expect(await markerOf('lab/vision:12')).toBe('real')
   })
 
-  test('each digest in an index runs its own manifest', async () => {
+  test('runs the matching manifest for each digest of an image index', async () => {
     const images = [site.image('plain'), site.image('variant', { variant: 'v2' })]
     await site.import(site.as('mallory'), 'mallory/both:1', ...images)
     const markers = []
@@ -43,7 +43,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     expect(markers).toEqual(['plain', 'variant'])
   })
 
-  test('pulling NAME:TAG@DIGEST does not move NAME:TAG', async () => {
+  test('leaves the tag NAME:TAG unchanged when NAME:TAG@DIGEST is pulled', async () => {
     const own = site.image('pulled by mallory')
     await load({ ...site.image('real'), names: ['python:3.12'] })
     await site.import(site.as('mallory'), 'mallory/own:1', own)
@@ -57,7 +57,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     expect(await markerOf('python:3.12')).toBe('real')
   })
 
-  test("a name of hex digits is not read as the start of an image's id", async () => {
+  test('does not treat a hexadecimal image name as an image ID prefix', async () => {
     await load({ ...site.image('by id'), names: ['mallory/cafe:1'] })
     const { Id } = await engine.docker.getImage('mallory/cafe:1').inspect()
     // The signal ends the pull that follows when the name is not found.
@@ -65,7 +65,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     await expect(images.ensure(Id.slice(7, 19), { signal: AbortSignal.abort() })).rejects.toThrow('aborted')
   })
 
-  test('an image with the label of a network holder stays a task', async () => {
+  test('manages a task normally when its image forges the network holder label', async () => {
     await site.import(
       site.as('mallory'),
       'mallory/holder:1',
@@ -82,7 +82,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     await eventually('its container is gone', async () => !(await engine.docker.listContainers()).length, 30)
   })
 
-  test('network holders run the verified image with limits, whatever has its tag', async () => {
+  test('runs network holder containers with limits and a verified image despite a forged tag', async () => {
     await load({ ...site.image('planted'), names: [idleImage] })
     const planted = await engine.docker.getImage(idleImage).inspect()
     const owner = { cluster: 'other', node: 'node-1' }

@@ -19,36 +19,40 @@ test.for([
   ],
   ['Ctrl-C', ['C-c'], ['Delete team vision? [y/N]', 'exit 130']],
   ['Ctrl-D', ['C-d'], ['Delete team vision? [y/N]', 'exit 130']],
-] as const)('a question looks right on a real terminal: %s', needs.tmux, async ([, keys, lines]) => {
-  const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-tmux-'))
-  const env = {
-    PATH: process.env['PATH'],
-    HOME: folder,
-    SUBMARINE_ADDRESS: lab.served.origin,
-    SUBMARINE_TOKEN: lab.admin.token,
-  }
-  const tmux = (...args: string[]) =>
-    promisify(execFile)('tmux', ['-S', path.join(folder, 'socket'), ...args], { env })
-  const shows = (wanted: readonly string[]) =>
-    vi.waitFor(
-      async () => expect((await tmux('capture-pane', '-p')).stdout.trimEnd().split('\n')).toEqual(wanted),
-      20_000,
+] as const)(
+  'renders a confirmation prompt correctly in a real terminal after %s',
+  needs.tmux,
+  async ([, keys, lines]) => {
+    const directory = await mkdtemp(path.join(os.tmpdir(), 'submarine-tmux-'))
+    const env = {
+      PATH: process.env['PATH'],
+      HOME: directory,
+      SUBMARINE_ADDRESS: lab.served.origin,
+      SUBMARINE_TOKEN: lab.admin.token,
+    }
+    const tmux = (...args: string[]) =>
+      promisify(execFile)('tmux', ['-S', path.join(directory, 'socket'), ...args], { env })
+    const shows = (wanted: readonly string[]) =>
+      vi.waitFor(
+        async () => expect((await tmux('capture-pane', '-p')).stdout.trimEnd().split('\n')).toEqual(wanted),
+        20_000,
+      )
+    onTestFinished(async () => {
+      await tmux('kill-server')
+      await rm(directory, { recursive: true })
+    })
+    lab.served.world.addTeam('vision')
+    await tmux(
+      'new-session',
+      '-d',
+      'sh',
+      '-c',
+      '"$0" "$1" team delete vision; echo "exit $?"; cat',
+      process.execPath,
+      entry,
     )
-  onTestFinished(async () => {
-    await tmux('kill-server')
-    await rm(folder, { recursive: true })
-  })
-  lab.served.world.addTeam('vision')
-  await tmux(
-    'new-session',
-    '-d',
-    'sh',
-    '-c',
-    '"$0" "$1" team delete vision; echo "exit $?"; cat',
-    process.execPath,
-    entry,
-  )
-  await shows(['Delete team vision? [y/N]'])
-  await tmux('send-keys', ...keys)
-  await shows(lines)
-})
+    await shows(['Delete team vision? [y/N]'])
+    await tmux('send-keys', ...keys)
+    await shows(lines)
+  },
+)

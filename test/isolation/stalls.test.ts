@@ -54,7 +54,7 @@ beforeAll(async () => {
 })
 afterAll(() => lab.stop())
 
-/** Sends a request as a member if she may, and otherwise as an admin. Returns the status. */
+/** Sends a request as a member if permitted, and otherwise as an admin. Returns the status. */
 async function send({
   method,
   path,
@@ -162,14 +162,14 @@ it('refuses an email address of a million @ signs', async () => {
   await withoutStall('email', async () => expect(await send({ ...edit, body })).toBe(400))
 })
 
-it('keeps its leader while it parses YAML with thousands of keys', async () => {
+it('stays responsive while parsing YAML with thousands of keys', async () => {
   const body = `{${Array.from({ length: 7300 }, (_, at) => (at + 13_000).toString(36)).join()}}`
   await withoutStall('YAML', () =>
     burst({ ...submit, path: '/api/v1/experiment', contentType: 'application/yaml', body }, 3),
   )
 })
 
-it('keeps its leader while it reads manifests with hundreds of thousands of values', async () => {
+it('stays responsive while reading manifests with hundreds of thousands of values', async () => {
   const upload = { ...submit, contentType: 'application/octet-stream' }
   const many = Array<string>(300_000).fill('')
   const tree = `${JSON.stringify({ path: 'a', type: 'file', parts: many })}\n`
@@ -183,7 +183,7 @@ it('keeps its leader while it reads manifests with hundreds of thousands of valu
     )
 })
 
-it('keeps its leader while it expands templates with many choices or long lists', async () => {
+it('stays responsive while expanding templates with many choices or long lists', async () => {
   const upTo = (length: number) => Array.from({ length }, (_, at) => at)
   const lists = upTo(20).map((at) => ({ name: `p${at}`, type: 'list' }))
   const listText = JSON.stringify(Array(4000).fill({}))
@@ -200,19 +200,19 @@ it('keeps its leader while it expands templates with many choices or long lists'
   }
 })
 
-it('keeps its leader under hostile values in the MLflow API', { timeout: rounds * 120_000 }, async () => {
+it('stays responsive under hostile input to the MLflow API', { timeout: rounds * 120_000 }, async () => {
   await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
 })
 
 it(
-  'keeps its leader under hostile values in the Apache Submarine API',
+  'stays responsive under hostile input to the Apache Submarine API',
   { timeout: rounds * 120_000 },
   async () => {
     await attackAll(compatTargets(submarineRoutes, submarineRows, {}))
   },
 )
 
-it('keeps its leader under hostile values in API v2', { timeout: rounds * 300_000 }, async () => {
+it('stays responsive under hostile input to API v2', { timeout: rounds * 300_000 }, async () => {
   const targets = Object.entries<Route>(routes).map(([name, route]): Target => {
     const call = calls[name as RouteName]?.('own') ?? {}
     // The valid requests must not drain a node, disable the attacker or start a command.

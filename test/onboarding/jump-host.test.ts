@@ -33,7 +33,7 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
     expect(code, stderr).toBe(0)
     return stdout
   }
-  const enter = async (target: string, more: Partial<Login> = {}) => {
+  const sshLogin = async (target: string, more: Partial<Login> = {}) => {
     const host = await connect({ target, ...more }, at('confirmed'))
     onTestFinished(host.close)
     return host
@@ -107,28 +107,28 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
 
   // OpenSSH does not know these aliases' host key, so the fallback cannot hide a failure.
   it('logs in with the configured port, user, key, agent and proxy', async () => {
-    await expect(enter('new')).rejects.toMatchObject({ code: 'host_key_unknown' })
-    const host = await enter('new', { hostKey: first.hostKey, agentSocket: at('stale') })
+    await expect(sshLogin('new')).rejects.toMatchObject({ code: 'host_key_unknown' })
+    const host = await sshLogin('new', { hostKey: first.hostKey, agentSocket: at('stale') })
     expect((await host.run('echo $USER $SSH_CONNECTION', { asUser: true })).out).toMatch(/^ops .* 2222\n/)
-    expect(await enter('root@by-command')).toMatchObject({ rights: 'root', address: first.address })
+    expect(await sshLogin('root@by-command')).toMatchObject({ rights: 'root', address: first.address })
     const agent = spawn('ssh-agent', ['-D', '-a', at('agent')])
     onTestFinished(() => void agent.kill())
     await once(agent.stdout, 'data')
     await exec('ssh-add', [first.identity], { env: { ...process.env, SSH_AUTH_SOCK: at('agent') } })
-    expect((await enter('by-agent')).user).toBe('ops')
+    expect((await sshLogin('by-agent')).user).toBe('ops')
   })
 
-  it('logs in through a chain with a password, or with a certificate through the ssh program', async () => {
-    expect((await enter('lab@two', { password: second.password })).rights).toBe('sudo password')
-    const host = await enter('two')
+  it('logs in through two jump hosts with a password or an SSH certificate', async () => {
+    expect((await sshLogin('lab@two', { password: second.password })).rights).toBe('sudo password')
+    const host = await sshLogin('two')
     expect(await host.run('id -u; echo oh >&2; exit 3')).toEqual({ code: 3, out: '0\n', err: 'oh\n' })
     const upload = host.upload({ from: at('trusted'), to: '/no/such', bytes: 1 }, () => undefined)
     await expect(upload).rejects.toThrow('No such file')
   })
 
   it('reports a changed host key and a failed login to the jump host', async () => {
-    await expect(enter('changed')).rejects.toMatchObject({ code: 'host_key_changed' })
-    await expect(enter('refused')).rejects.toThrow(`absent@${bastion.address}: Permission denied`)
+    await expect(sshLogin('changed')).rejects.toMatchObject({ code: 'host_key_changed' })
+    await expect(sshLogin('refused')).rejects.toThrow(`absent@${bastion.address}: Permission denied`)
   })
 
   it('creates a cluster and uses it, although no node is directly reachable', async () => {
@@ -177,7 +177,7 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
     expect((await clientOf(desktop, context?.token).call('version.get', {})).cluster).toEqual(created.cluster)
   })
 
-  it('runs a task and forwards its port through the saved route', async () => {
+  it('runs a task and forwards its port through the saved SSH route', async () => {
     expect(await submarine(['demo'])).toContain('on the test set')
     const server =
       "require('http').createServer((_, r) => r.end('hello')).listen(8000, () => console.log('up' + 1))"

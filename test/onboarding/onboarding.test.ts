@@ -15,59 +15,59 @@ import { type BareHost, startHost } from './host.ts'
 /** Uses a real process, which also shows that the CLI closes its SSH connections and exits. */
 const runCli = (...args: Parameters<typeof startCli>) => startCli(...args).ended
 
-/** One command after the other, each building on those before: hosts are bare only once. */
+/** The tests build on each other, because the hosts are bare only once. */
 describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, () => {
-  let folder: string
+  let directory: string
   let lan: Lan
   const hosts: BareHost[] = []
-  /** Without an engine. */
+  /** A host without Docker. */
   let spare: BareHost
-  let ways: string[]
-  let agents: string[]
+  let sshOptions: string[]
+  let bundleOptions: string[]
   let deb: string
   /** Packets that left the hosts' own network. */
-  let outward: () => Promise<number[]>
+  let outboundPackets: () => Promise<number[]>
   let env: Record<string, string>
 
   beforeAll(async () => {
-    folder = await mkdtemp(path.join(tmpdir(), 'submarine-onboarding-'))
-    env = { SUBMARINE_CONFIG: path.join(folder, 'config.json'), SUBMARINE_PATIENCE_SECONDS: '60' }
+    directory = await mkdtemp(path.join(tmpdir(), 'submarine-onboarding-'))
+    env = { SUBMARINE_CONFIG: path.join(directory, 'config.json'), SUBMARINE_PATIENCE_SECONDS: '60' }
     lan = await startLan(4)
-    outward = await cutOff(lan)
+    outboundPackets = await cutOff(lan)
     const kinds = [{ systemd: true }, { docker: 'installed' }, {}, { docker: 'none' }] as const
     for (const [at, on] of lan.hosts.entries())
       hosts.push(await startHost({ on, name: `gpu-${at + 1}`, ...kinds[at] }))
     spare = hosts.pop() as BareHost
-    const { files } = await packageAgent(folder, undefined, () => undefined)
+    const { files } = await packageAgent(directory, undefined, () => undefined)
     const bundle = files.find((file) => file.endsWith('.tar.gz')) ?? ''
     deb = files.find((file) => file.endsWith('.deb')) ?? ''
-    agents = ['--bundle', bundle, '--key', path.join(folder, 'submarine-release.pub')]
-    await writeFile(path.join(folder, 'password'), 'bare-metal\n')
+    bundleOptions = ['--bundle', bundle, '--key', path.join(directory, 'submarine-release.pub')]
+    await writeFile(path.join(directory, 'password'), 'bare-metal\n')
     const keys = [...hosts, spare].flatMap(({ hostKey }) => ['--host-key', hostKey])
-    ways = [...keys, '--password-file', path.join(folder, 'password')]
+    sshOptions = [...keys, '--password-file', path.join(directory, 'password')]
   }, 1_500_000)
   afterAll(async () => {
     for (const host of [...hosts, spare]) await host?.close()
     await lan?.stop()
-    await rm(folder, { recursive: true, force: true })
+    await rm(directory, { recursive: true, force: true })
   })
 
   const targets = () => hosts.map(({ target }) => target)
-  const submarine = (...args: string[]) => runCli(args, { env, cwd: folder })
+  const submarine = (...args: string[]) => runCli(args, { env, cwd: directory })
 
-  /** Begun again and again, each time killed a step later, and at last let go to its end. */
+  /** Runs a command repeatedly, killing it one step later each time, and finally lets it finish. */
   async function killedAfterEachStep(args: string[], config = env): Promise<void> {
     for (const step of ['upload', 'verify', 'install', 'settings', 'start', 'member'] as const) {
-      const running = startCli(args, { env: config, cwd: folder })
+      const running = startCli(args, { env: config, cwd: directory })
       await running.saw(stepTitles[step])
       running.kill()
       await running.ended
     }
-    const ended = await runCli(args, { env: config, cwd: folder })
+    const ended = await runCli(args, { env: config, cwd: directory })
     expect(ended.code, ended.stderr).toBe(0)
   }
 
-  it('says of a host that lacks something what, why, and the command that mends it', async () => {
+  it('reports each failed host check with its cause and a command to fix it', async () => {
     const unknown = await submarine('cluster', 'host', 'check', spare.target)
     expect(unknown).toMatchObject({
       code: 4,
@@ -77,7 +77,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     await spare.run(
       "setsid perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(Listen => 1, LocalPort => 7460) or die; sleep 600' >/dev/null 2>&1 & until grep -q :1D24 /proc/net/tcp; do sleep 0.1; done",
     )
-    const { code, stderr } = await submarine('cluster', 'host', 'check', spare.target, ...ways)
+    const { code, stderr } = await submarine('cluster', 'host', 'check', spare.target, ...sshOptions)
     expect(code).toBe(1)
     expect(stderr).toMatch(
       /failed +Ports 7460-7461 +in use by perl .*\n.*\n +Run on the host as root: kill \d+/,
@@ -87,8 +87,8 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     await spare.run('umount /var/tmp; pkill perl')
   })
 
-  it('tells wrong passwords from users who may not use sudo', async () => {
-    const wrong = path.join(folder, 'wrong')
+  it('distinguishes a wrong SSH password, a wrong sudo password and missing sudo rights', async () => {
+    const wrong = path.join(directory, 'wrong')
     await writeFile(wrong, 'wrong\n')
     const refused = await submarine('cluster', 'host', 'check', spare.target, '--password-file', wrong)
     expect(refused).toMatchObject({
@@ -100,7 +100,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
       'host',
       'check',
       spare.target,
-      ...ways,
+      ...sshOptions,
       '--sudo-password-file',
       wrong,
     )
@@ -108,41 +108,60 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
       code: 4,
       stderr: expect.stringContaining('Incorrect sudo password for lab'),
     })
-    const guest = await submarine('cluster', 'host', 'check', `guest@${spare.address}`, ...ways)
+    const guest = await submarine('cluster', 'host', 'check', `guest@${spare.address}`, ...sshOptions)
     expect(guest).toMatchObject({
       code: 4,
       stderr: expect.stringContaining("run:  usermod -aG sudo 'guest'"),
     })
   })
 
-  it('killed after each step and run again, a host founds its cluster once; cleaned, it is bare again', async () => {
-    const own = { ...env, SUBMARINE_CONFIG: path.join(folder, 'trial.json') }
+  it('resumes `cluster create` after it is killed at each step, and then cleans the host', async () => {
+    const own = { ...env, SUBMARINE_CONFIG: path.join(directory, 'trial.json') }
     await killedAfterEachStep(
-      ['cluster', 'create', spare.target, '--name', 'trial', ...ways, ...agents, '--ignore', 'docker'],
+      [
+        'cluster',
+        'create',
+        spare.target,
+        '--name',
+        'trial',
+        ...sshOptions,
+        ...bundleOptions,
+        '--ignore',
+        'docker',
+      ],
       own,
     )
-    const listed = await runCli(['node', 'list', '-o', 'json'], { env: own, cwd: folder })
+    const listed = await runCli(['node', 'list', '-o', 'json'], { env: own, cwd: directory })
     const { items } = JSON.parse(listed.stdout) as { items: { name: string; liveness: string }[] }
     expect(items).toMatchObject([{ name: spare.name, liveness: 'ready' }])
-    const cleaned = await submarine('cluster', 'host', 'clean', spare.target, ...ways, '--yes')
+    const cleaned = await submarine('cluster', 'host', 'clean', spare.target, ...sshOptions, '--yes')
     expect(cleaned.code, cleaned.stderr).toBe(0)
   })
 
-  it('makes one of three, and mends what is broken first', async () => {
-    const broken = await submarine('cluster', 'create', ...targets(), ...ways, ...agents)
+  it('creates a cluster from three hosts after repairing one with --fix', async () => {
+    const broken = await submarine('cluster', 'create', ...targets(), ...sshOptions, ...bundleOptions)
     expect(broken).toMatchObject({ code: 1, stderr: expect.stringContaining('Nothing was installed') })
     const began = Date.now()
-    const made = await submarine('cluster', 'create', ...targets(), ...ways, ...agents, '--fix', '-o', 'json')
-    expect(made.stderr).toContain('Fixing: service docker start')
-    expect(made.code, made.stderr).toBe(0)
+    const created = await submarine(
+      'cluster',
+      'create',
+      ...targets(),
+      ...sshOptions,
+      ...bundleOptions,
+      '--fix',
+      '-o',
+      'json',
+    )
+    expect(created.stderr).toContain('Fixing: service docker start')
+    expect(created.code, created.stderr).toBe(0)
     console.log(
-      `three bare hosts became a cluster in ${((Date.now() - began) / 1000).toFixed(1)} s:\n${made.stderr
+      `three bare hosts became a cluster in ${((Date.now() - began) / 1000).toFixed(1)} s:\n${created.stderr
         .split('\n')
         .filter((line) => / s$/.test(line))
         .join('\n')}`,
     )
-    const { cluster, nodes, origin, password, ca_sha256 } = JSON.parse(made.stdout) as CreateResult
-    expect(made.stderr.trimEnd().split('\n').slice(-3)).toEqual([
+    const { cluster, nodes, origin, password, ca_sha256 } = JSON.parse(created.stdout) as CreateResult
+    expect(created.stderr.trimEnd().split('\n').slice(-3)).toEqual([
       `Address:         ${origin}`,
       expect.stringContaining(`Admin password:  ${password}`),
       `CA fingerprint:  ${formatFingerprint(ca_sha256)}`,
@@ -150,30 +169,38 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     expect([cluster.name, ...nodes.map(({ name }) => name)]).toEqual(['lab', 'gpu-1', 'gpu-2', 'gpu-3'])
     const contexts = await submarine('context', 'list', '-o', 'json')
     for (const { address } of nodes) expect(contexts.stdout).toContain(address)
-    // What was secret about the beginning is nowhere on the host.
+    // No bootstrap secret remains on the host.
     const settings = await hosts[0]?.run('cat /etc/submarine/agent.env; ls /etc/submarine /var/tmp')
     expect(settings).toMatch(/^SUBMARINE_FIRST_START=""$/m)
     expect(settings).not.toMatch(/^(SUBMARINE_ADMIN_PASSWORD|onboarding$|submarine-)/m)
-    const again = await submarine('cluster', 'create', ...targets(), ...ways, ...agents)
+    const again = await submarine('cluster', 'create', ...targets(), ...sshOptions, ...bundleOptions)
     expect(again.code, again.stderr).toBe(0)
     expect(again.stderr).toContain('Admin password:  (shown by an earlier run)')
   })
 
-  it('runs a first experiment with no network but its own, and then whatever one likes', async () => {
+  it('runs the demo and a custom command without sending any packet to the internet', async () => {
     const demo = await submarine('demo')
     expect(demo.code, demo.stderr).toBe(0)
     expect(demo.stdout).toMatch(/accuracy 0\.9\d* on the test set/)
     const run = ['run', '--image', 'submarine-demo:node', '--cpu', '0.1', '--memory', '64Mi', '--no-upload']
     const ended = await submarine(...run, '--', 'sh', '-c', 'echo "from a bare host"; exit 7')
     expect(ended).toMatchObject({ code: 7, stdout: expect.stringContaining('from a bare host') })
-    expect(await outward()).toEqual([0, 0, 0, 0])
-    // What the count finds where something is asked of a server outside.
+    expect(await outboundPackets()).toEqual([0, 0, 0, 0])
+    // As a control, check that an outbound packet is counted.
     await spare.run("bash -c 'echo anybody >/dev/udp/192.0.2.1/53' || true")
-    expect(await outward()).toEqual([0, 0, 0, 1])
+    expect(await outboundPackets()).toEqual([0, 0, 0, 1])
   })
 
-  it('killed after each step and run again, a host ends as the same one node', async () => {
-    await killedAfterEachStep(['cluster', 'join', spare.target, ...ways, ...agents, '--ignore', 'docker'])
+  it('resumes `cluster join` after it is killed at each step, and adds the node only once', async () => {
+    await killedAfterEachStep([
+      'cluster',
+      'join',
+      spare.target,
+      ...sshOptions,
+      ...bundleOptions,
+      '--ignore',
+      'docker',
+    ])
     const { items } = JSON.parse((await submarine('node', 'list', '-o', 'json')).stdout) as {
       items: { name: string; liveness: string }[]
     }
@@ -182,18 +209,18 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     )
   })
 
-  it('takes back all of itself', async () => {
+  it('removes all agent files and processes when a host is cleaned', async () => {
     expect(await submarine('node', 'remove', spare.name, '--yes', '--force')).toMatchObject({ code: 0 })
-    const cleaned = await submarine('cluster', 'host', 'clean', spare.target, ...ways, '--yes')
+    const cleaned = await submarine('cluster', 'host', 'clean', spare.target, ...sshOptions, '--yes')
     expect(cleaned.code, cleaned.stderr).toBe(0)
     expect(await spare.run("find / -xdev -name '*submarine*'; pgrep -fa usr/lib/[s]ubmarine || true")).toBe(
       '',
     )
   })
 
-  it('is installed from its Debian package as well: started, upgraded while it runs, removed and purged', async () => {
+  it('installs, starts, upgrades, removes and purges the Debian package on a systemd host', async () => {
     const [host] = hosts as [BareHost]
-    const cleaned = await submarine('cluster', 'host', 'clean', host.target, ...ways, '--yes')
+    const cleaned = await submarine('cluster', 'host', 'clean', host.target, ...sshOptions, '--yes')
     expect(cleaned.code, cleaned.stderr).toBe(0)
     await host.put(deb, '/root/agent.deb')
     const install = () => host.run('dpkg --install /root/agent.deb')
@@ -206,19 +233,19 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     await host.run(
       `printf 'SUBMARINE_%s\\n' ${settings.map((line) => `'${line}'`).join(' ')} >/etc/submarine/agent.env; systemctl enable --now submarine`,
     )
-    const ca = path.join(folder, 'packaged.pem')
-    const own = { ...env, SUBMARINE_CONFIG: path.join(folder, 'packaged.json') }
+    const ca = path.join(directory, 'packaged.pem')
+    const own = { ...env, SUBMARINE_CONFIG: path.join(directory, 'packaged.json') }
     const login = ['login', `https://${host.address}:7460`, '--ca', ca, '--password-stdin']
     await eventually('signed in', async () => {
       await writeFile(ca, await host.run('cat /var/lib/submarine/tls/ca.pem || true'))
-      return (await runCli(login, { env: own, cwd: folder, input: 'bare-metal\n' })).code === 0
+      return (await runCli(login, { env: own, cwd: directory, input: 'bare-metal\n' })).code === 0
     })
     const pid = () => host.run('systemctl show --property MainPID submarine')
     const before = await pid()
     await install()
     expect(await pid()).not.toBe(before)
-    await eventually('the upgraded agent has heard of itself', async () =>
-      /gpu-1 .*ready/.test((await runCli(['node', 'list'], { env: own, cwd: folder })).stdout),
+    await eventually('the upgraded node is ready', async () =>
+      /gpu-1 .*ready/.test((await runCli(['node', 'list'], { env: own, cwd: directory })).stdout),
     )
     await host.run('dpkg --remove submarine-agent')
     expect(await host.run('systemctl is-active submarine; pgrep -f lib/[s]ubmarine; true')).toBe('inactive\n')

@@ -9,31 +9,31 @@ import { packageAgent } from '../../resources/agent-package/package.ts'
 import { eventually, freePorts, password } from '../cluster/lab.ts'
 import { installCommands, Laptop } from './laptop.ts'
 
-interface Ended {
+interface CommandResult {
   readonly code: number
   readonly out: string
 }
 
-let folder: string
+let directory: string
 let tar: string
 let deb: string
 let agent: ChildProcess | undefined
 let submarine: string
 
 /** A clean environment, with only the system's programs on the PATH. */
-const environment = () => ({ PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: folder, LANG: 'C.UTF-8' })
+const environment = () => ({ PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: directory, LANG: 'C.UTF-8' })
 
 function run(
   command: string,
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
   input = '',
-): Promise<Ended> {
+): Promise<CommandResult> {
   return new Promise((resolve) => {
     const child = execFile(
       command,
       args,
-      { cwd: folder, env: { ...environment(), ...env } },
+      { cwd: directory, env: { ...environment(), ...env } },
       (error, stdout, stderr) =>
         resolve({ code: error ? Number(error.code ?? -1) : 0, out: stdout + stderr }),
     )
@@ -42,16 +42,16 @@ function run(
 }
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'submarine-bundle-'))
-  const key = path.join(folder, 'key.pem')
+  directory = await mkdtemp(path.join(tmpdir(), 'submarine-bundle-'))
+  const key = path.join(directory, 'key.pem')
   const { code } = await run('openssl', ['genpkey', '-algorithm', 'ed25519', '-out', key])
   expect(code).toBe(0)
-  const { files } = await packageAgent(folder, key, () => undefined)
+  const { files } = await packageAgent(directory, key, () => undefined)
   tar = files.find((file) => file.endsWith(`linux-${process.arch}.tar.gz`)) ?? ''
   deb = files.find((file) => file.endsWith('.deb')) ?? ''
   expect((await run('tar', ['-xzf', tar])).code).toBe(0)
-  const [unpacked = ''] = (await readdir(folder)).filter((name) => /^submarine-agent-[\d.]+$/.test(name))
-  submarine = path.join(folder, unpacked, 'bin/submarine')
+  const [unpacked = ''] = (await readdir(directory)).filter((name) => /^submarine-agent-[\d.]+$/.test(name))
+  submarine = path.join(directory, unpacked, 'bin/submarine')
 })
 
 afterAll(async () => {
@@ -59,11 +59,11 @@ afterAll(async () => {
     agent.kill('SIGTERM')
     await once(agent, 'exit')
   }
-  await rm(folder, { recursive: true, force: true })
+  await rm(directory, { recursive: true, force: true })
 })
 
-describe('the agent as a bundle', () => {
-  it('has every file as it was packed', async () => {
+describe('the agent bundle', () => {
+  it('matches the checksum of every file in the bundle', async () => {
     const sums = await run('sh', [
       '-c',
       `cd "${path.dirname(submarine)}/.." && sha256sum --check --quiet SHA256SUMS`,
@@ -71,13 +71,13 @@ describe('the agent as a bundle', () => {
     expect(sums).toEqual({ code: 0, out: '' })
   })
 
-  it('is verified by its signature, and refused with one byte changed', async () => {
-    const key = path.join(folder, 'submarine-release.pub')
+  it("verifies the bundle's signature, and rejects a bundle with one changed byte", async () => {
+    const key = path.join(directory, 'submarine-release.pub')
     const good = await run(submarine, ['admin', 'bundle', 'verify', tar, '--key', key])
     expect(good).toMatchObject({ code: 0, out: expect.stringContaining('signature verified with') })
     const content = await readFile(tar)
     content[1000] = (content[1000] ?? 0) ^ 1
-    const bad = path.join(folder, 'changed.tar.gz')
+    const bad = path.join(directory, 'changed.tar.gz')
     await writeFile(bad, content)
     const refused = await run(submarine, [
       'admin',
@@ -92,9 +92,9 @@ describe('the agent as a bundle', () => {
     expect(refused).toMatchObject({ code: 1, out: expect.stringContaining('Do not install it') })
   })
 
-  it('forms a cluster and runs an experiment to its end, with nothing but what is in it', async () => {
+  it('creates a cluster and runs an experiment using only the bundle', async () => {
     const [tls, http] = await freePorts(2)
-    const data = path.join(folder, 'data')
+    const data = path.join(directory, 'data')
     const args = [
       'agent',
       'start',
@@ -117,7 +117,7 @@ describe('the agent as a bundle', () => {
       '--process-runtime',
     )
     const env = { ...environment(), SUBMARINE_ADMIN_PASSWORD: password }
-    agent = spawn(submarine, [...args, '--log-level', 'warn'], { cwd: folder, env, stdio: 'ignore' })
+    agent = spawn(submarine, [...args, '--log-level', 'warn'], { cwd: directory, env, stdio: 'ignore' })
     const url = `http://127.0.0.1:${http}`
     const login = ['login', url, '--password-stdin']
     await eventually('signed in', async () => (await run(submarine, login, {}, `${password}\n`)).code === 0)
@@ -125,7 +125,7 @@ describe('the agent as a bundle', () => {
     const nowhere = 'http://127.0.0.1:2'
     expect(await compute(`add a --yarn ${nowhere} --webhdfs ${nowhere} --user ml`)).toMatchObject({ code: 0 })
     expect((await compute('add b --submitter k8s --namespace ml')).out).toContain('kubeconfig')
-    const code = path.join(folder, 'code')
+    const code = path.join(directory, 'code')
     await mkdir(code)
     await writeFile(
       path.join(code, 'say.sh'),
@@ -149,44 +149,53 @@ describe('the agent as a bundle', () => {
     expect(await laptop.run(`${unix} && ${logIn}`)).toMatchObject({ code: 0 })
   })
 
-  it.runIf(existsSync('/usr/bin/dpkg'))('installs, upgrades, is removed and purged by dpkg', async () => {
-    const root = path.join(folder, 'root')
-    await mkdir(path.join(root, 'var/lib/dpkg/updates'), { recursive: true })
-    await mkdir(path.join(root, 'var/lib/dpkg/info'))
-    await writeFile(path.join(root, 'var/lib/dpkg/status'), '')
-    const dpkg = (...args: string[]) =>
-      run('dpkg', [`--root=${root}`, '--force-script-chrootless,depends,not-root', ...args])
-    const at = (name: string) => path.join(root, name)
-    expect(await dpkg('--install', deb)).toMatchObject({
-      code: 0,
-      out: expect.stringContaining('the agent has not been started'),
-    })
-    const version = await run(at('usr/bin/submarine'), ['--version'])
-    expect(version.code).toBe(0)
-    const settings = `${await readFile(at('etc/submarine/agent.env'), 'utf8')}# of this host\n`
-    await writeFile(at('etc/submarine/agent.env'), settings)
-    await mkdir(at('var/lib/submarine'), { recursive: true })
-    const newer = path.join(folder, 'newer.deb')
-    await run('dpkg-deb', ['--raw-extract', deb, path.join(folder, 'newer')])
-    const control = path.join(folder, 'newer/DEBIAN/control')
-    await writeFile(control, (await readFile(control, 'utf8')).replace(/^Version: .*$/m, 'Version: 90.0.0'))
-    expect(
-      await run('dpkg-deb', ['-Znone', '--root-owner-group', '--build', path.join(folder, 'newer'), newer]),
-    ).toMatchObject({ code: 0 })
-    expect(await dpkg('--install', newer)).toMatchObject({ code: 0 })
-    expect(await dpkg('--status', 'submarine-agent')).toMatchObject({
-      out: expect.stringContaining('Version: 90.0.0'),
-    })
-    expect(await readFile(at('etc/submarine/agent.env'), 'utf8')).toBe(settings)
-    expect(await dpkg('--remove', 'submarine-agent')).toMatchObject({ code: 0 })
-    expect([existsSync(at('usr/lib/submarine')), existsSync(at('etc/submarine/agent.env'))]).toEqual([
-      false,
-      true,
-    ])
-    expect(await dpkg('--purge', 'submarine-agent')).toMatchObject({
-      code: 0,
-      out: expect.stringContaining('was NOT deleted'),
-    })
-    expect([existsSync(at('etc/submarine')), existsSync(at('var/lib/submarine'))]).toEqual([false, true])
-  })
+  it.runIf(existsSync('/usr/bin/dpkg'))(
+    'installs, upgrades, removes and purges the agent package with dpkg',
+    async () => {
+      const root = path.join(directory, 'root')
+      await mkdir(path.join(root, 'var/lib/dpkg/updates'), { recursive: true })
+      await mkdir(path.join(root, 'var/lib/dpkg/info'))
+      await writeFile(path.join(root, 'var/lib/dpkg/status'), '')
+      const dpkg = (...args: string[]) =>
+        run('dpkg', [`--root=${root}`, '--force-script-chrootless,depends,not-root', ...args])
+      const at = (name: string) => path.join(root, name)
+      expect(await dpkg('--install', deb)).toMatchObject({
+        code: 0,
+        out: expect.stringContaining('the agent has not been started'),
+      })
+      const version = await run(at('usr/bin/submarine'), ['--version'])
+      expect(version.code).toBe(0)
+      const settings = `${await readFile(at('etc/submarine/agent.env'), 'utf8')}# of this host\n`
+      await writeFile(at('etc/submarine/agent.env'), settings)
+      await mkdir(at('var/lib/submarine'), { recursive: true })
+      const newer = path.join(directory, 'newer.deb')
+      await run('dpkg-deb', ['--raw-extract', deb, path.join(directory, 'newer')])
+      const control = path.join(directory, 'newer/DEBIAN/control')
+      await writeFile(control, (await readFile(control, 'utf8')).replace(/^Version: .*$/m, 'Version: 90.0.0'))
+      expect(
+        await run('dpkg-deb', [
+          '-Znone',
+          '--root-owner-group',
+          '--build',
+          path.join(directory, 'newer'),
+          newer,
+        ]),
+      ).toMatchObject({ code: 0 })
+      expect(await dpkg('--install', newer)).toMatchObject({ code: 0 })
+      expect(await dpkg('--status', 'submarine-agent')).toMatchObject({
+        out: expect.stringContaining('Version: 90.0.0'),
+      })
+      expect(await readFile(at('etc/submarine/agent.env'), 'utf8')).toBe(settings)
+      expect(await dpkg('--remove', 'submarine-agent')).toMatchObject({ code: 0 })
+      expect([existsSync(at('usr/lib/submarine')), existsSync(at('etc/submarine/agent.env'))]).toEqual([
+        false,
+        true,
+      ])
+      expect(await dpkg('--purge', 'submarine-agent')).toMatchObject({
+        code: 0,
+        out: expect.stringContaining('was NOT deleted'),
+      })
+      expect([existsSync(at('etc/submarine')), existsSync(at('var/lib/submarine'))]).toEqual([false, true])
+    },
+  )
 })

@@ -8,7 +8,7 @@ import { startInTerminal } from '../docker/terminal.ts'
 import { commands } from '../setup/needs.ts'
 import { installCommands, Laptop } from './laptop.ts'
 
-describe('installing the CLI from a cluster', commands('curl'), () => {
+describe('CLI installation from a cluster', commands('curl'), () => {
   let lab: Lab
   let laptop: Laptop
   let line: string
@@ -22,7 +22,7 @@ describe('installing the CLI from a cluster', commands('curl'), () => {
   beforeEach(async () => void (laptop = await Laptop.create()))
   afterEach(() => laptop.remove())
 
-  it('needs no root and no Node.js, leaves only name and password to ask, and keeps the login on an update', async () => {
+  it('installs a preconfigured CLI without root or Node.js, and retains the login on update', async () => {
     const installed = await laptop.run(line)
     expect(installed).toMatchObject({
       code: 0,
@@ -52,13 +52,13 @@ describe('installing the CLI from a cluster', commands('curl'), () => {
     )
   })
 
-  it('runs nothing from a server with another key', async () => {
+  it("aborts the installation when the server's key does not match the pin", async () => {
     const forAnotherKey = line.replace(/sha256\/\/[^']+/, `sha256//${Buffer.alloc(32).toString('base64')}`)
     expect((await laptop.run(forAnotherKey)).out).toContain('does not match pinned public key')
     expect(await readdir(laptop.home)).toEqual([])
   })
 
-  it('checks the key for every later download too', async () => {
+  it("pins the server's key for every download of the installer", async () => {
     await laptop.script('curl', 'echo "$*" >> ~/curl.log; exec /usr/bin/curl "$@"')
     await laptop.run(line)
     const pin = /--pinnedpubkey '(.+?)'/.exec(line)?.[1] ?? 'no pin'
@@ -67,7 +67,7 @@ describe('installing the CLI from a cluster', commands('curl'), () => {
     )
   })
 
-  it('says which Node.js it needs on a platform that the agent has none for, and installs nothing', async () => {
+  it('names the required Node.js version and aborts on a platform without a bundled Node.js', async () => {
     await laptop.pretendToBeMac()
     expect(await laptop.run(line)).toMatchObject({
       code: 1,
@@ -85,7 +85,7 @@ describe('installing the CLI from a cluster', commands('curl'), () => {
     ])
   })
 
-  it("works through the demo's plain HTTP port", async () => {
+  it("installs the CLI through the demo's plain HTTP port", async () => {
     const { unix } = await installCommands(lab.agents[0]?.url ?? '')
     const login = `echo '${password}' | ~/.local/bin/submarine login --user admin --password-stdin`
     expect(await laptop.run(`${unix} && ${login}`)).toMatchObject({ code: 0 })

@@ -75,7 +75,7 @@ describe('mini-submarine', needs.engine, () => {
     await rm(directory, { recursive: true, force: true })
   })
 
-  it('prints its address and first password, and serves the console and the CLI', async () => {
+  it('prints the address and initial password at startup, and serves the console and the CLI', async () => {
     const log = await start(runCommand, /shown only once/)
     expect(log).toContain('Console  https://localhost:7460')
     const [first, fingerprint] = [/once:\s+(\S+)/.exec(log)?.[1], /CA +(\S+)/.exec(log)?.[1]]
@@ -109,7 +109,7 @@ describe('mini-submarine', needs.engine, () => {
     expect(await callEndpoint()).toContain('Gentoo')
   })
 
-  it('refuses a volume that another container uses', async () => {
+  it('refuses to start when another container uses the data volume', async () => {
     await expect(sh('docker run --rm -v mini-submarine:/data mini-submarine --help')).rejects.toThrow(
       'Another container is using this volume',
     )

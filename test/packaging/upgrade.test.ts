@@ -215,14 +215,14 @@ async function verifyEachHost(): Promise<void> {
 }
 
 describe('a rolling upgrade', needs.faketime, () => {
-  it('begins with all agents on the installed version', async () => {
+  it('runs the installed version on all agents before the upgrade', async () => {
     const { stdout } = await run(path.join(path.dirname(supervise), 'submarine'), ['--version'])
     expect([...new Set(await versions())]).toEqual([stdout.trim()])
   })
 
-  it(`has all data that release ${upgradesFrom} wrote`, verifyEachHost)
+  it(`loads all data that release ${upgradesFrom} wrote`, verifyEachHost)
 
-  it('brings three agents to a newer version; half-way both keep one state, tasks go on in their first attempt, and every write is taken', async () => {
+  it('upgrades three agents without restarting tasks, rejecting writes or diverging in state', async () => {
     const response = await client.raw('releases.import', {}, await openAsBlob(releases.get(newer) ?? ''))
     expect(await response.json()).toMatchObject({ version: newer })
     const roles = {
@@ -256,7 +256,7 @@ describe('a rolling upgrade', needs.faketime, () => {
     const { slowest, written } = await stop()
     expect(await differences()).toEqual([])
     console.log(`${written} writes, the slowest ${Math.round(slowest)} ms`)
-    // An election takes up to 1.4 s, on a busy machine some more; leaders change twice.
+    // An election takes up to 1.4 s, or longer on a busy machine. The leader changes twice.
     expect(slowest).toBeLessThan(10_000)
     expect(now).toMatchObject({ state: 'done', message: null })
     await eventually('all report it', async () => (await versions()).every((version) => version === newer))
@@ -271,13 +271,13 @@ describe('a rolling upgrade', needs.faketime, () => {
     expect(await response.text()).toBe('a stand-in for the desktop app')
   })
 
-  it('is rolled back as a whole when an admin asks for it', async () => {
+  it("rolls back the upgrade on all nodes at an admin's request", async () => {
     await client.call('upgrade.rollback', {})
     expect(await settled()).toMatchObject({ state: 'done', direction: 'back' })
     await eventually('none reports it', async () => (await versions()).every((version) => version !== newer))
   }, 240_000)
 
-  it('takes back a version that does not come up, says why, and stops', async () => {
+  it('rolls back a version that fails to start, and stops the upgrade with a reason', async () => {
     // Break the version after it was installed and verified.
     for (const { data } of hosts) {
       const entry = path.join(data, 'versions', newer, 'bin/submarine')

@@ -50,7 +50,7 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     await write('bin/python3', await readFile(path.join(import.meta.dirname, 'server.py'), 'utf8'))
     await buildImage(engine.docker, image, ['ENV PATH=/app:/usr/bin:/bin'], [`${temp}/bin/python3`])
     lab = await Lab.start({ agents: 2, memory: 4 * 1024 ** 3, docker: { socket: engine.socket, image } })
-    // The app enters through the learner, which runs nothing.
+    // The app connects through the learner, which runs no tasks.
     await lab.client().call('nodes.cordon', { params: { node: 'host-2' }, body: {} })
     app = await DesktopApp.start({ home: path.join(temp, 'home'), ...options })
     for (const target of [app.page, app.page.context()]) target.setDefaultTimeout(slow.timeout)
@@ -104,7 +104,7 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     expect(await window.evaluate(webSocket)).toBe('hi')
   })
 
-  it("keeps the session's page from the bridge, the API, local ports and other sites", async () => {
+  it("isolates a session's page from the desktop API, REST API, local ports and other sites", async () => {
     const url = window.url()
     const found = await window.evaluate(`(async () => ({
       globals: ['desktop', 'require', 'process', 'opener'].filter((name) => window[name]),
@@ -128,7 +128,7 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     expect((await request(url, { headers: { 'sec-fetch-site': 'none' } })).statusCode).toBe(401)
   })
 
-  it('shares storage with its own pop-ups, but not with another opened session', async () => {
+  it("shares a session window's cookies with its pop-ups, but not with other session windows", async () => {
     await window.evaluate(`document.cookie = 'mark=1; path=/'; void open('second')`)
     const marks = () =>
       Promise.all(
@@ -144,9 +144,9 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     it('downloads files, and asks before it opens a link in the browser', async () => {
       const [file] = await Promise.all([app.told('downloaded'), window.getByText('Download').click()])
       expect(await readFile(String(file), 'utf8')).toBe('weights')
-      const asked = app.told('asked')
+      const prompt = app.told('asked')
       await window.evaluate(`open('http://elsewhere.invalid/'); void open('https://elsewhere.invalid/')`)
-      expect(await asked).toMatchObject({ detail: 'https://elsewhere.invalid/' })
+      expect(await prompt).toMatchObject({ detail: 'https://elsewhere.invalid/' })
       app.person('answer', 'Cancel')
     })
 
@@ -173,7 +173,7 @@ export function workloadJourneys(options: Omit<AppOptions, 'home'> = {}): void {
     expect(await window.evaluate(webSocket)).toBe('hi')
   })
 
-  it('closes the windows and ports at logout, even if the cluster is unreachable', async () => {
+  it('closes session windows and local ports at logout, even if the cluster is unreachable', async () => {
     const urls = [localUrl, window.url()]
     await window.evaluate('void (onbeforeunload = (event) => event.preventDefault())')
     await lab.agents[0]?.kill()

@@ -19,13 +19,13 @@ export class ExperimentPage extends Shell {
     return panel
   }
 
-  /** How many lines the log has. */
+  /** Returns the number of log lines. */
   async lines(): Promise<number> {
     const text = await this.main.getByRole('region', { name: 'Log' }).locator('.count').innerText()
     return Number(text.split(' ')[0]?.replaceAll(',', ''))
   }
 
-  /** The newest value that a chart tells, and what it has drawn. */
+  /** Returns a chart's latest value, and its canvas as a data URL. */
   async chart(title: string): Promise<{ last: number; drawn: string }> {
     const chart = this.main.getByRole('figure', { name: title })
     const last = Number(await chart.locator('.legend b').first().innerText())
@@ -33,7 +33,7 @@ export class ExperimentPage extends Shell {
     return { last, drawn: await canvas.evaluate((drawing: { toDataURL(): string }) => drawing.toDataURL()) }
   }
 
-  /** Of its own metrics; what it used is drawn below them, once it has run for a while. */
+  /** The charts of the experiment's own metrics, without the resource usage charts. */
   get charts(): Locator {
     return this.main.getByRole('figure', { name: /^(loss|accuracy)/ })
   }
@@ -53,11 +53,11 @@ export class ExperimentPage extends Shell {
     return this.main.locator('.facts code').getAttribute('title')
   }
 
-  /** Download a file by its link; the bytes' SHA-256 and the name it would be kept under. */
+  /** Downloads a file. Returns its suggested name, SHA-256 and content. */
   async download(path: string): Promise<{ name: string; sha256: string; bytes: Buffer }> {
-    const coming = this.page.waitForEvent('download')
+    const downloadEvent = this.page.waitForEvent('download')
     await this.main.getByRole('link', { name: `Download ${path}` }).click()
-    const download = await coming
+    const download = await downloadEvent
     const bytes = await readFile(await download.path())
     return {
       name: download.suggestedFilename(),

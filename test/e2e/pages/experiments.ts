@@ -2,7 +2,7 @@ import { Shell } from './shell.ts'
 
 export class ExperimentsPage extends Shell {
   async filter(state: string): Promise<void> {
-    // With how many there are behind it.
+    // The label may end with a count.
     const name = new RegExp(`^${state}( \\d+)?$`)
     await this.main.getByRole('radiogroup', { name: 'State' }).getByText(name).click()
   }
@@ -11,7 +11,7 @@ export class ExperimentsPage extends Shell {
     await this.main.getByRole('searchbox', { name: 'Search experiments' }).fill(text)
   }
 
-  /** What is shown is filtered by this state and this text. */
+  /** Returns the current state filter and search text. */
   async filters(): Promise<{ state: string; text: string }> {
     const state = await this.main.getByRole('radiogroup', { name: 'State' }).locator(':checked').inputValue()
     return { state, text: await this.main.getByRole('searchbox').inputValue() }

@@ -21,7 +21,7 @@ export class LoginPage {
     await this.#page.getByRole('button', { name: 'Log in' }).click()
   }
 
-  /** In place of a one-time one. */
+  /** Replaces a one-time password. */
   async choose(password: string): Promise<void> {
     await this.#page.getByRole('heading', { level: 1, name: 'Choose a password' }).waitFor()
     await this.#page.getByLabel('New password').fill(password)
@@ -29,7 +29,7 @@ export class LoginPage {
     await this.#page.getByRole('button', { name: 'Set password' }).click()
   }
 
-  /** How to trust the cluster's certificates, opened. */
+  /** Expands and returns the instructions for trusting the cluster's CA. */
   async trust(): Promise<{ text: string; fingerprint: string; download: Locator }> {
     const details = this.#page.locator('details', { hasText: 'certificate' })
     await details.locator('summary').click()

@@ -18,13 +18,13 @@ export class NewExperimentPage extends Shell {
     await this.main.getByRole('button', { name: 'Load demo' }).click()
   }
 
-  /** Submit and come to the new experiment's page. */
+  /** Submits the form and waits for the new experiment's page. */
   async submit(): Promise<void> {
     await this.submitButton.click()
     await this.page.waitForURL(/\/experiments\/(?!new)[^/]+$/)
   }
 
-  /** What is said at a field that is marked wrong; undefined where it is not marked. */
+  /** Returns a field's error message, or undefined if the field is valid. */
   async errorAt(label: string): Promise<string | undefined> {
     const field = this.field(label)
     if ((await field.getAttribute('aria-invalid')) !== 'true') return undefined

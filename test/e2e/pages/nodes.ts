@@ -21,7 +21,7 @@ export class NodesPage extends Shell {
     return Object.fromEntries(await Promise.all(states)) as Record<string, string>
   }
 
-  /** What a node's bars say, and how far they reach, to all digits. */
+  /** Returns the labels and the exact fill positions of a node's usage bars. */
   async bars(name: string): Promise<{ texts: (string | null)[]; widths: string[] }> {
     const meters = this.row(name).getByRole('meter')
     const texts = await meters.evaluateAll((all: readonly Meter[]) =>

@@ -1,6 +1,6 @@
 import type { Locator, Page } from 'playwright'
 
-/** What surrounds every page: the side bar, the banner, the line at the foot. */
+/** The layout around every page: sidebar, banner and status bar. */
 export class Shell {
   protected readonly page: Page
 
@@ -16,7 +16,7 @@ export class Shell {
     return this.page.getByRole('heading', { level: 1 })
   }
 
-  /** The red strip over the page. */
+  /** The alert banner above the page. */
   get banner(): Locator {
     return this.page.locator('.banner[role="alert"]')
   }
@@ -38,19 +38,19 @@ export class Shell {
     await this.page.getByRole('heading', { level: 1, name: title }).waitFor()
   }
 
-  /** The page stands: its heading is there and nothing is still being read. */
+  /** Waits until the page has its heading and has finished loading. */
   async settled(heading?: string): Promise<void> {
     await this.page.getByRole('heading', heading ? { name: heading, exact: true } : { level: 1 }).waitFor()
     await this.page.getByRole('contentinfo').getByText('Live', { exact: true }).waitFor()
-    const reading = this.page.locator('main [role="status"]', { hasText: /^Loading/ })
-    await reading.first().waitFor({ state: 'detached' })
+    const loading = this.page.locator('main [role="status"]', { hasText: /^Loading/ })
+    await loading.first().waitFor({ state: 'detached' })
   }
 
   async logOut(): Promise<void> {
     await this.page.locator('.sidebar').getByRole('button', { name: 'Log out' }).click()
   }
 
-  /** Press a button of the page's head, and in the dialog that asks again the one of the same name. */
+  /** Clicks a button on the page, then the button of the same name in the confirmation dialog. */
   protected async confirmed(verb: string): Promise<void> {
     await this.main.getByRole('button', { name: verb, exact: true }).click()
     await this.dialog.getByRole('button', { name: verb, exact: true }).click()

@@ -22,7 +22,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
 
   beforeAll(async () => {
     hosts = await Hosts.start(2, { share: ['4', '6Gi'], loopbackNames: true })
-    // Mounts spare the engines several images of 2 GB.
+    // Mounting the environments avoids building several 2 GB images.
     const mounts = prefixes.map((prefix) => ({ path: prefix, for: ['*'] }))
     await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts }))
     project = path.join(hosts.directory, 'project')
@@ -35,8 +35,8 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     ...['run', '--name', name, '--cpu', '1', '--memory', '1Gi', '--mount', `${prefix}`],
     ...['--env', `PATH=${prefix}/bin:/usr/bin:/bin`, ...options.split(' '), '--', ...command.split(' ')],
   ]
-  async function succeeded(words: string[]): Promise<string> {
-    const { code, stdout, stderr } = await runCli(words, { env: hosts.env, cwd: project })
+  async function succeeded(argv: string[]): Promise<string> {
+    const { code, stdout, stderr } = await runCli(argv, { env: hosts.env, cwd: project })
     expect(code, stdout + stderr).toBe(0)
     return stdout + stderr
   }
@@ -57,7 +57,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     return task
   }
 
-  it('runs on hosts whose own names resolve to 127.0.1.1', async () => {
+  it('uses test hosts whose own names resolve to 127.0.1.1', async () => {
     const { docker } = hosts.machine('gpu-2').engine
     const script = 'import socket, sys; sys.exit(socket.gethostbyname(socket.gethostname()) != "127.0.1.1")'
     const container = await docker.createContainer({
@@ -93,8 +93,8 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
   })
 
   it('resumes every rank from the checkpoint of rank 0 after a rank is killed', async () => {
-    const words = args('resumed', pytorch, '--nodes 2 --retries 1', 'torchrun ddp.py --hold')
-    const cli = startCli(words, { env: hosts.env, cwd: project })
+    const argv = args('resumed', pytorch, '--nodes 2 --retries 1', 'torchrun ddp.py --hold')
+    const cli = startCli(argv, { env: hosts.env, cwd: project })
     onTestFinished(() => cli.kill())
     await expect.poll(() => cli.said(), { timeout: 200_000 }).toContain('epoch 3 loss')
     await killRank('resumed', 1)

@@ -96,7 +96,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     ).toBe('/opt/submarine/kernels/science\n')
   })
 
-  it("builds a project's requirements once for two runs, on top of the packages below, and records the lock", async () => {
+  it("builds a project's requirements once on top of its environment, and saves a lock file", async () => {
     await setting('--proxy', proxy.url)
     await requirements('python-dateutil==2.9.0.post0\n')
     const before = (await builds()).length
@@ -143,7 +143,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     ).toBe('1.16.0\n')
   })
 
-  it("gives the solver's reason, and saves nothing of a failed or killed build", async () => {
+  it("reports the solver's error, and saves no output of a failed or killed kernel build", async () => {
     await setting('--proxy', proxy.url)
     await writeFile(outside('old.yml'), 'dependencies: [asn1crypto=1.3.0=py27_999]\n')
     const { code, stderr } = await cluster.attempt(['run', '--kernel', outside('old.yml'), 'true'])
@@ -163,7 +163,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
       })
   })
 
-  it("stores and exports Apache Submarine's examples unchanged, and explains why they cannot be built", async () => {
+  it("round-trips Apache Submarine's example environments, and explains a failed build", async () => {
     const [whole = '', conda = ''] = ['environment', 'conda-export'].map((name) =>
       path.join(import.meta.dirname, `documents/${name}.yaml`),
     )

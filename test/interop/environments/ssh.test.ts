@@ -45,7 +45,7 @@ describe(
     }, 400_000)
     afterAll(() => cluster?.stop())
 
-    it("runs commands with the task's variables, with and without a terminal", async () => {
+    it("runs SSH commands with the task's environment, with and without a terminal", async () => {
       const { ended } = startCli(['ssh', 'Box', '--', 'cat; echo $SEED >&2; exit 3'], {
         ...options,
         input: 'hello',
@@ -61,7 +61,7 @@ describe(
       expect(data.equals(await readFile(path.join(cluster.shared, 'copy')))).toBe(true)
     })
 
-    it('forwards a port with -L', async () => {
+    it('forwards a port with `ssh -L`', async () => {
       const [port] = await freePorts(1)
       const forward = spawn(
         'ssh',
@@ -74,12 +74,12 @@ describe(
         .toBe(20 * 1024 ** 2)
     })
 
-    it('leaves a background process running, as VS Code needs', async () => {
+    it('keeps a background process running after SSH disconnects, as VS Code requires', async () => {
       const pid = await sh(`${ssh} Box.submarine 'sleep 600 >/dev/null 2>&1 & echo $!'`)
       await sh(`${ssh} Box.submarine kill -0 ${pid}`)
     })
 
-    it('refuses a user who can only read the experiment', async () => {
+    it('denies SSH to a user who can only read the experiment', async () => {
       const { env } = await cluster.addUser('eve')
       await cluster.cli('experiment', 'share', id, '--with', 'user:eve')
       expect(await startCli(['ssh', id, 'true'], { env }).ended).toMatchObject({ code: 4 })

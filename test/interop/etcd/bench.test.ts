@@ -5,7 +5,7 @@ import { bench } from '../../bench/run-bench.ts'
 import { needs } from '../../setup/needs.ts'
 
 test(
-  'beside etcd: a row for each goal, as a table and as JSON',
+  'reports every result of the etcd benchmark as a table and as JSON',
   { ...needs.etcd, timeout: 600_000 },
   async () => {
     const { stdout, json } = await bench('raft', '--vs', 'etcd', '--quick')
@@ -20,13 +20,13 @@ test(
       'leader killed: next write',
       'leader cut off: next write',
     ]
-    const alone = [
+    const unpaired = [
       '100,000-key snapshot + install',
       'event-loop pause during it, p99',
       'write through the whole agent, 1 outstanding',
       'write through the whole agent, 100 outstanding',
     ]
-    for (const name of [...paired, ...alone]) {
+    for (const name of [...paired, ...unpaired]) {
       const row = rows.find((r) => r.name === name)
       expect(row, name).toMatchObject({ unit: expect.any(String), n: 1 })
       expect(row?.ours, name).toBeGreaterThan(0)
@@ -36,7 +36,7 @@ test(
       const better = row.unit === 'ms' ? Number(row.peer) / row.ours : row.ours / Number(row.peer)
       expect(row.ratio, row.name).toBeCloseTo(better, 1)
     }
-    for (const row of rows.filter(({ name }) => alone.includes(name)))
+    for (const row of rows.filter(({ name }) => unpaired.includes(name)))
       expect([row.peer, row.ratio]).toEqual([null, null])
   },
 )

@@ -71,34 +71,34 @@ describe('the documentation', { ...requirements, timeout: 900_000 }, () => {
     return stdout
   }
 
-  it('README: train, track and serve', async () => {
+  it('runs the README section "Train, track and serve"', async () => {
     const section = read('README.md').split('## Train, track and serve')[1] ?? ''
     expect(await follow('readme', section, '.')).toMatch(readsZero)
     await cluster.cli('endpoint', 'stop', 'readme/digits')
   })
 
-  it('the tutorial, whose files are those of the example', async () => {
+  it('runs the tutorial, and checks that its files match examples/digits', async () => {
     const page = read('docs/guide/tutorial.md')
     for (const name of ['requirements.txt', 'train.py', 'zero.json'])
       expect(page).toContain(read(`examples/digits/${name}`))
     expect(await follow('tutorial', page, 'examples/digits')).toMatch(readsZero)
   })
 
-  it('your first training run', async () => {
+  it('runs the commands of the guide "Your first training run"', async () => {
     // Logging in needs a terminal, and the run has finished before it could be stopped.
     const page = read('docs/guide/first-training-run.md').replace(/^submarine (login|stop).*/gm, '')
     const files = { 'circle/train.py': codeBlocks(page, 'python')[0] }
     expect(await follow('first', page, '.', files)).toMatch(/epoch 10: loss.*^10$/ms)
   })
 
-  it('coming from Slurm', async () => {
+  it('runs the commands of the guide "Coming from Slurm"', async () => {
     expect(
       await follow('slurm', read('docs/guide/coming-from-slurm.md'), 'job', { 'job/notes.txt': '' }),
     ).toContain('seed 4')
   })
 
   it.each(globSync('*/README.md', { cwd: path.join(root, 'examples') }).map((file) => path.dirname(file)))(
-    'examples/%s',
+    'runs the commands in examples/%s/README.md',
     async (name) => {
       expect(await follow(name, read(`examples/${name}/README.md`), `examples/${name}`)).toMatch(
         examples[name]!,

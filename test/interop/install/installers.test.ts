@@ -26,7 +26,7 @@ describe('the CLI installers', outside(!!powershell && !!oldNode, 'micromamba an
   beforeEach(async () => void (laptop = await Laptop.create({ keepUser: true })))
   afterEach(() => laptop.remove())
 
-  it("uses the computer's Node.js 22, on which the CLI runs an experiment and downloads its files", async () => {
+  it("installs the CLI on the system's Node.js 22, runs an experiment and downloads its files", async () => {
     await laptop.pretendToBeMac()
     await laptop.link('node', `${oldNode}/bin/node`)
     expect(await laptop.run(lines.unix)).toMatchObject({
@@ -50,7 +50,7 @@ describe('the CLI installers', outside(!!powershell && !!oldNode, 'micromamba an
     expect(await readFile(path.join(laptop.home, 'results/model'), 'utf8')).toBe('42\n')
   })
 
-  it('installs with PowerShell, after saying which Node.js it needs', async () => {
+  it('installs the CLI with PowerShell, and rejects a missing or outdated Node.js', async () => {
     Object.assign(laptop.env, { LOCALAPPDATA: laptop.home, POWERSHELL_TELEMETRY_OPTOUT: '1' })
     await laptop.link('dirname', '/usr/bin/dirname')
     await laptop.link('curl.exe', '/usr/bin/curl')

@@ -26,7 +26,7 @@ const species = { predictions: [0, 2] }
 const json = async <T>(shell: Shell, line: string) => JSON.parse(await shell(`${line} -o json`)) as T
 const list = async <T>(shell: Shell, line: string) => (await json<{ items: T[] }>(shell, line)).items
 
-describe('the journey without internet access', { ...requirements, timeout: 1_200_000 }, () => {
+describe('the end-to-end workflow without internet access', { ...requirements, timeout: 1_200_000 }, () => {
   const cleanUp: (() => unknown)[] = []
   let site: Site
   let admin: Shell
@@ -93,7 +93,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
     await expect.poll(nodes, slow).toMatchObject(Array(3).fill({ liveness: 'ready' }))
   })
 
-  it('imports the image and the packs', async () => {
+  it('imports a container image and environment packs offline', async () => {
     await admin(`
       submarine image import python.tar --name ${pythonImage}
       submarine environment import jupyterlab.pack.tar
@@ -130,7 +130,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
     await ana('submarine notebook stop')
   })
 
-  it("trains a model, and logs its curve with MLflow's client", async () => {
+  it('trains a model, and logs its loss with the MLflow client', async () => {
     expect(await ana('submarine run --name first --project iris -- python train.py 0.001')).toContain(
       'trained',
     )
@@ -159,7 +159,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
     expect(saved.join()).toMatch(/trained with rate 0\.001.*loss.*150 flowers/s)
   })
 
-  it('shows the curve and every page of the sidebar in the console', async () => {
+  it('shows the loss chart and every console page without internet access', async () => {
     const visit = await openVisit(cluster.origin)
     const { page } = visit
     visit.expect(notLoggedIn)
@@ -181,7 +181,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
     await visit.close()
   })
 
-  it('loses the serving host without losing the endpoint or data, and takes the host back', async () => {
+  it('keeps the endpoint and data available when the serving host is lost, and lets it rejoin', async () => {
     await expect.poll(() => admin('submarine cluster status'), slow).toContain('fully replicated')
     const [replica] = await readyReplicas()
     const lost = site.hosts.find(({ name }) => name === replica?.node)
@@ -195,7 +195,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
     await expect.poll(() => lost?.run(`docker ps --quiet --filter name=${replica?.id}`), slow).toBe('')
   })
 
-  it('upgrades every node while the endpoint answers', async () => {
+  it('upgrades every node while the endpoint keeps serving', async () => {
     await admin(`submarine cluster upgrade import next/submarine-release-${newerVersion}.tar`)
     const upgrade = admin(`submarine cluster upgrade start ${newerVersion} --wait`).then(() => true)
     // A gateway restarts with its agent, so the client must retry a lost connection. An HTTP error fails the test.
@@ -207,7 +207,7 @@ describe('the journey without internet access', { ...requirements, timeout: 1_20
       .toMatchObject(Array(3).fill({ inventory: { agent_version: newerVersion } }))
   })
 
-  it('still has all data, and trains again', async () => {
+  it('retains all data and trains again after the offline upgrade', async () => {
     expect(await storedData()).toEqual(saved)
     expect(await predict()).toEqual(species)
     expect(await ana('submarine run -- python train.py 0.01')).toContain('trained')

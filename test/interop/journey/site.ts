@@ -41,7 +41,7 @@ export async function startSite(directory: string, onStop: (step: () => unknown)
   const cut = `ip neighbour add ${gateway} lladdr ${router} dev eth0; ip route replace default via ${gateway}`
   for (const host of lan.hosts) await runOn(host, ['sh', '-ec', cut])
 
-  // Chromium contacts its maker by itself, so the test watches the requests of its pages instead.
+  // Chromium contacts Google on its own, so the test watches the requests of its pages instead.
   const filter = `ether dst ${router} and not src host ${desktop.address}`
   const tcpdump = spawn('tcpdump', ['-nl', '--immediate-mode', '-i', lan.bridge.name, filter])
   onStop(() => tcpdump.kill())

@@ -25,7 +25,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     lab.client().call('kerberos.set', {
       body: { realms: [{ realm: realm.realm, kdcs: [realm.kdc], domains: ['.lab.test'] }] },
     })
-  const keep = (name: string, keytab: Buffer, principal: string) =>
+  const storeKeytab = (name: string, keytab: Buffer, principal: string) =>
     lab.client().call('secrets.put', {
       params: { secret: name },
       body: {
@@ -45,7 +45,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
   const taskOf = async (id: string) =>
     (await lab.client().call('experiments.get', { params: { experiment: id }, query: {} })).tasks[0]
   /** Waits for a reason with this code. */
-  const told = async (id: string, code: string): Promise<string> => {
+  const waitForReason = async (id: string, code: string): Promise<string> => {
     let message = ''
     await eventually(`the reason is ${code}`, async () => {
       const { reason } = (await taskOf(id)) ?? {}
@@ -55,9 +55,9 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     return message
   }
 
-  it('are for realms that an admin named, and secrets that are keytabs', async () => {
+  it('rejects an unconfigured Kerberos realm and an invalid keytab', async () => {
     const keytab = await realm.keytab('ana')
-    await keep('hdfs', keytab, 'ana')
+    await storeKeytab('hdfs', keytab, 'ana')
     await expect(submit('true')).rejects.toMatchObject({
       code: 'invalid_spec',
       message: expect.stringContaining(
@@ -65,14 +65,14 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
       ) as string,
     })
     await setRealm()
-    await expect(keep('broken', Buffer.from('no keytab'), 'ana')).rejects.toMatchObject({
+    await expect(storeKeytab('broken', Buffer.from('no keytab'), 'ana')).rejects.toMatchObject({
       code: 'invalid_request',
     })
   })
 
-  it('a task finds one, gets tickets for services with it, and is not given the keytab', async () => {
+  it('gives a task a working Kerberos ticket, but not the keytab', async () => {
     const keytab = await realm.keytab('ana')
-    await keep('hdfs', keytab, 'ana')
+    await storeKeytab('hdfs', keytab, 'ana')
     const { id } = await submit(
       'klist && kvno HTTP/web.lab.test && ls $SUBMARINE_SECRETS && stat -c "mode %a" ${KRB5CCNAME#FILE:}',
     )
@@ -87,67 +87,67 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     })
     await lab.ended(asFile.id)
     expect(await lab.logOf(asFile.id)).toEqual(['k'])
-    expect(await placesOf(keytab.subarray(-24), lab.folder)).toEqual([])
+    expect(await filesContaining(keytab.subarray(-24), lab.folder)).toEqual([])
   })
 
-  it('is renewed while the task runs, whatever becomes of the realm and the agent, and gone after it', async () => {
-    await keep('hdfs', await realm.keytab('brief'), 'brief')
+  it('renews a ticket across KDC and agent outages, and deletes it when the task ends', async () => {
+    await storeKeytab('hdfs', await realm.keytab('brief'), 'brief')
     const next =
       'next() { a=$(klist | grep krbtgt); until b=$(klist | grep krbtgt) && [ "$a" != "$b" ]; do sleep 0.1; done; kvno HTTP/web.lab.test && echo renewed; }'
     const { id } = await submit(`set +e; ${next}; next; next; while :; do next; done`)
     const renewals = async () => (await lab.logOf(id)).filter((line) => line === 'renewed').length
     await eventually('it has got further tickets', async () => (await renewals()) >= 2)
     await realm.pause()
-    expect(await told(id, 'kerberos_unreachable')).toMatch(/could not be renewed\. .*expires at 20/)
+    expect(await waitForReason(id, 'kerberos_unreachable')).toMatch(/could not be renewed\. .*expires at 20/)
     expect((await taskOf(id))?.state).toBe('Running')
     const before = await renewals()
     const [agent] = lab.agents
     await agent?.kill()
     await realm.resume()
     await agent?.start()
-    await eventually('it goes on with another agent process', async () => (await renewals()) > before)
+    await eventually('renewals continue after the agent restart', async () => (await renewals()) > before)
     await eventually('the reason is gone', async () => (await taskOf(id))?.reason === null)
     const { items } = await lab.client().call('events.list', { query: { page_size: 200 } })
     expect(items.map(({ code }) => code)).toContain('task.troubled')
     await lab.client().call('secrets.delete', { params: { secret: 'hdfs' } })
-    expect(await told(id, 'kerberos_principal')).toContain(
+    expect(await waitForReason(id, 'kerberos_principal')).toContain(
       'Secret admin/hdfs was deleted or no longer has a principal.',
     )
     await lab.client().call('experiments.stop', { params: { experiment: id } })
     await lab.ended(id)
-    const left = async () =>
+    const leftovers = async () =>
       (await readdir('/dev/shm', { recursive: true })).filter((name) => name.includes(id))
-    await eventually('nothing of it is left in memory', async () => (await left()).length === 0)
+    await eventually('the ticket is removed from /dev/shm', async () => (await leftovers()).length === 0)
   })
 
-  it('that cannot be had are told with what would be right', async () => {
+  it('explains a task failure caused by an outdated keytab or an unknown or locked principal', async () => {
     const former = await realm.keytab('ben')
     await realm.keytab('ben')
     const other = await realm.keytab('ana')
     const locked = await realm.keytab('locked')
     realm.admin('modprinc -allow_tix locked')
-    for (const [keytab, principal, code, says] of [
+    for (const [keytab, principal, code, expected] of [
       [former, 'ben', 'kerberos_keytab', /has changed.*Export a new keytab/],
       [other, 'zoe', 'kerberos_principal', /no usable key for zoe@LAB\.TEST/],
       [locked, 'locked', 'kerberos_locked', /is locked or expired/],
       [Buffer.from([5, 2, 0, 0]), 'ana', 'kerberos_principal', /no usable key for ana@LAB\.TEST/],
     ] as const) {
-      await keep('hdfs', keytab, principal)
+      await storeKeytab('hdfs', keytab, principal)
       const { id } = await submit('true')
       expect((await lab.ended(id)).state).toBe('Failed')
       const task = await taskOf(id)
       expect(task?.reason?.code, task?.reason?.message).toBe(code)
-      expect(task?.reason?.message).toMatch(says)
+      expect(task?.reason?.message).toMatch(expected)
     }
   })
 
-  it('are waited for while the realm is away, or its clock is wrong', async () => {
-    await keep('hdfs', await realm.keytab('ana'), 'ana')
+  it('delays a task while the KDC is unreachable or its clock is skewed', async () => {
+    await storeKeytab('hdfs', await realm.keytab('ana'), 'ana')
     await realm.pause()
     const { id } = await submit('klist -s')
-    expect(await told(id, 'kerberos_unreachable')).toContain('submarine admin kerberos list')
+    expect(await waitForReason(id, 'kerberos_unreachable')).toContain('submarine admin kerberos list')
     await realm.resume({ LD_PRELOAD: faketime, FAKETIME: '+1h' })
-    expect(await told(id, 'kerberos_clock')).toContain('time server')
+    expect(await waitForReason(id, 'kerberos_clock')).toContain('time server')
     await realm.pause()
     await realm.resume()
     const done = await lab.ended(id)
@@ -156,13 +156,13 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
 })
 
 /** Returns the files in a directory tree that contain the bytes, raw or in base64. */
-async function placesOf(bytes: Buffer, folder: string): Promise<string[]> {
+async function filesContaining(bytes: Buffer, directory: string): Promise<string[]> {
   const forms = [
     bytes,
     ...[0, 1, 2].map((at) => Buffer.from(bytes.subarray(at).toString('base64').slice(0, 24))),
   ]
   const found: string[] = []
-  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+  for (const entry of await readdir(directory, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue
     const file = path.join(entry.parentPath, entry.name)
     const content = await readFile(file).catch(() => Buffer.alloc(0))

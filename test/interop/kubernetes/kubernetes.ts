@@ -31,7 +31,7 @@ function install(...packages: string[]): string {
 
 export class Kubernetes {
   readonly directory: string
-  /** A conda environment that every container sees, which spares an image of 2 GB. */
+  /** A conda environment that is mounted in every container, which avoids a 2 GB image. */
   readonly pytorch = install('pytorch-cpu=2.14.1', 'tqdm=4')
   readonly #env: Record<string, string>
   /** Resolves when the namespaces are gone. Undefined if another process started them. */

@@ -67,14 +67,14 @@ describe('the Kubernetes submitter', { ...needsKubernetes, timeout: 240_000 }, (
     [{ namespace: 'default' }, 'Missing in namespace default: create jobs'],
     [{ helper_image: 'localhost/missing' }, 'Cannot pull localhost/missing'],
     [{}, 'no route'],
-  ])('says what is missing with the settings %j', async (settings, detail) => {
+  ])('reports why the Kubernetes check fails with the settings %j', async (settings, detail) => {
     expect((await connect(settings).check()).at(-1)).toMatchObject({
       status: 'failed',
       detail: expect.stringContaining(detail),
     })
   })
 
-  it('starts each pod once, and lets it outlive a failed sibling', async () => {
+  it('starts each pod once, and keeps it running when another pod of the job fails', async () => {
     await Promise.all([submitter.submit(job({})), connect().submit(job({}))])
     await kubernetes.sh(
       "kubectl -n ml wait jobs --all --timeout 90s --for 'jsonpath={.status.failedIndexes}=0'",
@@ -96,7 +96,7 @@ describe('the Kubernetes submitter', { ...needsKubernetes, timeout: 240_000 }, (
     expect(await kubernetes.objects()).not.toContain('pod/')
   })
 
-  it('waits for quota, and then for GPUs', async () => {
+  it('keeps a Kubernetes job pending until quota and GPUs are available', async () => {
     const offer = (gpus: number) =>
       kubernetes.sh(
         `kubectl patch node kube-1 --subresource status -p '{"status":{"capacity":{"nvidia.com/gpu":"${gpus}"}}}'`,

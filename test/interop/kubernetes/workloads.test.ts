@@ -69,7 +69,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     await cluster?.stop()
   })
 
-  it('passes the check', async () => {
+  it('passes the compute cluster check on real Kubernetes', async () => {
     expect(await cluster.cli('cluster', 'compute', 'check', 'big')).toContain('A test pod reached an agent')
   })
 
@@ -194,7 +194,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
       await cluster.cli('environment', 'settings', '--jupyterlab', 'admin/jupyterlab')
     }, 1_200_000)
 
-    it('runs a job in a kernel', async () => {
+    it('runs a Kubernetes job in an imported conda environment', async () => {
       expect(
         await cluster.cli(
           ...run('kernel', 'papermill --version', '--environment', 'jupyterlab', '--memory', '512Mi'),
@@ -222,7 +222,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     })
   })
 
-  describe('neither duplicates nor loses a job', () => {
+  describe('fault tolerance of Kubernetes jobs', () => {
     /** Starts a job, lets it finish after the fault, and checks that it ran once. */
     async function survives(name: string, fault: (supervisor: string) => Promise<void>): Promise<void> {
       const script = `echo before | tee -a /output/steps; until [ -e /tmp/go ]; do sleep 0.2; done
@@ -241,7 +241,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     const succeedsOnce = (name: string) =>
       expect.poll(() => experiment(name), slow).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
 
-    it('when the submitter is killed', () =>
+    it('runs a job exactly once when the submitter process is killed', () =>
       survives('crash', async (supervisor) => {
         const parent = `${cluster.hosts.machine(supervisor).agent?.pid}`
         const find = async () =>
@@ -251,7 +251,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
         await expect.poll(find, slow).not.toEqual(killed)
       }))
 
-    it('when the API server is down', () =>
+    it('runs a job exactly once across an outage of the Kubernetes API server', () =>
       survives('outage', async () => {
         await kubernetes.duringOutage(async () => {
           await cluster.cli(...run('meanwhile', 'true', '--detach'))
@@ -262,7 +262,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
         await succeedsOnce('meanwhile')
       }))
 
-    it('when the leader, which supervises the job, is killed and comes back', async () => {
+    it('runs a job exactly once when its supervising leader is killed and restarted', async () => {
       const leader = await cluster.leader()
       const others = nodes.filter((node) => node !== leader)
       for (const node of others) await cluster.cli('node', 'cordon', node)
@@ -280,7 +280,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
         await kubectl('uncordon kube-1')
         await succeedsOnce('waiting')
         cluster.hosts.restartAgent(supervisor)
-        // The old supervisor has looked at its leftovers by the time that it has run another job.
+        // Once the old supervisor has run another job, it has also reconciled its earlier jobs.
         for (const node of others) await cluster.cli('node', 'cordon', node)
         await cluster.cli(...run('returned', 'true'))
       })

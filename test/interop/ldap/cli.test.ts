@@ -9,35 +9,35 @@ import { needs } from '../../setup/needs.ts'
 import { base, type DirectoryServer, searcher, startDirectory } from './slapd.ts'
 
 let served: Served
-let folder: string
+let directory: string
 beforeAll(async () => {
   served = await serve({ nodes: 1 })
-  folder = await mkdtemp(path.join(os.tmpdir(), 'sign-in-cli-'))
+  directory = await mkdtemp(path.join(os.tmpdir(), 'sign-in-cli-'))
 })
 afterAll(async () => {
   await served.close()
-  await rm(folder, { recursive: true })
+  await rm(directory, { recursive: true })
 })
 const cli = (args: string[], input?: string) =>
   runCli(args, {
     env: { SUBMARINE_ADDRESS: served.origin, SUBMARINE_TOKEN: served.world.logIn() },
     ...(input === undefined ? {} : { input }),
   })
-async function written(name: string, settings: object): Promise<string> {
-  const file = path.join(folder, name)
+async function writeSettings(name: string, settings: object): Promise<string> {
+  const file = path.join(directory, name)
   await writeFile(file, stringify(settings))
   return file
 }
 
-describe('the command line tells of a directory', needs.slapd, () => {
+describe('LDAP providers in the CLI', needs.slapd, () => {
   let server: DirectoryServer
   beforeAll(async () => {
     server = await startDirectory()
   })
   afterAll(() => server?.stop())
 
-  it('from a file and a secret on stdin, checks it with somebody, and forgets it', async () => {
-    const file = await written('lab.yaml', {
+  it('creates an LDAP provider from a file and a secret on stdin, checks it and deletes it', async () => {
+    const file = await writeSettings('lab.yaml', {
       kind: 'ldap',
       urls: [server.ldap],
       ca: server.ca,
@@ -53,15 +53,15 @@ describe('the command line tells of a directory', needs.slapd, () => {
     expect((await cli(['admin', 'identity-provider', 'list'])).stdout).toMatch(/lab +ldap +ldap:\/\/\S+ +yes/)
     const checked = await cli(['admin', 'identity-provider', 'check', 'lab'])
     expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining('ok     ') as string })
-    const nobody = await cli(['admin', 'identity-provider', 'check', 'lab', '--user', 'nobody'])
-    expect(nobody).toMatchObject({ code: 1, stdout: expect.stringContaining('failed ') as string })
+    const unknownUser = await cli(['admin', 'identity-provider', 'check', 'lab', '--user', 'nobody'])
+    expect(unknownUser).toMatchObject({ code: 1, stdout: expect.stringContaining('failed ') as string })
     expect(await cli(['admin', 'identity-provider', 'delete', 'lab'])).toMatchObject({ code: 2 })
     expect(await cli(['admin', 'identity-provider', 'delete', 'lab', '--yes'])).toMatchObject({ code: 0 })
     expect(await cli(['admin', 'identity-provider', 'get', 'lab'])).toMatchObject({ code: 3 })
   })
 
-  it('and says what is wrong with the file', async () => {
-    const file = await written('bad.yaml', { kind: 'ldap', urls: ['http://x'], user_base: 'dc=x' })
+  it('reports an invalid URL in an LDAP settings file', async () => {
+    const file = await writeSettings('bad.yaml', { kind: 'ldap', urls: ['http://x'], user_base: 'dc=x' })
     expect(await cli(['admin', 'identity-provider', 'set', 'lab', '-f', file])).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('urls.0  expected ldap://HOST') as string,

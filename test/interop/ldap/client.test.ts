@@ -8,10 +8,10 @@ import { createCa } from '../../../agent/pki/crypto/ca.ts'
 import { checkPassword, lookUp } from '../../../agent/api/identity/ldap.ts'
 import type { LdapAccess } from '../../../agent/api/identity/ldap-connection.ts'
 
-const people = `ou=people,${base}`
+const userBase = `ou=people,${base}`
 const groups = `ou=groups,${base}`
 
-describe('a directory', needs.slapd, () => {
+describe('the LDAP client', needs.slapd, () => {
   let server: DirectoryServer
   beforeAll(async () => (server = await startDirectory()))
   afterAll(() => server?.stop())
@@ -22,7 +22,7 @@ describe('a directory', needs.slapd, () => {
       urls: [server.ldap],
       ca: server.ca,
       bind_dn: searcher.dn,
-      user_base: people,
+      user_base: userBase,
       group_base: groups,
       domains: ['lab.example'],
       ...more,
@@ -38,42 +38,45 @@ describe('a directory', needs.slapd, () => {
     return thrown as ProblemError
   }
 
-  it.each(['ldap', 'ldaps'] as const)('says by %s who somebody is', async (kind) => {
-    const person = await checkPassword(access({ urls: [server[kind]] }), 'ana', "ana's password")
-    expect(person).toMatchObject({ name: 'ana', display_name: 'Ana Müller', email: 'ana@lab.example' })
-    expect(person?.id).toMatch(/^[0-9a-f]{8}-[0-9a-f-]{27}$/)
-    expect(person?.groups).toEqual(
-      expect.arrayContaining(['deep', `cn=deep,${groups}`, 'admins', `cn=admins,${groups}`]),
-    )
-    expect(person?.groups).toHaveLength(4)
+  it.each(['ldap', 'ldaps'] as const)(
+    'authenticates a user over %s and returns the profile and groups',
+    async (kind) => {
+      const identity = await checkPassword(access({ urls: [server[kind]] }), 'ana', "ana's password")
+      expect(identity).toMatchObject({ name: 'ana', display_name: 'Ana Müller', email: 'ana@lab.example' })
+      expect(identity?.id).toMatch(/^[0-9a-f]{8}-[0-9a-f-]{27}$/)
+      expect(identity?.groups).toEqual(
+        expect.arrayContaining(['deep', `cn=deep,${groups}`, 'admins', `cn=admins,${groups}`]),
+      )
+      expect(identity?.groups).toHaveLength(4)
+    },
+  )
+
+  it('returns the same ID and name regardless of the case of the user name', async () => {
+    const [lowerCase, upperCase] = await Promise.all([lookUp(access(), 'ana'), lookUp(access(), 'ANA')])
+    expect(upperCase).toEqual(lowerCase)
   })
 
-  it('knows one by the same id whatever they type, and by the name it has itself', async () => {
-    const [small, large] = await Promise.all([lookUp(access(), 'ana'), lookUp(access(), 'ANA')])
-    expect(large).toEqual(small)
-  })
-
-  it('tells a wrong password from somebody it does not know in no way', async () => {
+  it('returns the same result for a wrong password and an unknown user', async () => {
     expect(await checkPassword(access(), 'ana', 'wrong')).toBeUndefined()
     expect(await checkPassword(access(), 'nobody', "ana's password")).toBeUndefined()
   })
 
-  it('is not even asked about an empty password, which it would take for nobody’s sign-in', async () => {
+  it('rejects an empty password without contacting the LDAP server', async () => {
     const dead = access({ urls: ['ldap://127.0.0.1:1'] })
     expect(await checkPassword(dead, 'ana', '')).toBeUndefined()
   })
 
   it.each(['*', 'an*', 'ana)(uid=*', '*)(|(uid=*', 'ana\0', '\\61na', 'ana)(&'])(
-    'takes %j for a name, not for a part of the question',
+    'escapes the user name %j in the LDAP filter',
     async (user) => expect(await lookUp(access(), user)).toBeUndefined(),
   )
 
-  it('finds the groups of somebody whose distinguished name has parentheses, commas and umlauts', async () => {
-    const person = await checkPassword(access(), 'doerte', "doerte's password")
-    expect(person?.groups).toEqual([`cn=staff,${groups}`, 'staff'])
+  it('finds the groups of a user whose DN contains parentheses, commas and umlauts', async () => {
+    const identity = await checkPassword(access(), 'doerte', "doerte's password")
+    expect(identity?.groups).toEqual([`cn=staff,${groups}`, 'staff'])
   })
 
-  it('takes one group, which comes as a text, and many, which come as a list, from memberOf alone', async () => {
+  it('reads single-valued and multi-valued memberOf attributes without a group base', async () => {
     const direct = async (user: string) => (await lookUp(access({ group_base: undefined }), user))?.groups
     expect(await direct('chris')).toEqual([`cn=vision,${groups}`, 'vision'])
     expect((await direct('ana'))?.toSorted()).toEqual(
@@ -81,7 +84,7 @@ describe('a directory', needs.slapd, () => {
     )
   })
 
-  it('follows groups in groups, also in a circle, where that is asked for', async () => {
+  it('resolves nested groups, including cycles, only when enabled', async () => {
     const found = async (user: string, nested: boolean) =>
       (await lookUp(access({ nested }), user))?.groups.filter((name) => !name.includes('=')).toSorted()
     expect(await found('ana', true)).toEqual(['admins', 'deep', 'ml', 'staff'])
@@ -89,7 +92,7 @@ describe('a directory', needs.slapd, () => {
     expect(await found('chris', true)).toEqual(['vision'])
   })
 
-  it('cuts off the domain of a name only where it is expected', async () => {
+  it('strips an allowed domain from a user name, and rejects other domains', async () => {
     expect((await lookUp(access(), 'eve@lab.example'))?.name).toBe('eve')
     const other = await problem(lookUp(access(), 'mallory@elsewhere.example'))
     expect([other.code, other.message]).toEqual([
@@ -100,14 +103,14 @@ describe('a directory', needs.slapd, () => {
     expect(strict.code).toBe('provider_failed')
   })
 
-  it('sends no password to a server of another authority, nor to one whose certificate is for another host', async () => {
+  it('sends no password to a server with an untrusted certificate or a wrong host name', async () => {
     const { cert } = await createCa('another')
     for (const url of [server.ldap, server.ldaps]) {
-      const stranger = await problem(lookUp(access({ ca: cert, urls: [url] }), 'ana'))
-      expect(stranger.code).toBe('provider_unreachable')
-      expect(String(stranger.cause)).toMatch(/certificate|unable to verify/i)
-      const unnamed = await problem(lookUp(access({ ca: undefined, urls: [url] }), 'ana'))
-      expect(unnamed.code).toBe('provider_unreachable')
+      const wrongCa = await problem(lookUp(access({ ca: cert, urls: [url] }), 'ana'))
+      expect(wrongCa.code).toBe('provider_unreachable')
+      expect(String(wrongCa.cause)).toMatch(/certificate|unable to verify/i)
+      const withoutCa = await problem(lookUp(access({ ca: undefined, urls: [url] }), 'ana'))
+      expect(withoutCa.code).toBe('provider_unreachable')
     }
     for (const url of server.misnamed) {
       const other = await problem(checkPassword(access({ urls: [url] }), 'ana', "ana's password"))
@@ -116,25 +119,25 @@ describe('a directory', needs.slapd, () => {
     }
   })
 
-  it('goes on to the next server when one is down or hangs, and not when a password is wrong', async () => {
+  it('fails over to the next LDAP server on a connection error, but not on a wrong password', async () => {
     const second = await startDirectory()
     try {
       const both = access({ urls: ['ldap://127.0.0.1:1', second.ldap], ca: second.ca })
       expect((await checkPassword(both, 'ben', "ben's password"))?.name).toBe('ben')
       expect(await checkPassword(both, 'ben', 'wrong')).toBeUndefined()
-      const silent = await listening()
+      const unresponsive = await listening()
       try {
-        const hung = access({ urls: [silent.url, second.ldaps], ca: second.ca, encryption: 'none' })
+        const hung = access({ urls: [unresponsive.url, second.ldaps], ca: second.ca, encryption: 'none' })
         expect((await checkPassword(hung, 'ben', "ben's password"))?.name).toBe('ben')
       } finally {
-        silent.server.close()
+        unresponsive.server.close()
       }
     } finally {
       await second.stop()
     }
   })
 
-  it('says which servers did not answer, and why', async () => {
+  it('lists each unreachable LDAP server with its error', async () => {
     const none = access({ urls: ['ldap://127.0.0.1:3', 'ldaps://127.0.0.1:4'] })
     const down = await problem(checkPassword(none, 'ana', "ana's password"))
     expect(down.code).toBe('provider_unreachable')
@@ -144,21 +147,11 @@ describe('a directory', needs.slapd, () => {
   })
 
   it.each([
-    ['its own account', {}, 'wrong', /rejected the bind account cn=submarine/],
-    [
-      'what people are below',
-      { user_base: `ou=none,${base}` },
-      searcher.password,
-      /Base DN ou=none.* not found/,
-    ],
-    ['a filter', { user_filter: '(|(uid={user})(uid=ben))' }, searcher.password, /matches 2 entries/],
-    [
-      'the attribute of names',
-      { name_attribute: 'employeeNumber' },
-      searcher.password,
-      /has no employeeNumber/,
-    ],
-  ] as const)('says that %s is wrong', async (_what, more, secret, message) => {
+    ['bind account', {}, 'wrong', /rejected the bind account cn=submarine/],
+    ['user base DN', { user_base: `ou=none,${base}` }, searcher.password, /Base DN ou=none.* not found/],
+    ['user filter', { user_filter: '(|(uid={user})(uid=ben))' }, searcher.password, /matches 2 entries/],
+    ['name attribute', { name_attribute: 'employeeNumber' }, searcher.password, /has no employeeNumber/],
+  ] as const)('reports a misconfigured LDAP %s', async (_what, more, secret, message) => {
     const found = await problem(checkPassword(access(more, secret), 'ana', "ana's password"))
     expect(found.code).toBe('provider_failed')
     expect(found.message).toMatch(message)

@@ -31,7 +31,7 @@ async function send(method: string, path: string, body?: unknown, headers: Recor
 }
 const connect = (name: string, settings: object, secret?: string) =>
   send('PUT', `/identity-providers/${name}`, { settings, ...(secret === undefined ? {} : { secret }) })
-const signIn = (user: string, given: string) => send('POST', '/login', { user, password: given }, {})
+const logIn = (user: string, given: string) => send('POST', '/login', { user, password: given }, {})
 const me = async (token: string) =>
   (await send('GET', '/me', undefined, { authorization: `Bearer ${token}` })).body
 
@@ -42,7 +42,7 @@ const teamOfGroup = () =>
     { kind: 'system' },
   )
 
-describe('sign-in by a directory', needs.slapd, () => {
+describe('LDAP login', needs.slapd, () => {
   let server: DirectoryServer
   const settings = () => ({
     kind: 'ldap',
@@ -64,15 +64,15 @@ describe('sign-in by a directory', needs.slapd, () => {
     await server?.stop()
   })
 
-  it('never answers its secret', async () => {
+  it('never returns or logs the LDAP bind password', async () => {
     const { body, text } = await send('GET', '/identity-providers/lab')
     expect(body).toMatchObject({ name: 'lab', secret: true })
     expect(text).not.toContain(searcher.password)
     expect(agent.logged.join('')).not.toContain(searcher.password)
   })
 
-  it('uses the normal form; groups make teams and admins; a server that is down is passed over', async () => {
-    const { status, body } = await signIn('ana', "ana's password")
+  it('logs in an LDAP user, maps groups to teams and roles, and skips a server that is down', async () => {
+    const { status, body } = await logIn('ana', "ana's password")
     expect(status).toBe(201)
     expect(body).toMatchObject({ user: 'ana', role: 'admin' })
     expect(await me(body['token'] ?? '')).toMatchObject({
@@ -82,50 +82,50 @@ describe('sign-in by a directory', needs.slapd, () => {
     })
   })
 
-  it('refuses wrong and empty passwords as it refuses those of nobody', async () => {
+  it('returns the same 401 for a wrong password, an empty password and an unknown user', async () => {
     for (const [user, given] of [
       ['ana', 'wrong'],
       ['ana', ''],
       ['nobody', 'x'],
       ['*', "ana's password"],
     ] as const) {
-      const { status, body } = await signIn(user, given)
+      const { status, body } = await logIn(user, given)
       expect([user, given, status, body['code'] ?? '']).toEqual([user, given, 401, 'bad_credentials'])
     }
   })
 
-  it('leaves accounts alone whose password is kept here', async () => {
-    expect((await signIn('ben', "ben's password")).status).toBe(401)
-    expect((await signIn('Ben', "ben's password")).body).toMatchObject({ code: 'conflict' })
-    expect((await signIn('ben', 'ben')).body).toMatchObject({ user: 'ben' })
-    expect((await signIn('admin', password)).status).toBe(201)
+  it('does not let an LDAP user log in to a local account of the same name', async () => {
+    expect((await logIn('ben', "ben's password")).status).toBe(401)
+    expect((await logIn('Ben', "ben's password")).body).toMatchObject({ code: 'conflict' })
+    expect((await logIn('ben', 'ben')).body).toMatchObject({ user: 'ben' })
+    expect((await logIn('admin', password)).status).toBe(201)
   })
 
-  it('ends with the account here, and with the directory', async () => {
-    const token = (await signIn('chris', "chris's password")).body['token'] ?? ''
+  it('revokes the token and blocks the login of a disabled LDAP user', async () => {
+    const token = (await logIn('chris', "chris's password")).body['token'] ?? ''
     expect((await send('PATCH', '/users/chris', { disabled: true })).status).toBe(200)
     expect(await me(token)).toMatchObject({ code: 'unauthenticated' })
-    expect((await signIn('chris', "chris's password")).body).toMatchObject({ code: 'forbidden' })
+    expect((await logIn('chris', "chris's password")).body).toMatchObject({ code: 'forbidden' })
   })
 
-  it('tells that no server answers, and that a wrong account of our own is not the person’s fault', async () => {
+  it('reports an unreachable LDAP server and a wrong bind password as provider errors', async () => {
     await connect('lab', { ...settings(), urls: ['ldap://127.0.0.1:1'] })
-    expect((await signIn('ana', "ana's password")).body).toMatchObject({ code: 'provider_unreachable' })
+    expect((await logIn('ana', "ana's password")).body).toMatchObject({ code: 'provider_unreachable' })
     await connect('lab', settings(), 'wrong')
-    expect((await signIn('ana', "ana's password")).body).toMatchObject({ code: 'provider_failed' })
+    expect((await logIn('ana', "ana's password")).body).toMatchObject({ code: 'provider_failed' })
     const { body } = await send('POST', '/identity-providers/lab/check', {})
     expect(body).toMatchObject({ ok: false, steps: [{ ok: false }, { ok: false, what: server.ldap }] })
     await connect('lab', settings(), searcher.password)
   })
 
-  it('is checked step by step, up to whom somebody would be', async () => {
+  it("checks an LDAP provider and reports a test user's teams and role", async () => {
     await connect('lab', { ...settings(), urls: [server.ldap] })
-    const asked = { user: 'ana', password: "ana's password" }
-    const { body, text } = await send('POST', '/identity-providers/lab/check', asked)
+    const credentials = { user: 'ana', password: "ana's password" }
+    const { body, text } = await send('POST', '/identity-providers/lab/check', credentials)
     expect(body).toMatchObject({ ok: true, user: { name: 'ana', teams: ['vision'], role: 'admin' } })
     expect(text).not.toContain(searcher.password)
     expect(
-      (await send('POST', '/identity-providers/lab/check', { ...asked, password: 'x' })).body,
+      (await send('POST', '/identity-providers/lab/check', { ...credentials, password: 'x' })).body,
     ).toMatchObject({
       ok: false,
     })

@@ -11,7 +11,7 @@ export const base = 'dc=lab,dc=example'
 export const searcher = { dn: `cn=submarine,${base}`, password: 'searches (only)' }
 
 /** The users. Each password is `NAME's password`. */
-const people: readonly (readonly [rdn: string, uid: string, more?: string])[] = [
+const users: readonly (readonly [rdn: string, uid: string, more?: string])[] = [
   ['uid=ana', 'ana', 'displayName: Ana Müller\nmail: ana@lab.example'],
   ['uid=ben', 'ben', 'mail: ben@lab.example'],
   ['uid=chris', 'chris'],
@@ -44,17 +44,17 @@ export interface DirectoryServer {
 }
 
 export async function startDirectory(): Promise<DirectoryServer> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'submarine-slapd-'))
+  const directory = await mkdtemp(path.join(tmpdir(), 'submarine-slapd-'))
   const ca = await createCa('directory')
   const { key, request } = await createKeyAndRequest()
   const cert = await signNode({ ca, request, cluster: 'directory', member: 1, name: 'localhost', hosts: [] })
-  const file = (name: string) => path.join(folder, name)
+  const file = (name: string) => path.join(directory, name)
   await mkdir(file('data'))
   await Promise.all([
     writeFile(file('key.pem'), key, { mode: 0o600 }),
     writeFile(file('cert.pem'), cert),
     writeFile(file('ca.pem'), ca.cert),
-    writeFile(file('slapd.conf'), configuration(folder)),
+    writeFile(file('slapd.conf'), configuration(directory)),
     writeFile(file('content.ldif'), content()),
   ])
   const added = spawnSync('/usr/sbin/slapadd', ['-f', file('slapd.conf'), '-l', file('content.ldif')], {
@@ -66,7 +66,7 @@ export async function startDirectory(): Promise<DirectoryServer> {
   const misnamed = [ldap, ldaps].map((url) => url.replace('127.0.0.1', '127.0.0.2'))
   const args = ['-f', file('slapd.conf'), '-h', [ldap, ldaps, ...misnamed].join(' '), '-d', '0']
   const child = spawn('/usr/sbin/slapd', args, { stdio: ['ignore', 'ignore', 'pipe'] })
-  await answering(child, plain)
+  await waitUntilListening(child, plain)
   return {
     ldap,
     ldaps,
@@ -77,30 +77,30 @@ export async function startDirectory(): Promise<DirectoryServer> {
         child.kill('SIGKILL')
         await once(child, 'exit')
       }
-      await rm(folder, { recursive: true, force: true })
+      await rm(directory, { recursive: true, force: true })
     },
   }
 }
 
-const configuration = (folder: string) => `
+const configuration = (directory: string) => `
 include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
 include /etc/ldap/schema/inetorgperson.schema
 modulepath /usr/lib/ldap
 moduleload back_mdb
 moduleload memberof
-TLSCertificateFile ${folder}/cert.pem
-TLSCertificateKeyFile ${folder}/key.pem
-TLSCACertificateFile ${folder}/ca.pem
-pidfile ${folder}/slapd.pid
-# As many directories do: nobody reads without an account, and a bind without a password is no sign-in.
+TLSCertificateFile ${directory}/cert.pem
+TLSCertificateKeyFile ${directory}/key.pem
+TLSCACertificateFile ${directory}/ca.pem
+pidfile ${directory}/slapd.pid
+# Like many real servers, this one forbids anonymous reads and binds.
 disallow bind_anon
 database mdb
 maxsize 16777216
 suffix "${base}"
 rootdn "cn=root,${base}"
 rootpw root
-directory ${folder}/data
+directory ${directory}/data
 overlay memberof
 access to attrs=userPassword by anonymous auth by * none
 access to * by dn.exact="${searcher.dn}" read by * none
@@ -110,15 +110,15 @@ function content(): string {
   const org = `dn: ${base}\nobjectClass: dcObject\nobjectClass: organization\no: lab\ndc: lab`
   const unit = (name: string) => `dn: ou=${name},${base}\nobjectClass: organizationalUnit\nou: ${name}`
   const account = `dn: ${searcher.dn}\nobjectClass: organizationalRole\nobjectClass: simpleSecurityObject\ncn: submarine\nuserPassword: ${searcher.password}`
-  const persons = people.map(
+  const userEntries = users.map(
     ([rdn, uid, more = '']) =>
       `${ldifDn(dnOf(rdn))}\nobjectClass: inetOrgPerson\nuid: ${uid}\ncn: ${uid}\nsn: ${uid}\nuserPassword: ${uid}'s password\n${memberships(dnOf(rdn))}${ldifLines(more)}`,
   )
-  const sets = Object.entries(groups).map(
+  const groupEntries = Object.entries(groups).map(
     ([name, members]) =>
       `dn: ${group(name)}\nobjectClass: groupOfNames\ncn: ${name}\n${members.map((dn) => ldif('member', dn)).join('\n')}`,
   )
-  return [org, unit('people'), unit('groups'), account, ...persons, ...sets].join('\n\n') + '\n'
+  return [org, unit('people'), unit('groups'), account, ...userEntries, ...groupEntries].join('\n\n') + '\n'
 }
 
 /** Returns the `memberOf` attributes, because slapadd does not run the overlay that writes them. */
@@ -145,19 +145,19 @@ async function freePorts(): Promise<[number, number]> {
   return [one ?? 0, two ?? 0]
 }
 
-async function answering(child: ChildProcess, port: number): Promise<void> {
-  let said = ''
-  child.stderr?.on('data', (part: Buffer) => (said += part.toString()))
+async function waitUntilListening(child: ChildProcess, port: number): Promise<void> {
+  let stderr = ''
+  child.stderr?.on('data', (part: Buffer) => (stderr += part.toString()))
   const deadline = performance.now() + 20_000
   for (;;) {
-    if (child.exitCode !== null) throw new Error(`slapd ended with ${child.exitCode}: ${said}`)
-    if (await answers(port)) return
-    if (performance.now() > deadline) throw new Error(`slapd does not answer: ${said}`)
+    if (child.exitCode !== null) throw new Error(`slapd ended with ${child.exitCode}: ${stderr}`)
+    if (await isListening(port)) return
+    if (performance.now() > deadline) throw new Error(`slapd does not answer: ${stderr}`)
     await new Promise((resolve) => setTimeout(resolve, 50))
   }
 }
 
-const answers = (port: number) =>
+const isListening = (port: number) =>
   new Promise<boolean>((resolve) => {
     const socket = connect(port, '127.0.0.1')
     socket.once('connect', () => {

@@ -103,7 +103,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     await hosts?.stop()
   })
 
-  test("control: a plain container reads and overwrites another user's files", async () => {
+  test("lets a plain container read and overwrite another user's NFS files (control)", async () => {
     await expectAnswers(inPlainContainer(), {
       'read SERVER secure': 'denied',
       'read SERVER secure 701': 'original',
@@ -121,7 +121,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     ['a task on the file server', 'gpu-2', {}, 'EACCES'],
     ['a task that runs as root', 'gpu-1', { user: 'root' }, refused],
   ])(
-    '%s reaches other servers and DNS, but no export and no metadata service',
+    'blocks NFS and the metadata service, but not DNS or other servers, for %s',
     (_, node, more, fromLowPort) =>
       expectAnswers(inTask(more, node), {
         'read SERVER secure 701': fromLowPort,
@@ -139,7 +139,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
       }),
   )
 
-  test('root on the host network has the access of a shell user, and the node says so', async () => {
+  test('limits root on the host network to unprivileged ports, and warns that no rules apply', async () => {
     await expectAnswers(inTask({ user: 'root', network: 'host' }), {
       'read SERVER secure 701': 'EACCES',
       'read SERVER insecure': 'original',
@@ -149,7 +149,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     expect(described).not.toContain('are not enforced')
   })
 
-  test('a server can listen on port 80, but cannot connect from a low port', async () => {
+  test('lets a server listen on port 80, but not connect from a privileged port', async () => {
     expect(await serveOnPort80('web', '--port', '80')).toMatchObject({ code: 0 })
     const id = (await docker('gpu-1', 'ps', '--quiet', '--filter', 'label=submarine.task')).trim()
     await expectAnswers((command) => docker('gpu-1', 'exec', id, ...command), {
@@ -157,18 +157,18 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     })
   })
 
-  test('a server that does not declare port 80 is told to', async () => {
+  test('suggests --port when a server uses port 80 without declaring it', async () => {
     expect((await serveOnPort80('undeclared')).stderr).toContain('set that port with --port')
   })
 
-  test('git cannot follow a redirect to the metadata service', async () => {
+  test('prevents git from following a redirect to the metadata service', async () => {
     const { stderr } = await runCli(['run', '--git', `http://${server}:8000/code.git`, '--', 'true'], {
       env: hosts.env,
     })
     expect(stderr).toContain(`Failed to connect to ${metadata}`)
   })
 
-  test('the most specific entry of the policy applies, and NFS opens only by its port', async () => {
+  test('applies the most specific network rule, and allows NFS only when its port is listed', async () => {
     onTestFinished(async () => void (await setPolicy()))
     await setPolicy({ network: { deny: ['0.0.0.0/0', '::/0', `${server}:8000`], allow: [server, metadata] } })
     await expectAnswers(inTask(), {
@@ -190,7 +190,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
   test.each([
     ['a reload', 'printf "*filter\nCOMMIT\n" | iptables-restore'],
     ['a new rule that accepts everything', 'iptables -I INPUT -j ACCEPT'],
-  ])('the rules are restored after %s', async (_, script) => {
+  ])('restores the firewall rules after %s', async (_, script) => {
     await on('gpu-2', 'sh', '-c', script)
     await expect.poll(() => on('gpu-2', 'iptables', '-S', 'INPUT', '1')).toContain('SUBMARINE-')
     await expectAnswers(inPlainContainer((await taskNetwork('gpu-2')).Name, 'gpu-2'), {
@@ -198,7 +198,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     })
   })
 
-  test('the rules hold while the agent is down and Docker restarts', async () => {
+  test('enforces the firewall rules while the agent is down and Docker restarts', async () => {
     await hosts.killAgent('gpu-2')
     onTestFinished(() => hosts.restartAgent('gpu-2'))
     await hosts.machine('gpu-2').engine.restart()
@@ -209,7 +209,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     })
   })
 
-  test("an older agent's networks get the rules, also for IPv6, and its spare namespaces are removed", async () => {
+  test("adds IPv4 and IPv6 rules to an older agent's networks, and removes its spare namespaces", async () => {
     await hosts.killAgent('gpu-2')
     const labels = Object.entries((await taskNetwork('gpu-2')).Labels ?? {}).map(
       (pair) => `--label=${pair.join('=')}`,
@@ -242,7 +242,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     await expect.poll(() => on('gpu-2', 'ip6tables', '-S')).not.toContain(id.slice(0, 12))
   })
 
-  test('a node without firewall access says so, and still closes the low ports', async () => {
+  test('warns when a node cannot use iptables, and still blocks privileged ports', async () => {
     const program = path.join(hosts.directory, 'gpu-1/bin/iptables')
     await writeFile(program, '#!/bin/sh\necho "Permission denied" >&2; exit 4', { mode: 0o755 })
     onTestFinished(() => rm(program))

@@ -77,7 +77,7 @@ describe(
       await cluster?.stop()
     })
 
-    it("starts from the console, runs a cell in the image's Python and saves, all below its own path", async () => {
+    it("starts JupyterLab from the console, runs a cell and saves, all under the session's URL", async () => {
       const page = await ana.tab('/notebooks')
       await page.getByRole('button', { name: 'Start session' }).click()
       await page.getByRole('dialog').getByRole('button', { name: 'Start session' }).click()
@@ -117,7 +117,7 @@ describe(
       await expect.poll(() => ana.stored('study'), slow).toContain('survived')
     })
 
-    it('opens in a window of the desktop app, and downloads a notebook there', async () => {
+    it('opens JupyterLab in a desktop app window, and downloads a notebook', async () => {
       await buildDesktop()
       const app = await DesktopApp.start({ home: path.join(cluster.shared, 'desktop') })
       onTestFinished(() => app.stop())
@@ -140,7 +140,7 @@ describe(
       expect(await readFile(String(saved), 'utf8')).toContain('answer 42')
     })
 
-    it('is edited together in a shared session, whose page cannot reach the console or another session', async () => {
+    it('lets two users edit in a shared session that cannot reach the console or other sessions', async () => {
       await ben.cli('notebook', 'set', 'pair')
       const host = await ben.lab('start', 'pair', '--shared', '--notebook', 'pair')
       await host.ready()
@@ -178,7 +178,7 @@ describe(
       await host.page.close()
     })
 
-    it('shows hostile output in the console without running it', async () => {
+    it('shows malicious notebook output in the console without executing it', async () => {
       const html =
         '<b style="position:fixed">bold</b><img src="/api/v2/me" onerror="alert(1)"><script>alert(1)</script><a href="javascript:alert(1)">link</a><form><input></form>'
       const outputs = [{ output_type: 'display_data', data: { 'text/html': html } }]
@@ -195,7 +195,7 @@ describe(
       await shown.page().close()
     })
 
-    it('is never idle while a kernel is busy, and stops after a warning despite an open tab', async () => {
+    it('keeps a busy session running, and stops an idle one after a warning despite an open tab', async () => {
       await ben.cli('notebook', 'set', 'quiet')
       const quiet = await ben.lab('start', 'quiet', '--idle-timeout', '30s')
       await quiet.ready()
@@ -209,7 +209,7 @@ describe(
       await quiet.page.close()
     })
 
-    it('comes back on another node with its last save after its node is destroyed', async () => {
+    it('restarts a session on another node from its last save after its node is destroyed', async () => {
       lab = await ana.lab('open', '--notebook', 'study')
       await lab.ready()
       await lab.run('print("last", "words")')
@@ -226,7 +226,7 @@ describe(
       await lab.output('last words')
     })
 
-    it('restores an older version in the console, and the open session follows', async () => {
+    it('restores an older notebook version from the console, and updates the open session', async () => {
       let version = 1
       while (!(await ana.stored(`study@${version}`)).includes('answer 42')) expect(version++).toBeLessThan(10)
       expect(await ana.cli('notebook', 'diff', `study@${version}`)).toContain('+print("last", "words")')
@@ -241,7 +241,7 @@ describe(
       await lab.page.close()
     })
 
-    it('runs as a job with parameters, and the console renders the result', async () => {
+    it('runs a notebook as a job with parameters, and renders the result in the console', async () => {
       expect(await ana.cli('notebook', 'run', 'study', '-p', 'factor=10')).toContain('answer 60')
       const page = await ana.tab('/experiments/study?tab=artifacts')
       await page.getByRole('link', { name: 'study.ipynb', exact: true }).click()

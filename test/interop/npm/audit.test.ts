@@ -31,10 +31,10 @@ function audit(): z.infer<typeof Report> | undefined {
 const report = audit()
 
 describe('shipped packages', outside(report !== undefined, 'the audit of the npm registry'), () => {
-  test('none has a known weakness of high or critical severity', () => {
-    const grave = Object.entries(report?.vulnerabilities ?? {}).filter(([, { severity }]) =>
+  test('ships no package with a known high or critical vulnerability', () => {
+    const severe = Object.entries(report?.vulnerabilities ?? {}).filter(([, { severity }]) =>
       ['high', 'critical'].includes(severity),
     )
-    expect(grave).toEqual([])
+    expect(severe).toEqual([])
   })
 })
