@@ -4,10 +4,10 @@ import { EMPTY_CONF, RaftError, type ConfChangeItem, type NodeId } from '../../r
 import type { Machine } from './machine.ts'
 import type { World } from './world.ts'
 
-const MOST = 7
-const LEAST = 3
-/** A removed member keeps running so long, for those who have not heard of its removal. */
-const KEPT_MS = 8_000
+const MAX_MEMBERS = 7
+const MIN_VOTERS = 3
+/** How long a removed member keeps running, because other members may not know of its removal yet. */
+const RETIRE_DELAY_MS = 8_000
 
 export interface Fleet {
   readonly machines: ReadonlyMap<NodeId, Machine>
@@ -15,15 +15,15 @@ export interface Fleet {
   add(): Machine
 }
 
-/** Somebody who changes the members, replaces the ones that are damaged, and asks for transfers. One thing at a time. */
+/** A simulated admin who changes membership, replaces damaged members and transfers leadership, one at a time. */
 export class Operator {
   readonly #world: World
   readonly #fleet: Fleet
   #busy = false
   readonly #members: Set<NodeId>
-  /** Only what is needed: no more changes for their own sake. */
+  /** If true, the operator makes only repairs, and no random changes. */
   tidying = false
-  /** Nobody is damaged while the outcome of a change is open. */
+  /** False while a change is pending. The nemesis damages no disk during that time. */
   get idle(): boolean {
     return !this.#busy
   }
@@ -47,7 +47,7 @@ export class Operator {
     })
   }
 
-  /** Of several that believe it, the one of the highest term. */
+  /** Returns the leader with the highest term. */
   leader(): Machine | undefined {
     let best: { m: Machine; term: number } | undefined
     for (const m of this.#fleet.machines.values()) {
@@ -82,7 +82,7 @@ export class Operator {
     this.#retire(members(conf))
   }
 
-  /** In a hurry: all of them at once, none waiting for another. */
+  /** Requests all changes concurrently. */
   ask(leader: Machine, all: readonly ConfChangeItem[][]): void {
     const { life, driver } = leader
     if (this.#busy || !life?.alive || !driver) return
@@ -134,15 +134,15 @@ export class Operator {
     })
     const size = voters.length + learners.length
     const { operator } = this.#world.rng
-    // Whoever only might be damaged is not replaced yet, but nothing else is changed either.
+    // Make no changes while a member has damage that is not detected yet.
     const gone = broken.find((id) => this.#fleet.machines.get(id)?.state === 'broken')
     if (gone === undefined && broken.length > 0) return []
     if (gone !== undefined) return this.#replace(gone, voters, learners, ready)
-    if (this.tidying) return voters.length < LEAST && ready[0] ? [{ type: 'voter', id: ready[0] }] : []
+    if (this.tidying) return voters.length < MIN_VOTERS && ready[0] ? [{ type: 'voter', id: ready[0] }] : []
     const dice = operator.float()
     if (ready[0] !== undefined && dice < 0.5) return [{ type: 'voter', id: operator.pick(ready) }]
-    if (dice < 0.6 && size < MOST) return [{ type: 'learner', id: this.#newcomer() }]
-    if (voters.length <= LEAST) return []
+    if (dice < 0.6 && size < MAX_MEMBERS) return [{ type: 'learner', id: this.#newcomer() }]
+    if (voters.length <= MIN_VOTERS) return []
     const victim = operator.pick([...voters, ...learners])
     if (dice < 0.8) return [{ type: 'remove', id: victim }]
     if (dice < 0.9) return [{ type: 'learner', id: operator.pick(voters) }]
@@ -154,7 +154,7 @@ export class Operator {
       : []
   }
 
-  /** A newcomer first, then it takes the place of the damaged one; nothing else meanwhile. */
+  /** Returns the next step of replacing a damaged member: add a learner, promote it, then remove the old member. */
   #replace(
     gone: NodeId,
     voters: readonly NodeId[],
@@ -163,7 +163,7 @@ export class Operator {
   ): ConfChangeItem[] {
     const remove = { type: 'remove', id: gone } as const
     if (!voters.includes(gone)) return [remove]
-    if (voters.length > LEAST) return [remove]
+    if (voters.length > MIN_VOTERS) return [remove]
     if (ready[0] === undefined) {
       const coming = learners.some((id) => !this.#fleet.machines.get(id)?.doomed)
       return coming ? [] : [{ type: 'learner', id: this.#newcomer() }]
@@ -186,7 +186,7 @@ export class Operator {
       const m = this.#fleet.machines.get(id)
       if (staying.includes(id) || !m) continue
       this.#members.delete(id)
-      this.#world.clock.schedule(KEPT_MS, () => {
+      this.#world.clock.schedule(RETIRE_DELAY_MS, () => {
         const conf = this.leader()?.conf
         if (conf && !members(conf).includes(m.id) && this.idle) m.retire()
       })

@@ -1,18 +1,18 @@
 import { Worker } from 'node:worker_threads'
 import type { RunResult } from './run.ts'
 
-/** Seeds handed to a worker at a time: few, so that all end together. */
+/** The number of seeds per batch. It is small, so that the workers finish at about the same time. */
 const AT_ONCE = 8
 
 export interface PoolOptions {
   readonly workers: number
-  /** Called as results come. True: no more seeds. */
+  /** Called for each result. Return true to stop. */
   readonly onResult: (r: RunResult) => boolean
-  /** The file each worker runs; that of another copy of the sources simulates those. */
+  /** The worker script. Pass one from a copy of the sources to simulate that copy. */
   readonly worker?: URL
 }
 
-/** Runs seeds on several threads. Which thread runs a seed changes nothing about it. */
+/** Runs seeds on several threads. A seed's result does not depend on the thread. */
 export async function runSeeds(seeds: readonly number[], o: PoolOptions): Promise<void> {
   let next = 0
   let stop = false

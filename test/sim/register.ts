@@ -4,7 +4,7 @@ import type { Applied, StateMachine } from '../../raft/driver/driver-api.ts'
 import type { SessionRow } from '../../raft/driver/sessions.ts'
 import type { Index } from '../../raft/core/types.ts'
 
-/** A command of a client's. `cas` with null writes only where nothing is. */
+/** A client command. A `cas` that expects null writes only if the key has no value. */
 export type Command =
   | readonly ['put', key: string, value: string]
   | readonly ['cas', key: string, expect: string | null, value: string]
@@ -15,7 +15,7 @@ const decode = (data: Uint8Array): Command =>
 
 interface Image {
   readonly at: Index
-  /** Of every command ever applied, in order: equal only where the same has happened. */
+  /** A checksum of all applied commands, in order. */
   readonly digest: number
   readonly values: readonly (readonly [string, string])[]
 }

@@ -13,17 +13,17 @@ import { Operator } from './operator.ts'
 import { World } from './world.ts'
 
 export interface RunOptions {
-  /** Nothing fails, and nobody changes the members. */
+  /** Disables faults and membership changes. */
   readonly calm?: boolean
   /** Every event, one line each. */
   readonly trace?: (line: string) => void
-  /** The trace's SHA-256 is wanted. */
+  /** Whether to compute the SHA-256 of the trace. */
   readonly hash?: boolean
 }
 
 export interface RunResult {
   readonly seed: number
-  /** What went wrong first; undefined: nothing. */
+  /** The first violation, if any. */
   readonly violation: string | undefined
   readonly simulatedMs: number
   readonly operations: number
@@ -34,10 +34,10 @@ export interface RunResult {
 
 const FAULTS_MS = 50_000
 const LIVENESS_MS = 60_000
-const LEAST_MS = 60_000
-const LEAST_OPERATIONS = 100
+const MIN_MS = 60_000
+const MIN_OPERATIONS = 100
 
-/** One simulated cluster, everything about it from the seed: a time of faults, then a time in which it must recover. */
+/** Simulates one cluster deterministically from a seed, with a fault phase and then a recovery phase. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const hash = options.hash ? createHash('sha256') : undefined
   const tracing = hash ?? options.trace
@@ -126,14 +126,14 @@ class Cluster {
     return this.#world.clock.run(end, () => this.#world.violation !== undefined || done())
   }
 
-  /** No faults any more: whatever happened before, the members come together, serve, and hold all that was acknowledged. */
+  /** Ends the faults, and checks that the members converge, serve requests and retain all acknowledged writes. */
   async #recover(): Promise<void> {
     const world = this.#world
     world.trace(() => 'faults end')
     this.#nemesis.end()
     this.#operator.tidying = true
     const end = world.now + LIVENESS_MS
-    await this.#until(end, () => this.#together(0) && this.clients.operations >= LEAST_OPERATIONS)
+    await this.#until(end, () => this.#together(0) && this.clients.operations >= MIN_OPERATIONS)
     world.check(this.#together(0), () => `the members did not come together: ${this.#describe()}`)
     this.clients.running = false
     await this.#served(end)
@@ -145,12 +145,12 @@ class Cluster {
     )
     const digests = new Set(this.#inUse().map((id) => this.#machines.get(id)?.registers?.digest))
     world.check(digests.size === 1, () => `the states differ: ${[...digests].join(', ')}`)
-    await this.#until(Math.max(LEAST_MS, world.now), () => false)
+    await this.#until(Math.max(MIN_MS, world.now), () => false)
   }
 
   /**
-   * A write through every member, and a read of everything. Again and again, like a client: a process may end yet of
-   * what was done to its disk before, and a change of the members that was under way may take effect now.
+   * Writes and reads through every member. It retries, because an earlier disk fault may still end a process and a
+   * pending membership change may still take effect.
    */
   async #served(end: number): Promise<void> {
     let done = false
@@ -165,7 +165,7 @@ class Cluster {
     this.#world.check(done, () => `not every member serves: ${this.#describe()}`)
   }
 
-  /** The members by the leader's configuration. */
+  /** Returns the usable members of the leader's configuration. */
   #inUse(): NodeId[] {
     const conf = this.#operator.leader()?.conf ?? EMPTY_CONF
     return members(conf).filter(
@@ -176,7 +176,7 @@ class Cluster {
   #together(index: number): boolean {
     const leader = this.#operator.leader()?.driver?.status()
     if (!leader || leader.conf.votersOutgoing.length > 0 || !this.#operator.idle) return false
-    // What is not committed may still change the members.
+    // An uncommitted entry may still change the membership.
     if (leader.commit !== leader.lastIndex) return false
     const least = Math.max(index, this.#invariants.committed)
     return this.#inUse().every((id) => {

@@ -7,16 +7,20 @@ test('100 simulated clusters keep every invariant under random faults', { timeou
   await expectSeedsToPass(100, 1)
 })
 
-test('a seed gives the same run every time, another seed another one', { timeout: 60_000 }, async () => {
-  for (const seed of [7, 8]) {
-    const [first, second] = [await runSeed(seed, { hash: true }), await runSeed(seed, { hash: true })]
-    expect(first.traceHash).toMatch(/^[0-9a-f]{64}$/)
-    expect(second).toEqual(first)
-    expect((await runSeed(seed + 100, { hash: true })).traceHash).not.toBe(first.traceHash)
-  }
-})
+test(
+  'produces identical runs for the same seed and different runs for different seeds',
+  { timeout: 60_000 },
+  async () => {
+    for (const seed of [7, 8]) {
+      const [first, second] = [await runSeed(seed, { hash: true }), await runSeed(seed, { hash: true })]
+      expect(first.traceHash).toMatch(/^[0-9a-f]{64}$/)
+      expect(second).toEqual(first)
+      expect((await runSeed(seed + 100, { hash: true })).traceHash).not.toBe(first.traceHash)
+    }
+  },
+)
 
-test('where nothing fails there is one election, and every operation is answered', async () => {
+test('holds one election and answers client operations in a run without faults', async () => {
   for (const seed of [1, 2, 3]) {
     const { violation, counts, operations } = await runSeed(seed, { calm: true })
     expect(violation).toBeUndefined()

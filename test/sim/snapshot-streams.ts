@@ -20,11 +20,11 @@ interface Network {
 }
 
 const PIECE = 200
-/** Of silence; then the other side is given up. */
+/** A stream breaks after this long without progress. */
 const STALL_MS = 1500
 const DELAY_MS = 2
 
-/** A snapshot on a stream of its own: piece by piece, each of which may be the last to arrive. */
+/** Sends a snapshot in chunks on its own stream, which may break after any chunk. */
 export function sendSnapshot(
   world: World,
   network: Network,
@@ -82,15 +82,15 @@ class Stream {
 
   #watch(): void {
     this.#progressAt = this.#world.now
-    const look = () => {
+    const checkStall = () => {
       if (this.#done) return
       if (this.#world.now - this.#progressAt >= STALL_MS) this.#break(new Error('the stream stalled'))
-      else this.#world.clock.schedule(STALL_MS, look)
+      else this.#world.clock.schedule(STALL_MS, checkStall)
     }
-    this.#world.clock.schedule(STALL_MS, look)
+    this.#world.clock.schedule(STALL_MS, checkStall)
   }
 
-  /** What each side notices, in its own time. */
+  /** Breaks the stream. Each side notices after a delay. */
   #break(error: Error): void {
     if (this.#done) return
     this.#done = true
@@ -98,7 +98,7 @@ class Stream {
     this.#world.trace(() => `snapshot ${this.#m.from}>${this.#m.to} broke: ${error.message}`)
     this.#broken = error
     this.#to.life.schedule(DELAY_MS, () => this.#wake())
-    // A disk that stalls may still be at a piece then.
+    // The sender may still be reading a chunk from a stalled disk at that time.
     this.#from.schedule(DELAY_MS, () => this.#reject(error))
   }
 

@@ -1,11 +1,11 @@
 import type { RunResult } from './run.ts'
 
-/** What many runs did together. */
+/** The totals of many runs. */
 export class Summary {
   seeds = 0
   operations = 0
   simulatedMs = 0
-  /** Of one seed. */
+  /** The minimum values over all passing seeds. */
   least = { operations: Infinity, faults: Infinity, simulatedMs: Infinity }
   readonly counts = new Map<string, number>()
   readonly failed: RunResult[] = []

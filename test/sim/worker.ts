@@ -1,7 +1,7 @@
 import { parentPort } from 'node:worker_threads'
 import { runSeed, type RunResult } from './run.ts'
 
-// A promise that nobody handles would end an agent, so it is a finding.
+// An unhandled rejection would crash an agent, so it is a violation.
 const unhandled: string[] = []
 process.on('unhandledRejection', (e) =>
   unhandled.push(e instanceof Error ? (e.stack ?? e.message) : String(e)),
@@ -10,7 +10,7 @@ process.on('unhandledRejection', (e) =>
 async function run(seed: number): Promise<RunResult> {
   unhandled.length = 0
   const result = await runSeed(seed)
-  // Rejections are told when nothing else is left to do.
+  // Node reports unhandled rejections only after the microtask queue is empty.
   await new Promise((resolve) => setImmediate(resolve))
   const [first] = unhandled
   return first === undefined || result.violation !== undefined

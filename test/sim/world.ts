@@ -4,7 +4,7 @@ import { Rng } from '../../raft/testing/rng.ts'
 const streams = ['setup', 'network', 'disk', 'workload', 'nemesis', 'operator', 'core'] as const
 type Stream = (typeof streams)[number]
 
-/** What everything in one simulation shares: its time, its chance, what was counted, and what went wrong first. */
+/** The shared state of one simulation: its clock, random generators, counters and first violation. */
 export class World {
   readonly seed: number
   readonly clock = new Clock()
@@ -31,7 +31,7 @@ export class World {
     this.#trace?.(`${this.now.toFixed(2)} ${line()}`)
   }
 
-  /** The first one is the cause; the run stops at it. */
+  /** Records the first violation, which stops the run. */
   fail(violation: string): void {
     if (this.violation !== undefined) return
     this.violation = `at ${this.now.toFixed(1)} ms: ${violation}`

@@ -5,20 +5,20 @@ import { generate, hostsFor, usualMix } from './jobs.ts'
 import { planner } from './policies.ts'
 import { Simulation } from './simulation.ts'
 
-/** In one order, whatever order rows came in. */
-function plain(held: ReturnType<typeof allocationsOf>): unknown {
+/** Sorts allocations, so that the order of insertion does not affect comparisons. */
+function plain(allocations: ReturnType<typeof allocationsOf>): unknown {
   const sorted = (entries: Iterable<readonly [string, unknown]>) =>
     [...entries].toSorted(([a], [b]) => (a < b ? -1 : 1))
-  const used = [...held.bySubject].filter(([, use]) => Object.values(use).some((value) => value !== 0))
+  const used = [...allocations.bySubject].filter(([, use]) => Object.values(use).some((value) => value !== 0))
   return {
-    byNode: sorted([...held.byNode].map(([node, tasks]) => [node, sorted(tasks)])),
+    byNode: sorted([...allocations.byNode].map(([node, tasks]) => [node, sorted(tasks)])),
     bySubject: sorted(used),
-    byWorkload: sorted(held.byWorkload),
-    leaving: sorted(held.leaving),
+    byWorkload: sorted(allocations.byWorkload),
+    leaving: sorted(allocations.leaving),
   }
 }
 
-it('what is held, followed row by row, is what a look at all rows finds', () => {
+it('computes the same allocations incrementally as with a full scan', () => {
   let compared = 0
   let leaving = 0
   const simulation = new Simulation({
@@ -26,10 +26,10 @@ it('what is held, followed row by row, is what a look at all rows finds', () => 
     jobs: generate({ seed: 4, days: 1, gpus: 24, ...usualMix, load: 1.3 }),
     policy: planner,
     check: ({ state }) => {
-      const followed = allocationsOf(state)
-      leaving += followed.leaving.size
-      const anew = { ...state, tasks: ImmutableMap(state.tasks.toArray()) }
-      expect(plain(followed)).toEqual(plain(allocationsOf(anew)))
+      const incremental = allocationsOf(state)
+      leaving += incremental.leaving.size
+      const rebuilt = { ...state, tasks: ImmutableMap(state.tasks.toArray()) }
+      expect(plain(incremental)).toEqual(plain(allocationsOf(rebuilt)))
       const named = [...state.workloads.values()].filter((row) => row.nominated).map((row) => row.id)
       expect([...nominatedIn(state)].toSorted()).toEqual(named.toSorted())
       compared++

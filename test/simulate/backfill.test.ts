@@ -10,7 +10,7 @@ import { generate, hostsFor, specOf, usualMix } from './jobs.ts'
 import { Lab } from './lab.ts'
 import { planner } from './policies.ts'
 
-/** More is submitted than fits, at different times, and some of it ends. */
+/** Returns an overloaded cluster with running, finished and pending jobs. */
 function crowded(seed: number): Lab {
   const rng = new Rng(seed)
   const lab = new Lab(hostsFor(64))
@@ -27,7 +27,7 @@ function crowded(seed: number): Lab {
   return lab
 }
 
-/** Everything ends on the view in its turn, wherever it runs, and the gang is tried each time. */
+/** The reference implementation: releases tasks in the order of their end times, and tries the gang after each. */
 function tryEach({ view, releases }: ClusterIndex, gang: Gang, now: number) {
   const context = { ...calm(now), view }
   const all = [...releases.from(now)]
@@ -46,7 +46,7 @@ function tryEach({ view, releases }: ClusterIndex, gang: Gang, now: number) {
   return found
 }
 
-it('room is kept from when the gang would first find some, and where', () => {
+it('reserves capacity for a gang at the earliest time that it fits', () => {
   let remaining = 0
   for (let seed = 1; seed <= 4; seed++) {
     const { index, state, now } = crowded(seed)

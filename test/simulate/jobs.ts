@@ -15,7 +15,7 @@ export interface Job {
   readonly cpus: number
   readonly memoryGib: number
   readonly seconds: number
-  /** null: none. */
+  /** The time limit, or null for none. */
   readonly limit: number | null
 }
 
@@ -52,11 +52,11 @@ export interface Mix {
   readonly seed: number
   readonly days: number
   readonly gpus: number
-  /** Of all GPU time that there is, what is asked for. */
+  /** The requested GPU time as a fraction of the capacity. */
   readonly load: number
   readonly teams: readonly string[]
   readonly usersPerTeam: number
-  /** Of all jobs, without a GPU. */
+  /** The fraction of jobs without a GPU. */
   readonly cpuOnly: number
   /** The fraction of jobs that have a time limit. */
   readonly limited: number
@@ -70,7 +70,7 @@ export const usualMix = {
   limited: 0,
 }
 
-/** Hosts of eight GPUs each, the last with what is left. */
+/** Returns hosts with `perHost` GPUs each. The last one has the remainder. */
 export function hostsFor(gpus: number, perHost = 8): HostSpec[] {
   return Array.from({ length: Math.ceil(gpus / perHost) }, (_, at) => ({
     name: `host-${at + 1}`,
@@ -83,7 +83,7 @@ export function hostsFor(gpus: number, perHost = 8): HostSpec[] {
 }
 
 const day = 86_400
-/** GPUs of one task, tasks: what labs submit, by how often. */
+/** Typical job sizes: relative frequency, GPUs per task, and number of tasks. */
 const sizes: readonly (readonly [weight: number, gpus: number, tasks: number])[] = [
   [0.7, 1, 1],
   [0.09, 2, 1],
@@ -94,8 +94,8 @@ const sizes: readonly (readonly [weight: number, gpus: number, tasks: number])[]
 ]
 
 /**
- * What a lab submits: arrivals follow the day, run times are log-normal with many short failures, and limits, if
- * any, are two to five times too long.
+ * Generates a lab's jobs. Arrivals have a daily cycle, run times are log-normal with many early failures, and any time
+ * limit is two to five times the run time.
  */
 export function generate({ seed, days, gpus, load, teams, usersPerTeam, cpuOnly, limited }: Mix): Job[] {
   const rng = new Rng(seed)
@@ -150,7 +150,7 @@ function pick(rng: Rng, all: number): readonly [number, number, number] {
   return [0, 1, 1]
 }
 
-/** Seconds: more by day than by night. */
+/** Returns an arrival time in seconds. Arrivals are more frequent by day than by night. */
 function arrival(rng: Rng, days: number): number {
   for (;;) {
     const at = rng.float() * days * day

@@ -17,7 +17,7 @@ export interface HostSpec {
   readonly gpuMemoryGib: number
   /** Whether tasks can share its GPUs. */
   readonly shared?: boolean
-  /** To the host's other GPUs, by position. */
+  /** Returns the link between two of the host's GPUs, by index. */
   readonly links?: (from: number, to: number) => NonNullable<Gpu['links']>[string] | undefined
 }
 
@@ -26,7 +26,7 @@ export class Lab {
   state: State = emptyState
   readonly index = new ClusterIndex()
   readonly refused: string[] = []
-  /** ms. */
+  /** The virtual time in ms. */
   now: number
   #entries = 0
   #hold: Pick<Applied, 'changed'>[] | undefined
@@ -62,7 +62,7 @@ export class Lab {
     this.must({ type: 'node.report', node, address, inventory, allocatable, gpus }, { kind: 'node', node })
   }
 
-  /** Answers the code of the problem when it is refused. */
+  /** Applies a command. Returns the error code if it is rejected. */
   propose(command: Command, actor: Actor = system): string | undefined {
     const at = new Date(this.now).toISOString()
     const { state, changed, outcome } = apply(this.state, ++this.#entries, { v: 1, at, actor, command })
@@ -81,7 +81,7 @@ export class Lab {
     if (problem) throw new Error(`${command.type} was refused: ${this.refused.at(-1)}`)
   }
 
-  /** What is done in `act` reaches the index only when the caller says so. */
+  /** Runs `act` without updating the index, and returns the changes for the caller to apply. */
   quietly(act: () => void): Pick<Applied, 'changed'>[] {
     const changes: Pick<Applied, 'changed'>[] = []
     this.#hold = changes
@@ -97,7 +97,7 @@ export class Lab {
     )
   }
 
-  /** The node says that a placed task runs, from now on. */
+  /** Reports a placed task as running. */
   begin(task: string): void {
     const row = this.state.tasks.get(task)
     if (row?.node == null) throw new Error(`${task} is not placed`)

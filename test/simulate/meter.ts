@@ -9,7 +9,7 @@ interface Record {
   lastStart: number
 }
 
-/** What a job asks for, as the table groups it. */
+/** Returns a job's size category in the report. */
 export const sizeOf = ({ gpus, tasks }: Pick<Job, 'gpus' | 'tasks'>): string =>
   gpus === 0
     ? 'no GPU'
@@ -40,7 +40,7 @@ export interface Figures {
   readonly unfinished: number
 }
 
-/** Reads a simulation as it goes. Times in ms, figures in seconds and fractions. */
+/** Measures a running simulation. Input times are in ms, and results are in seconds and fractions. */
 export class Meter {
   readonly #records = new Map<string, Record>()
   readonly #gpus: number
@@ -57,7 +57,7 @@ export class Meter {
   #spent = 0
   readonly #byTeam = new Map<string, number>()
 
-  /** After `horizon` work only runs out, which says nothing. */
+  /** Utilization is not measured after `horizon`, when no more jobs arrive. */
   constructor(hosts: readonly HostSpec[], begin: number, horizon: number) {
     this.#gpus = hosts.reduce((sum, host) => sum + host.gpus, 0)
     this.#begin = begin
@@ -66,7 +66,7 @@ export class Meter {
     this.#end = begin
   }
 
-  /** Time goes on to `now` with everything as it is. */
+  /** Advances to `now` and accumulates the current usage. */
   pass({ index }: Lab, now: number): void {
     const seconds = (Math.min(now, this.#horizon) - this.#last) / 1000
     this.#last = now
@@ -150,8 +150,8 @@ export class Meter {
   }
 
   /**
-   * The longest that a job was the oldest of its owner's that waited, seconds. Where more is asked for than there is,
-   * waits grow without end; this does only where something starves.
+   * Returns the longest time, in seconds, that a job was its owner's oldest pending job. Under overload all waits grow
+   * without bound, but this value grows only if a job starves.
    */
   longestAtFront(): number {
     const frontSince = new Map<string, number>()
@@ -168,7 +168,7 @@ export class Meter {
     return ((started ?? this.#last) - submitted) / 1000
   }
 
-  /** How much longer than it runs it takes, in all; of short ones by ten minutes. */
+  /** Returns the bounded slowdown: turnaround time divided by run time, which counts as at least ten minutes. */
   #slowdown({ job, submitted, ended }: Record): number {
     return Math.max(1, ((ended ?? this.#last) - submitted) / 1000 / Math.max(job.seconds, 600))
   }

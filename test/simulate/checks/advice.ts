@@ -3,16 +3,16 @@ import { plan } from '../../../agent/scheduler/plan.ts'
 import { calm } from '../../../agent/scheduler/surroundings.ts'
 import { type ExperimentSpec, type Explanation, parseDuration } from '../../../contract/index.ts'
 
-/** Whoever follows advice that promises a start, starts. */
+/** Checks that a job is placed after it follows a suggestion that promises a start. */
 export function checkAdvice(state: State, now: number, { workload, help }: Explanation): void {
   for (const advice of help) {
     const then = followed(state, workload, advice)
     if (then && !plan(then, calm(now)).place.some((one) => one.workload === workload))
-      throw new Error(`${workload} is not placed although it did as it was told: ${advice}`)
+      throw new Error(`${workload} is not placed although it followed the suggestion: ${advice}`)
   }
 }
 
-/** The state had it been submitted so; undefined for advice that is not about its limit, constraint or GPUs. */
+/** Applies a suggestion about the time limit, constraints or GPUs to the state. Returns undefined for any other. */
 function followed(state: State, id: string, advice: string): State | undefined {
   const withSpec = (change: Partial<ExperimentSpec>): State => ({
     ...state,

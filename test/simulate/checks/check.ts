@@ -1,13 +1,13 @@
-/** Something that must hold in every case, however many are tried. */
+/** A scheduler property that is checked on random cases. */
 export interface Check {
-  /** What `npm run simulate -- --check` calls it. */
+  /** The name for `npm run simulate -- --check`. */
   readonly name: string
-  /** What one case is, in the plural. */
+  /** A plural noun for the cases, used in reports. */
   readonly cases: string
-  /** So many in the long form; `npm test` tries `few`. */
+  /** The number of cases in a full run. `npm test` runs `few`. */
   readonly many: number
   readonly few: number
-  /** What a seed gives, up to `wanted` cases where it could be more: answers how many it was, and throws what is wrong. */
+  /** Runs one seed and returns its number of cases, aiming for `wanted`. Throws on a violation. */
   readonly run: (seed: number, wanted: number) => number
 }
 
@@ -17,10 +17,10 @@ export interface Outcome {
   readonly wrong: readonly { readonly seed: number; readonly what: string }[]
 }
 
-/** More of what is wrong say nothing new. */
-const mostWrong = 5
+/** Further failures rarely add information. */
+const maxFailures = 5
 
-/** Seed after seed from `first` on, until there were `atLeast` cases or too much was wrong. */
+/** Runs seeds from `first` until `atLeast` cases have run or too many have failed. */
 export function tryCases(
   { run }: Check,
   atLeast: number,
@@ -29,7 +29,7 @@ export function tryCases(
 ): Outcome {
   const wrong: { seed: number; what: string }[] = []
   let [tried, seed] = [0, first]
-  for (; tried < atLeast && wrong.length < mostWrong; seed++) {
+  for (; tried < atLeast && wrong.length < maxFailures; seed++) {
     try {
       tried += run(seed, atLeast - tried)
     } catch (error) {

@@ -45,7 +45,7 @@ const holding = (replica: Replica) =>
 
 function someGpus(random: Random, count: number): string[] {
   const all = gpusOf.flatMap((n, at) => Array.from({ length: n }, (_, index) => `GPU-${at + 1}-${index}`))
-  // Now and then one twice, one of another node, or one that nobody has.
+  // The result may contain a duplicate GPU, a GPU of another node, or an unknown GPU.
   return Array.from({ length: Math.max(0, count + (random.below(8) ? 0 : random.below(3) - 1)) }, () =>
     random.below(50) ? random.pick(all) : 'GPU-unknown',
   )
@@ -123,9 +123,9 @@ function someQuota(random: Random): Command {
     ...users.map((name) => `user:${name}`),
     ...teams.map((name) => `team:${name}`),
   ])
-  const limit = (most: number) => (random.below(3) ? random.below(most) : null)
-  const size = (most: number) => (random.below(3) ? null : random.below(most) * GiB)
-  const budget = (most: number) => (random.below(4) ? null : random.below(most))
+  const limit = (max: number) => (random.below(3) ? random.below(max) : null)
+  const size = (max: number) => (random.below(3) ? null : random.below(max) * GiB)
+  const budget = (max: number) => (random.below(4) ? null : random.below(max))
   const limits = {
     gpu: limit(9),
     cpu: limit(90),
@@ -195,7 +195,7 @@ function someCommand(replica: Replica, random: Random, at: number): Command {
   return someSubmission(random, id)
 }
 
-/** Sums by plain counting, by another way than the rules take. */
+/** Returns violations. It recounts all allocations independently of the production rules. */
 function broken(replica: Replica, placed: readonly TaskRow[]): string[] {
   const faults: string[] = []
   const live = holding(replica)
@@ -218,7 +218,7 @@ const ownerOf = (replica: Replica, task: TaskRow) => {
   return { user: `user:${workload?.owner}`, team: workload?.team == null ? '' : `team:${workload.team}` }
 }
 
-/** A quota may be set below what is held already; then nothing is placed on top. */
+/** A quota may be lowered below the current usage, so only new placements can violate it. */
 function overQuotaFaults(replica: Replica, live: readonly TaskRow[], placed: readonly TaskRow[]): string[] {
   const faults: string[] = []
   const subjects = new Set(placed.flatMap((task) => ['cluster', ...Object.values(ownerOf(replica, task))]))
@@ -273,7 +273,7 @@ function lab(): Replica {
   return replica
 }
 
-/** Commands of people, nodes and a planner, every fourth of them malicious. */
+/** Applies random user, node and planner commands. A quarter of the placements are malicious. */
 function run(seed: number): number {
   const random = randomOf(seed)
   const replica = lab()
@@ -299,11 +299,11 @@ function run(seed: number): number {
     const faults = broken(replica, placed)
     if (faults.length) throw new Error(`command ${at} (${JSON.stringify(command)}): ${faults.join('; ')}`)
   }
-  // Both ways were taken often enough to mean something.
+  // The run is meaningful only with enough accepted and rejected placements.
   if (seen.placed < 10 || seen.refused < 10)
     throw new Error(`${seen.placed} placements were taken and ${seen.refused} refused: too few to say`)
   return perSeed
 }
 
-/** No device has two owners, and nothing is over capacity, over quota or inside somebody else's reservation. */
+/** Checks that no GPU has two owners, and that no placement violates a capacity, quota or reservation. */
 export const devices: Check = { name: 'devices', cases: 'commands', many: 1_000_000, few: 3000, run }

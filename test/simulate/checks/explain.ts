@@ -20,20 +20,20 @@ import { checkAdvice } from './advice.ts'
 import type { Check } from './check.ts'
 import { crowdOf } from './few-hosts.ts'
 
-/** Who is named as being in the way, and where; with them the rest of what the explanation names of each kind. */
-function withoutNamed(state: State, why: Explanation): State {
-  const { code = '', message = '' } = why.reason ?? {}
+/** Removes the quotas, reservations and workloads that an explanation names as blockers. */
+function withoutNamed(state: State, explanation: Explanation): State {
+  const { code = '', message = '' } = explanation.reason ?? {}
   if (code === 'over_quota' || code === 'budget_used') {
     const quotas = state.quotas.filter((_, subject) => !message.includes(subjectName(subject)))
     return quotas.size === state.quotas.size ? state : { ...state, quotas }
   }
   const named = new Set([
-    ...why.ahead.map(({ workload }) => workload),
-    ...why.victims.map(({ workload }) => workload),
-    ...why.nodes.flatMap(({ holders }) => holders.map(({ workload }) => workload)),
+    ...explanation.ahead.map(({ workload }) => workload),
+    ...explanation.victims.map(({ workload }) => workload),
+    ...explanation.nodes.flatMap(({ holders }) => holders.map(({ workload }) => workload)),
   ])
   const reservations = state.reservations.filter(({ name }) => !message.includes(`reservation ${name}`))
-  const workloads = state.workloads.filter(({ id }) => id === why.workload || !named.has(id))
+  const workloads = state.workloads.filter(({ id }) => id === explanation.workload || !named.has(id))
   if (reservations.size === state.reservations.size && workloads.size === state.workloads.size) return state
   return {
     ...state,
@@ -43,29 +43,29 @@ function withoutNamed(state: State, why: Explanation): State {
   }
 }
 
-/** One may stand behind the other: another quota, somebody who takes the room that became free. */
-const mostInTheWay = 12
+/** Removing one blocker can reveal another, such as a second quota or a job that takes the freed capacity. */
+const maxBlockerRounds = 12
 
-/** What is named is gone, and what is named then, until it is placed: each time there must be something. */
+/** Checks that repeatedly removing the named blockers makes the workload placeable. */
 function checkNamed(state: State, now: number, first: Explanation): void {
-  let [left, why] = [state, first]
-  for (let round = 0; round < mostInTheWay && !why.placeable; round++) {
-    const next = withoutNamed(left, why)
+  let [left, explanation] = [state, first]
+  for (let round = 0; round < maxBlockerRounds && !explanation.placeable; round++) {
+    const next = withoutNamed(left, explanation)
     if (next === left) break
     left = next
-    why = finish(explainSteps(left, calm(now), first.workload))
+    explanation = finish(explainSteps(left, calm(now), first.workload))
   }
-  if (!why.placeable)
+  if (!explanation.placeable)
     throw new Error(
-      `${first.workload} is not placed with all gone that was named: ${first.reason?.message}; then ${why.reason?.message}`,
+      `${first.workload} is not placed with all gone that was named: ${first.reason?.message}; then ${explanation.reason?.message}`,
     )
 }
 
-/** Refused at submit if and only if it finds no room where nobody is. */
+/** Checks that a submission is rejected if and only if it does not fit on an empty cluster. */
 function checkSubmission({ state, now }: Lab, rng: Rng): void {
   const [any] = crowdOf(rng.int(1e9), { jobs: 1, classes: ['normal'], cpuOnly: 0.1 }).jobs
   if (!any) return
-  const spec = choosy({
+  const spec = constrainedSpec({
     ...any,
     id: `asked-${rng.int(9)}`,
     tasks: any.tasks + rng.int(2),
@@ -91,13 +91,13 @@ function checkSubmission({ state, now }: Lab, rng: Rng): void {
 
 const fast: Constraint = { attribute: 'label.disk', operator: '=', values: ['fast'] }
 
-/** Every third wants a certain kind of node. */
-const choosy = (job: Job): ExperimentSpec => ({
+/** Adds a node constraint to every third job. */
+const constrainedSpec = (job: Job): ExperimentSpec => ({
   ...specOf(job),
   ...(Number(job.id.slice(-2).replace('-', '')) % 3 ? {} : { constraints: [fast] }),
 })
 
-/** Quotas of two users and of all, a kind of node, and hours that are reserved. */
+/** Adds a node label, and random quotas and reservations. */
 function restrict(lab: Lab, rng: Rng, gpus: number): void {
   lab.must({ type: 'node.label', node: 'node-1', labels: { disk: 'fast' } })
   for (const subject of ['user:ana', 'user:bob', 'cluster']) {
@@ -107,7 +107,7 @@ function restrict(lab: Lab, rng: Rng, gpus: number): void {
   for (const name of ['paper', 'course']) {
     if (rng.chance(0.5)) continue
     const from = lab.now + rng.int(120) * 60_000
-    // The second is refused where it would meet the first.
+    // The second reservation is rejected if it overlaps the first.
     lab.propose({
       type: 'reservation.create',
       id: name,
@@ -122,11 +122,11 @@ function restrict(lab: Lab, rng: Rng, gpus: number): void {
   }
 }
 
-/** As whoever submits them is told: what could never run is not taken. */
+/** Drops the jobs that a real submission would reject as unschedulable. */
 function feasible(jobs: readonly Job[], { state }: Lab): Job[] {
   return jobs.filter((job) => {
     try {
-      checkFeasible(state, choosy(job), job.owner, Date.now())
+      checkFeasible(state, constrainedSpec(job), job.owner, Date.now())
       return true
     } catch (error) {
       if (error instanceof ProblemError) return false
@@ -137,7 +137,7 @@ function feasible(jobs: readonly Job[], { state }: Lab): Job[] {
 
 function run(seed: number): number {
   const rng = new Rng(seed, 1)
-  let asked = 0
+  let explained = 0
   const { hosts, jobs } = crowdOf(seed, {
     jobs: 30,
     classes: ['low', 'normal', 'normal', 'high'],
@@ -156,22 +156,22 @@ function run(seed: number): number {
   const simulation = new Simulation({
     hosts,
     jobs: isRestricted ? feasible(owned, restricted(new Lab(hosts))) : owned,
-    ...(isRestricted ? { spec: choosy } : {}),
+    ...(isRestricted ? { spec: constrainedSpec } : {}),
     policy: (lab) => {
       const { state, now } = lab
       if (lab.index.lanes.size && rng.chance(0.3)) {
         const placed = new Set(plan(state, calm(now)).place.map(({ workload }) => workload))
         for (const { members } of ClusterIndex.of(state).lanes.byKey.values())
           for (const { workload } of members) {
-            const why = finish(explainSteps(state, calm(now), workload.id))
-            if (why.placeable !== placed.has(workload.id))
-              throw new Error(`${workload.id} is said to be ${why.placeable ? '' : 'not '}placeable`)
-            if (!why.placeable && !why.rules.length)
+            const explanation = finish(explainSteps(state, calm(now), workload.id))
+            if (explanation.placeable !== placed.has(workload.id))
+              throw new Error(`${workload.id} is said to be ${explanation.placeable ? '' : 'not '}placeable`)
+            if (!explanation.placeable && !explanation.rules.length)
               throw new Error(`nothing is said of why ${workload.id} waits`)
-            checkNamed(state, now, why)
-            // Advice is about what is free now, of which this pass must take nothing.
-            if (!placed.size) checkAdvice(state, now, why)
-            asked++
+            checkNamed(state, now, explanation)
+            // Suggestions assume the current free capacity, so check them only if this pass places nothing.
+            if (!placed.size) checkAdvice(state, now, explanation)
+            explained++
           }
         checkSubmission(lab, rng)
       }
@@ -180,13 +180,13 @@ function run(seed: number): number {
   })
   restricted(simulation.lab)
   simulation.run()
-  return asked
+  return explained
 }
 
-/** What is said of a workload is what the planner does next; what is refused at submit is what could never run. */
+/** Checks that explanations match the planner's next decision, and that only unschedulable jobs are rejected. */
 export const explain: Check = {
   name: 'explain',
-  cases: 'workloads that waited',
+  cases: 'pending workloads',
   many: 100_000,
   few: 300,
   run,

@@ -8,7 +8,7 @@ export interface Crowd {
   readonly jobs: readonly Job[]
 }
 
-/** Two or three hosts of a few GPUs each, and more jobs than they can hold at once. All times are in half minutes, so that things coincide. */
+/** Returns two or three small hosts and more jobs than fit. Times are multiples of 30 s, so that events coincide. */
 export function crowdOf(
   seed: number,
   { jobs, classes, cpuOnly = 0 }: { jobs: number; classes: readonly PriorityClass[]; cpuOnly?: number },
@@ -44,7 +44,7 @@ export function crowdOf(
   return { hosts, jobs: drawn.map((one, at) => ({ ...one, at: times[at] ?? 0 })) }
 }
 
-/** Throws when a device has two owners, a node holds more than it has, or a gang is placed in part. */
+/** Throws if a GPU has two owners, a node is overcommitted, or a gang is partly placed. */
 export function checkHeld({ state }: Lab): void {
   const owners = new Map<string, string>()
   const held = new Map<string, { cpu: number; memory: number }>()

@@ -7,12 +7,12 @@ import type { Check } from './check.ts'
 const production: Planning = (state, time, liveness) => plan(state, { ...calm(time), liveness }).commands
 
 /**
- * Partitions, leaders that come and go, killed agents, power cuts, clocks wrong by minutes, messages late and twice.
- * Every other cluster has the production planner; in the others tasks go anywhere, whoever would not put them there.
+ * Checks that no task runs twice under partitions, leader changes, crashes, power cuts, clock skew, and delayed or
+ * duplicated messages. Half of the seeds use the production planner. The others place tasks arbitrarily.
  */
 export const neverTwice: Check = {
   name: 'never-twice',
-  cases: 'clusters in trouble for 400 s',
+  cases: 'clusters with 400 s of faults',
   many: 5000,
   few: 6,
   run: (seed) => {

@@ -14,31 +14,33 @@ import { checkHeld, crowdOf } from './few-hosts.ts'
 
 type Preempt = Extract<Command, { type: 'workload.preempt' }>
 
-/** Follows who made room for whom, by another way than the rules do. */
+/** Tracks preemptions independently of the production rules. */
 class Witness {
   seen = 0
-  /** For whom place was made, since when, and by whom it is still held. */
+  /** The time of each pending preemption and its victim tasks, by preemptor. */
   readonly #promised = new Map<string, { readonly since: number; readonly tasks: readonly string[] }>()
   readonly #times = new Map<string, number[]>()
 
   asked(lab: Lab, { id, victims }: Preempt): void {
     const { state, now } = lab
     const preemptor = workloadOf(state, id)
-    if (!preemptor) throw new Error(`${id} is nobody`)
+    if (!preemptor) throw new Error(`${id} does not exist`)
     this.seen++
     const tasks = victims.flatMap(({ workload }) => runningOf(state, workload))
     this.#promised.set(id, { since: now, tasks })
     for (const { workload } of victims) {
       const victim = workloadOf(state, workload)
       if (!victim || priorityOf(victim) >= priorityOf(preemptor))
-        throw new Error(`${workload} of class ${victim?.priority} gives way to class ${preemptor.priority}`)
+        throw new Error(
+          `${workload} with priority ${victim?.priority} is preempted by priority ${preemptor.priority}`,
+        )
       const times = [...(this.#times.get(workload) ?? []), now].filter((at) => at > now - 24 * 3600_000)
-      if (times.length > 2) throw new Error(`${workload} gives way for the third time within a day`)
+      if (times.length > 2) throw new Error(`${workload} is preempted for the third time within a day`)
       this.#times.set(workload, times)
     }
   }
 
-  /** After each decision: what was freed for somebody is theirs, whoever of their class or below came meanwhile. */
+  /** Checks that the preemptor gets the freed capacity before any job of equal or lower priority. */
   decided({ state }: Lab): void {
     for (const [id, { since, tasks }] of this.#promised) {
       const isLeaving = tasks.some((task) => state.tasks.get(task)?.evict)
@@ -54,7 +56,7 @@ class Witness {
   }
 }
 
-/** Whoever is of a higher class goes first still, and has room kept: it waits, or began meanwhile. */
+/** Returns whether a higher-priority job is pending or has started since then. Such a job may take the capacity. */
 function wasOvertaken(state: State, id: string, since: number): boolean {
   const level = priorityIn(state, id)
   return state.tasks.some(
@@ -75,7 +77,7 @@ const runningOf = (state: State, id: string): string[] =>
     return row && holdsResources(row.state)
   })
 
-/** Who waits although it would have room beside what is free if everybody left who may be asked to. */
+/** Returns the only pending job if it would fit after all eligible victims were preempted. */
 function forgotten({ state, now }: Lab): string | undefined {
   const waiting = [...state.workloads.values()].filter(({ id }) => !runningOf(state, id).length)
   const [only] = waiting
@@ -113,7 +115,7 @@ function run(seed: number): number {
       checkHeld(lab)
       witness.decided(lab)
       const id = witness.calm ? forgotten(lab) : undefined
-      if (id !== undefined) throw new Error(`${id} waits although those of lower classes could make room`)
+      if (id !== undefined) throw new Error(`${id} is pending although it could preempt lower-priority jobs`)
     },
   })
   simulation.run()
@@ -121,5 +123,5 @@ function run(seed: number): number {
   return witness.seen
 }
 
-/** Only lower classes give way, twice a day at most, whenever that makes room; and what they leave reaches whom it was freed for. */
+/** Checks that only lower priorities are preempted, at most twice a day, and that the preemptor gets the capacity. */
 export const preemption: Check = { name: 'preemption', cases: 'preemptions', many: 20_000, few: 50, run }

@@ -9,8 +9,8 @@ import type { Check } from './check.ts'
 import { checkHeld, crowdOf } from './few-hosts.ts'
 
 /**
- * When it would start if nobody behind it had begun since `now`, ms: everybody else ends at the limit. `state` is as it
- * is after what was placed at `now`.
+ * Returns the time in ms at which a job would start without backfill, if all running jobs end at their limits. `state`
+ * includes the placements made at `now`.
  */
 function aloneAt(state: State, id: string, now: number): number {
   const endOf = (task: TaskRow) => {
@@ -29,7 +29,7 @@ function aloneAt(state: State, id: string, now: number): number {
   return Infinity
 }
 
-/** Everybody alike and limits kept to the second: the first in order stays the first. */
+/** All jobs have one owner and priority and run exactly to their limits, so the queue order never changes. */
 function run(seed: number): number {
   const due = new Map<string, { readonly foretold: number; readonly alone: number }>()
   const started = new Map<string, number>()
@@ -59,10 +59,10 @@ function run(seed: number): number {
   return due.size
 }
 
-/** Gangs start whole, and whoever is ahead starts by the time that was foretold, and no later than without backfill. */
+/** Checks that gangs start whole, and that the first pending job starts on time and is not delayed by backfill. */
 export const queues: Check = {
   name: 'queues',
-  cases: 'queues whose first had to wait',
+  cases: 'queues with a blocked first job',
   many: 100_000,
   few: 150,
   run,

@@ -9,7 +9,7 @@ const steps = 40
 const nodes = ['node-1', 'node-2', 'node-3']
 const seconds = 1000
 
-/** One, a gang, or an array; of whole GPUs, of a share of one, or of none. */
+/** Submits a single task, a gang or an array, with whole GPUs, a shared GPU or none. */
 function submit(replica: Replica, rng: Rng, id: string): void {
   const replicas = rng.pick([1, 1, 1, 2, 3])
   const gpu = rng.pick([0, 0, 1, 1, 2, 4])
@@ -33,11 +33,11 @@ function reserve(replica: Replica, rng: Rng, id: string): void {
   const [starts_at = '', ends_at = ''] = [from, from + 5 * hour].map((at) => new Date(at).toISOString())
   const holders = [`user:${rng.pick(['ana', 'bob'])}`]
   const of = { id, name: id, nodes: [rng.pick(nodes)], gpus: rng.pick([null, 1, 2]), holders }
-  // Some are refused: they would overlap.
+  // An overlapping reservation is rejected.
   replica.refusal({ type: 'reservation.create', ...of, starts_at, ends_at, over_running: true })
 }
 
-/** What people and hosts do between two passes. */
+/** Applies a random user or node action between two planner passes. */
 function change(replica: Replica, rng: Rng, id: string): void {
   const live = [...replica.state.tasks.values()].filter(({ state }) => holdsResources(state))
   const kind = rng.float()
@@ -52,7 +52,7 @@ function change(replica: Replica, rng: Rng, id: string): void {
       replica.report(task, 'Stopped', { finished_at: replica.at })
 }
 
-/** Passes until nothing more is found; answers how much was. */
+/** Runs the planner until it proposes nothing, and returns the number of commands. */
 function settle(replica: Replica, rng: Rng): number {
   let found = 0
   for (;;) {
@@ -83,5 +83,5 @@ function run(seed: number): number {
   return found
 }
 
-/** Planner and rules are of one mind: whatever the one finds, the others allow. */
+/** Checks that the state rules accept every command that the planner proposes. */
 export const refusals: Check = { name: 'refusals', cases: 'proposals', many: 100_000, few: 500, run }

@@ -3,14 +3,14 @@ import { checks } from './all.ts'
 import { type Check, tryCases } from './check.ts'
 
 export interface CheckOptions {
-  /** All of them when none is named. */
+  /** The checks to run. An empty list selects all. */
   readonly names: readonly string[]
-  /** Of each; absent: as many as each is meant to have. */
+  /** The number of cases per check. The default is each check's `many`. */
   readonly cases?: number
   readonly seed: number
 }
 
-/** Prints what each check found; false when any found something. */
+/** Runs the checks and prints their results. Returns whether all passed. */
 export function runChecks({ names, cases, seed }: CheckOptions, usage: string): boolean {
   const unknown = names.find((name) => !checks.some((check) => check.name === name))
   if (unknown !== undefined)
@@ -18,7 +18,7 @@ export function runChecks({ names, cases, seed }: CheckOptions, usage: string): 
       `Unknown check ${unknown}. Available checks: ${checks.map(({ name }) => name).join(', ')}.`,
       usage,
     )
-  // Rules refuse by throwing, millions of times.
+  // The rules throw millions of errors, and stack traces are slow.
   Error.stackTraceLimit = 0
   const chosen = names.length ? checks.filter(({ name }) => names.includes(name)) : checks
   return chosen.map((check) => runCheck(check, cases ?? check.many, seed)).every(Boolean)
@@ -28,10 +28,10 @@ const everyMs = 60_000
 
 function runCheck(check: Check, atLeast: number, first: number): boolean {
   const begun = process.cpuUsage()
-  let told = performance.now()
+  let lastPrinted = performance.now()
   const { tried, seeds, wrong } = tryCases(check, atLeast, first, (sofar) => {
-    if (performance.now() - told < everyMs) return
-    told = performance.now()
+    if (performance.now() - lastPrinted < everyMs) return
+    lastPrinted = performance.now()
     console.log(`${check.name}: ${sofar} of ${atLeast}`)
   })
   const { user, system } = process.cpuUsage(begun)

@@ -5,10 +5,10 @@ import type { Check } from './check.ts'
 
 const weights = { bio: 1, nlp: 1, robots: 2, vision: 4 }
 const gpus = 16
-/** A person of the smallest team is due half a GPU, so that the largest job alone is 64 hours of their part. */
-const mostHoursAtFront = 7 * 24
+/** A user in the smallest team has a fair share of half a GPU, so the largest job equals 64 hours of that share. */
+const maxHoursAtFront = 7 * 24
 
-/** Each team has more to do than all GPUs could; jobs are short beside the days. */
+/** Each team alone overloads the cluster. Jobs are short compared with the simulated period. */
 function jobsFor(seed: number, days: number): Job[] {
   const one = (team: string, at: number) =>
     generate({ ...usualMix, seed: 4 * seed + at, days, gpus, load: 1, teams: [team], cpuOnly: 0 })
@@ -33,10 +33,16 @@ function run(seed: number, days: number): number {
       `a team has ${(fairnessError * 100).toFixed(1)} points more or less than its part, Jain ${jain.toFixed(3)}`,
     )
   const hours = meter.longestAtFront() / 3600
-  if (hours > mostHoursAtFront)
-    throw new Error(`somebody's oldest job was passed over for ${hours.toFixed(0)} hours`)
+  if (hours > maxHoursAtFront)
+    throw new Error(`a user's oldest job was passed over for ${hours.toFixed(0)} hours`)
   return days
 }
 
-/** Four teams get what they are due by weight while each wants more than there is, and no job starves. */
-export const shares: Check = { name: 'shares', cases: 'days that four teams share', many: 14, few: 0.5, run }
+/** Checks that four teams get their weighted fair shares of an overloaded cluster, and that no job starves. */
+export const shares: Check = {
+  name: 'shares',
+  cases: 'simulated days with four teams',
+  many: 14,
+  few: 0.5,
+  run,
+}

@@ -9,10 +9,10 @@ import { planner } from '../policies.ts'
 import type { Check } from './check.ts'
 
 const perSecond = 16
-/** What a task takes at most, seconds: the GPUs are busy for 95 % of the time. */
-const most = 14
-/** As the agents' archivist does, which keeps what is older on disk. */
-const keep = 5000
+/** The maximum task duration, which gives 95 % GPU utilization. */
+const maxSeconds = 14
+/** Older workloads are archived, as on a real agent. */
+const retainedWorkloads = 5000
 
 setFlagsFromString('--expose-gc')
 const collect = runInNewContext('gc') as () => void
@@ -22,7 +22,7 @@ function heap(): number {
   return process.memoryUsage().heapUsed / 1024 ** 2
 }
 
-/** Second by second: so many come, what is placed runs for some seconds, and what is over long since goes to the archive. */
+/** Each simulated second submits, places and finishes tasks. Old workloads are archived every ten seconds. */
 function run(seed: number, seconds: number): number {
   const rng = new Rng(seed)
   const lab = new Lab(hostsFor(160))
@@ -35,7 +35,7 @@ function run(seed: number, seconds: number): number {
     gpus: 1,
     cpus: 4,
     memoryGib: 16,
-    seconds: most,
+    seconds: maxSeconds,
     limit: 60,
   } as const
   let early = 0
@@ -52,11 +52,11 @@ function run(seed: number, seconds: number): number {
       if (command.type !== 'workload.place') throw new Error(`${command.type} has no reason`)
       for (const { task } of command.placements) {
         lab.begin(task)
-        const end = at + 5 + rng.int(most - 4)
+        const end = at + 5 + rng.int(maxSeconds - 4)
         ends.set(end, [...(ends.get(end) ?? []), task])
       }
     }
-    if (at % 10 === 9) lab.must({ type: 'workloads.archive', ids: surplus(lab.state, keep) })
+    if (at % 10 === 9) lab.must({ type: 'workloads.archive', ids: surplus(lab.state, retainedWorkloads) })
     if (at === Math.floor(seconds / 4)) early = heap()
   }
   const waiting = [...lab.state.tasks.values()].filter(
@@ -65,14 +65,15 @@ function run(seed: number, seconds: number): number {
   if (waiting.length > 10 * perSecond) throw new Error(`${waiting.length} wait in the end`)
   if (![...lab.state.tasks.values()].some(({ state }) => holdsResources(state)))
     throw new Error('nothing runs')
-  if (lab.state.tasks.size > 1.2 * keep) throw new Error(`${lab.state.tasks.size} tasks are in memory`)
+  if (lab.state.tasks.size > 1.2 * retainedWorkloads)
+    throw new Error(`${lab.state.tasks.size} tasks are in memory`)
   const late = heap()
   if (seconds >= 3600 && late > 1.1 * early)
     throw new Error(`memory grew from ${early.toFixed(0)} to ${late.toFixed(0)} MiB`)
   return seconds
 }
 
-/** A day of tasks of some seconds each, 16 a second: all get their turn, and memory stays as it is. */
+/** Checks that the scheduler keeps up with 16 short tasks per second for a day, without memory growth. */
 export const shortTasks: Check = {
   name: 'short-tasks',
   cases: `seconds with ${perSecond} starts each`,
