@@ -10,19 +10,19 @@ import { ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts
 import type { Archived } from '../state/state.ts'
 
 const actor: Actor = { kind: 'user', name: 'admin', role: 'admin' }
-let folder: string
+let directory: string
 const open: ClusterStateMachine[] = []
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'state-machine-'))
+  directory = await mkdtemp(join(tmpdir(), 'state-machine-'))
 })
 afterEach(async () => {
   for (const machine of open.splice(0)) await machine.close()
-  await rm(folder, { recursive: true })
+  await rm(directory, { recursive: true })
 })
 
 async function machine(name = 'a'): Promise<ClusterStateMachine> {
-  const opened = await ClusterStateMachine.open(await StateDb.open(join(folder, name)))
+  const opened = await ClusterStateMachine.open(await StateDb.open(join(directory, name)))
   open.push(opened)
   return opened
 }
@@ -73,7 +73,7 @@ const codes = async (of: ClusterStateMachine, subject?: string) =>
 
 describe('the state machine on LevelDB', () => {
   it('closes database iterators when a snapshot is only partly read', async () => {
-    const db = await StateDb.open(join(folder, 'a'))
+    const db = await StateDb.open(join(directory, 'a'))
     const newestFirst = db.archive.newestFirst.bind(db.archive)
     let openIterators = 0
     db.archive.newestFirst = (before) => {
@@ -257,7 +257,7 @@ describe('the archive', () => {
     one.apply({ index: one.applied + 1, term: 1, data: encodeEntry(audited) })
     await one.flush(one.applied, [], false)
     await close(one)
-    const db = new Level(join(folder, 'a'))
+    const db = new Level(join(directory, 'a'))
     const rows = await db.iterator().all()
     await db.close()
     expect(rows.map(([key]) => key.slice(0, 2))).toEqual(expect.arrayContaining(['i!', 'x!', 'b!']))
@@ -323,11 +323,11 @@ describe('a damaged state database', () => {
     run(one, createCluster, submit('e1'))
     await one.flush(one.applied, [{ key: 'c', value: Buffer.from('answers') }], true)
     await close(one)
-    const level = new Level<string, Buffer>(join(folder, 'a'), { valueEncoding: 'buffer' })
+    const level = new Level<string, Buffer>(join(directory, 'a'), { valueEncoding: 'buffer' })
     const value = change((await level.get(key)) ?? Buffer.alloc(0))
     await (value ? level.put(key, value) : level.del(key))
     await level.close()
-    const db = await StateDb.open(join(folder, 'a'))
+    const db = await StateDb.open(join(directory, 'a'))
     await expect(db.load()).rejects.toThrow(message)
     await db.close()
   })
@@ -348,18 +348,18 @@ describe('a damaged state database', () => {
     run(one, createCluster, submit('e1'))
     await one.flush(one.applied, [], true)
     await close(one)
-    const files = await readdir(join(folder, 'a'))
+    const files = await readdir(join(directory, 'a'))
     const name = files.find((file) => which.test(file)) ?? expect.fail(`there is no ${String(which)}`)
-    await damage(join(folder, 'a', name))
-    const before = await readdir(join(folder, 'a'))
-    await expect(StateDb.open(join(folder, 'a'))).rejects.toThrow(/damaged|lost|understood/)
-    expect(await readdir(join(folder, 'a'))).toEqual(before)
+    await damage(join(directory, 'a', name))
+    const before = await readdir(join(directory, 'a'))
+    await expect(StateDb.open(join(directory, 'a'))).rejects.toThrow(/damaged|lost|understood/)
+    expect(await readdir(join(directory, 'a'))).toEqual(before)
   })
 
   it('recreates a state database whose creation was interrupted', async () => {
-    await mkdir(join(folder, 'a'))
-    await writeFile(join(folder, 'a', 'LOCK'), '')
-    await writeFile(join(folder, 'a', 'MANIFEST-000001'), 'half')
+    await mkdir(join(directory, 'a'))
+    await writeFile(join(directory, 'a', 'LOCK'), '')
+    await writeFile(join(directory, 'a', 'MANIFEST-000001'), 'half')
     expect((await machine('a')).applied).toBe(0)
   })
 })

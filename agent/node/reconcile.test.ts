@@ -344,7 +344,7 @@ test('starts no tasks without a leader, but lets running tasks finish', async ()
   await isRunning()
   cluster.setLeader(false)
   runtime.get().end({ exitCode: 4 })
-  await until(async () => (await notes())[0]?.phase === 'collected')
+  await until(async () => (await attemptRecords())[0]?.phase === 'collected')
   expect(cluster.task()?.state).toBe('Running')
   cluster.setLeader(true)
   await isFinished()
@@ -352,7 +352,7 @@ test('starts no tasks without a leader, but lets running tasks finish', async ()
   expect(finals()).toHaveLength(1)
 })
 
-async function notes(): Promise<{ phase: string }[]> {
+async function attemptRecords(): Promise<{ phase: string }[]> {
   const names = (await readdir(path.join(dataDir, 'node'))).filter((name) => name.endsWith('.json'))
   const read = async (name: string) => readFile(path.join(dataDir, 'node', name), 'utf8')
   return Promise.all(names.map(async (name) => JSON.parse(await read(name)) as { phase: string }))
@@ -363,7 +363,7 @@ test('reports a task that ended without a leader once, after an agent restart', 
   await isRunning()
   cluster.setLeader(false)
   runtime.get().end({ exitCode: 5 })
-  await until(async () => (await notes())[0]?.phase === 'collected')
+  await until(async () => (await attemptRecords())[0]?.phase === 'collected')
   await kill(first)
   await agent()
   cluster.setLeader(true)
@@ -690,11 +690,11 @@ test('outputs that cannot be saved stay on the node until the task is deleted', 
   runtime.get().end()
   await isFinished()
   expect(cluster.task()).toMatchObject({ state: 'Failed', exit_code: 0, reason: { code: 'output_not_kept' } })
-  const folder =
+  const directory =
     /The files are in (\S+) on/.exec(reasonView(cluster.task()?.reason)?.message ?? '')?.[1] ?? ''
-  expect(await readFile(path.join(folder, 'output', 'model.bin'), 'utf8')).toBe('weights')
+  expect(await readFile(path.join(directory, 'output', 'model.bin'), 'utf8')).toBe('weights')
   cluster.change({ deletedTask: task })
-  await until(async () => (await readdir(path.dirname(folder))).length === 0)
+  await until(async () => (await readdir(path.dirname(directory))).length === 0)
 })
 
 test('leaves tasks running when the reconciler stops', async () => {

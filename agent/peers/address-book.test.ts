@@ -8,10 +8,10 @@ afterEach(cleanUp)
 
 async function book(data?: string, state = new Map([[2, '10.0.0.2:7460']])) {
   const lines = new Lines()
-  const folder = data ?? (await scratchFolder())
-  const opened = await AddressBook.open({ data: folder, state: () => state, log: lines.log })
+  const directory = data ?? (await scratchFolder())
+  const opened = await AddressBook.open({ data: directory, state: () => state, log: lines.log })
   later(() => opened.saved())
-  return { folder, lines, book: opened }
+  return { folder: directory, lines, book: opened }
 }
 
 test('lists peer addresses without duplicates: override, then learned, then cluster state', async () => {
@@ -98,9 +98,9 @@ test('warns once about a corrupt peers.json and uses its previous contents', asy
 })
 
 test('ignores a corrupt file of learned peer addresses', async () => {
-  const folder = await scratchFolder()
-  await writeFile(join(folder, 'peers-learned.json'), 'x')
-  const { book: addresses, lines } = await book(folder)
+  const directory = await scratchFolder()
+  await writeFile(join(directory, 'peers-learned.json'), 'x')
+  const { book: addresses, lines } = await book(directory)
   expect(await addresses.of(2)).toEqual(['10.0.0.2:7460'])
   await lines.with('cannot read the saved peer addresses')
 })
@@ -119,9 +119,9 @@ test('tries address hints from other members last, notifies once and does not fo
 })
 
 test('shares both the override and the learned address of a peer with other members', async () => {
-  const folder = await scratchFolder()
-  await setPeer(folder, 2, '10.0.0.6:7460')
-  const { book: addresses } = await book(folder)
+  const directory = await scratchFolder()
+  await setPeer(directory, 2, '10.0.0.6:7460')
+  const { book: addresses } = await book(directory)
   addresses.learn(2, '10.0.0.5:7460')
   expect(addresses.learned()).toEqual([
     [2, '10.0.0.5:7460'],

@@ -18,13 +18,13 @@ const header = (): BackupHeader => ({
 })
 const key = randomBytes(32)
 
-let folder: string
+let directory: string
 let file: string
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'backup-'))
-  file = join(folder, 'one.backup')
+  directory = await mkdtemp(join(tmpdir(), 'backup-'))
+  file = join(directory, 'one.backup')
 })
-afterEach(() => rm(folder, { recursive: true }))
+afterEach(() => rm(directory, { recursive: true }))
 
 async function* pieces(content: Buffer): AsyncGenerator<Buffer> {
   for (let at = 0; at < content.length; at += 99_991) yield content.subarray(at, at + 99_991)
@@ -85,11 +85,11 @@ describe('a backup file', () => {
     await expect(checkBackup(file)).rejects.toThrow(/not a cluster backup/)
     await writeFile(file, '')
     await expect(checkBackup(file)).rejects.toThrow(/not a cluster backup/)
-    await expect(checkBackup(join(folder, 'none'))).rejects.toMatchObject({
+    await expect(checkBackup(join(directory, 'none'))).rejects.toMatchObject({
       code: 'not_found',
-      message: `Cannot read ${join(folder, 'none')}: no such file.`,
+      message: `Cannot read ${join(directory, 'none')}: no such file.`,
     })
-    await expect(checkBackup(folder)).rejects.toThrow(/it is a directory\.$/)
+    await expect(checkBackup(directory)).rejects.toThrow(/it is a directory\.$/)
     const later = { ...header(), format: 2 } as unknown as BackupHeader
     await writeFile(file, await buffer(writeBackup(later, key, pieces(Buffer.from('x')))))
     await expect(checkBackup(file)).rejects.toMatchObject({ code: 'unsupported' })

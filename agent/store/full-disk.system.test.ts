@@ -20,7 +20,7 @@ const pieces = (data: Buffer, size = 1000) =>
       for (let at = 0; at < data.length; at += size) yield data.subarray(at, at + size)
     })(),
   )
-const tmpOf = (folder: string) => readdir(path.join(folder, 'blobs', 'tmp'))
+const tmpOf = (directory: string) => readdir(path.join(directory, 'blobs', 'tmp'))
 const key: StreamKey = { task: 'exp-1-worker-0', attempt: 2, kind: 'log' }
 const name = 'exp-1-worker-0/2.log'
 const lines = (...values: unknown[]) =>

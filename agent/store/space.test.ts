@@ -5,15 +5,15 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { DiskSpace, isDiskFull, releaseReserve } from './space.ts'
 
 const [mebi, gibi] = [1024 ** 2, 1024 ** 3]
-let folder: string
+let directory: string
 let space: DiskSpace | undefined
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'space-'))
+  directory = await mkdtemp(path.join(tmpdir(), 'space-'))
 })
 afterEach(async () => {
   space?.close()
   vi.useRealTimers()
-  await rm(folder, { recursive: true })
+  await rm(directory, { recursive: true })
 })
 
 /** Fakes a disk whose free space the test controls. */
@@ -22,7 +22,7 @@ function disk(free: number, total = 100 * gibi) {
   return { state, measure: () => ({ free: state.free, total }) }
 }
 const reserved = () =>
-  stat(path.join(folder, 'reserve')).then(
+  stat(path.join(directory, 'reserve')).then(
     (found) => found.size,
     () => 0,
   )
@@ -32,14 +32,14 @@ test.each([
   [100 * gibi, 5 * gibi],
   [1000 * gibi, 10 * gibi],
 ])('sets the minimum free space of a %d-byte disk to %d bytes', async (total, floor) => {
-  space = await DiskSpace.open(folder, { ...disk(total, total), reserve: 0 })
+  space = await DiskSpace.open(directory, { ...disk(total, total), reserve: 0 })
   expect(space.floor).toBe(floor)
 })
 
 test('throws below the minimum free space, but allows running work a lower limit', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] })
   const { state, measure } = disk(10 * gibi)
-  space = await DiskSpace.open(folder, { measure, floor: 4 * gibi, reserve: 0 })
+  space = await DiskSpace.open(directory, { measure, floor: 4 * gibi, reserve: 0 })
   space.check()
   state.free = 2 * gibi
   vi.advanceTimersByTime(251)
@@ -51,7 +51,7 @@ test('throws below the minimum free space, but allows running work a lower limit
 test('caches the free disk space and refreshes it within a second', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] })
   const { state, measure } = disk(10 * gibi)
-  space = await DiskSpace.open(folder, { measure, floor: gibi, reserve: 0 })
+  space = await DiskSpace.open(directory, { measure, floor: gibi, reserve: 0 })
   state.free = 0
   vi.advanceTimersByTime(200)
   space.check()
@@ -63,20 +63,20 @@ test('caches the free disk space and refreshes it within a second', async () => 
 
 describe('the disk reserve', () => {
   test('allocates the disk reserve file, reuses it after a restart and releases it', async () => {
-    space = await DiskSpace.open(folder, { floor: 0, reserve: 3 * mebi + 5 })
+    space = await DiskSpace.open(directory, { floor: 0, reserve: 3 * mebi + 5 })
     expect(await reserved()).toBe(3 * mebi + 5)
-    expect((await stat(path.join(folder, 'reserve'))).blocks * 512).toBeGreaterThanOrEqual(3 * mebi)
+    expect((await stat(path.join(directory, 'reserve'))).blocks * 512).toBeGreaterThanOrEqual(3 * mebi)
     space.close()
-    const before = (await stat(path.join(folder, 'reserve'))).mtimeMs
-    space = await DiskSpace.open(folder, { floor: 0, reserve: 3 * mebi + 5 })
-    expect((await stat(path.join(folder, 'reserve'))).mtimeMs).toBe(before)
-    expect([await releaseReserve(folder), await releaseReserve(folder)]).toEqual([true, false])
+    const before = (await stat(path.join(directory, 'reserve'))).mtimeMs
+    space = await DiskSpace.open(directory, { floor: 0, reserve: 3 * mebi + 5 })
+    expect((await stat(path.join(directory, 'reserve'))).mtimeMs).toBe(before)
+    expect([await releaseReserve(directory), await releaseReserve(directory)]).toEqual([true, false])
     expect(await reserved()).toBe(0)
   })
 
   test('creates the disk reserve file as soon as there is enough space', async () => {
     const { state, measure } = disk(2 * mebi)
-    space = await DiskSpace.open(folder, { measure, reserve: mebi })
+    space = await DiskSpace.open(directory, { measure, reserve: mebi })
     expect(await reserved()).toBe(0)
     state.free = gibi
     await vi.waitFor(async () => expect(await reserved()).toBe(mebi), 10_000)

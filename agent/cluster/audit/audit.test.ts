@@ -15,19 +15,19 @@ import { because } from '../testing/reasons.ts'
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member', token: 'tok-1' }
 const system: Actor = { kind: 'system' }
 const origin: Origin = { address: '10.0.0.9', request: 'r-1' }
-let folder: string
+let directory: string
 const open: ClusterStateMachine[] = []
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'audit-'))
+  directory = await mkdtemp(join(tmpdir(), 'audit-'))
 })
 afterEach(async () => {
   for (const machine of open.splice(0)) await machine.close()
-  await rm(folder, { recursive: true })
+  await rm(directory, { recursive: true })
 })
 
 async function machine(name = 'a'): Promise<ClusterStateMachine> {
-  const opened = await ClusterStateMachine.open(await StateDb.open(join(folder, name)))
+  const opened = await ClusterStateMachine.open(await StateDb.open(join(directory, name)))
   open.push(opened)
   return opened
 }

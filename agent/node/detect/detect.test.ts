@@ -22,11 +22,11 @@ const gpuOf = (uuid: string, index = 0) => ({
   memory: 24 * GiB,
 })
 
-let folder: string
+let directory: string
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'detect-'))
+  directory = await mkdtemp(path.join(os.tmpdir(), 'detect-'))
 })
-afterEach(() => rm(folder, { recursive: true }))
+afterEach(() => rm(directory, { recursive: true }))
 
 const inventory = (change: Partial<Inventory> = {}): Inventory => ({
   hostname: 'host',
@@ -87,7 +87,7 @@ describe('allocatable resources', () => {
 
 test('detects an inventory of this host that matches the schema', async () => {
   const found = await detectInventory({
-    dataDir: folder,
+    dataDir: directory,
     engine: null,
     processRuntime: true,
     defaultImage: 'python:3.12',

@@ -18,11 +18,11 @@ import { because } from '../../cluster/testing/reasons.ts'
 
 const MiB = 1024 ** 2
 
-let folder: string
+let directory: string
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'watch-'))
+  directory = await mkdtemp(path.join(os.tmpdir(), 'watch-'))
 })
-afterEach(() => rm(folder, { recursive: true }))
+afterEach(() => rm(directory, { recursive: true }))
 
 function reading(uuid: string, index: number, change: Partial<Gpu> = {}): GpuReading {
   const gpu: Gpu = {
@@ -135,7 +135,7 @@ describe('GPU health', () => {
   })
 
   test('detects a GPU failure from an Xid error in the kernel log', async () => {
-    const log = path.join(folder, 'kmsg')
+    const log = path.join(directory, 'kmsg')
     const line = (text: string) => `6,1234,5678,-;NVRM: ${text}\n`
     const xid = (bus: string, number: number) => line(`Xid (PCI:${bus}): ${number}, pid=1, name=python`)
     await writeFile(log, xid('0000:00:00', 31) + xid('0000:01:00', 79))
@@ -152,7 +152,7 @@ describe('GPU health', () => {
     'NVRM: Xid (PCI:0000:01:00): 154, GPU recovery action changed from 0x1 (GPU Reset Required) to 0x0 (None)',
     'submarine: reset 0000:01:00',
   ])('clears a GPU fault after the kernel logs: %s', async (line) => {
-    const log = path.join(folder, 'kmsg')
+    const log = path.join(directory, 'kmsg')
     const failed = (bus: string) => `6,1,2,-;NVRM: Xid (PCI:${bus}): 119, pid=1, name=python\n`
     const resetRequired =
       '6,1,2,-;NVRM: Xid (PCI:0000:01:00): 154, GPU recovery action changed from 0x0 (None) to 0x1 (GPU Reset Required)\n'
@@ -164,7 +164,7 @@ describe('GPU health', () => {
     kernel.close()
   })
   test('reports no GPU faults when the kernel log is unreadable', () => {
-    expect(new KernelLog(path.join(folder, 'none')).faults().size).toBe(0)
+    expect(new KernelLog(path.join(directory, 'none')).faults().size).toBe(0)
   })
 })
 
@@ -240,7 +240,7 @@ describe('GPU processes', () => {
     pid: number,
     given: { cgroup?: string; parent?: number; group?: number; session?: number },
   ) {
-    const at = path.join(folder, String(pid))
+    const at = path.join(directory, String(pid))
     await mkdir(at)
     const { cgroup = '0::/user.slice', parent = 1, group = pid, session = pid } = given
     await writeFile(path.join(at, 'cgroup'), `${cgroup}\n`)
@@ -251,8 +251,8 @@ describe('GPU processes', () => {
     new ProcessOwners({
       ours: () => (ours instanceof Error ? Promise.reject(ours) : Promise.resolve(ours)),
       threshold,
-      proc: folder,
-      passwd: path.join(folder, 'passwd'),
+      proc: directory,
+      passwd: path.join(directory, 'passwd'),
     })
   const raw = (
     pid: number,
@@ -295,7 +295,7 @@ describe('GPU processes', () => {
   test('blocks a GPU only for external compute processes above the memory threshold', async () => {
     for (const pid of [31, 32, 33, 34]) await process(pid, {})
     const uid = process31Owner()
-    await writeFile(path.join(folder, 'passwd'), `root:x:0:0::/root:/bin/sh\nana:x:${uid}:1::/:/bin/sh\n`)
+    await writeFile(path.join(directory, 'passwd'), `root:x:0:0::/root:/bin/sh\nana:x:${uid}:1::/:/bin/sh\n`)
     const [list = []] = await owners(noTasks).of([
       [raw(31), raw(32, 299 * MiB), raw(33, 900 * MiB, 'graphics'), raw(34, null)],
     ])
@@ -328,7 +328,7 @@ describe('GPU processes', () => {
           : Promise.resolve({ ...noTasks, containers: new Map([[id, 't']]) })
       },
       threshold: MiB,
-      proc: folder,
+      proc: directory,
       passwd: '/etc/passwd',
     })
     const { pid } = globalThis.process

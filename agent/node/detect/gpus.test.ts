@@ -17,15 +17,15 @@ import { because } from '../../cluster/testing/reasons.ts'
 const MiB = 1024 ** 2
 const parsed = async (name: string) => parseNvidia(await fixture(`${name}.xml`))
 
-let folder: string
+let directory: string
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'gpus-'))
+  directory = await mkdtemp(path.join(os.tmpdir(), 'gpus-'))
 })
-afterEach(() => rm(folder, { recursive: true }))
+afterEach(() => rm(directory, { recursive: true }))
 
 /** Writes a fake vendor tool. */
 async function program(name: string, script: string): Promise<string> {
-  const file = path.join(folder, name)
+  const file = path.join(directory, name)
   await writeFile(file, `#!/bin/sh\n${script}\n`)
   await chmod(file, 0o755)
   return file
@@ -259,15 +259,15 @@ describe('rocm-smi', () => {
 
 describe('GPU detection on a host', () => {
   test('queries MIG slices on every read, but caches the GPU topology', async () => {
-    const smi = await standIn(path.join(folder, 'nvidia-smi'), [
+    const smi = await standIn(path.join(directory, 'nvidia-smi'), [
       'a100-mig.xml',
       'a100-mig.txt',
       'topo-1080ti.txt',
     ])
-    const devices = path.join(folder, 'sys/bus/pci/devices/0000:00:04.0')
+    const devices = path.join(directory, 'sys/bus/pci/devices/0000:00:04.0')
     await mkdir(devices, { recursive: true })
     await writeFile(path.join(devices, 'numa_node'), '1\n')
-    const read = nvidia({ nvidiaSmi: smi, sysfs: path.join(folder, 'sys') })
+    const read = nvidia({ nvidiaSmi: smi, sysfs: path.join(directory, 'sys') })
     const found = await read()
     expect(found?.readings.map(({ gpu }) => gpu.numa)).toEqual([1, 1, 1])
     await read()
@@ -275,8 +275,10 @@ describe('GPU detection on a host', () => {
   })
 
   test('finds no GPUs without a driver, and throws when the driver hangs or fails', async () => {
-    expect(await nvidia({ nvidiaSmi: path.join(folder, 'absent') })()).toBeUndefined()
-    expect(await amd({ amdSmi: path.join(folder, 'a'), rocmSmi: path.join(folder, 'b') })()).toBeUndefined()
+    expect(await nvidia({ nvidiaSmi: path.join(directory, 'absent') })()).toBeUndefined()
+    expect(
+      await amd({ amdSmi: path.join(directory, 'a'), rocmSmi: path.join(directory, 'b') })(),
+    ).toBeUndefined()
     const hangs = await program('nvidia-smi', 'exec sleep 60')
     await expect(nvidia({ nvidiaSmi: hangs, timeoutMs: 100 })()).rejects.toThrow(
       'did not respond within 0.1 s',
@@ -292,13 +294,13 @@ describe('GPU detection on a host', () => {
 
   test('prefers amd-smi and falls back to rocm-smi', async () => {
     const outputs = ['list', 'static', 'metric'].map((verb) => `mi300x-${verb}.json`)
-    const amdSmi = await standIn(path.join(folder, 'amd-smi'), outputs)
-    const rocmSmi = await standIn(path.join(folder, 'rocm-smi'), ['mi100.json'])
-    const drm = path.join(folder, 'sys/bus/pci/devices/0000:0c:00.0/drm')
+    const amdSmi = await standIn(path.join(directory, 'amd-smi'), outputs)
+    const rocmSmi = await standIn(path.join(directory, 'rocm-smi'), ['mi100.json'])
+    const drm = path.join(directory, 'sys/bus/pci/devices/0000:0c:00.0/drm')
     await mkdir(path.join(drm, 'renderD129'), { recursive: true })
-    const newer = await amd({ amdSmi, rocmSmi, sysfs: path.join(folder, 'sys') })()
+    const newer = await amd({ amdSmi, rocmSmi, sysfs: path.join(directory, 'sys') })()
     expect(newer?.readings.map(({ gpu }) => gpu.device)).toEqual(['/dev/dri/renderD129', undefined])
-    const kfd = path.join(folder, 'sys/class/kfd/kfd')
+    const kfd = path.join(directory, 'sys/class/kfd/kfd')
     const files = {
       'topology/nodes/0/gpu_id': '0\n',
       'topology/nodes/1/gpu_id': '20611\n',
@@ -314,9 +316,9 @@ describe('GPU detection on a host', () => {
       await writeFile(path.join(kfd, name), text)
     }
     const older = await amd({
-      amdSmi: path.join(folder, 'absent'),
+      amdSmi: path.join(directory, 'absent'),
       rocmSmi,
-      sysfs: path.join(folder, 'sys'),
+      sysfs: path.join(directory, 'sys'),
     })()
     expect(older?.readings[0]?.gpu.model).toContain('MI100')
     expect(older?.readings.map(({ processes }) => processes)).toEqual([

@@ -31,15 +31,15 @@ describe('process identity', () => {
 })
 
 let root: string
-let folder: string
+let directory: string
 const ours: Found[] = []
 beforeEach(async () => {
   root = await mkdtemp(path.join(os.tmpdir(), 'process-'))
-  folder = path.join(root, 'processes')
+  directory = path.join(root, 'processes')
   for (const name of ['code', 'output']) await mkdir(path.join(root, name))
 })
 afterEach(async () => {
-  const runtime = new ProcessRuntime({ folder })
+  const runtime = new ProcessRuntime({ folder: directory })
   for (const found of ours.splice(0)) await runtime.stop(found, 0).then(() => runtime.remove(found))
   await rm(root, { recursive: true })
 })
@@ -65,7 +65,7 @@ function launch(script: string, change: Partial<Launch> = {}): Launch {
 }
 
 async function start(script: string, change: Partial<Launch> = {}) {
-  const runtime = new ProcessRuntime({ folder })
+  const runtime = new ProcessRuntime({ folder: directory })
   const found = await runtime.start(launch(script, change))
   ours.push(found)
   return { runtime, found }
@@ -97,7 +97,7 @@ test('runs a command in its code directory and captures its exit code, outputs a
   expect(records.map(({ s, l }) => `${s} ${l}`).toSorted()).toEqual(['e hello', 'o from the code folder'])
   expect(await readFile(path.join(root, 'output', 'file'), 'utf8')).toBe('kept\n')
   await runtime.remove(found)
-  expect(await readdir(folder)).toEqual([])
+  expect(await readdir(directory)).toEqual([])
   expect(await runtime.list()).toEqual([])
 })
 
@@ -132,7 +132,7 @@ test("passes only PATH from the agent's environment to a task", async () => {
 })
 
 test('fails with "Command not found" for a missing program', async () => {
-  const runtime = new ProcessRuntime({ folder })
+  const runtime = new ProcessRuntime({ folder: directory })
   const starting = runtime.start(launch('', { command: ['no-such-program', '--flag'] }))
   await expect(starting).rejects.toMatchObject({ code: 'start_failed' })
   await expect(starting).rejects.toThrow('Command not found: "no-such-program"')
@@ -143,13 +143,15 @@ test('does not start a second process for the same attempt', async () => {
   const script = 'echo started >> count; echo up; sleep 60'
   const { runtime, found } = await start(script)
   await untilLine(runtime, found, 'up')
-  const again = await Promise.all([1, 2, 3].map(() => new ProcessRuntime({ folder }).start(launch(script))))
+  const again = await Promise.all(
+    [1, 2, 3].map(() => new ProcessRuntime({ folder: directory }).start(launch(script))),
+  )
   for (const one of again) expect(one).toEqual(found)
   expect(await readFile(path.join(root, 'code', 'count'), 'utf8')).toBe('started\n')
 })
 
 test('runs the command once when several shims race for one attempt', async () => {
-  const handle = path.join(folder, 'exp-1-worker-0.1')
+  const handle = path.join(directory, 'exp-1-worker-0.1')
   await mkdir(handle, { recursive: true })
   const script = 'echo started >> count; until [ -e go ]; do sleep 0.05; done'
   const { task, attempt, command, codeFolder: cwd } = launch(script)
@@ -173,7 +175,7 @@ test('keeps a task running when its agent is killed, and reattaches after the re
   await writeFile(
     agent,
     `import { ProcessRuntime } from ${module}
-     const runtime = new ProcessRuntime({ folder: ${JSON.stringify(folder)} })
+     const runtime = new ProcessRuntime({ folder: ${JSON.stringify(directory)} })
      await runtime.start(${JSON.stringify(launch(script))})
      console.log('started')
      setInterval(() => undefined, 1000)`,
@@ -183,7 +185,7 @@ test('keeps a task running when its agent is killed, and reattaches after the re
   child.kill('SIGKILL')
   await once(child, 'exit')
 
-  const runtime = new ProcessRuntime({ folder })
+  const runtime = new ProcessRuntime({ folder: directory })
   const [found] = await runtime.list()
   if (!found) throw new Error('nothing is left of it')
   ours.push(found)
@@ -194,13 +196,13 @@ test('keeps a task running when its agent is killed, and reattaches after the re
 
   const after = await Array.fromAsync(logRecords(runtime, found, before.length))
   expect([...before, ...after].map(({ l }) => l)).toEqual(['one', 'two'])
-  expect((await new ProcessRuntime({ folder }).list())[0]?.exit?.exitCode).toBe(9)
+  expect((await new ProcessRuntime({ folder: directory }).list())[0]?.exit?.exitCode).toBe(9)
 })
 
 test("does not pass the agent's nice value and OOM score to a task", needs.root, async () => {
   const favoured = 'echo -100 > /proc/self/oom_score_adj; exec nice -n -5 "$0" "$@"'
   const runtime = new ProcessRuntime({
-    folder,
+    folder: directory,
     shim: ['sh', '-c', favoured, process.execPath, shippedFiles.shim],
   })
   const found = await runtime.start(launch('nice; cat /proc/self/oom_score_adj'))
@@ -298,13 +300,13 @@ test('cancels waiting for a process and reading its log on abort', async () => {
 })
 
 test('reports the start time of a command that starts and exits during a listing', async () => {
-  const handle = path.join(folder, 'short')
+  const handle = path.join(directory, 'short')
   const [files, startedAt] = [filesIn(handle), new Date().toISOString()]
   await mkdir(handle, { recursive: true })
   await writeFile(files.launch, JSON.stringify({ task: 'short', attempt: 1 }))
   // The FIFO blocks the runtime while it reads the exit file.
   await promisify(execFile)('mkfifo', [files.exit])
-  const listing = new ProcessRuntime({ folder }).list()
+  const listing = new ProcessRuntime({ folder: directory }).list()
   const exit = await open(files.exit, 'w')
   await writeFile(files.running, JSON.stringify({ leader: null, startedAt }))
   await exit.writeFile(JSON.stringify({ exitCode: 0 }))

@@ -21,7 +21,7 @@ test("preserves a new attempt's directories while the previous attempt is cleane
     for (let wait = (attempt * 7) % 900; wait > 0; wait--) await immediate()
     const next = await folders.make('t', attempt + 1, undefined)
     await removed
-    for (const folder of [next.code, next.output]) expect((await stat(folder)).isDirectory()).toBe(true)
+    for (const directory of [next.code, next.output]) expect((await stat(directory)).isDirectory()).toBe(true)
   }
   await folders.remove('t', 301)
   expect(await readdir(path.join(data, 'tasks'))).toEqual([])

@@ -19,13 +19,13 @@ type SecretRequest = Parameters<NonNullable<RunnerContext['secretFor']>>[0]
 function openSecrets(
   secrets: readonly SecretUse[],
   answer: (request: SecretRequest) => Promise<string>,
-  folder = root,
+  directory = root,
 ) {
   const attempt = {
     task: { id: 'exp-1-worker-0', attempt: 2 },
     workload: { owner: 'ana', spec: { secrets } },
   }
-  const folders = { of: () => ({ secrets: path.join(folder, 'node', 'attempt') }) }
+  const folders = { of: () => ({ secrets: path.join(directory, 'node', 'attempt') }) }
   return secretsOf(attempt as unknown as Attempt, { folders, secretFor: answer } as unknown as RunnerContext)
 }
 

@@ -21,9 +21,9 @@ export async function cleanUp(): Promise<void> {
 }
 
 export async function scratchFolder(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'submarine-wire-'))
-  later(() => rm(folder, { recursive: true, force: true }))
-  return folder
+  const directory = await mkdtemp(join(tmpdir(), 'submarine-wire-'))
+  later(() => rm(directory, { recursive: true, force: true }))
+  return directory
 }
 
 let ca: Promise<Pair> | undefined

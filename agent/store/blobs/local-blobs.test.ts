@@ -25,7 +25,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(data, { recursive: true }))
 
-const tmpOf = (folder: string) => readdir(path.join(folder, 'blobs', 'tmp'))
+const tmpOf = (directory: string) => readdir(path.join(directory, 'blobs', 'tmp'))
 const everything = async () => (await readdir(path.join(data, 'blobs'), { recursive: true })).sort()
 
 test('stores a blob under its digest and reads it whole or by range', async () => {

@@ -38,10 +38,10 @@ const modeOf = async (path: string) => ((await stat(path)).mode & 0o777).toStrin
 test('creates and reopens a data directory, with keys readable only by their owner', async () => {
   const initial = await contents()
   await initFolder(data, initial)
-  const folder = await openFolder(data)
-  expect(folder.identity).toEqual(identity)
-  expect(folder.credentials).toEqual(initial.credentials)
-  expect(folder.clusterKeys).toEqual([clusterKey])
+  const directory = await openFolder(data)
+  expect(directory.identity).toEqual(identity)
+  expect(directory.credentials).toEqual(initial.credentials)
+  expect(directory.clusterKeys).toEqual([clusterKey])
   expect(await readdir(data)).toEqual([
     // This is the second lock, because creating the directory took the first.
     'agent.lock.2',
@@ -57,16 +57,16 @@ test('creates and reopens a data directory, with keys readable only by their own
   ])
   for (const file of ['tls/node.key', 'cluster.key']) expect(await modeOf(join(data, file))).toBe('600')
   expect(await modeOf(data)).toBe('700')
-  await folder.close()
+  await directory.close()
 })
 
 test('opens a data directory without a cluster key, and loads keys that are saved later', async () => {
   const { clusterKey: _, ...initial } = await contents()
   await initFolder(data, initial)
-  const folder = await openFolder(data)
-  expect(folder.clusterKeys).toEqual([])
+  const directory = await openFolder(data)
+  expect(directory.clusterKeys).toEqual([])
   await writeClusterKeys(data, [clusterKey, Buffer.alloc(32, 8)])
-  await folder.close()
+  await directory.close()
   const again = await openFolder(data)
   expect(again.clusterKeys).toEqual([clusterKey, Buffer.alloc(32, 8)])
   await again.close()
@@ -117,9 +117,9 @@ test('writes identity.json only after the data directory is prepared', async () 
       await writeFile(join(folders.log, 'log'), 'x')
     },
   })
-  const folder = await openFolder(data)
-  expect(await readFile(join(folder.folders.log, 'log'), 'utf8')).toBe('x')
-  await folder.close()
+  const directory = await openFolder(data)
+  expect(await readFile(join(directory.folders.log, 'log'), 'utf8')).toBe('x')
+  await directory.close()
 })
 
 const inDirectory = (change: () => Promise<unknown>) => change
@@ -203,11 +203,11 @@ test('locks the data directory while it is being created or is open', async () =
       await expect(initFolder(data, initial)).rejects.toThrow(/in use by another agent/)
     },
   })
-  const folder = await openFolder(data)
+  const directory = await openFolder(data)
   await expect(openFolder(data)).rejects.toThrow(
     new RegExp(`in use by another agent \\(pid ${process.pid}\\)`),
   )
-  await folder.close()
+  await directory.close()
   await (await openFolder(data)).close()
 })
 

@@ -21,22 +21,22 @@ vi.mock('node:fs/promises', async (original) => {
 })
 
 test('does not let a slow process acquire the lock with an outdated lock number', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'submarine-lock-'))
-  const path = join(folder, 'agent.lock')
+  const directory = await mkdtemp(join(tmpdir(), 'submarine-lock-'))
+  const path = join(directory, 'agent.lock')
   let release: (() => Promise<void>) | undefined
   meanwhile = async () => {
     await (
       await lockFolder(path)
     )()
     release = await lockFolder(path)
-    expect(await readdir(folder)).toContain('agent.lock.2')
-    expect(await readdir(folder)).not.toContain('agent.lock.1')
+    expect(await readdir(directory)).toContain('agent.lock.2')
+    expect(await readdir(directory)).not.toContain('agent.lock.1')
   }
   await expect(lockFolder(path)).rejects.toThrow(/in use by another agent/)
-  expect(await readdir(folder)).toEqual(['agent.lock.2'])
+  expect(await readdir(directory)).toEqual(['agent.lock.2'])
   await release?.()
   await (
     await lockFolder(path)
   )()
-  await rm(folder, { recursive: true })
+  await rm(directory, { recursive: true })
 })
