@@ -20,7 +20,7 @@ interface Result {
   readonly value: [number, string]
 }
 
-/** Debian's Prometheus, with the shipped configuration but for paths, targets and a shorter interval. */
+/** Runs Debian's Prometheus with the shipped configuration, changing only paths, targets and the interval. */
 class Prometheus {
   readonly #url: string
   readonly #process: ChildProcess
@@ -51,14 +51,14 @@ class Prometheus {
     ]
     const child = spawn('prometheus', args, { stdio: ['ignore', 'ignore', 'pipe'] })
     child.stderr.pipe(createWriteStream(at('prometheus.log')))
-    const made = new Prometheus(`http://${address}`, child)
+    const server = new Prometheus(`http://${address}`, child)
     await eventually('Prometheus is ready', async () =>
       fetch(`http://${address}/-/ready`).then(
         ({ ok }) => ok,
         () => false,
       ),
     )
-    return made
+    return server
   }
 
   async get<T>(path: string, query: Record<string, string> = {}): Promise<T> {
@@ -104,7 +104,7 @@ async function dashboardQueries(): Promise<{ title: string; query: string }[]> {
   )
 }
 
-describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheus, () => {
+describe('Prometheus monitoring (fake nvidia-smi)', needs.prometheus, () => {
   let lab: Lab
   let prometheus: Prometheus
   let gpus: string
@@ -138,7 +138,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
     await rm(gpus, { recursive: true, force: true })
   })
 
-  it('has rules that promtool takes, and that fire when they should', async () => {
+  it("ships alert rules that pass promtool's checks and tests", async () => {
     await exec('promtool', ['check', 'rules', 'alerts.yml'], { cwd: shipped })
     await exec('promtool', ['test', 'rules', 'alerts.test.yml'], { cwd: shipped })
     const { groups } = await prometheus.get<{ groups: { rules: { name: string; lastError?: string }[] }[] }>(
@@ -149,7 +149,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
     expect(rules.filter(({ lastError }) => lastError)).toEqual([])
   })
 
-  it('is metrics that promtool finds nothing wrong with, on every agent, in both formats', async () => {
+  it('serves valid Prometheus and OpenMetrics output on every agent', async () => {
     for (const agent of lab.agents) {
       const headers = { authorization: `Bearer ${lab.token}` }
       const text = await (await fetch(`${agent.url}/metrics`, { headers })).text()
@@ -164,7 +164,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
     }
   })
 
-  it('is read by whoever has a token, and by nobody else', async () => {
+  it('requires a token to scrape /metrics', async () => {
     const { activeTargets } = await prometheus.get<{
       activeTargets: { health: string; lastError: string }[]
     }>('targets')
@@ -174,7 +174,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
     expect((await fetch(`${lab.agents[0]?.url}/metrics`)).status).toBe(401)
   })
 
-  it('has a dashboard whose every query is answered', async () => {
+  it('returns data for the queries of the Grafana dashboard', async () => {
     const env = { SUBMARINE_ADDRESS: lab.agents[0]?.url ?? '', SUBMARINE_TOKEN: lab.token, HOME: lab.folder }
     const server = 'http.createServer((_, response) => response.end()).listen(process.env.PORT)'
     // The pending experiment holds back work of the same priority.
@@ -188,7 +188,7 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
     }
     const queries = await dashboardQueries()
     expect(queries.length).toBeGreaterThan(25)
-    // Nothing was refused, and no stream ended.
+    // No request was refused, so these counters may have no samples.
     const mayBeEmpty = /refusals_total/
     await eventually('every query has an answer', async () => {
       const empty = []
@@ -199,15 +199,15 @@ describe('the shipped monitoring (with a double of nvidia-smi)', needs.prometheu
     for (const { query } of queries) await prometheus.query(query)
   })
 
-  it('counts the cluster once, also after the leader is gone', async () => {
+  it('reports cluster-wide metrics exactly once, even after the leader is killed', async () => {
     expect(await prometheus.number('sum(submarine_cluster_nodes)')).toBe(3)
     expect(await prometheus.number('sum(submarine_cluster_workloads{state="Running"})')).toBe(2)
     expect(await prometheus.number('count(submarine_raft_role{role="leader"} == 1)')).toBe(1)
     const leader = await lab.leader()
     await leader.kill()
-    await eventually('another agent tells of the cluster', async () => {
-      const told = await prometheus.number('sum(submarine_cluster_nodes{liveness="unreachable"})')
-      return told === 1 && (await prometheus.number('sum(submarine_cluster_nodes)')) === 3
+    await eventually('the new leader reports the cluster metrics', async () => {
+      const unreachable = await prometheus.number('sum(submarine_cluster_nodes{liveness="unreachable"})')
+      return unreachable === 1 && (await prometheus.number('sum(submarine_cluster_nodes)')) === 3
     })
     await eventually('the alert is pending', async () =>
       prometheus.number(

@@ -92,7 +92,7 @@ describe(
       await hosts?.stop()
     })
 
-    it('lets an admin add names and a certificate in the console, through ssh -L', async () => {
+    it('lets an admin add public URLs and a certificate in the console through an SSH tunnel', async () => {
       expect(await status(proxy)).toBe('421')
       const page = await openConsole(`${site.tunnel}/settings`)
       await page.getByRole('button', { name: 'Configure' }).click()
@@ -110,7 +110,7 @@ describe(
     })
 
     it.each([proxy, bare, alias, 'ssh -L'])(
-      'serves the console, endpoints, CLI and SDK at %s',
+      'serves the console, endpoints, CLI and SDK through %s',
       async (name) => {
         const [url, ca] = name === 'ssh -L' ? [site.tunnel, '--cacert submarine-ca.pem'] : [name, '']
         const endpoint = `${url}/gateway/endpoints/admin/echo`
@@ -151,7 +151,7 @@ describe(
       await expect(logIn(proxy, true)).rejects.toThrow("not signed by this cluster's CA")
     })
 
-    it('gives no saved token to a public server that only shows the CA certificate', async () => {
+    it('sends no saved token to a public server that merely presents the CA certificate', async () => {
       await expect(site.sh(`$submarine context add ${proxy}; $submarine node list`)).rejects.toThrow(
         'submarine login',
       )
@@ -180,7 +180,7 @@ describe(
       expect(await status(`https://s0.nb.example.org:7461${pathname}`)).toBe('200')
     })
 
-    it('retains the certificate through a key rotation and a restart, until it is removed', async () => {
+    it('retains a custom TLS certificate across a key rotation and a restart, until removed', async () => {
       await cli('cluster', 'public', '--cert', site.file('fullchain.pem'), '--key', site.file('privkey.pem'))
       await cli('cluster', 'rotate-key')
       await hosts.killAgent('gpu-2')

@@ -6,7 +6,7 @@ import { small } from '../serving/cluster.ts'
 import { Hosts } from '../training/hosts.ts'
 
 it(
-  "gives tasks the engine's new MTU and DNS server, and the site's proxy except for the agent",
+  "gives tasks Docker's MTU and DNS server, and an HTTPS proxy that agent requests bypass",
   { ...needs.engine, timeout: 300_000 },
   async () => {
     const hosts = await Hosts.start(1, {

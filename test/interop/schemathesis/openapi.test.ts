@@ -20,7 +20,7 @@ const examples = process.env['FUZZ_EXAMPLES'] ?? '2'
 let lab: Lab
 let seeded: Awaited<ReturnType<typeof seed>>
 
-/** Adds the token, ends event streams, and plays a model hub without models, so that no route has to be left out. */
+/** Adds the token, ends event streams and acts as an empty model hub, so that every route can be fuzzed. */
 const proxy = createServer((incoming, response) => {
   const { method, url: path = '' } = incoming
   if (path.startsWith('/hub/')) return void response.writeHead(404).end()
@@ -50,13 +50,13 @@ async function fuzz(operations: Operation[]): Promise<Map<string, number[]>> {
     --max-examples ${examples} --continue-on-failure --no-shrink --suppress-health-check all --warnings off
     --request-timeout 60 --max-redirects 0 --generation-database none --no-color --report ndjson --report-ndjson-path requests.ndjson`
   const child = spawn(join(bin ?? '', 'schemathesis'), args.split(/\s+/), { cwd: lab.folder })
-  const [said, wrong] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
-  expect.soft(child.exitCode, said + wrong).toBe(0)
+  const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
+  expect.soft(child.exitCode, stdout + stderr).toBe(0)
   return answersIn(await readFile(join(lab.folder, 'requests.ndjson'), 'utf8'))
 }
 
 it(
-  'no generated request to any route gets a server error',
+  'returns no 5xx status for fuzzed requests to any route',
   { ...outside(bin !== undefined, 'the Python package schemathesis'), timeout: 300_000 * Number(examples) },
   async () => {
     const operations = operationsFor(seeded)
@@ -90,7 +90,7 @@ const Scenario = z.object({
   }),
 })
 
-/** The status of every answer, by operation. */
+/** Returns the response statuses by operation. */
 function answersIn(report: string): Map<string, number[]> {
   const answers = new Map<string, number[]>()
   for (const line of report.split('\n').filter((line) => line.startsWith('{"ScenarioFinished"'))) {

@@ -29,7 +29,9 @@ const others = {
   'POST /gateway/endpoints/admin/:model/:rest': inference,
 }
 
-/** A valid request then names an existing object. Invalid requests still try other values. */
+/**
+ * Pins a parameter, so that valid requests name an existing object. Invalid requests still try other values.
+ */
 const pinned = (value: unknown, schema: unknown) => (value === undefined ? schema : { enum: [value] })
 
 /** Describes a route whose schema joins its path parameters with its query or body. */

@@ -15,7 +15,7 @@ import { Hosts, type HostsOptions } from '../training/hosts.ts'
 
 export const exec = promisify(execFile)
 export const nodes = ['gpu-1', 'gpu-2', 'gpu-3'] as const
-/** Options for a replica that needs next to nothing. */
+/** Options for a replica with minimal resources. */
 export const small = ['--cpu', '0.5', '--memory', '128Mi']
 
 export class ServingCluster {

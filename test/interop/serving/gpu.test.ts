@@ -1,4 +1,5 @@
-// Models and training share one stand-in GPU (test/docker/gpu-host.ts). project/streamer.py plays all of them.
+// Models and training share one fake GPU (test/docker/gpu-host.ts). project/streamer.py simulates all of
+// them.
 import { once } from 'node:events'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
@@ -43,7 +44,7 @@ describe('models and training on one GPU', needs.engine, () => {
   afterAll(() => cluster?.stop())
 
   // https://github.com/mostlygeek/llama-swap/issues/19
-  it('take turns while both models are busy, and no request is cut off', async () => {
+  it('shares one GPU between two busy models and a training job without aborting a request', async () => {
     const start = (await journal()).length
     const turns = async () =>
       (await journal()).slice(start).flatMap((line) => /^load (.*)/.exec(line)?.[1] ?? [])
@@ -75,7 +76,7 @@ describe('models and training on one GPU', needs.engine, () => {
     expect((await turns()).filter((name) => name === 'training')).toHaveLength(1)
   })
 
-  it('gives the GPU of an idle model to training, and says why a request cannot be served meanwhile', async () => {
+  it("gives an idle model's GPU to training, and holds requests or returns 503 meanwhile", async () => {
     for (const name of ['a', 'b']) await cluster.cli('endpoint', 'scale', name, '--yield-busy', '1h')
     await cluster.cli('endpoint', 'scale', 'a', '--hold-timeout', '3s')
     await train('long', 600)
@@ -94,7 +95,7 @@ describe('models and training on one GPU', needs.engine, () => {
   })
 
   // https://github.com/mostlygeek/llama-swap/issues/236
-  it('passes an event on before the next one exists', async () => {
+  it('streams each server-sent event without buffering', async () => {
     const response = await stream('a', 'gated')
     expect([response.headers.get('x-accel-buffering'), response.headers.get('content-encoding')]).toEqual([
       'no',
@@ -109,7 +110,7 @@ describe('models and training on one GPU', needs.engine, () => {
   })
 
   // https://github.com/jupyterhub/jupyter-server-proxy/issues/248
-  it.each(nodes)('connects a WebSocket through %s', async (node) => {
+  it.each(nodes)('proxies a WebSocket through the gateway on %s', async (node) => {
     const socket = new WebSocket(`${cluster.gateway(node)}/endpoints/admin/a/echo`, {
       dispatcher: cluster.dispatcher,
       headers: { authorization: `Bearer ${cluster.key}`, origin: 'https://app.example' },
@@ -120,7 +121,7 @@ describe('models and training on one GPU', needs.engine, () => {
   })
 
   // https://github.com/mostlygeek/llama-swap/issues/92
-  it('tries again for the next request after a load was too slow', async () => {
+  it('retries a model start on the next request after a start timeout', async () => {
     expect((await cluster.endpoint('b')).start_seconds).toBeGreaterThanOrEqual(1800)
     const loading = path.join(cluster.shared, 'b.loading')
     await writeFile(loading, '')

@@ -68,7 +68,7 @@ describe('a language model', requirements, () => {
   })
 
   // https://github.com/mlflow/mlflow/issues/10331
-  it('is downloaded once for the cluster, and stored without a spare copy', async () => {
+  it('downloads a Hugging Face model once per cluster, and stores only two replicas', async () => {
     const register = ['model', 'register', 'smol', '--from', `hf://${smolRepository}`]
     const version = await cluster.hosts.json<ModelVersion>(...register)
     expect(version).toMatchObject({
@@ -81,7 +81,7 @@ describe('a language model', requirements, () => {
     expect(stdout.trim().split('\n')).toHaveLength(2)
   })
 
-  it('is converted by an experiment, and registered with its lineage', async () => {
+  it('converts a model to GGUF in an experiment, and registers it with its lineage', async () => {
     await cluster.cli(
       ...[
         'run',
@@ -114,7 +114,7 @@ describe('a language model', requirements, () => {
   })
 
   // https://github.com/gpustack/gpustack/issues/3897
-  it('answers the first request on every node once it is ready, and the printed curl command', async () => {
+  it('serves the first chat request on every node, and prints a working curl command', async () => {
     const printed = await cluster.cli(...serve('smol-q8'))
     const key = /Bearer ([^"]+)/.exec(printed)?.[1] ?? ''
     const answers = await Promise.all(nodes.map(async (node) => (await chat(node, { key })).json()))
@@ -133,7 +133,7 @@ describe('a language model', requirements, () => {
     })
   })
 
-  it('cannot be called or seen by another user until it is shared', async () => {
+  it('hides an endpoint from other users until it is shared', async () => {
     const { key, env } = eve
     const json = { ...question, model: 'admin/chat' }
     expect((await chat('gpu-1', { key, json })).status).toBe(404)
@@ -164,7 +164,7 @@ describe('a language model', requirements, () => {
   })
 
   // https://github.com/BerriAI/litellm/issues/37140
-  it('stops generating for streaming, plain and queued requests that are dropped', async () => {
+  it('cancels streaming, non-streaming and queued requests when the client disconnects', async () => {
     /** llama.cpp notices a dropped request late if it is polled more often. */
     const expectRequests = (processing: number, deferred: number) =>
       expect
@@ -208,7 +208,7 @@ describe('a language model', requirements, () => {
     expect(await (await chat('gpu-1')).json()).toMatchObject(paris)
   })
 
-  it("counts each user's tokens", async () => {
+  it("counts each user's prompt and completion tokens", async () => {
     const { rows } = await cluster.hosts.json<UsageReport>('usage')
     expect(rows.find(({ user }) => user === 'eve')).toMatchObject({
       requests: 1,

@@ -36,7 +36,7 @@ describe('classical models', allOf(needs.engine, commands('curl'), outside(!!bin
   it.each([
     ['onnx', 'iris.onnx'],
     ['sklearn', 'iris.joblib'],
-  ])('answers tritonclient and the printed curl command with the %s model', async (name, file) => {
+  ])('serves the %s model to tritonclient and to the printed curl command', async (name, file) => {
     await cluster.cli('model', 'register', name, '--from', `iris/${file}`)
     const printed = await cluster.cli('serve', name, ...options)
     expect(await cluster.curl(printed)).toHaveProperty('predictions')
@@ -51,7 +51,7 @@ describe('classical models', allOf(needs.engine, commands('curl'), outside(!!bin
     })
   })
 
-  it("answers /invocations with MLflow's own server and a model that MLflow saved", async () => {
+  it("serves an MLflow model at /invocations with MLflow's own server", async () => {
     await cluster.cli('serve', 'iris/mlflow', '--name', 'flow', ...options)
     expect((await cluster.endpoint('flow')).revisions).toMatchObject([{ runtime: 'mlflow' }])
     const json = { inputs: expected.flowers }

@@ -93,7 +93,7 @@ describe('models', outside(!!bin, 'Python and PyPI'), () => {
     expect(await predict({ inputs: [[1]] })).toMatchObject({ status: 400, error_code: 'BAD_REQUEST' })
   })
 
-  it('serves scikit-learn in every input form', async () => {
+  it('accepts every supported input format for a scikit-learn model', async () => {
     const { address, predict } = await serve(['--model=model.joblib'])
     expect(await check('triton', address, 'any', 'FP64')).toMatchObject({ outputs: [0, 2] })
     const records = rows.map(([a, b, c, d]) => ({ a, b, c, d }))
@@ -103,7 +103,7 @@ describe('models', outside(!!bin, 'Python and PyPI'), () => {
     expect(await predict(`a,b,c,d\n${rows.join('\n')}\n`, 'text/csv; charset=utf-8')).toEqual([0, 2])
   })
 
-  it.each(['model.skops', 'model.pkl'])('matches the columns of %s by name', async (file) => {
+  it.each(['model.skops', 'model.pkl'])('matches input columns by name for the model %s', async (file) => {
     const { address, predict } = await serve([`--model=${file}`])
     const labels = ['setosa', 'virginica']
     expect(await predict({ dataframe_records: rows.map(([a, b, c, d]) => ({ d, c, b, a })) })).toEqual(labels)
@@ -127,7 +127,7 @@ describe('models', outside(!!bin, 'Python and PyPI'), () => {
     expect(await lastError(['--model=weights.pt'], [torch])).toMatch(/use --script\.$/)
   })
 
-  it('says what to do about a corrupt model or a missing package', async () => {
+  it('suggests a fix for a corrupt model or a missing package', async () => {
     await writeFile(path.join(cwd, 'corrupt.onnx'), 'not a model')
     expect(await lastError(['--model=corrupt.onnx'])).toMatch(/^LoadError: Failed to load .* Check the file/)
     expect(await lastError(['--model=model.pkl'], bare)).toContain('package scikit-learn is not installed')
@@ -135,7 +135,7 @@ describe('models', outside(!!bin, 'Python and PyPI'), () => {
 })
 
 describe('scripts', outside(!!bin, 'Python and PyPI'), () => {
-  it('loads the model, imports siblings, and converts NumPy and pandas results', async () => {
+  it('runs a serving script with local imports, and converts its NumPy and pandas results', async () => {
     const option = await script(
       'import numpy, pandas, sibling',
       'def load(path): return int(open(path).read())',
@@ -149,7 +149,7 @@ describe('scripts', outside(!!bin, 'Python and PyPI'), () => {
     expect(await check('triton', address, 'x', 'INT8', '[1, 2]')).toMatchObject({ outputs: [4, 7] })
   })
 
-  it('needs no packages, and survives bad input', async () => {
+  it('serves a script without third-party packages, and survives invalid requests', async () => {
     const option = await script(
       'def predict(_, x):',
       '    if x == "exit": raise SystemExit(3)',
@@ -191,7 +191,7 @@ describe('scripts', outside(!!bin, 'Python and PyPI'), () => {
     }
   })
 
-  it('is healthy during a prediction, serializes calls, and finishes them on SIGTERM', async () => {
+  it('stays healthy during a prediction, serializes calls and finishes them on SIGTERM', async () => {
     const option = await script(
       'calls = []',
       'def predict(_, x):',
@@ -213,7 +213,7 @@ describe('scripts', outside(!!bin, 'Python and PyPI'), () => {
     expect(await exit).toEqual([0, null])
   })
 
-  it('names the fault of a script that cannot load', async () => {
+  it('reports why a serving script fails to load', async () => {
     const raises = await script('def load(_): raise ValueError("no key")', 'def predict(_, x): pass')
     expect(await lastError([raises], bare)).toBe(
       'LoadError: Failed to load the model (ValueError: no key). Fix app/serve.py.',

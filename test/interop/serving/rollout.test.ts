@@ -58,7 +58,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
   }, 300_000)
   afterAll(() => cluster?.stop())
 
-  it('follows an alias with a rolling update, and fails no request', async () => {
+  it('rolls out a new model when its alias moves, with no failed request', async () => {
     const result = await load('gpu-1', async (saw) => {
       await cluster.cli('model', 'alias', 'app@2', 'champion')
       await saw('two')
@@ -67,7 +67,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     expect(outcomes(result)).toEqual(['one', 'two'])
   })
 
-  it('shifts a canary from 10% to 100%, and fails no request', async () => {
+  it('shifts a canary from 10% to 100% with no failed request', async () => {
     const result = await load('gpu-2', async () => {
       await cluster.cli(...serve('app@3', '--canary', '10'))
       const sample: string[] = []
@@ -94,8 +94,8 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
       expect(await refusal(serve('app@4'))).toMatch(
         /error: .*ValueError: the weights have the wrong shape.*\n.*Revision 3 keeps serving/,
       )
-      const silent = ['serve', '--name', 'app', '--start-timeout', '3s', ...small, '--', 'sleep', '600']
-      expect(await refusal(silent)).toMatch(/error: .*not ready within 3 s.*\n.*Revision 3 keeps serving/)
+      const neverReady = ['serve', '--name', 'app', '--start-timeout', '3s', ...small, '--', 'sleep', '600']
+      expect(await refusal(neverReady)).toMatch(/error: .*not ready within 3 s.*\n.*Revision 3 keeps serving/)
       await cluster.cli('endpoint', 'scale', 'app', '--start-timeout', '30m')
       expect(await refusal(serve('app@9'))).toMatch(/app@9|no version or alias 9/)
       expect(await refusal(serve('nothing'))).toMatch(/nothing.* not found/)
@@ -104,7 +104,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     expect(outcomes(result)).toEqual(['three'])
   })
 
-  it('rolls back, and fails no request', async () => {
+  it('rolls back an endpoint with no failed request', async () => {
     const result = await load('gpu-1', async (saw) => {
       await cluster.cli('endpoint', 'rollback', 'app', '--to', '2')
       await saw('two')
@@ -113,7 +113,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     expect(outcomes(result)).toEqual(['three', 'two'])
   })
 
-  it('fails no request when the leader is killed', async () => {
+  it('serves every endpoint request when the leader is killed', async () => {
     const leader = (await cluster.leader()) ?? ''
     const [entry = '', host = ''] = nodes.filter((node) => node !== leader)
     await cluster.cli(...serve('app@1', '--constraint', `node = ${host}`))
@@ -144,7 +144,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     let later: string[] = []
     const { answers, broken } = await load(entry, async () => {
       await cluster.hosts.machine(victim).host.unplug()
-      // These requests begin when the node is gone, but not yet missed.
+      // These requests start after the node is gone, but before it is marked unreachable.
       ;[later] = await Promise.all([predictions(entry, 40), cluster.hosts.destroy(victim)])
       await eventually('the replica is replaced', async () => {
         const ready = await cluster.nodesOf('app')
@@ -159,7 +159,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     expect(new Set(await predictions(entry, 20))).toEqual(new Set(['two']))
   })
 
-  it('keeps answering while the cluster has no leader', async () => {
+  it('keeps serving an endpoint while the cluster has no leader', async () => {
     const [entry = ''] = await cluster.nodesOf('app')
     for (const node of cluster.hosts.names) if (node !== entry) await cluster.hosts.killAgent(node)
     const impatient = { ...cluster.hosts.env, SUBMARINE_PATIENCE_SECONDS: '3' }

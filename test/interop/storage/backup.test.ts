@@ -11,7 +11,7 @@ import { Hosts } from '../training/hosts.ts'
 import { startS3 } from './servers.ts'
 import { sh, User } from './users.ts'
 
-const patience = { timeout: 150_000, interval: 1000 }
+const longWait = { timeout: 150_000, interval: 1000 }
 const url = 's3://data/backups'
 
 describe('backups on a storage', { ...allOf(needs.engine, commands('micromamba')), timeout: 300_000 }, () => {
@@ -58,8 +58,8 @@ describe('backups on a storage', { ...allOf(needs.engine, commands('micromamba')
     await hosts?.stop()
   })
 
-  it('runs on a schedule, warns of a failure, and survives a key rotation', async () => {
-    await expect.poll(() => admin.json('volume', 'get', 'home'), patience).toMatchObject({ replicas: 2 })
+  it('runs scheduled backups across a key rotation, and warns when one fails', async () => {
+    await expect.poll(() => admin.json('volume', 'get', 'home'), longWait).toMatchObject({ replicas: 2 })
     await login(s3.reader)
     expect(await atLearner.fails(backup())).toContain('AccessDenied')
     await login(s3.credentials)
@@ -67,17 +67,17 @@ describe('backups on a storage', { ...allOf(needs.engine, commands('micromamba')
     expect(first.new_bytes).toBeGreaterThan(100_000)
     await login(s3.reader)
     await admin.ok(['cluster', 'rotate-key'])
-    await expect.poll(async () => (await job())?.error, patience).toContain('AccessDenied')
+    await expect.poll(async () => (await job())?.error, longWait).toContain('AccessDenied')
     expect(JSON.stringify(await admin.json('cluster', 'status'))).toContain(
       'Scheduled backups are not working',
     )
     await login(s3.credentials)
     await expect
-      .poll(job, patience)
+      .poll(job, longWait)
       .toMatchObject({ error: null, last_success: { bytes: first.bytes, new_bytes: 0 } })
   })
 
-  it('restores an image, a volume, a dataset, outputs and a log from the storage alone', async () => {
+  it('restores an image, a volume, a dataset, outputs and a log from an S3 backup', async () => {
     for (const name of hosts.names) {
       await hosts.killAgent(name)
       rmSync(at(name, 'agent'), { recursive: true })
@@ -98,10 +98,10 @@ describe('backups on a storage', { ...allOf(needs.engine, commands('micromamba')
       /missing data:? +none/,
     )
     hosts.restartAgent('gpu-1')
-    await expect.poll(() => admin.ok(['logs', 'train']), patience).toContain('log\n')
+    await expect.poll(() => admin.ok(['logs', 'train']), longWait).toContain('log\n')
     const mounts = ['--volume', 'home:/v', '--input', 'train:/in', '--dataset', 'set:/set']
     await expect
-      .poll(() => admin.json('node', 'list'), patience)
+      .poll(() => admin.json('node', 'list'), longWait)
       .toMatchObject({ items: [{ inventory: { runtimes: ['docker'] } }] })
     expect(await admin.ok(sh('cat /v/file /in/file /set/file', '--image', 'lab/tools:1', ...mounts))).toBe(
       'volume\noutput\ndataset\n',

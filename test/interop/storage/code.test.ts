@@ -54,19 +54,19 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     rmSync(root, { recursive: true, force: true })
   })
 
-  it('asks for a token, and never shows a wrong one', async () => {
+  it('suggests a token when git denies access, and never prints a rejected token', async () => {
     expect(await ana.fails(sh('true', '--git', vision))).toMatch(
       /access was denied[^]*submarine secret set NAME --url https:/,
     )
     await ana.ok(['secret', 'set', 'gitlab', '--url', server.https, '--value-stdin'], 'wrong-token')
-    const said = await ana.fails(sh('true', '--git', vision))
-    expect(said).toContain('Check that the secret ana/gitlab can read the repository')
-    expect(said).not.toContain('wrong-token')
+    const output = await ana.fails(sh('true', '--git', vision))
+    expect(output).toContain('Check that the secret ana/gitlab can read the repository')
+    expect(output).not.toContain('wrong-token')
     await ana.ok(['secret', 'set', 'gitlab', '--value-stdin'], gitToken)
   })
 
   it('checks out a branch with its submodule over HTTPS, and records the commit', async () => {
-    const said = await ana.ok(
+    const output = await ana.ok(
       sh(
         'pwd; cat version.txt layers/layer.py; ls -A . layers; env',
         '--git',
@@ -75,8 +75,8 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
         'branch',
       ),
     )
-    expect(said).toContain('/code/vision\ntwo\nfrom the submodule\n')
-    expect(said).not.toMatch(new RegExp(`^\\.git$|${gitToken}`, 'm'))
+    expect(output).toContain('/code/vision\ntwo\nfrom the submodule\n')
+    expect(output).not.toMatch(new RegExp(`^\\.git$|${gitToken}`, 'm'))
     const { spec } = await ana.json<Experiment>('experiment', 'get', 'branch')
     expect(spec.code).toMatchObject({ url: vision, git: { commit: second, branch: 'feature/v2' } })
   })
@@ -86,7 +86,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
       expect(await ana.ok(sh('cat version.txt', '--git', `${vision}#${ref}`))).toContain('one\n')
   })
 
-  it('runs the same code again after the branch has moved, without the server', async () => {
+  it('reruns the pinned commit after its branch has moved, without contacting the git server', async () => {
     server.git('vision.git', 'branch', '--force', 'feature/v2', first)
     server.requests.length = 0
     const { id } = await ana.json<Experiment>('experiment', 'rerun', 'branch', '--wait')
@@ -94,7 +94,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(server.requests).toEqual([])
   })
 
-  it('fetches over SSH, but only from a known host', async () => {
+  it('fetches a git repository over SSH only from a known host', async () => {
     const ssh = await server.startSsh()
     const setKey = (...more: string[]) =>
       ana.ok([
@@ -114,7 +114,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(await ana.ok(run)).toContain('two\nfrom the submodule\n')
   })
 
-  it('names a wrong ref, repository and host before anything is submitted', async () => {
+  it('reports a wrong git ref, repository or host before submitting the job', async () => {
     const count = async () => (await ana.json<{ items: [] }>('experiment', 'list')).items.length
     const before = await count()
     expect(await ana.fails(sh('true', '--git', `${vision}#v9`))).toContain(
@@ -132,7 +132,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(await count()).toBe(before)
   })
 
-  it("cannot reach the agent's files or loopback services", async () => {
+  it("prevents code sources from reaching the agent's files or loopback services", async () => {
     const agentData = path.join(hosts.directory, 'gpu-1/agent')
     server.commit('public/hostile.git', {
       '.gitmodules': `[submodule "a"]\npath = a\nurl = file://${agentData}\n`,
@@ -178,7 +178,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(await ana.fails(['experiment', 'submit', '-f', '-'], spec)).toContain(`not ${sha256}`)
   })
 
-  it('refuses archives that leave their directory or are not archives', async () => {
+  it('rejects invalid archives and archives with paths outside their directory', async () => {
     const link = `t = tarfile.open(at, 'w'); i = tarfile.TarInfo('up'); i.type = tarfile.SYMTYPE; i.linkname = '/etc'; t.addfile(i); t.close()`
     expect(await ana.fails(sh('true', '--archive', archive('link.tar', link)))).toContain('points outside')
     expect(

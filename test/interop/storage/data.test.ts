@@ -93,7 +93,7 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
     rmSync(share, { recursive: true })
   })
 
-  it('tests credentials at login, and never shows them', async () => {
+  it('verifies storage credentials at login, and never prints them', async () => {
     const refused = await ana.fails(
       ['storage', 'login', 'admin/s3', '--user', s3.credentials.access_key, '--password-stdin'],
       'not-the-secret',
@@ -131,10 +131,10 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
         '--localize',
         `${root}/set`,
       ]
-      const said = await ana.ok(
+      const output = await ana.ok(
         sh('cat hello.txt /data/notes.txt set/notes.txt; ! touch /data/new set/new', ...options),
       )
-      expect(said).toContain('hello\nfirst\nfirst\n')
+      expect(output).toContain('hello\nfirst\nfirst\n')
       const { items } = await ana.json<DatasetFiles>('dataset', 'files', type)
       expect(items.map(({ path, type }) => `${type} ${path}`).sort()).toEqual([
         'directory part',
@@ -158,7 +158,7 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
     },
   )
 
-  it('names a wrong bucket or key before anything is submitted', async () => {
+  it('reports a missing bucket, file or storage login before submitting the job', async () => {
     expect(await ana.fails(sh('true', '--archive', 's3://nowhere/job.tar.gz'))).toContain(
       'Bucket nowhere not found on storage admin/s3',
     )

@@ -1,4 +1,5 @@
-// The example documents of Apache Submarine's design. Only their resources and the address of the git server change.
+// Runs the example specs from Apache Submarine's design. Only resources and the git server's address are
+// changed.
 import { execFileSync } from 'node:child_process'
 import { createReadStream, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -34,7 +35,7 @@ const withTensorFlow = `${read('../distributed/project/parameter_server.py').rep
     result = f"{session.run(weight):.2f} on {weight.device}"`
 
 describe(
-  "the design's documents",
+  "Apache Submarine's example specs",
   { ...allOf(needs.engine, commands('micromamba', 'git', 'sshd')), timeout: 300_000 },
   () => {
     const root = mkdtempSync('/tmp/git-')

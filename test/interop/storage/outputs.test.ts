@@ -10,7 +10,7 @@ import { Hosts } from '../training/hosts.ts'
 import { startS3 } from './servers.ts'
 import { sh, User } from './users.ts'
 
-const patience = { timeout: 150_000, interval: 1000 }
+const longWait = { timeout: 150_000, interval: 1000 }
 
 describe('outputs on a storage', { ...allOf(needs.engine, commands('micromamba')), timeout: 300_000 }, () => {
   let hosts: Hosts
@@ -42,7 +42,7 @@ describe('outputs on a storage', { ...allOf(needs.engine, commands('micromamba')
     await hosts?.stop()
   })
 
-  it('refuses credentials that cannot write', async () => {
+  it('rejects read-only credentials for the output storage', async () => {
     await login(s3.reader)
     expect(await admin.fails(['storage', 'outputs', 's3://data/outputs'])).toContain('AccessDenied')
     await login(s3.credentials)
@@ -51,24 +51,24 @@ describe('outputs on a storage', { ...allOf(needs.engine, commands('micromamba')
     )
   })
 
-  it("frees the nodes' disks", async () => {
+  it('moves outputs to S3 and deletes them from the nodes', async () => {
     const script =
       'head -c 20000000 /dev/urandom >/output/big; echo small >/output/small; sha256sum /output/big'
     digest = (await ana.ok(sh(script, '--name', 'train'))).slice(0, 64)
     const isOnNodes = () =>
       hosts.names.some((name) => existsSync(at(name, 'agent/blobs', digest.slice(0, 2), digest)))
     expect(isOnNodes()).toBe(true)
-    await expect.poll(() => isMoved('train'), patience).toBe(true)
-    await expect.poll(isOnNodes, patience).toBe(false)
+    await expect.poll(() => isMoved('train'), longWait).toBe(true)
+    await expect.poll(isOnNodes, longWait).toBe(false)
   })
 
-  it('serves logs, downloads, inputs and models from the storage alone', async () => {
+  it('serves logs, downloads, inputs and models from S3 when no node has a copy', async () => {
     for (const name of hosts.names) {
       await hosts.killAgent(name)
       for (const store of ['blobs', 'streams']) rmSync(at(name, 'agent', store), { recursive: true })
       hosts.restartAgent(name)
     }
-    await expect.poll(() => ana.ok(['logs', 'train', '--tail', '1']), patience).toContain(digest)
+    await expect.poll(() => ana.ok(['logs', 'train', '--tail', '1']), longWait).toContain(digest)
     await ana.ok(['cp', 'train:/output/big', at('big')])
     expect(hash('sha256', readFileSync(at('big')))).toBe(digest)
     expect(await ana.ok(sh('cat /in/small; date >/output/x', '--name', 'next', '--input', 'train:/in'))).toBe(
@@ -78,13 +78,13 @@ describe('outputs on a storage', { ...allOf(needs.engine, commands('micromamba')
   })
 
   it('deletes the files of a deleted experiment, unless a model uses them', async () => {
-    await expect.poll(() => isMoved('next'), patience).toBe(true)
+    await expect.poll(() => isMoved('next'), longWait).toBe(true)
     const { tasks } = await ana.json<Experiment>('experiment', 'get', 'train')
     for (const name of ['train', 'next']) await ana.ok(['experiment', 'delete', name, '--yes'])
-    await expect.poll(storedTasks, patience).toEqual([tasks[0]?.id])
+    await expect.poll(storedTasks, longWait).toEqual([tasks[0]?.id])
     await ana.ok(['model', 'download', 'weights', 'big', '--to', at('model')])
     expect(hash('sha256', readFileSync(at('model')))).toBe(digest)
     await ana.ok(['model', 'delete', 'weights', '--yes'])
-    await expect.poll(storedTasks, patience).toEqual([])
+    await expect.poll(storedTasks, longWait).toEqual([])
   })
 })

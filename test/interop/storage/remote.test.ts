@@ -71,7 +71,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
     return `http://${address}:${(server.address() as AddressInfo).port}`
   }
 
-  describe.each([...servers, 'nfs'] as const)('%s', (type) => {
+  describe.each([...servers, 'nfs'] as const)('file operations on %s', (type) => {
     test('writes, lists, reads, replaces and deletes files', async () => {
       const remote = await open(type)
       await remote.check()
@@ -103,7 +103,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await failure(remote.read('data/tree/b'))).toMatch(/^not_found: File data\/tree\/b not found/)
     })
 
-    test('transfers a file of several parts, and reads ranges', async () => {
+    test('uploads a large file in parts, and reads byte ranges', async () => {
       const remote = await open(type)
       const content = randomBytes(40 * 1024 ** 2)
       await put(remote, 'data/large', content)
@@ -128,13 +128,13 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await text((await remote.read('data/failed/file')).body)).toBe('old')
     })
 
-    test('refuses a key that leaves its directory', async () => {
+    test('rejects a storage key with path traversal', async () => {
       expect(await failure((await open(type)).read('data/../../etc/passwd'))).toContain('is not supported')
     })
   })
 
-  describe.each(servers)('%s', (type) => {
-    test("applies the rights of the user's credentials", async () => {
+  describe.each(servers)('connections to %s', (type) => {
+    test('allows reads and denies writes with read-only credentials', async () => {
       await put(await open(type), 'data/shared', 'text')
       const { reader } = { s3, azure, hdfs }[type]
       const remote = await open(type, { credentials: reader, buckets: ['data'] })
@@ -145,7 +145,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       )
     })
 
-    test('explains wrong credentials', async () => {
+    test('suggests a storage login when the credentials are wrong', async () => {
       const wrong = randomBytes(24).toString('base64url')
       const credentials = {
         s3: { ...s3.credentials, secret_key: wrong },
@@ -158,7 +158,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await failure(work, wrong)).toMatch(/^source_failed.*`submarine storage login lab`/)
     })
 
-    test('explains a wrong address', async () => {
+    test('distinguishes an unknown host, a refused connection and a wrong protocol', async () => {
       const check = async (url: string) => failure((await open(type, { url: `${url}/lab` })).check())
       expect(await check('http://storage.invalid')).toContain('the host name is unknown')
       expect(await check(`http://${lan.hosts[0]!.address}:9`)).toContain('the connection was refused')
@@ -175,7 +175,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(listener).not.toHaveBeenCalled()
     })
 
-    test('reports a download that is cut short', async () => {
+    test('reports a truncated download', async () => {
       const url = await serve(`${lan.bridge.prefix}.1`, (request, response) => {
         const FileStatus = { pathSuffix: '', type: 'FILE', length: 100, modificationTime: 1 }
         if (request.url?.includes('GETFILESTATUS')) return void response.end(JSON.stringify({ FileStatus }))
@@ -189,7 +189,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
   })
 
   test.each(['s3', 'azure'] as const)(
-    '%s explains a missing bucket and an untrusted certificate',
+    'reports a missing bucket and an untrusted certificate on %s',
     async (type) => {
       expect(await failure(keys(await open(type), 'absent/x'))).toMatch(/^not_found: \w+ absent not found/)
       expect(await failure((await open(type, { ca: undefined })).check())).toMatch(
@@ -198,7 +198,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
     },
   )
 
-  test("s3 is anonymous without credentials, and ignores the environment's", async () => {
+  test('accesses S3 anonymously without credentials, and ignores AWS environment variables', async () => {
     await put(await open('s3'), 'public/file', 'text')
     vi.stubEnv('AWS_ACCESS_KEY_ID', s3.credentials.access_key)
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', s3.credentials.secret_key)
@@ -208,7 +208,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
     expect(await failure(keys(remote, 'private'))).toContain('requires credentials')
   })
 
-  test('hdfs refuses a redirect to loopback', async () => {
+  test('rejects an HDFS redirect to a loopback address', async () => {
     const listener = vi.fn<RequestListener>((_, response) => response.end())
     const location = `${await serve('127.0.0.1', listener)}/?delegation=TOKEN`
     const url = await serve(`${lan.bridge.prefix}.1`, (_, response) =>
@@ -220,7 +220,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
     expect(listener).not.toHaveBeenCalled()
   })
 
-  test('nfs follows symlinks only inside the share', async () => {
+  test('follows NFS symlinks only inside the share', async () => {
     await mkdir(path.join(share, 'inner'))
     await writeFile(path.join(share, 'inner/file'), 'text')
     await symlink('file', path.join(share, 'inner/link'))

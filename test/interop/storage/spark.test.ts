@@ -54,7 +54,7 @@ describe('Spark', { ...requirements, timeout: 300_000 }, () => {
     return stdout
   }
 
-  it('runs a script in local mode, and saves its Parquet files', async () => {
+  it('runs a Spark script in local mode, and saves its Parquet files', async () => {
     const output = await run('local', '--type', 'spark', '--', 'etl.py')
     expect(output).toContain('master local[1]')
     expect(output).toContain('sum 328350')

@@ -45,11 +45,14 @@ describe('apache-submarine', { ...allOf(needs.engine, outside(!!bin, 'PyPI')), t
   const connect = /```python\n(.*?)```/s.exec(guide)?.[1]
   const scenarios = readFileSync(path.join(import.meta.dirname, 'scenarios.py'), 'utf8')
 
-  it.each(['login', 'experiments', 'replacement', 'templates', 'notebooks', 'models'])('%s', async (name) => {
-    const script = path.join(lab.folder, `${name}.py`)
-    await writeFile(script, `${connect}\n${scenarios}\n${name}()\nprint("passed")`)
-    expect((await exec(`${bin}/python`, [script], { env, timeout: 90_000 })).stdout).toBe('passed\n')
-  })
+  it.each(['login', 'experiments', 'replacement', 'templates', 'notebooks', 'models'])(
+    'runs the "%s" scenario with the Apache Submarine Python client',
+    async (name) => {
+      const script = path.join(lab.folder, `${name}.py`)
+      await writeFile(script, `${connect}\n${scenarios}\n${name}()\nprint("passed")`)
+      expect((await exec(`${bin}/python`, [script], { env, timeout: 90_000 })).stdout).toBe('passed\n')
+    },
+  )
 })
 
 it('builds the Java example with Maven, and submits a job', { ...needs.engine, timeout }, async () => {

@@ -32,7 +32,9 @@ interface Template {
 const readTemplate = async (...file: string[]) =>
   parse(await readFile(path.join(...file), 'utf8')) as Template
 
-/** Installs a template's kernel on this machine, and returns its prefix. A mount spares each host a copy of 2 GB. */
+/**
+ * Installs a template's kernel on this machine, and returns its prefix. Hosts mount it to avoid copying 2 GB.
+ */
 async function installKernel(name: string): Promise<string | undefined> {
   const { kernel } = (await readTemplate(templates, name, 'template.yaml')).experiment
   if (!kernel) return undefined
@@ -109,7 +111,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
   }
 
   describe('deepfm.ctr', () => {
-    it("declares the design's parameters", async () => {
+    it("declares all parameters of Apache Submarine's DeepFM template", async () => {
       const summarize = ({ parameters }: Template) =>
         parameters.map((one) => [one.name, !!one.required, one.default])
       expect(summarize(await readTemplate(templates, 'deepfm.ctr/template.yaml'))).toEqual(
@@ -117,10 +119,10 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       )
     })
 
-    it("runs the design's parameters on one node, with its data and its model on HDFS", async () => {
+    it("trains DeepFM on one node with Apache Submarine's example parameters and data on HDFS", async () => {
       const hdfs = await startHdfs(cluster.hosts.machine('gpu-3').host)
       onTestFinished(hdfs.stop)
-      // A DataNode sends "100 Continue" unasked, which fetch refuses.
+      // A DataNode sends an unsolicited "100 Continue", which fetch rejects.
       const curl = (target: string, ...options: string[]) =>
         exec('curl', ['-fsSL', ...options, `${hdfs.url}/webhdfs/v1/user/submarine${target}&user.name=root`])
       for (const file of await readdir(at('clicks')))
@@ -169,21 +171,24 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
   it.for([
     ['text-classification', 'bert', 'reviews', { negative: 0, positive: 1 }],
     ['image-classification', 'vit', 'colors', { blue: 0, green: 1, red: 2 }],
-  ] as const)('%s learns the labels', async ([template, model, data, label2id]) => {
-    await cluster.cli('model', 'register', model, '--from', `./${model}`)
-    await run(template, model, {
-      data: `dataset://${data}`,
-      model: `model://${model}`,
-      learning_rate: 0.01,
-      epochs: 6,
-    })
-    const result = await runOf(model)
-    expectFallingLoss(result)
-    expect(result.metrics['val/accuracy']?.last).toBeGreaterThan(0.9)
-    expect(JSON.parse(await readOutput(model, 'model/config.json'))).toMatchObject({ label2id })
-  })
+  ] as const)(
+    'trains an accurate classifier with the %s template',
+    async ([template, model, data, label2id]) => {
+      await cluster.cli('model', 'register', model, '--from', `./${model}`)
+      await run(template, model, {
+        data: `dataset://${data}`,
+        model: `model://${model}`,
+        learning_rate: 0.01,
+        epochs: 6,
+      })
+      const result = await runOf(model)
+      expectFallingLoss(result)
+      expect(result.metrics['val/accuracy']?.last).toBeGreaterThan(0.9)
+      expect(JSON.parse(await readOutput(model, 'model/config.json'))).toMatchObject({ label2id })
+    },
+  )
 
-  it('llm-fine-tuning teaches a model an answer, which it gives through /v1 as GGUF', async () => {
+  it('fine-tunes an LLM, converts it to GGUF and serves the learned answer through /v1', async () => {
     const template = 'llm-fine-tuning'
     const files = ['config.json', 'tokenizer.json', 'tokenizer_config.json', 'model.safetensors']
     const smol = await installed(smolRepository, (directory) =>
@@ -219,7 +224,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     })
   })
 
-  it('tabular-automl registers the best model, and batch-scoring applies it with lineage', async () => {
+  it('registers the best tabular-automl model, and applies it in batch-scoring with lineage', async () => {
     await run('tabular-automl', 'automl', { data: 'dataset://customers', register_as: 'churn', folds: 2 })
     const search = await stepOf('automl', 'search')
     const ranking = (await readOutput(search, 'leaderboard.csv')).split('\n').slice(1)
@@ -242,7 +247,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     })
   })
 
-  it('tabular-automl ranks regressors', async () => {
+  it('trains a regression model with the tabular-automl template', async () => {
     const values = { data: 'dataset://customers/rows.csv', target: 'usage', task: 'regression' }
     await run('tabular-automl', 'regression', { ...values, register_as: 'usage', folds: 2 })
     expect((await runOf(await stepOf('regression', 'search'))).metrics['val/r2']?.last).toBeGreaterThan(0.5)
@@ -260,17 +265,17 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
       expect((await runOf(steps[3]?.id ?? '')).metrics['test/auc']?.last).toBeGreaterThan(0.9)
     }
 
-    it('passes a table through its four steps', async () => {
+    it('runs all four steps of the xgboost-pipeline template', async () => {
       await run(template, 'boosted', { data: 'dataset://customers' })
       await expectValidated('boosted')
     })
 
-    it("supplies the code for the design's pipeline.yaml, in the default environment", async () => {
+    it("runs Apache Submarine's example pipeline.yaml in the default environment", async () => {
       await cp(path.join(templates, template), at('ctr'), { recursive: true })
       await cp(at('customers'), at('ctr/data'), { recursive: true })
       await cluster.cli('environment', 'set', 'spark', '--image', imageOf(template))
       await cluster.cli('environment', 'default', 'spark')
-      // The mount stands for the content of the image.
+      // The mount substitutes for the content of the image.
       const design = await readFile(path.join(documents, 'pipeline.yaml'), 'utf8')
       await writeFile(at('pipeline.yaml'), `${design}  mounts: [${prefixOf(template)}]\n`)
       await cluster.cli('experiment', 'submit', '-f', 'pipeline.yaml', '--code', 'ctr', '--wait')
@@ -278,7 +283,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     })
   })
 
-  it('hyperparameter-search finds the minimum of a command', async () => {
+  it('evaluates every grid point with the hyperparameter-search template', async () => {
     const script = 'import submarine, sys; submarine.log_metric("loss", (int(sys.argv[1]) - 2) ** 2)'
     const command = JSON.stringify(['python3', '-c', script, '{{x}}'])
     const values = { command, space: 'x=int:1:4', minimize: 'loss', algorithm: 'grid' }

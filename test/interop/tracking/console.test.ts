@@ -113,7 +113,7 @@ describe('tracking in the console', needs.chromium, () => {
   })
   afterEach(() => expect(visit.faults).toEqual([]))
 
-  it('opens the link that MLflow prints after a login, and shows the whole run', async () => {
+  it("opens the run link that MLflow prints, and shows the run's charts, files and model", async () => {
     await visit.goto(/run adam-14 at: \S+(\/mlflow\/#\S+)/.exec(output)![1]!)
     await new LoginPage(page).logIn('admin', password)
     await page.getByText('python train.py --solver adam').waitFor()
@@ -138,7 +138,7 @@ describe('tracking in the console', needs.chromium, () => {
     await link('adam-1').waitFor()
   })
 
-  it('sorts and filters the table, and restores the view from the URL', async () => {
+  it('sorts and filters the runs table, and restores the view from the URL', async () => {
     await visit.goto(/View experiment at: \S+(\/mlflow\/#\S+)/.exec(output)![1]!)
     await expect.poll(names).toHaveLength(50)
     await button('Columns').click()
@@ -219,7 +219,7 @@ describe('tracking in the console', needs.chromium, () => {
     await dialog.getByText('▲ NaN').waitFor()
   })
 
-  it('fills a new project live, and pages, deletes and restores its runs', async () => {
+  it('shows new runs of a project live, and paginates, deletes and restores them', async () => {
     await visit.goto('/projects')
     await button('New project').click()
     await page.getByRole('dialog').getByLabel('Name').fill('sweep')

@@ -6,7 +6,7 @@ import { exec } from '../serving/cluster.ts'
 import { trainersPrefix } from './programs.ts'
 
 test(
-  "our reading of event files equals TensorBoard's",
+  'reads the same scalars from event files as TensorBoard',
   { ...commands('micromamba'), timeout: 1_200_000 },
   async () => {
     const { folder, collector, points, notes, log } = await collectorRig({ eventsDirectory: 'output/other' })

@@ -19,23 +19,26 @@ describe('MLflow clients', { ...outside(!!bin3 && !!bin2, 'PyPI'), timeout: 400_
   it.each([
     [3, bin3],
     [2, bin2],
-  ])('MLflow %i logs, searches, registers and loads', async (major, bin) => {
-    const cwd = await mkdtemp(path.join(lab.folder, 'client-'))
-    // A retry would hide a wrong status. Inferring a model's requirements takes minutes.
-    const strict = { MLFLOW_HTTP_REQUEST_MAX_RETRIES: '0', MLFLOW_REQUIREMENTS_INFERENCE_TIMEOUT: '1' }
-    const env = { ...clientEnv(lab, lab.agents[1]), ...strict }
-    const { stdout, stderr } = await python(bin, cwd, env, path.join(scripts, 'workflow.py'))
-    expect(stderr).not.toContain('error during sklearn autologging')
-    expect(stdout).toMatch(/\/mlflow\/#\/experiments\/\d+\/runs\/\w+/)
-    const params = { model: `promoted-${major}`, version: '1' }
-    expect(await lab.client().call('models.version', { params })).toMatchObject({
-      format: 'mlflow',
-      source: { kind: 'run' },
-    })
-  })
+  ])(
+    'logs and searches runs, and registers and loads models, with the MLflow %i client',
+    async (major, bin) => {
+      const cwd = await mkdtemp(path.join(lab.folder, 'client-'))
+      // A retry would hide a wrong status. Inferring a model's requirements takes minutes.
+      const strict = { MLFLOW_HTTP_REQUEST_MAX_RETRIES: '0', MLFLOW_REQUIREMENTS_INFERENCE_TIMEOUT: '1' }
+      const env = { ...clientEnv(lab, lab.agents[1]), ...strict }
+      const { stdout, stderr } = await python(bin, cwd, env, path.join(scripts, 'workflow.py'))
+      expect(stderr).not.toContain('error during sklearn autologging')
+      expect(stdout).toMatch(/\/mlflow\/#\/experiments\/\d+\/runs\/\w+/)
+      const params = { model: `promoted-${major}`, version: '1' }
+      expect(await lab.client().call('models.version', { params })).toMatchObject({
+        format: 'mlflow',
+        source: { kind: 'run' },
+      })
+    },
+  )
 
   it.each(['a follower', 'the leader'])(
-    'a leader kill loses and doubles no point sent to %s',
+    'stores each MLflow metric sent to %s exactly once when the leader is killed',
     async (target) => {
       const leader = await lab.leader()
       const agent = target === 'the leader' ? leader : lab.agents.find((one) => one !== leader)

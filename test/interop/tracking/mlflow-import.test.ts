@@ -30,7 +30,7 @@ async function startProxy(target: string) {
 }
 
 it(
-  'imports an MLflow server, continues after failures, and copies nothing twice',
+  "imports an MLflow server's data, resumes after failures and copies nothing twice",
   { ...outside(!!bin, 'PyPI'), timeout: 400_000 },
   async () => {
     const server = await startMlflow(bin)

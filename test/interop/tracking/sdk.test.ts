@@ -61,7 +61,7 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
     return JSON.parse(stdout)
   }
 
-  test('pip installs the wheel on Python 3.8, and mypy checks the package and its callers', async () => {
+  test('installs the SDK wheel on Python 3.8, and type-checks it and its callers with mypy', async () => {
     const [options, bin] = [{ cwd: lab.folder, env: {} }, path.join(lab.folder, 'venv/bin')]
     await exec(`${oldest}/bin/python`, ['-m', 'venv', 'venv'], options)
     const guide = await readFile(path.join(import.meta.dirname, '../../../docs/guide/python-sdk.md'), 'utf8')
@@ -188,7 +188,7 @@ describe('a task in a container', { ...allOf(needs.engine, programs), timeout },
   }, timeout)
   afterAll(() => hosts?.stop())
 
-  test('imports the SDK, and loses nothing while its agent is down', async () => {
+  test('provides the SDK in a container, and loses no metric or model while the agent is down', async () => {
     const task = pythonSource(`
       assert sys.path[1] == "/mine"
       submarine.log_metric("m", 0)

@@ -66,14 +66,14 @@ describe(
       await hosts?.stop()
     })
 
-    it('a run has all scalars when its task has ended, and gets them while it runs', async () => {
+    it('imports TensorBoard scalars from both finished and running tasks', async () => {
       await train('done', 5)
       expect(await pointsOf('done')).toBe(5)
       live = (await train('live', 10_000, '--detach', '--tensorboard')).trim()
       await expect.poll(() => pointsOf('live'), slow).toBeGreaterThan(0)
     })
 
-    it('starts with the experiment, and opens with one click', async () => {
+    it('starts TensorBoard with an experiment, and opens it with one click', async () => {
       await expect.poll(sessions, slow).toMatchObject([{ tensorboard: [live], state: 'ready' }])
       const page = await context.newPage()
       await page.goto(`/experiments/${live}`)
@@ -91,7 +91,7 @@ describe(
       await Promise.all([page.close(), board.close()])
     })
 
-    it('refuses requests that bypass the gateway', async () => {
+    it('rejects TensorBoard requests that bypass the gateway', async () => {
       const id = (await sessions())[0]?.id ?? ''
       const script = `import http.client, os
 server = http.client.HTTPConnection("127.0.0.1", int(os.environ["PORT"]))
@@ -100,7 +100,7 @@ exit(server.getresponse().status - 400)`
       await expect(hosts.cli(['exec', id, '--', 'python3', '-c', script])).rejects.toThrow('exited with 3:')
     })
 
-    it("opens from the Python SDK's link as soon as it has started", async () => {
+    it('opens TensorBoard from the link that the Python SDK returns', async () => {
       const env = {
         ...process.env,
         ...hosts.env,
@@ -117,7 +117,7 @@ exit(server.getresponse().status - 400)`
       await board.close()
     })
 
-    it('shows a selection, follows a task on another node, and stops although its tab keeps polling', async () => {
+    it('shows several experiments live in TensorBoard, and stops when idle despite an open tab', async () => {
       await hosts.cli(['node', 'uncordon', 'gpu-1'])
       await hosts.cli(['node', 'cordon', 'gpu-2'])
       const { id, url, node } = await hosts.json<Session & { url: string }>(

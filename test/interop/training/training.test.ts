@@ -18,7 +18,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
 
   beforeAll(async () => {
     hosts = await Hosts.start(3)
-    // A mount spares three engines an image of 1.7 GB.
+    // Mounting the environment avoids loading a 1.7 GB image into three engines.
     await hosts.cli(
       ['admin', 'policy', 'set', '-'],
       JSON.stringify({ mounts: [{ path: pytorch, for: ['user:admin'] }] }),

@@ -6,16 +6,20 @@ import { commands } from '../../setup/needs.ts'
 
 const workflow = readFileSync('.github/workflows/ci.yml', 'utf8')
 
-it('passes actionlint and ShellCheck', { ...commands('micromamba'), timeout: 600_000 }, () => {
-  const bin = `${condaEnvironment('actionlint=1.7.12', 'shellcheck=0.11.0')}/bin`
-  const lint = (input: string) =>
-    spawnSync(`${bin}/actionlint`, ['-shellcheck', `${bin}/shellcheck`, '-'], { input, encoding: 'utf8' })
-  expect(lint(workflow)).toMatchObject({ status: 0, stdout: '' })
-  // actionlint passes if it cannot find ShellCheck.
-  expect(lint(workflow.replace('run: npm ci', 'run: npm ci $UNQUOTED')).stdout).toContain('SC2086')
-})
+it(
+  'finds no actionlint or ShellCheck error in the CI workflow',
+  { ...commands('micromamba'), timeout: 600_000 },
+  () => {
+    const bin = `${condaEnvironment('actionlint=1.7.12', 'shellcheck=0.11.0')}/bin`
+    const lint = (input: string) =>
+      spawnSync(`${bin}/actionlint`, ['-shellcheck', `${bin}/shellcheck`, '-'], { input, encoding: 'utf8' })
+    expect(lint(workflow)).toMatchObject({ status: 0, stdout: '' })
+    // actionlint passes if it cannot find ShellCheck.
+    expect(lint(workflow.replace('run: npm ci', 'run: npm ci $UNQUOTED')).stdout).toContain('SC2086')
+  },
+)
 
-it("fails its smoke test if Electron's binary is missing", () => {
+it('fails the CI smoke test if the Electron binary is missing', () => {
   const [command = ''] = /npm run smoke:electron.*/.exec(workflow) ?? []
   const env = { ...process.env, CI: '', ELECTRON_OVERRIDE_DIST_PATH: '/nonexistent' }
   const { status, stderr } = spawnSync(command, { shell: true, env, encoding: 'utf8' })

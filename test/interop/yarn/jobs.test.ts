@@ -79,13 +79,13 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     await expect(site.run('big', 'large', script)).rejects.toThrow(/out of memory/i)
   })
 
-  it.concurrent('fails jobs that YARN can never run', async () => {
+  it.concurrent('fails a YARN job that requests an unknown queue or unavailable GPUs', async () => {
     await site.register('typo', '--user', 'ml', '--set', 'queue=missing')
     await expect(site.run('typo', 'queue', 'true')).rejects.toThrow('unknown queue: missing')
     await expect(site.run('big', 'gpu', 'true', '--gpu', '1')).rejects.toThrow('yarn.io/gpu')
   })
 
-  it.concurrent('says in the check what is missing', async () => {
+  it.concurrent('reports a missing home directory and an unreachable agent in the YARN check', async () => {
     await site.register('stranger', '--user', 'stranger')
     await expect(site.cli('cluster', 'compute', 'check', 'stranger')).rejects.toThrow(
       /Permission denied.*home directory/s,
@@ -94,7 +94,7 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     await expect(site.cli('cluster', 'compute', 'check', 'far')).rejects.toThrow('Cannot reach the agent at')
   })
 
-  it('explains a container that could not be launched', async () => {
+  it('reports why a YARN container failed to launch', async () => {
     await site.hadoop.hdfs('user/other?op=MKDIRS&permission=777', '-XPUT')
     await site.register('other', '--user', 'other')
     await site.hadoop.hdfs('tmp?op=SETPERMISSION&permission=755', '-XPUT')
@@ -103,7 +103,7 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     )
   })
 
-  it('leaves only one copy of Node.js behind', async () => {
+  it('cleans up all YARN applications and files except the cached Node.js', async () => {
     const { yarn, hdfs, directory } = site.hadoop
     await expect.poll(() => yarn('apps?states=ACCEPTED,RUNNING'), slow).not.toContain('application_')
     await expect.poll(() => hdfs('user/ml?op=GETCONTENTSUMMARY'), slow).toContain('"fileCount":1,')

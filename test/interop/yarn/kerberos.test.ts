@@ -31,23 +31,26 @@ describe('Hadoop in secure mode', { ...allOf(needsYarn, needs.kerberos), timeout
     for (const stop of stops) await stop()
   })
 
-  it.concurrent('passes the check only with a valid keytab', async () => {
+  it.concurrent('passes the YARN check only with a valid keytab', async () => {
     await site.register('anonymous', '--user', 'ml')
     await expect(check('anonymous')).rejects.toThrow(/ResourceManager.*HTTP 401.*HDFS.*HTTP 401/s)
     await expect(check('outdated')).rejects.toThrow('Export a new keytab')
     expect(await check('big')).toContain('A container started and reached an agent')
   })
 
-  it.concurrent('runs a job as the principal, labels its ignored image, and deletes it', async () => {
-    expect(await site.run('big', 'job', 'echo in $CONTAINER_ID', '--image', 'no/such-image:1')).toContain(
-      'in container_',
-    )
-    expect(await site.lab.get('job')).toMatchObject({ state: 'Succeeded', tasks: [{ isolation: 'none' }] })
-    expect(await site.hadoop.yarn('apps?')).toContain('"user":"ml"')
-    const files = () => site.hadoop.hdfs('user/ml?op=GETCONTENTSUMMARY')
-    await vi.waitFor(async () => expect(await files()).toContain('"fileCount":1,'), {
-      timeout: 200_000,
-      interval: 1000,
-    })
-  })
+  it.concurrent(
+    'runs a YARN job as the Kerberos principal, marks it as not isolated and cleans up',
+    async () => {
+      expect(await site.run('big', 'job', 'echo in $CONTAINER_ID', '--image', 'no/such-image:1')).toContain(
+        'in container_',
+      )
+      expect(await site.lab.get('job')).toMatchObject({ state: 'Succeeded', tasks: [{ isolation: 'none' }] })
+      expect(await site.hadoop.yarn('apps?')).toContain('"user":"ml"')
+      const files = () => site.hadoop.hdfs('user/ml?op=GETCONTENTSUMMARY')
+      await vi.waitFor(async () => expect(await files()).toContain('"fileCount":1,'), {
+        timeout: 200_000,
+        interval: 1000,
+      })
+    },
+  )
 })
