@@ -7,7 +7,7 @@ import { planSteps } from '../../agent/scheduler/plan.ts'
 import { calm } from '../../agent/scheduler/surroundings.ts'
 import type { Lab } from './lab.ts'
 
-/** What decides where waiting work goes. */
+/** A scheduling policy, which places pending jobs. */
 export type Policy = (lab: Lab) => Command[]
 
 /** The production planner, on the index that follows the state. */
@@ -15,9 +15,9 @@ export const planner: Policy = (lab) => [
   ...finish(planSteps(lab.index, lab.state, calm(lab.now), { updateReasons: 'nothing' })).commands,
 ]
 
-/** One queue in the order of arrival; who finds no room keeps everybody behind waiting. */
+/** Strict order of arrival. A job that does not fit blocks all later jobs. */
 export const fifo: Policy = (lab) => inOrderOfArrival(lab, true)
-/** The same, but whoever finds room goes. */
+/** Order of arrival, skipping jobs that do not fit. */
 export const firstFit: Policy = (lab) => inOrderOfArrival(lab, false)
 
 function inOrderOfArrival(lab: Lab, strict: boolean): Command[] {

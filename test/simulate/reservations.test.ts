@@ -35,7 +35,7 @@ function reserve(lab: Lab, from: number, to: number, gpus: number | null = null)
   })
 }
 
-/** What the planner decides now is done, and what is placed begins. */
+/** Applies the planner's commands and starts the placed tasks. */
 function decide(lab: Lab): void {
   for (const command of planner(lab)) {
     lab.must(command)
@@ -47,8 +47,8 @@ function decide(lab: Lab): void {
 const explain = (lab: Lab, id: string) => finish(explainSteps(lab.state, calm(lab.now), id))
 const task = (lab: Lab, id: string) => lab.state.tasks.get(`${id}-worker-0`)
 
-describe('what is reserved', () => {
-  it('is waited for until its end, and that is told', () => {
+describe('reservations', () => {
+  it('predicts that a blocked job starts when the reservation ends', () => {
     const lab = new Lab(hostsFor(8))
     reserve(lab, -1, 5)
     lab.submit('a', spec(4, { timeout_seconds: 3600 }), 'ana')
@@ -58,7 +58,7 @@ describe('what is reserved', () => {
       reason: { code: 'reserved' },
       expected_start: { at: end, confidence: 'high' },
     })
-    // It goes after the other, which will then run for an hour and its grace.
+    // Job b starts after job a's one-hour limit and grace period.
     const after = new Date(lab.now + 6 * hour + 10_000).toISOString()
     expect(explain(lab, 'b')).toMatchObject({ expected_start: { at: after, confidence: 'low' } })
     expect(plan(lab.state, calm(lab.now)).holds).toMatchObject([
@@ -66,7 +66,7 @@ describe('what is reserved', () => {
     ])
   })
 
-  it('counts a part of a node as kept, and the rest as free', () => {
+  it('lets other users use only the unreserved GPUs of a node', () => {
     const lab = new Lab(hostsFor(8))
     reserve(lab, -1, 5, 6)
     lab.submit('a', spec(2), 'ana')
@@ -76,7 +76,7 @@ describe('what is reserved', () => {
     expect(explain(lab, 'b')).toMatchObject({ placeable: false })
   })
 
-  it('has work of others without a time limit make room when it begins, with the reason', () => {
+  it("evicts other users' jobs without a time limit when a reservation starts", () => {
     const lab = new Lab(hostsFor(8))
     lab.submit('endless', spec(2), 'ana')
     lab.submit('limited', spec(2, { timeout_seconds: 20 * 3600 }), 'ana')
@@ -97,7 +97,7 @@ describe('what is reserved', () => {
     expect(explain(lab, 'endless')).toMatchObject({ placeable: false, reason: { code: 'reserved' } })
   })
 
-  it('takes back no more devices than it lacks, from those who lose least', () => {
+  it('evicts only the newest job when that frees enough GPUs for a reservation', () => {
     const lab = new Lab(hostsFor(8))
     lab.submit('old', spec(4), 'ana')
     decide(lab)

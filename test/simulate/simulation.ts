@@ -4,8 +4,8 @@ import { type HostSpec, Lab } from './lab.ts'
 import { Meter } from './meter.ts'
 import type { Policy } from './policies.ts'
 
-/** What happens at a time, in order of time and then of entry. */
-interface Happening {
+/** A scheduled event. Events run in order of time, then of insertion. */
+interface ScheduledEvent {
   readonly at: number
   readonly order: number
   readonly run: () => void
@@ -15,15 +15,15 @@ export interface SimulationOptions {
   readonly hosts: readonly HostSpec[]
   readonly jobs: readonly Job[]
   readonly policy: Policy
-  /** What is submitted for a job. */
+  /** Returns the spec to submit for a job. */
   readonly spec?: (job: Job) => ExperimentSpec
-  /** Weights of teams; absent: all alike. */
+  /** The teams' fair-share weights, which are equal by default. */
   readonly weights?: Readonly<Record<string, number>>
   /** Called after every decision, before anything else happens. */
   readonly check?: (lab: Lab) => void
-  /** Nothing more happens after so many seconds. */
+  /** The simulation stops after this many seconds. */
   readonly untilSeconds?: number
-  /** Seconds between decisions when nothing happens but time. */
+  /** The seconds between planner passes when no event occurs. */
   readonly tickSeconds?: number
 }
 
@@ -33,7 +33,7 @@ export class Simulation {
   readonly meter: Meter
   readonly #options: SimulationOptions
   readonly #begin: number
-  readonly #queue: Happening[] = []
+  readonly #queue: ScheduledEvent[] = []
   readonly #jobs = new Map<string, Job>()
   readonly #ends = new Map<string, number>()
   #order = 0
@@ -78,7 +78,7 @@ export class Simulation {
     this.meter.submitted(job, this.lab.now)
   }
 
-  /** Until nothing more is decided: what was freed by one decision may allow the next. */
+  /** Repeats the policy until it changes nothing, because one decision may enable another. */
   #decide(): void {
     for (let round = 0; round < 20; round++) {
       const begun = performance.now()
@@ -105,7 +105,7 @@ export class Simulation {
     this.#endAt(id, this.lab.now + seconds * 1000)
   }
 
-  /** Asked to leave: it does so at the end of its grace, or when it ends by itself before. */
+  /** Ends a preempted job after its grace period, unless it finishes earlier. */
   #leave(id: string): void {
     const natural = this.#ends.get(id) ?? Infinity
     this.#endAt(id, Math.min(natural, this.lab.now + 30_000))
@@ -138,7 +138,7 @@ export class Simulation {
   }
 }
 
-/** As the admin's quota would. */
+/** Sets a team's fair-share weight through a quota. */
 function setWeight(lab: Lab, team: string, weight: number): void {
   const limits = {
     gpu: null,
@@ -156,10 +156,10 @@ function setWeight(lab: Lab, team: string, weight: number): void {
   lab.state = { ...lab.state, quotas: lab.state.quotas.set(`team:${team}`, row) }
 }
 
-const before = (a: Happening, b: Happening) => a.at < b.at || (a.at === b.at && a.order < b.order)
+const before = (a: ScheduledEvent, b: ScheduledEvent) => a.at < b.at || (a.at === b.at && a.order < b.order)
 
 /** A binary heap. */
-function push(heap: Happening[], one: Happening): void {
+function push(heap: ScheduledEvent[], one: ScheduledEvent): void {
   heap.push(one)
   for (let at = heap.length - 1; at > 0;) {
     const parent = (at - 1) >> 1
@@ -171,7 +171,7 @@ function push(heap: Happening[], one: Happening): void {
   }
 }
 
-function pop(heap: Happening[]): Happening | undefined {
+function pop(heap: ScheduledEvent[]): ScheduledEvent | undefined {
   const first = heap[0]
   const last = heap.pop()
   if (!last || !heap.length) return first

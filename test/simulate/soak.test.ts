@@ -8,11 +8,11 @@ import type { Lab } from './lab.ts'
 import { planner } from './policies.ts'
 import { Simulation } from './simulation.ts'
 
-/** Of virtual time. More of it: DAYS=30 npm test -- simulate/soak */
+/** The number of simulated days. For a longer run, use `DAYS=30 npm test -- simulate/soak`. */
 const days = Number(process.env['DAYS'] ?? 1)
 const gpus = 24
 
-/** Each device is of one task at most, on its own node; of each gang all runs or nothing. */
+/** Checks that each GPU belongs to at most one task on its node, and that no gang runs partly. */
 function check({ state }: Lab): void {
   const owners = new Map<string, string>()
   const parts = new Map<string, number>()
@@ -28,7 +28,7 @@ function check({ state }: Lab): void {
   for (const [id, running] of parts) expect(running, id).toBe(workloadOf(state, id)?.tasks.length)
 }
 
-/** Nodes are taken out and given back, until all have come back for what is submitted last: nobody would do it after that. */
+/** Cordons and uncordons random nodes. After `until`, it uncordons all nodes so that the last jobs can finish. */
 function disturb(lab: Lab, rng: Rng, until: number): void {
   if (lab.now > until) {
     for (const { id, cordon } of lab.state.nodes.values())
@@ -40,7 +40,7 @@ function disturb(lab: Lab, rng: Rng, until: number): void {
   if (rng.int(6) === 0) lab.propose({ type: 'node.uncordon', node })
 }
 
-it('a day and more of gangs, preemption and nodes that come and go: no device twice, nothing half placed, nothing left over', () => {
+it('keeps allocations consistent through a simulated day of gangs, preemption and cordons', () => {
   const rng = new Rng(11)
   let [decisions, leaving] = [0, 0]
   const jobs = generate({ seed: 11, days, gpus, ...usualMix, load: 1.1, limited: 0.5 })

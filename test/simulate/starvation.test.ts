@@ -6,11 +6,11 @@ import { Simulation } from './simulation.ts'
 
 const gpus = 24
 const hour = 3600
-/** After 48 h of waiting it counts as one class higher, and what runs then ends by its limit. */
+/** After 48 h, aging raises a pending job's priority by one level. Running jobs then end within their limits. */
 const longest = 48 * hour
 
 it.each([5, 6, 7])(
-  'what needs the whole cluster starts, however many small jobs come in between: seed %i',
+  'does not starve a whole-cluster job while small jobs keep arriving (seed %i)',
   (seed) => {
     const jobs = generate({ seed, days: 5, gpus, ...usualMix, load: 1 }).map((job) => {
       const seconds = Math.min(job.seconds, 6 * hour)

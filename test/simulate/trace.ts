@@ -2,7 +2,7 @@ import { priorityClasses } from '../../contract/index.ts'
 import type { Job } from './jobs.ts'
 import type { HostSpec } from './lab.ts'
 
-/** What is wrong with a file, and where. */
+/** An invalid trace or node file. */
 export class TraceError extends Error {}
 
 type Line = (column: string, fallback?: string) => string
@@ -32,7 +32,7 @@ function numberIn(line: Line, column: string, at: number, least: number, fallbac
   return value
 }
 
-/** In order of submission. */
+/** Parses a trace and returns its jobs in order of submission. */
 export function readTrace(text: string): Job[] {
   const jobs = linesOf(text, 'trace', ['submit_s', 'gpus', 'duration_s']).map(({ line, at }): Job => {
     const priority = priorityClasses.find((name) => name === line('class', 'normal'))

@@ -16,7 +16,7 @@ const repeated = (count: number, every: number, ...rest: Row): Row[] =>
   Array.from({ length: count }, (_, at) => [(at + 1) * every, ...rest])
 
 it.for(['', 336 * hour] as const)(
-  'a large job does not wait for a job of two weeks (limit: "%s")',
+  'does not make a large job wait for a two-week job (time limit: "%s")',
   (limit) => {
     const { largeWait } = replay('96,384,8,2', [
       [0, 336 * hour, 1, limit],
@@ -29,7 +29,7 @@ it.for(['', 336 * hour] as const)(
   },
 )
 
-it('a hold leaves a node whose only job turns out to run for weeks', () => {
+it("moves a large job's reserved capacity away from a node that stays busy for weeks", () => {
   const { largeWait } = replay('96,384,8,2', [
     [0, 336 * hour, 1],
     [0, 60, 7],
@@ -40,7 +40,7 @@ it('a hold leaves a node whose only job turns out to run for weeks', () => {
   expect(largeWait).toBeLessThanOrEqual(24 * hour)
 })
 
-it('a job that needs part of a quota gets it, although small jobs without limits keep arriving', () => {
+it('does not starve a large job under a quota while small jobs keep arriving', () => {
   const run = simulation('96,768,16,1', [[5 * hour, 600, 8], ...repeated(200, hour / 2, 4 * hour, 1)])
   run.lab.must({ type: 'quota.put', subject: 'cluster', change: { limits: { gpu: 12 } } })
   const { largeWait } = run.run().figures()
@@ -48,7 +48,7 @@ it('a job that needs part of a quota gets it, although small jobs without limits
   expect(largeWait).toBeLessThanOrEqual(17 * hour)
 })
 
-it('a share joins a partly used GPU and leaves the empty one for a whole job', () => {
+it('packs fractional jobs onto one GPU and leaves the other GPU free', () => {
   const figures = replay('16,64,1,2,1', [
     [0, 100, 1],
     [50, hour, 0.25],
@@ -67,6 +67,6 @@ it('a job without GPUs does not take the CPUs that free GPUs need', () => {
   expect(longestWait).toBe(0)
 })
 
-it('rejects a fraction above one GPU', () => {
+it('rejects a trace with a fractional GPU count above 1', () => {
   expect(() => readTrace('submit_s,duration_s,gpus\n0,1,1.5')).toThrow('line 2: gpus is 1.5')
 })
