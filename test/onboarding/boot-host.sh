@@ -1,10 +1,10 @@
 #!/bin/bash
-# The first process of a test's host: makes the machine around itself, then becomes its init. Runs in namespaces of its
-# own (network, mounts, processes, name, IPC), as root:   boot-host.sh FOLDER NAME CGROUP systemd|plain BASE
+# The first process of a test host: sets up its file systems, then becomes its init. Runs as root in new
+# network, mount, PID, UTS and IPC namespaces:   boot-host.sh FOLDER NAME CGROUP systemd|plain BASE
 set -euo pipefail
 folder=$1 name=$2 cgroup=$3 init=$4 base=$5
 
-# Cgroups of its own: what it sees as the top is below ours.
+# The host gets its own cgroup subtree, which it sees as the root.
 for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/*/; do
   [ -e "$hierarchy/cgroup.procs" ] || continue
   mkdir -p "$hierarchy/$cgroup"
@@ -20,7 +20,7 @@ mount --make-rprivate /
 mkdir -p "$folder"/{root,upper,work,docker,containerd}
 mount -t overlay overlay -o "lowerdir=$4,upperdir=$folder/upper,workdir=$folder/work" "$root"
 
-# What a machine has besides its disk.
+# Set up the virtual file systems and devices.
 mount -t proc proc "$root/proc"
 mount -t sysfs sysfs "$root/sys"
 mount -t tmpfs -o mode=755 tmpfs "$root/dev"
@@ -47,7 +47,7 @@ else
     if [ "$type" = cgroup2 ]; then mount -t cgroup2 cgroup "$root$at"; else mount -t cgroup -o "$kind" cgroup "$root$at"; fi
   done < <(grep " /sys/fs/cgroup/" /proc/mounts)
 fi
-# Layers of images cannot lie on layers.
+# Docker cannot store overlay layers on an overlay file system.
 mkdir -p "$root"/var/lib/{docker,containerd}
 mount --bind "$folder/docker" "$root/var/lib/docker"
 mount --bind "$folder/containerd" "$root/var/lib/containerd"
@@ -70,6 +70,6 @@ rmdir /run/old
 mkdir -p /run/sshd
 /usr/sbin/sshd
 if [ -e /etc/start-docker ]; then service docker start; fi
-# Buries what nobody else waits for.
+# Reap orphaned processes.
 exec sh -c "while :; do sleep 1000 & wait; done"
 ' host "$folder" "$name" "$init" "$base"

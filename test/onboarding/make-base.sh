@@ -1,6 +1,6 @@
 #!/bin/bash
-# Makes the Debian that the tests' hosts begin as, once, from where this machine gets its own packages; prints its folder.
-# Each host then has it as the lowest layer of its disk.
+# Builds the Debian base system for test hosts once, from the local package sources, and prints its directory.
+# Each host uses it as the lower layer of its root file system.
 set -euo pipefail
 packages=openssh-server,sudo,iproute2,procps,docker.io,iptables,systemd,systemd-sysv,dbus,libstdc++6
 cache=${SUBMARINE_TEST_CACHE:-/var/cache/submarine-tests}
@@ -13,7 +13,7 @@ if [ ! -e "$base" ]; then
   mirror=$(apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(COMPONENT)' 'Created-By: Packages' |
     awk -v suite="$suite" '$2 == suite && $3 == "main" { print $1; exit }')
   rm -rf "$cache/making"
-  # A mirror that stumbles once is no reason to fail.
+  # Retry after a temporary mirror error.
   for attempt in 1 2 3; do
     debootstrap --variant=minbase --include="$packages" "$suite" "$cache/making" "$mirror" >"$cache/log" 2>&1 && break
     [ $attempt -lt 3 ] || { tail -n 20 "$cache/log" >&2; exit 1; }
@@ -21,7 +21,7 @@ if [ ! -e "$base" ]; then
   done
   chroot "$cache/making" sh -eu <<'INSIDE'
 rm -rf /var/cache/apt/archives/*.deb /etc/ssh/ssh_host_*
-# Of each kind one: lab is asked for a password by sudo, ops is not, guest may not use it.
+# lab has sudo with a password, ops has it without one, and guest has no sudo.
 useradd --create-home --shell /bin/bash --groups sudo lab
 useradd --create-home --shell /bin/bash ops
 useradd --create-home --shell /bin/sh guest
