@@ -116,7 +116,7 @@ describe('the submarine command on a real cluster', () => {
   })
 
   it(
-    'sends only an edited file, records the diff, and downloads an identical directory',
+    'uploads only changed files, records the git diff and downloads an identical directory',
     needs.git,
     async () => {
       const cwd = join(lab.folder, 'round-trip')

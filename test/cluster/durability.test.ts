@@ -32,7 +32,7 @@ async function underReplicatedMetric(): Promise<number> {
   return Number(/data_at_risk_items\{state="under_replicated"\} (\d+)/.exec(text)?.[1])
 }
 
-it('loses nothing when two of five hosts are destroyed one after another, without an admin', async () => {
+it('re-replicates data automatically when two of five hosts are destroyed in turn', async () => {
   await destroy(await lab.leader())
   const { state, nodes } = await lab.client().call('cluster.replication', { query: { consistency: 'local' } })
   expect(state).toBe('under_replicated')
@@ -52,7 +52,7 @@ it('loses nothing when two of five hosts are destroyed one after another, withou
   expect((await cli('cluster', 'status')).stdout).toContain('fully replicated')
 })
 
-it('repairs a flipped bit in a blob that nothing reads', async () => {
+it('repairs a flipped bit in a blob during the background scrub', async () => {
   const content = `plot ${seeded[0]?.text}`
   const [file = ''] = await replicaFiles(lab, 'blobs', hash('sha256', content))
   await writeFile(file, content.replace('p', 'q'))

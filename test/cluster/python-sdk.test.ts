@@ -166,7 +166,7 @@ describe('the Python SDK', needs.python, () => {
     )
   })
 
-  test('manages resources and admin objects, and reads all pages', async () => {
+  test('manages secrets, users and environments from Python, and paginates lists', async () => {
     await python(`
       from unittest import TestCase
       client, raises = submarine.Client(), TestCase().assertRaisesRegex

@@ -105,7 +105,7 @@ it('restores runs from a backup, and replicates them to a new node', async () =>
   for (const agent of [first, second]) await expectAllPoints(agent)
 })
 
-it('loses only the damaged run if no node has an intact database, and still backs up', async () => {
+it('loses only the damaged run when every copy of the tracking database is corrupt', async () => {
   const agents = lab.agents.slice(0, 2)
   const damaged = params
   params = { run: (await lab.client().call('runs.create', { body: { project: 'vision', name: 'next' } })).id }

@@ -54,7 +54,7 @@ describe('datasets and downloads', needs.engine, () => {
     expect([columns[1], rows[99], truncated]).toEqual([{ name: 'sum', type: 'BIGINT' }, ['Lima', '1'], true])
   })
 
-  it("queries a dataset, but not the agent's files", async () => {
+  it("lets SQL query a dataset, but not read the agent's files", async () => {
     await admin.ok([
       'dataset',
       'sql',

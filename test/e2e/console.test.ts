@@ -172,7 +172,7 @@ describe('the console', needs.chromium, () => {
     }
   })
 
-  it('uploads a directory from the form, and sends no content the second time', async () => {
+  it('uploads a directory from the form, and skips unchanged files on the second upload', async () => {
     const project = join(lab.folder, 'project')
     await mkdir(join(project, 'lib'), { recursive: true })
     await writeFile(join(project, 'lib/größe %0A.txt'), 'from the browser\n')

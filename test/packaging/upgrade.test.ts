@@ -26,7 +26,7 @@ interface Host {
   readonly service: ChildProcess
 }
 
-let folder: string
+let directory: string
 let supervise: string
 const hosts: Host[] = []
 let frozen: Frozen
@@ -53,13 +53,13 @@ const client = clientOf(() => hosts.map(({ url }) => url))
 /** Starts an agent, and returns its address. */
 async function startHost(name: string, how: string): Promise<string> {
   const [tls, http] = await freePorts(2)
-  const data = path.join(folder, name)
-  const settings = path.join(folder, `${name}.env`)
+  const data = path.join(directory, name)
+  const settings = path.join(directory, `${name}.env`)
   const options = `--name ${name} --bind 127.0.0.1:${tls} --advertise 127.0.0.1:${tls} --gateway-port 0 --http-loopback ${http} --no-docker --process-runtime --share-cpu 2 --share-memory 1Gi --log-level info`
   await writeFile(settings, `SUBMARINE_FIRST_START="${how}"\nSUBMARINE_OPTIONS="${options}"\n`)
   const env = {
     PATH: '/usr/sbin:/usr/bin:/sbin:/bin',
-    HOME: folder,
+    HOME: directory,
     LANG: 'C.UTF-8',
     SUBMARINE_SETTINGS: settings,
     SUBMARINE_DATA: data,
@@ -68,7 +68,7 @@ async function startHost(name: string, how: string): Promise<string> {
     FAKETIME: clockOffset,
     FAKETIME_DONT_FAKE_MONOTONIC: '1',
   }
-  const log = path.join(folder, `${name}.log`)
+  const log = path.join(directory, `${name}.log`)
   const service = spawn('sh', ['-c', `exec "$0" >>"$1" 2>&1`, supervise, log], { env, stdio: 'ignore' })
   hosts.push({ name, data, url: `http://127.0.0.1:${http}`, service })
   return `127.0.0.1:${tls}`
@@ -88,7 +88,7 @@ async function settled(): Promise<Upgrade> {
     180,
   ).catch(async (error: unknown) => {
     const logs = await Promise.all(
-      hosts.map(({ name }) => readFile(path.join(folder, `${name}.log`), 'utf8')),
+      hosts.map(({ name }) => readFile(path.join(directory, `${name}.log`), 'utf8')),
     )
     throw new Error(
       `${String(error)}: ${JSON.stringify(now)}\n${logs.map((log) => log.slice(-3000)).join('\n---\n')}`,
@@ -98,23 +98,23 @@ async function settled(): Promise<Upgrade> {
 }
 
 async function packThis(key: string): Promise<string> {
-  const { packed } = await packageAgent(path.join(folder, 'old'), key, () => undefined)
+  const { packed } = await packageAgent(path.join(directory, 'old'), key, () => undefined)
   return packed.find(({ platform }) => platform === `linux-${process.arch}`)?.tar ?? ''
 }
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'submarine-upgrade-'))
-  const key = path.join(folder, 'key.pem')
+  directory = await mkdtemp(path.join(tmpdir(), 'submarine-upgrade-'))
+  const key = path.join(directory, 'key.pem')
   await run('openssl', ['genpkey', '-algorithm', 'ed25519', '-out', key])
   const tar = await packThis(key)
-  await run('tar', ['-xzf', tar, '-C', folder])
-  const [unpacked = ''] = (await readdir(folder)).filter((name) => name.startsWith('submarine-agent-'))
-  supervise = path.join(folder, unpacked, 'bin/supervise')
-  const outDir = path.join(folder, 'new')
+  await run('tar', ['-xzf', tar, '-C', directory])
+  const [unpacked = ''] = (await readdir(directory)).filter((name) => name.startsWith('submarine-agent-'))
+  supervise = path.join(directory, unpacked, 'bin/supervise')
+  const outDir = path.join(directory, 'new')
   await mkdir(path.join(outDir, 'desktop'), { recursive: true })
   await writeFile(path.join(outDir, 'desktop', installer), 'a stand-in for the desktop app')
   releases.set(newer, await packageRelease({ outDir, keyFile: key, version: newer, say: () => undefined }))
-  frozen = await extractFrozen(upgradesFrom, folder)
+  frozen = await extractFrozen(upgradesFrom, directory)
   const seconds = Math.ceil((frozen.time - Date.now()) / 1000)
   clockOffset = seconds < 0 ? String(seconds) : `+${seconds}`
   const address = await startHost('host-1', '')
@@ -140,7 +140,7 @@ afterAll(async () => {
     await ended
   }
   for (const { data } of hosts) await endTasksIn(data)
-  await rm(folder, { recursive: true, force: true, maxRetries: 10 })
+  await rm(directory, { recursive: true, force: true, maxRetries: 10 })
 })
 
 /** Writes continuously. The returned function stops, and gives the number of writes and the slowest one, in ms. */
@@ -264,7 +264,7 @@ describe('a rolling upgrade', needs.faketime, () => {
     expect(tasks.map(({ state, attempt }) => [state, attempt])).toEqual(Array(3).fill(['Running', 1]))
   }, 240_000)
 
-  it('still has that data after the upgrade', verifyEachHost)
+  it('retains the data of the old release after the upgrade', verifyEachHost)
 
   it("serves the desktop app's installer", async () => {
     const response = await client.raw('releases.file', { params: { release: newer, file: installer } })

@@ -26,11 +26,11 @@ async function readArchive(file: string): Promise<Map<string, Buffer>> {
   const archive = await readFile(file)
   const [start, length] = [8 + archive.readUInt32LE(4), archive.readUInt32LE(12)]
   const found = new Map<string, Buffer>()
-  const walk = ({ files = {} }: Entry, folder: string) => {
+  const walk = ({ files = {} }: Entry, directory: string) => {
     for (const [name, entry] of Object.entries(files)) {
       const from = start + Number(entry.offset)
-      if (entry.files) walk(entry, `${folder}${name}/`)
-      else found.set(folder + name, archive.subarray(from, from + (entry.size ?? 0)))
+      if (entry.files) walk(entry, `${directory}${name}/`)
+      else found.set(directory + name, archive.subarray(from, from + (entry.size ?? 0)))
     }
   }
   walk(JSON.parse(archive.subarray(16, 16 + length).toString()) as Entry, '')
@@ -38,12 +38,12 @@ async function readArchive(file: string): Promise<Map<string, Buffer>> {
 }
 
 describe('packages of the desktop app', () => {
-  let folder: string
+  let directory: string
   let deb: string
   let unpacked: string
   beforeAll(async () => {
-    folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-packages-'))
-    const stub = path.join(folder, 'electron')
+    directory = await mkdtemp(path.join(os.tmpdir(), 'submarine-packages-'))
+    const stub = path.join(directory, 'electron')
     await mkdir(path.join(stub, 'resources'), { recursive: true })
     const wire = Buffer.concat([
       Buffer.from(sentinel),
@@ -53,11 +53,11 @@ describe('packages of the desktop app', () => {
     for (const name of ['electron', 'chrome-sandbox', 'LICENSE', 'LICENSES.chromium.html', 'version'])
       await writeFile(path.join(stub, name), name === 'electron' ? wire : name)
     await chmod(path.join(stub, 'electron'), 0o755)
-    await mkdir(path.join(folder, 'agent/bin'), { recursive: true })
-    await writeFile(path.join(folder, 'agent/bin/submarine'), '#!/bin/sh\n', { mode: 0o755 })
-    const agent = path.join(folder, 'submarine-agent-0.1.0-linux-x64.tar.gz')
-    await create({ file: agent, cwd: folder, gzip: true }, ['agent'])
-    const outDir = path.join(folder, 'out')
+    await mkdir(path.join(directory, 'agent/bin'), { recursive: true })
+    await writeFile(path.join(directory, 'agent/bin/submarine'), '#!/bin/sh\n', { mode: 0o755 })
+    const agent = path.join(directory, 'submarine-agent-0.1.0-linux-x64.tar.gz')
+    await create({ file: agent, cwd: directory, gzip: true }, ['agent'])
+    const outDir = path.join(directory, 'out')
     const made = await packageConsole({
       targets: ['dir', 'deb'],
       arch: 'x64',
@@ -68,7 +68,7 @@ describe('packages of the desktop app', () => {
     deb = made.find((file) => file.endsWith('.deb')) ?? ''
     unpacked = made.find((file) => file.endsWith('-unpacked')) ?? ''
   }, 600_000)
-  afterAll(() => rm(folder, { recursive: true, force: true }))
+  afterAll(() => rm(directory, { recursive: true, force: true }))
 
   it('packages only the build output, without sources or build tools', async () => {
     const files = await readArchive(path.join(unpacked, 'resources/app.asar'))
@@ -94,13 +94,13 @@ describe('packages of the desktop app', () => {
     expect(binary.slice(at, at + 8)).toBe('01001100')
   })
 
-  it('are installed by dpkg with a menu entry, links, an AppArmor profile and the agent', async () => {
+  it('builds a Debian package with a menu entry, an AppArmor profile and the agent', async () => {
     expect(path.basename(deb)).toMatch(/^submarine-console_[\d.]+_amd64\.deb$/)
     const { stdout: control } = await exec('dpkg-deb', ['-f', deb])
     expect(control).toMatch(/^Package: submarine-console$/m)
     expect(control).toMatch(/^Architecture: amd64$/m)
     expect(control).toMatch(/^Depends: .*libgtk-3-0/m)
-    const root = path.join(folder, 'root')
+    const root = path.join(directory, 'root')
     await exec('dpkg-deb', ['-R', deb, root])
     const text = (name: string) => readFile(path.join(root, name), 'utf8')
     expect(await text('DEBIAN/postinst')).toContain('/etc/apparmor.d/submarine-console')

@@ -155,16 +155,11 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
   it.each([
     ['5', openMpi5],
     ['4', openMpi4],
-  ])(
-    'all-reduces with Open MPI %s without sshd, with two of three tasks on one host',
-    async (version, prefix) => {
-      const output = await succeeded(
-        args(`mpi-${version}`, prefix, '--nodes 3', 'mpirun python allreduce.py'),
-      )
-      expect(output.match(/rank \d of.*/g)?.sort()).toEqual(
-        [0, 1, 2].map((n) => `rank ${n} of 3 on worker-${n}: sum 6`),
-      )
-      expect(new Set(await nodesOf(`mpi-${version}`)).size).toBe(2)
-    },
-  )
+  ])('runs an all-reduce with Open MPI %s on two hosts without sshd', async (version, prefix) => {
+    const output = await succeeded(args(`mpi-${version}`, prefix, '--nodes 3', 'mpirun python allreduce.py'))
+    expect(output.match(/rank \d of.*/g)?.sort()).toEqual(
+      [0, 1, 2].map((n) => `rank ${n} of 3 on worker-${n}: sum 6`),
+    )
+    expect(new Set(await nodesOf(`mpi-${version}`)).size).toBe(2)
+  })
 })

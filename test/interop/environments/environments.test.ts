@@ -180,7 +180,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     )
   })
 
-  it('serves a script from a runtime that has a kernel', async () => {
+  it("serves a script with the conda packages of its runtime's environment", async () => {
     await writeFile(
       path.join(cluster.project, 'six_version.py'),
       'import six\ndef predict(model, inputs): return six.__version__\n',

@@ -188,7 +188,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     await cluster.cli('endpoint', 'delete', 'app', '--yes')
   })
 
-  describe('with JupyterLab', { timeout: 900_000 }, () => {
+  describe('the JupyterLab environment on Kubernetes', { timeout: 900_000 }, () => {
     beforeAll(async () => {
       await cluster.cli('environment', 'import', await presetPack('jupyterlab'))
       await cluster.cli('environment', 'settings', '--jupyterlab', 'admin/jupyterlab')

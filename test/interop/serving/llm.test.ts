@@ -122,7 +122,7 @@ describe('a language model', requirements, () => {
     expect(await cluster.curl(printed)).toHaveProperty('choices')
   })
 
-  it('streams "Paris" to the openai client through an agent that does not run the replica', async () => {
+  it("streams a chat completion to the OpenAI client through another node's gateway", async () => {
     expect(await cluster.nodesOf('chat')).toEqual(['gpu-2'])
     const key = (await cluster.cli('endpoint', 'api-key', 'create', 'openai')).trim()
     const env = { OPENAI_BASE_URL: `${cluster.gateway('gpu-3')}/v1`, OPENAI_API_KEY: key }

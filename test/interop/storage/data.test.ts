@@ -120,7 +120,7 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
   })
 
   it.each(Object.entries(roots))(
-    'runs code and mounts, previews and queries a dataset from %s',
+    'runs a code archive from %s, and mounts, previews and queries a dataset there',
     async (type, root) => {
       await ana.ok(['dataset', 'set', type, '--url', `${root}/set`])
       const options = [

@@ -62,7 +62,7 @@ describe('Spark', { ...requirements, timeout: 300_000 }, () => {
     expect(items.some((file) => /numbers\/part-.*\.parquet$/.test(file.path))).toBe(true)
   })
 
-  it('shuffles between executors on two hosts, and stops them when the driver ends', async () => {
+  it('runs a Spark shuffle on two hosts, and stops the executors when the driver ends', async () => {
     const output = await run('cluster', '--nodes', '2', '--', 'spark-submit', 'etl.py')
     expect(output).toMatch(/master spark:\S+ authenticate true/)
     expect(output).toContain('sum 328350')
