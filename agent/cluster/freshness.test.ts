@@ -22,7 +22,7 @@ it('measures replica age from the start of the newest confirmed read', async () 
   expect(freshness.age()).toBe(20)
 })
 
-it("uses the age that the leader reports only after applying the leader's index", () => {
+it("counts a replica as fresh only after it has applied the leader's index", () => {
   let [now, applied] = [1_000, 7]
   const freshness = new Freshness(
     () => now,

@@ -358,7 +358,7 @@ async function attemptRecords(): Promise<{ phase: string }[]> {
   return Promise.all(names.map(async (name) => JSON.parse(await read(name)) as { phase: string }))
 }
 
-test('reports a task that ended without a leader once, after an agent restart', async () => {
+test("reports a task's exit exactly once after a leader outage and an agent restart", async () => {
   const first = await agent()
   await isRunning()
   cluster.setLeader(false)

@@ -95,7 +95,7 @@ test('routes a peer request by the longest prefix of whole path segments', async
   expect(() => two.peers.serve('/a', respondWith('c'))).toThrow(/already has a handler/)
 })
 
-test("returns a peer's error with its code, hint and fields, and the code for HEAD", async () => {
+test("passes a peer's error code, hint and field errors to the caller", async () => {
   const { one, two } = await pair()
   two.peers.serve('/stale', async () => {
     throw new ProblemError('stale_attempt', 'attempt 2 runs', {

@@ -130,7 +130,7 @@ class World {
   }
 }
 
-test('renews leases without a leader only if a majority of voters also has none', async () => {
+test('renews a lease through the voters only if most of them have no leader', async () => {
   const world = new World()
   world.leaderless(4)
   world.now = 9_000
@@ -160,7 +160,7 @@ test('lets a reconnected leader learn about lease renewals from any majority', a
   expect(await world.sinceRenewed(1, 'node-4')).toBe(0)
 })
 
-test('resets lease ages on a voter change, and renews only with both joint majorities', async () => {
+test('requires majorities of old and new voters to renew a lease during a voter change', async () => {
   const world = new World()
   world.now = 60_000
   world.setStatus(1, { voters: [1, 2, 4] })

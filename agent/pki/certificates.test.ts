@@ -132,7 +132,7 @@ describe('certificates', () => {
     }
   })
 
-  it("issues a renewed certificate that is already valid when the signer's clock is ahead", async () => {
+  it("makes a renewed certificate valid immediately, even if the signer's clock is ahead", async () => {
     const { cert } = await credentialsOf(1, { now: longAgo })
     const ahead = new Date(Date.now() + 400 * day)
     const renewed = await renewNode(cert, {

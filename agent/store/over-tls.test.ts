@@ -45,7 +45,7 @@ async function startThree(): Promise<[Store, Store, Store]> {
   return [await store(1), await store(2), await store(3)]
 }
 
-test('replicates a blob and fails over a download over mutual TLS', async () => {
+test('replicates a blob over mutual TLS and resumes its download from the replica', async () => {
   const [one, two, third] = await startThree()
   const content = randomBytes(24 * 1024 ** 2)
   const { sha256 } = await one.blobs.put(Readable.from([content]))

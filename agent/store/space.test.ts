@@ -36,7 +36,7 @@ test.each([
   expect(space.floor).toBe(floor)
 })
 
-test('throws below the minimum free space, but allows running work a lower limit', async () => {
+test('throws when free disk space is below the minimum, which is lower for running tasks', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] })
   const { state, measure } = disk(10 * gibi)
   space = await DiskSpace.open(directory, { measure, floor: 4 * gibi, reserve: 0 })

@@ -36,7 +36,7 @@ describe('simple membership changes', () => {
     expect(describeConf(simple(before, items))).toBe(after)
   })
 
-  test('rejects a simple change of two voters, of the last voter or during joint consensus', () => {
+  test('rejects unsafe simple membership changes, such as removing the last voter', () => {
     expect(() => simple(conf([1]), [voter(2), voter(3)])).toThrow(expect.objectContaining(invalid))
     expect(() => simple(conf([1, 2]), [voter(3), remove(2)])).toThrow(expect.objectContaining(invalid))
     expect(() => simple(conf([1]), [remove(1)])).toThrow(expect.objectContaining(invalid))

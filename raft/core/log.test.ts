@@ -117,7 +117,7 @@ test('skips whole terms when searching for a log conflict', () => {
   expect(follower.findConflict(8, 3)).toEqual({ index: 3, term: 3 })
 })
 
-test('accepts an append only if the previous entry matches, and then matches the leader', () => {
+test('preserves the log matching property for any append', () => {
   const logTerms = fc.array(fc.nat(2), { maxLength: 12 }).map((steps) => {
     let t = 1
     return steps.map((s) => (t += s))

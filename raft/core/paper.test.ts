@@ -10,7 +10,7 @@ import { EMPTY_CONF, type Message } from './types.ts'
 const only = (ms: Message[], type: Message['type']) => ms.filter((m) => m.type === type)
 const texts = (ms: Message[]) => ms.map(describeMessage)
 
-describe('elections (3.4, 9.6)', () => {
+describe('elections (Raft thesis 3.4, 9.6)', () => {
   test('starts a pre-vote after the election timeout without changing the term', () => {
     const one = new One()
     const out = one.tick(TICKS)
@@ -34,7 +34,7 @@ describe('elections (3.4, 9.6)', () => {
     expect(seen.size).toBe(3)
   })
 
-  test('campaigns after a pre-vote quorum, and requests votes only after syncing its own', () => {
+  test('saves its own vote to disk before requesting votes from other members', () => {
     const one = new One()
     one.tick(TICKS)
     one.node.step({ type: 'preVoteReply', from: 2, to: 1, term: 2, granted: true, commit: 1, commitTerm: 1 })
@@ -215,7 +215,7 @@ const blankAppend = {
   entries: [],
 }
 
-describe('replication (3.5, 3.6)', () => {
+describe('replication (Raft thesis 3.5, 3.6)', () => {
   test('appends and broadcasts an empty entry after winning an election', () => {
     const one = new One()
     expect(texts(one.lead(2))).toEqual([
@@ -369,7 +369,7 @@ describe('replication (3.5, 3.6)', () => {
   })
 })
 
-describe('snapshots (5)', () => {
+describe('snapshots (Raft thesis 5)', () => {
   const meta = { index: 20, term: 3, conf: { ...EMPTY_CONF, voters: [1, 2, 3] }, bytes: 1, crc32c: 0 }
 
   test('replaces an outdated log with a snapshot and acknowledges after installing it', () => {
@@ -407,7 +407,7 @@ describe('snapshots (5)', () => {
     ])
   })
 
-  test('sends a lagging member a snapshot only if its configuration includes that member', () => {
+  test('sends a snapshot to a lagging member only if the snapshot lists that member', () => {
     const one = new One({ conf: { voters: [1, 2], learners: [9] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -432,7 +432,7 @@ describe('snapshots (5)', () => {
   })
 })
 
-describe('reads (6.4)', () => {
+describe('reads (Raft thesis 6.4)', () => {
   test('delays reads until the leader has committed an entry in its term', () => {
     const one = new One()
     one.lead(2)
@@ -491,7 +491,7 @@ describe('reads (6.4)', () => {
   })
 })
 
-describe('leadership transfer (3.10)', () => {
+describe('leadership transfer (Raft thesis 3.10)', () => {
   test('transfers leadership once the target catches up, and drops proposals until a timeout', () => {
     const one = new One()
     one.lead(2)
@@ -523,7 +523,7 @@ describe('leadership transfer (3.10)', () => {
   })
 })
 
-describe('membership (4)', () => {
+describe('membership (Raft thesis 4)', () => {
   const add = (id: number) => ({ changes: [{ type: 'learner' as const, id }] })
 
   test("allows one membership change at a time, after the leader's first commit", () => {

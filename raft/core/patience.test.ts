@@ -148,7 +148,7 @@ test('doubles the election timeout after a needless election, but not after a tr
   ).toBe(electionTicks)
 })
 
-test('resets the election timeout after a stable period, and ignores a long-deposed leader', () => {
+test('uses the normal election timeout again once the leader is stable', () => {
   const timeout = (one: One) => {
     let ticks = 0
     for (; one.node.role === 'follower'; ticks++) one.tick()

@@ -130,7 +130,7 @@ test.each([0, 300, 600, 900, 1200, 1500])(
   },
 )
 
-test('counts an early timer as its tick without shifting the next tick', () => {
+test('keeps the heartbeat schedule when a timer fires slightly early', () => {
   const c = manualClock('leader')
   c.pass(299)
   c.fire()

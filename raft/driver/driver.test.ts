@@ -146,7 +146,7 @@ test('does not append a rejected command when its proposal is delivered twice', 
   expect(leader.machine.list).toEqual(['warm', 'warm', 'x'.repeat(200), 'after'])
 })
 
-test('rejects a proposal as uncertain when the receiver is not the leader of its term', async () => {
+test('reports an unknown outcome for a proposal sent to a follower or with an old term', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()

@@ -13,7 +13,7 @@ test('numbers window items sequentially and tracks the lowest remaining number',
   expect([w.first, w.next, w.size, w.get(9)]).toEqual([9, 10, 1, 'c'])
 })
 
-test('keeps a window equal to a Map under random additions and removals', () => {
+test('Window behaves like a Map under random additions and removals', () => {
   const rng = new Rng(1)
   const w = new Window<number>(1)
   const map = new Map<number, number>()

@@ -196,7 +196,7 @@ describe('tasks on a failed GPU', () => {
       },
     ])
   })
-  test('evicts a task whose GPU vanished during an agent restart only if the driver responds', () => {
+  test('evicts a task after an agent restart only if the driver confirms that its GPU is gone', () => {
     const before = [reading('a', 0).gpu]
     expect(
       evictionsFor(

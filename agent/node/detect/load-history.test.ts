@@ -35,7 +35,7 @@ test('averages the load per minute and skips GPUs with unknown utilization', () 
   expect(history.read('7d')).toEqual({ every_seconds: 300, points: [[at, 40, 25, 75]] })
 })
 
-test('retains a day of load history at 1-minute resolution and a week at 5-minute', () => {
+test('retains 1-minute load averages for a day and 5-minute averages for a week', () => {
   const history = new LoadHistory()
   for (let minute = 0; minute < 8 * 24 * 60; minute++) history.note(usage(minute * 60, 1))
   const lengths = (['1h', '24h', '7d'] as const).map((span) => history.read(span).points.length)

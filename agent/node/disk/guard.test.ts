@@ -74,7 +74,7 @@ test('stops a task that exceeds its disk request before one that does not', asyn
   expect(evicted).toEqual(['beyond, files deleted'])
 })
 
-test('stops only tasks that keep writing to an externally filled disk, and deletes nothing', async () => {
+test('stops only tasks that are still writing when another program has filled the disk', async () => {
   free = 400 * MiB
   task('quiet', { files: 200 * MiB })
   const [first, second] = [task('first', {}), task('second', {})]

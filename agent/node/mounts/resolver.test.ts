@@ -64,7 +64,7 @@ test('an uploaded symlink cannot redirect a mount point', async () => {
   expect(await readdir(at('outside'))).toEqual([])
 })
 
-test("withholds the host's privileged groups", async () => {
+test('does not add a task to privileged host groups such as docker', async () => {
   await writeFile(at('group'), 'docker:x:998:ana\nlab:x:2001:\n')
   const users = ImmutableMap([['ana', { groups: [998, 2001] } as unknown as UserRow]])
   expect(await groupsOf({ users }, 'ana', at('group'))).toEqual({ groups: [2001], withheld: [998] })

@@ -93,7 +93,7 @@ async function otherService(port = 0): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-test('assigns a server a port that stays reachable after an agent restart without a leader', async () => {
+test("keeps a server's port reachable after an agent restart, even without a leader", async () => {
   const { cluster, reconciler, startAgent, connect, get, until } = await serve()
   await until(true)
   const port = cluster.task()?.server?.port

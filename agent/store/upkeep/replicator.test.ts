@@ -152,7 +152,7 @@ test('copies data off a node before power-off, least replicated first', async ()
   expect((await status.read()).state).toBe('replicated')
 })
 
-test('records no replica that a node could not store, and tries the next node', async () => {
+test('replicates to the next node when one is full, and records only stored replicas', async () => {
   await upload('x', a)
   rig.agent(b).space.full = rig.agent(c).space.full = true
   await replicator.repair()
