@@ -8,8 +8,8 @@ import { formatFingerprint } from '../onboarding/connection/trust.ts'
 import { runCli, signedInCluster, startCli } from './testing/run-cli.ts'
 
 const spec = { name: 'train', command: 'true' }
-type Signed = Awaited<ReturnType<typeof signedInCluster>>
-let at: Signed
+type LoggedInCluster = Awaited<ReturnType<typeof signedInCluster>>
+let at: LoggedInCluster
 
 beforeEach(async () => {
   at = await signedInCluster(2)
@@ -22,8 +22,8 @@ const first = () => {
   return agent
 }
 
-describe('a backup', () => {
-  it('is refused in words before anything is asked for, where its folder or the passphrase is missing', async () => {
+describe('cluster backup', () => {
+  it('rejects a backup when its directory or passphrase file is missing', async () => {
     const nowhere = await cli('cluster', 'backup', 'none/lab.backup', '--passphrase-file', 'pass')
     expect(nowhere).toMatchObject({ code: 2 })
     expect(nowhere.stderr).toContain(`Directory ${path.join(at.folder, 'none')} not found.\n`)
@@ -41,7 +41,7 @@ describe('logging in', () => {
     })
   const sha256 = () => at.cluster.authority?.sha256 ?? ''
 
-  it('trusts a given fingerprint and keeps all agents, the CA and the token in a 0600 file', async () => {
+  it('saves the agents, the CA and the token in a 0600 file after a trusted login', async () => {
     const done = await login(['--trust-fingerprint', formatFingerprint(sha256()), '-o', 'json'])
     expect(done).toMatchObject({ code: 0 })
     expect(JSON.parse(done.stdout)).toMatchObject({ name: 'lab', user: 'admin' })
@@ -66,21 +66,21 @@ describe('logging in', () => {
     expect([current, contexts.map(({ name }) => name)]).toEqual(['ana@lab', ['lab', 'ana@lab']])
   })
 
-  it('refuses another fingerprint before it sends a password', async () => {
+  it('rejects a mismatched fingerprint before sending the password', async () => {
     const done = await login(['--trust-fingerprint', 'ab'.repeat(32)])
     expect(done.code).toBe(4)
     expect(done.stderr).toContain('Fingerprint mismatch')
     expect(first().requests.map((r) => r.id)).toEqual(['ca.get'])
   })
 
-  it('asks nobody without a terminal: it shows the fingerprint and says what to give', async () => {
+  it('prints the fingerprint and suggests --trust-fingerprint without a terminal', async () => {
     const done = await login([])
     expect(done.code).toBe(2)
     expect(done.stderr).toContain(formatFingerprint(sha256()))
     expect(done.stderr).toContain('--trust-fingerprint')
   })
 
-  it('takes the CA from a file, and refuses the wrong password with code 4', async () => {
+  it('logs in with a CA file, and exits with 4 for a wrong password', async () => {
     const ca = path.join(at.folder, 'ca.pem')
     await writeFile(ca, at.cluster.authority?.ca ?? '')
     expect(await login(['--ca', ca])).toMatchObject({ code: 0 })
@@ -95,7 +95,7 @@ describe('logging in', () => {
     expect(done.stderr).toContain('only allowed for localhost')
   })
 
-  it('without an address logs in to the current context again, as the same user, and asks for no fingerprint', async () => {
+  it("reuses the current context's user and CA for a login without an address", async () => {
     await cli('logout')
     first().kill()
     const again = await runCli(['login', '--password-stdin'], { env: at.env, input: 'right\n' })
@@ -106,7 +106,7 @@ describe('logging in', () => {
     expect(nowhere.stderr).toContain('submarine login gpu-1:7460')
   })
 
-  it('adds a cluster without a login, and gives a saved token only to the CA that it came from', async () => {
+  it('adds a context without a login, and reuses a saved token only for the same CA', async () => {
     const add = () => cli('context', 'add', first().origin, '--trust-fingerprint', sha256())
     const saved = async () => JSON.parse(await readFile(at.config, 'utf8')) as unknown
     expect((await add()).stderr).not.toContain('submarine login')
@@ -126,13 +126,13 @@ describe('logging in', () => {
     })
   })
 
-  it('forgets the token on logout', async () => {
+  it('deletes the saved token on logout', async () => {
     expect((await cli('logout')).code).toBe(0)
     expect((await readFile(at.config, 'utf8')).includes('known-token')).toBe(false)
     expect((await cli('node', 'list')).code).toBe(4)
   })
 
-  it('fails a logout that cannot revoke the token, and still forgets it', async () => {
+  it('deletes the saved token but reports an error when logout cannot revoke it', async () => {
     for (const agent of at.cluster.agents) agent.kill()
     const done = await runCli(['logout'], { env: { ...at.env, SUBMARINE_PATIENCE_SECONDS: '0.1' } })
     expect([done.code, done.stderr]).toEqual([6, expect.stringContaining('could not be revoked')])
@@ -220,13 +220,13 @@ describe('exit codes and output', () => {
     [['experiment', 'submit', '-f', '/'], 'Cannot read /: is a directory'],
     [['experiment', 'submit', '-f', 'none.yaml'], 'Cannot read none.yaml: no such file'],
     [['experiment', 'submit', '-f', '/dev/null'], '/dev/null is empty'],
-  ])('%j is told what is wrong with it', async (args, message) => {
-    const told = await cli(...args)
-    expect(told.code).toBe(2)
-    expect(told.stderr).toContain(message)
+  ])('explains the usage error in %j', async (args, message) => {
+    const result = await cli(...args)
+    expect(result.code).toBe(2)
+    expect(result.stderr).toContain(message)
   })
 
-  it('names the verb that lists what there is', async () => {
+  it('suggests `experiment list` when an experiment is not found', async () => {
     const { code, stderr } = await cli('experiment', 'stop', 'none')
     expect([code, stderr]).toEqual([3, 'error: Not found\nhint: See `submarine experiment list`.\n'])
   })
@@ -239,7 +239,7 @@ describe('exit codes and output', () => {
     expect(await cli('experiment', 'submit', '-f', 'again.yaml')).toMatchObject({ code: 0 })
   })
 
-  it('takes a name for the newest that has it', async () => {
+  it('resolves a name to the newest experiment with that name', async () => {
     at.cluster.add(spec)
     const { id } = at.cluster.add(spec)
     const got = await cli('experiment', 'get', 'train', '-o', 'json')
@@ -270,7 +270,7 @@ describe('exit codes and output', () => {
     expect(other.cluster.agents[0]?.requests).toEqual([])
   })
 
-  it('says that there are no files, and where they would come from', async () => {
+  it('explains why an experiment has no output files', async () => {
     at.cluster.add(spec)
     const waiting = await cli('experiment', 'files', 'exp-1')
     expect(waiting).toMatchObject({ code: 0, stdout: '' })
@@ -305,7 +305,7 @@ describe('submit', () => {
   const submit = (text: string, ...more: string[]) =>
     runCli(['experiment', 'submit', '-f', '-', ...more], { env: at.env, input: text })
 
-  it('answers every wrong field with its line', async () => {
+  it('reports every invalid spec field with its line and column', async () => {
     const done = await submit('name: train\ncommand: true\nresources:\n  memory: lots\n  speed: 9\n')
     expect(done.code).toBe(2)
     expect(done.stderr).toContain('stdin:4:11  resources.memory')
@@ -313,7 +313,7 @@ describe('submit', () => {
     expect(first().requests).toEqual([])
   })
 
-  it('says what a file should hold that is no spec at all', async () => {
+  it('rejects YAML that does not contain an experiment spec', async () => {
     const [list, words] = [await submit('- a\n- b\n'), await submit('python train.py\n')]
     for (const done of [list, words])
       expect(done).toMatchObject({
@@ -322,13 +322,13 @@ describe('submit', () => {
       })
   })
 
-  it('answers broken YAML with line and column', async () => {
+  it('reports invalid YAML with its line and column', async () => {
     const done = await submit('name: [train\ncommand: true\n')
     expect(done.code).toBe(2)
     expect(done.stderr).toMatch(/stdin:2:\d+/)
   })
 
-  it('prints the id; with --wait ends as the task does', async () => {
+  it("prints the experiment ID, and exits with the task's exit code under --wait", async () => {
     expect(await submit('name: a\ncommand: "true"\n')).toMatchObject({ code: 0, stdout: 'exp-1\n' })
     const waiting = startCli(['experiment', 'submit', '-f', '-', '--wait', '-o', 'json'], {
       env: at.env,
@@ -341,7 +341,7 @@ describe('submit', () => {
     expect((JSON.parse(done.stdout) as Experiment).state).toBe('Failed')
   })
 
-  it('submits the same again', async () => {
+  it('reruns an experiment with the same spec', async () => {
     await submit('name: a\ncommand: "true"\nresources: cpu=2\ntimeout: 90\n')
     const again = await runCli(['experiment', 'rerun', 'a', '-o', 'json'], { env: at.env })
     expect(again.code, again.stderr).toBe(0)
@@ -353,22 +353,22 @@ describe('submit', () => {
     expect(await followed.ended).toMatchObject({ code: 3 })
   })
 
-  it('waits no longer than told, and leaves the experiment alone', async () => {
+  it('exits with 124 after --wait-timeout and leaves the experiment running', async () => {
     const done = await submit('name: a\ncommand: "true"\n', '--wait-timeout', '1s')
     expect(done.code).toBe(124)
     expect(done.stderr).toContain('submarine stop exp-1')
     expect(at.cluster.find('exp-1').state).toBe('Running')
   })
 
-  it('makes one experiment of a POST whose agent dies before it answers', async () => {
-    first().beforeAnswer = (asked, agent) => asked.id === 'experiments.create' && agent.kill()
+  it('creates only one experiment when the agent dies before it responds', async () => {
+    first().beforeAnswer = (request, agent) => request.id === 'experiments.create' && agent.kill()
     expect(await submit('name: a\ncommand: "true"\n')).toMatchObject({ code: 0, stdout: 'exp-1\n' })
     expect(at.cluster.experiments.size).toBe(1)
   })
 })
 
 describe('edit', () => {
-  it('sets and takes away tags and the description, and shows them', async () => {
+  it("edits an experiment's tags and description", async () => {
     at.cluster.add({ ...spec, tags: ['nightly'] })
     const edit = (...args: string[]) => cli('experiment', 'edit', 'exp-1', ...args)
     expect(await edit('--description', 'a good one', '--tag', 'lr=0.1', '--tag', 'note=a=b')).toMatchObject({
@@ -391,8 +391,8 @@ describe('edit', () => {
   })
 })
 
-describe('following', () => {
-  it('goes on through another agent without losing or repeating a line', async () => {
+describe('following logs and runs', () => {
+  it('resumes a log on another agent without losing or repeating a line', async () => {
     at.cluster.add(spec)
     const lines = Array.from({ length: 40 }, (_, i) => `line ${i}`)
     lines.slice(0, 20).forEach((line) => at.cluster.log('exp-1', line))
@@ -406,7 +406,7 @@ describe('following', () => {
     expect(resumed?.[0]?.query.get('offset')).not.toBeNull()
   })
 
-  it('does so for several tasks at once, each line with its task', async () => {
+  it('resumes the logs of several tasks and prefixes each line with its task', async () => {
     at.cluster.add({ ...spec, roles: { worker: { replicas: 2 } } })
     const both = (text: string) =>
       [0, 1].forEach((i) => at.cluster.log('exp-1', text, 'stdout', `exp-1-worker-${i}`))
@@ -421,7 +421,7 @@ describe('following', () => {
     expect((await logs.ended).stdout.trim().split('\n').toSorted()).toEqual(expected.toSorted())
   })
 
-  it('run uploads the folder once and ends with the task’s code', async () => {
+  it("`run` uploads the directory once and exits with the task's exit code", async () => {
     await writeFile(path.join(at.folder, 'train.py'), 'print(1)')
     const run = startCli(['run', '--env', 'A=1', '--cpu', '500m', '--', 'python', 'train.py', '--lr', '1'], {
       env: at.env,
@@ -434,18 +434,18 @@ describe('following', () => {
     const done = await run.ended
     expect(done).toMatchObject({ code: 3, stdout: 'hello\n' })
     expect(done.stderr).toContain('\noh\n')
-    const made = at.cluster.find('exp-1')
-    expect(made.spec.roles.worker).toMatchObject({
+    const created = at.cluster.find('exp-1')
+    expect(created.spec.roles.worker).toMatchObject({
       command: ['python', 'train.py', '--lr', '1'],
       env: { A: '1' },
     })
-    expect([...at.cluster.trees.keys()]).toEqual([made.spec.code?.upload])
+    expect([...at.cluster.trees.keys()]).toEqual([created.spec.code?.upload])
     expect([...at.cluster.blobs.values()].map(String)).toEqual(['print(1)'])
     const create = first().requests.find((r) => r.id === 'experiments.create')
     expect(create?.headers['idempotency-key']).toBeTruthy()
   })
 
-  it('run -o json puts the log beside the object, not into it', async () => {
+  it('`run -o json` prints the result to stdout and the log to stderr', async () => {
     const run = startCli(['run', '--no-upload', '-o', 'json', '--', 'true'], { env: at.env, cwd: at.folder })
     await run.saw('exp-1: Running')
     at.cluster.log('exp-1', 'hello')
@@ -455,7 +455,7 @@ describe('following', () => {
     expect(done.stderr).toContain('\nhello\n')
   })
 
-  it('run uploads nothing for what could never run', async () => {
+  it('`run` uploads nothing for an unschedulable job', async () => {
     await writeFile(path.join(at.folder, 'train.py'), 'print(1)')
     first().beforeAnswer = ({ id }) => {
       if (id === 'experiments.create') throw new ProblemError('never_fits', 'no node has 9 GPUs')
@@ -466,9 +466,9 @@ describe('following', () => {
     expect(at.cluster.blobs.size).toBe(0)
   })
 
-  it('uploads again through another agent when the first dies during it', async () => {
+  it('retries an upload on another agent when the first agent dies', async () => {
     await writeFile(path.join(at.folder, 'data.bin'), Buffer.alloc(300_000, 7))
-    first().beforeAnswer = (asked, agent) => asked.id === 'blobs.create' && agent.kill()
+    first().beforeAnswer = (request, agent) => request.id === 'blobs.create' && agent.kill()
     const done = await runCli(['run', '--detach', '--', 'true'], { env: at.env, cwd: at.folder })
     expect(done).toMatchObject({ code: 0, stdout: 'exp-1\n' })
   })

@@ -25,7 +25,7 @@ it('uses one verb for each action', () => {
   expect(commands.flatMap((command) => command.aliases())).toEqual([])
 })
 
-it('gives every kind the standard verbs, and every verb its counterpart', () => {
+it('gives every resource kind the standard subcommands', () => {
   const wanted = [
     ...kindNames.flatMap((kind) =>
       ['list', 'get', 'share', 'delete'].map((verb) => `${commandOfKind(kind)} ${verb}`),
@@ -46,7 +46,7 @@ it.each([
   ['run sweep serve sql', '--name --cpu --memory --cluster --queue --team --project --wait --detach'],
   ['rerun', '--cpu --memory --timeout --cluster --queue --team --project --wait --detach'],
   ['run sweep serve', '--gpu --gpu-model --image --environment --env --secret --mount'],
-])('%s: has %s', (verbs, flags) => {
+])('gives the commands "%s" the flags %s', (verbs, flags) => {
   for (const flag of flags.split(' '))
     expect(
       named(verbs)
@@ -56,7 +56,7 @@ it.each([
     ).toEqual([])
 })
 
-it('can create every kind for a team', () => {
+it('offers --team in the `set` command of every resource kind', () => {
   const setters = named('set').filter(({ parent }) => kindNames.some((kind) => kind === parent?.name()))
   expect(setters.filter((command) => !has(command, '--team')).map(pathOf)).toEqual([])
 })
@@ -127,7 +127,7 @@ it.each([
   ['image', 'registry'],
   ['cluster', 'queue quota reservation usage compute event upgrade host'],
   ['admin', 'identity-provider kerberos policy audit bundle'],
-])('points from the old names to the commands below `%s`', async (group, names) => {
+])('suggests the new location of commands that moved below `%s`', async (group, names) => {
   for (const name of names.split(' '))
     expect(await runCli([name, 'list', '--all'])).toMatchObject({
       code: 2,

@@ -4,15 +4,15 @@ import { expect, it } from 'vitest'
 import { type RouteId, routes } from '../contract/api/routes.ts'
 import { resourceRoutes } from '../contract/api/routes/resources.ts'
 
-/** Whom else than a person at a terminal a route is for. */
+/** The routes that the CLI does not call, each with the reason. */
 const forOthers: Partial<Record<RouteId, string>> = {
   'openapi.get': 'a document for programs',
   'cli.commands': 'the console shows them to users who have no CLI yet',
   'cli.file': 'the installers download them',
   'images.import': 'the CLI sends archives in parts',
   'endpoints.invoke': 'the console uses it; the CLI calls the gateway',
-  'cluster.join': 'agents ask it',
-  'identityProviders.public': 'the buttons of the sign-in page',
+  'cluster.join': 'agents call it',
+  'identityProviders.public': 'the buttons of the login page',
   'login.begin': 'browsers are sent there',
   'login.end': 'browsers are sent there',
   'login.callback': 'browsers are sent there',
@@ -33,7 +33,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'workspace.idle': 'sessions call it',
 }
 
-it('every route of the API has a verb, or a reason to have none', async () => {
+it('has a CLI command for every API route that is not exempt', async () => {
   const names = await readdir(import.meta.dirname, { recursive: true })
   const files = names.filter((name) => /\.ts$/.test(name) && !/\.test\.ts$|^testing/.test(name))
   // Shells and uploads use code that the console shares.

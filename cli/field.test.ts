@@ -23,7 +23,7 @@ it.each([
   ['/path/subject', 'subject', 'subject'],
   ['/labels/a~1b', 'labels.a/b', 'labels.a/b'],
   ['', '(top level)', '(top level)'],
-])('%j was given as %s', (pointer, given, name) => {
+])('maps the error pointer %j to the option %s', (pointer, given, name) => {
   expect(optionForField(command, pointer)).toBe(given)
   expect(fieldName(pointer)).toBe(name)
 })

@@ -9,12 +9,12 @@ const lock = {
   },
 }
 
-test('nothing installed, or a package lacking, is stale', () => {
+test('reports a missing package as stale', () => {
   expect(firstStale(lock, undefined)).toBe('node_modules/a')
   expect(firstStale(lock, { packages: {} })).toBe('node_modules/a')
 })
 
-test('another version is stale, also of an optional package', () => {
+test('reports a package with the wrong version as stale, even if it is optional', () => {
   const a = { version: '1.0.0' }
   expect(firstStale(lock, { packages: { 'node_modules/a': { version: '1.0.1' } } })).toBe('node_modules/a')
   const windows = { version: '1.9.0', optional: true }

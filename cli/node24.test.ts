@@ -16,7 +16,7 @@ function script(source: string) {
   return file
 }
 
-test('versions from 24.21 on are new enough', () => {
+test('accepts Node 24.21 and later', () => {
   expect(['24.21.0', '24.22.1', '25.0.0', '26.1.0-nightly'].map(isNewEnough)).toEqual([
     true,
     true,
@@ -26,19 +26,19 @@ test('versions from 24.21 on are new enough', () => {
   expect(['24.20.9', '22.30.0', '18.20.8'].map(isNewEnough)).toEqual([false, false, false])
 })
 
-test('the Node found is one that is new enough', () => {
+test('finds a Node binary of a supported version', () => {
   const { stdout } = spawnSync(findNode(), ['-p', 'process.versions.node'], { encoding: 'utf8' })
   expect(isNewEnough(stdout.trim())).toBe(true)
 })
 
-test('a tool is found by its package, also where the names differ', () => {
+test("finds a tool's script even if its package has a different name", () => {
   expect(findScript('tsc')).toMatch(/typescript\/bin\/tsc$/)
   expect(findScript('vitest')).toMatch(/vitest\/vitest\.mjs$/)
   expect(() => findScript('no-such-tool')).toThrow(/no-such-tool is not installed. Run "npm ci"/)
 })
 
-describe('run as a script', () => {
-  test('it runs TypeScript with its arguments and hands on output and exit code', () => {
+describe('the launcher script', () => {
+  test('runs a TypeScript file and forwards its arguments, output and exit code', () => {
     const file = script(
       'const args: string[] = process.argv.slice(2); console.log(args.join("|")); process.exit(7)',
     )
@@ -46,7 +46,7 @@ describe('run as a script', () => {
     expect([status, stdout]).toEqual([7, 'a b|--flag\n'])
   })
 
-  test('a signal reaches the program, and the way it dies is ours', async () => {
+  test('forwards signals to the child and exits with the signal that killed it', async () => {
     const file = script(
       'process.on("SIGTERM", () => process.kill(process.pid, "SIGKILL")); setInterval(() => {}, 1e6); console.log("up")',
     )
@@ -57,7 +57,7 @@ describe('run as a script', () => {
     expect([code, signal]).toEqual([null, 'SIGKILL'])
   })
 
-  test('an unknown tool is an error of one line', () => {
+  test('prints a one-line error for an unknown tool', () => {
     const { status, stderr } = spawnSync('node', [starter, 'no-such-tool'], { encoding: 'utf8' })
     expect(status).toBe(1)
     expect(stderr.trim().split('\n')).toHaveLength(1)

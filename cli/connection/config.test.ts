@@ -34,7 +34,7 @@ const context: Context = {
 const config = withContext({ version: 1, contexts: [] }, context)
 
 describe('the configuration file', () => {
-  it('is private, and its folder too', async () => {
+  it('saves the configuration with mode 0600 in a directory with mode 0700', async () => {
     await saveConfig(terminal(), config)
     const file = path.join(folder, 'submarine/config.json')
     expect((await stat(file)).mode & 0o777).toBe(0o600)
@@ -43,7 +43,7 @@ describe('the configuration file', () => {
     expect(await loadConfig(terminal())).toEqual(config)
   })
 
-  it('is made private again when it was not, with a warning', async () => {
+  it('resets a world-readable configuration file to mode 0600 and warns', async () => {
     await saveConfig(terminal(), config)
     const file = path.join(folder, 'submarine/config.json')
     await chmod(file, 0o644)
@@ -52,7 +52,7 @@ describe('the configuration file', () => {
     expect(messages).toContain('readable by other users')
   })
 
-  it('is refused when it is no configuration, and left alone', async () => {
+  it('rejects an invalid configuration file', async () => {
     const file = path.join(folder, 'own.json')
     await writeFile(file, '{"version":9}', { mode: 0o600 })
     await expect(loadConfig(terminal({ SUBMARINE_CONFIG: file }))).rejects.toThrow(
@@ -61,22 +61,22 @@ describe('the configuration file', () => {
   })
 })
 
-describe('where to connect', () => {
+describe('the connection target', () => {
   const target = (env: Terminal['env']) => resolveTarget(terminal(env), config)
 
-  it('is the current context, with a token of the environment before its own', async () => {
+  it('uses the current context, and lets SUBMARINE_TOKEN override its token', async () => {
     expect(await target({})).toMatchObject({ addresses: context.addresses, token: 'secret' })
     expect(await target({ SUBMARINE_TOKEN: 'other' })).toMatchObject({ token: 'other' })
   })
 
-  it('takes the stored token to its own cluster only', async () => {
+  it('sends the saved token only to its own cluster', async () => {
     expect(await target({ SUBMARINE_ADDRESS: '10.0.0.2' })).toMatchObject({ token: 'secret', ca: 'PEM' })
     expect((await target({ SUBMARINE_ADDRESS: 'http://127.0.0.1:7000' })).token).toBeUndefined()
     await expect(target({ SUBMARINE_ADDRESS: '10.9.9.9' })).rejects.toThrow('No CA certificate is configured')
     await expect(target({ SUBMARINE_ADDRESS: '10.0.0.2,10.9.9.9' })).rejects.toThrow('No CA certificate')
   })
 
-  it('is nowhere before the first sign-in', async () => {
+  it('fails as unauthenticated before the first login', async () => {
     const empty = resolveTarget(terminal(), { version: 1, contexts: [] })
     await expect(empty).rejects.toMatchObject({ code: 'unauthenticated' })
   })

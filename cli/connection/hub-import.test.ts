@@ -17,7 +17,7 @@ async function requestsWith(env: Record<string, string>): Promise<unknown[]> {
   return bodies
 }
 
-it("repeats an import with the user's own token and hub, from where the hf command has them", async () => {
+it("polls a Hugging Face import with the user's own token and endpoint", async () => {
   const HOME = await mkdtemp(path.join(os.tmpdir(), 'hub-token-'))
   onTestFinished(() => rm(HOME, { recursive: true }))
   const source = 'hf://org/tiny'

@@ -17,7 +17,7 @@ const line = (attempt: number, offset: number, text: string): LogLine => ({
   text,
 })
 
-/** A double of the client whose log streams answer by script, one step per connection. */
+/** Reads logs through a fake client that plays one scripted step per connection. */
 async function read(
   steps: Step[],
   over: (stepsLeft: number) => { final: boolean; attempt: number },
@@ -49,7 +49,7 @@ async function read(
 const broken = new TypeError('terminated')
 
 describe('reading logs', () => {
-  it('reads an attempt to its end before it turns to the next', async () => {
+  it("reads an attempt's log to its end before starting the next attempt", async () => {
     const { texts, queries } = await read(
       [
         () => [line(1, 5, 'a'), broken],
@@ -69,7 +69,7 @@ describe('reading logs', () => {
     ])
   })
 
-  it('takes the tail once, and goes on from there', async () => {
+  it('resumes a log at its offset instead of requesting the tail again', async () => {
     const { texts, queries } = await read(
       [() => [line(1, 50, 'last'), broken], () => [line(1, 60, 'next')], () => []],
       () => ({ final: true, attempt: 1 }),
@@ -81,7 +81,7 @@ describe('reading logs', () => {
     expect(queries[1]).not.toHaveProperty('tail')
   })
 
-  it('waits for an unreachable node while its task may live', async () => {
+  it('keeps following a log while the node of a running task is unreachable', async () => {
     const gone = new ProblemError('node_unreachable')
     const { texts } = await read(
       [() => [line(1, 1, 'a'), gone], () => [gone], () => [line(1, 2, 'b')], () => []],
@@ -91,7 +91,7 @@ describe('reading logs', () => {
     expect(texts).toEqual(['a', 'b'])
   })
 
-  it('gives up at once on what waiting does not mend', async () => {
+  it('does not retry a forbidden log, or an unreachable node without --follow', async () => {
     const never = read([() => [new ProblemError('forbidden')]], () => ({ final: false, attempt: 1 }), {
       follow: true,
     })

@@ -9,31 +9,31 @@ beforeEach(async () => {
 })
 afterEach(() => lab.remove())
 
-const kept = async () =>
+const savedCa = async () =>
   (JSON.parse(await readFile(lab.config, 'utf8')) as { contexts: { ca: string }[] }).contexts[0]?.ca
 const list = () => runCli(['node', 'list'], { env: lab.env })
 
-it('a context follows its cluster to a new authority, with the next command and whatever that is', async () => {
+it("saves the cluster's new CA on the next command after a rotation", async () => {
   const first = lab.context.ca
   expect(await list()).toMatchObject({ code: 0 })
-  expect(await kept()).toBe(first)
+  expect(await savedCa()).toBe(first)
   const next = await makeAuthority('test cluster', Date.now() - 30_000)
   lab.cluster.replacement = next
   expect(await list()).toMatchObject({ code: 0, stderr: '' })
-  expect((await kept())?.trim()).toBe(next.ca.trim())
-  // From here on the first one's certificates are no more believed.
+  expect((await savedCa())?.trim()).toBe(next.ca.trim())
+  // Certificates from the old CA are no longer trusted.
   expect(await list()).toMatchObject({
     code: 6,
     stderr: expect.stringContaining('Cannot reach any agent') as string,
   })
 })
 
-it('it follows to none that is older, nor to one that is not what was said', async () => {
+it('ignores a replacement CA that is older or has the wrong fingerprint', async () => {
   const first = lab.context.ca
   lab.cluster.replacement = await makeAuthority('test cluster', Date.now() - 90_000)
   expect(await list()).toMatchObject({ code: 0 })
   const next = await makeAuthority('test cluster', Date.now() - 30_000)
   lab.cluster.replacement = { ca: next.ca, sha256: 'ab'.repeat(32) }
   expect(await list()).toMatchObject({ code: 0 })
-  expect(await kept()).toBe(first)
+  expect(await savedCa()).toBe(first)
 })

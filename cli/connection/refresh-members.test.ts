@@ -8,18 +8,18 @@ beforeEach(async () => {
 })
 afterEach(() => lab.remove())
 
-const kept = async () =>
+const savedAddresses = async () =>
   (JSON.parse(await readFile(lab.config, 'utf8')) as { contexts: { addresses: string[] }[] }).contexts[0]
     ?.addresses
 const list = () => runCli(['node', 'list'], { env: lab.env })
 
-it('asks those first that answer; of the hosts that left only the first stays, as a last resort', async () => {
+it('drops the addresses of removed agents, but retains the first as a fallback', async () => {
   const [first = '', , third = ''] = lab.context.addresses
   expect(await list()).toMatchObject({ code: 0 })
-  expect(await kept()).toEqual(lab.context.addresses)
+  expect(await savedAddresses()).toEqual(lab.context.addresses)
   for (const gone of lab.cluster.agents.splice(0, 2)) gone.kill()
   for (let times = 0; times < 2; times++) {
     expect(await list()).toMatchObject({ code: 0, stderr: '' })
-    expect(await kept()).toEqual([third, first])
+    expect(await savedAddresses()).toEqual([third, first])
   }
 })

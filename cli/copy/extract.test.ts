@@ -84,6 +84,6 @@ it.each([
   ['C:data', 'win32', undefined],
   ['C:\\data', 'linux', undefined],
   ['./train:1', 'linux', undefined],
-] as const)('parses %s on %s', (given, platform, expected) => {
+] as const)('parses the copy path %s on %s', (given, platform, expected) => {
   expect(remoteOf(given, platform)).toEqual(expected)
 })

@@ -30,7 +30,7 @@ test('a requirements file is read with its includes, and without local packages'
   })
 })
 
-test('the first file that has packages is used', async () => {
+test('uses the first project file that lists packages', async () => {
   const files = { 'pyproject.toml': '[tool.ruff]\n', 'requirements.txt': 'six' }
   expect(await kernelOf(files)).toEqual({ pip: ['six'] })
   expect(await kernelOf({ ...files, 'pyproject.toml': '[project]\ndependencies = ["rich"]' })).toEqual({
@@ -42,7 +42,7 @@ test('the first file that has packages is used', async () => {
   })
 })
 
-test('files outside the project and passwords are not sent', async () => {
+test('rejects requirements that contain a password or include an outside or .env file', async () => {
   const outside = path.join(import.meta.dirname, '../../agent/node/detect/fixtures/topo-k80.txt')
   await expect(kernelOf({ 'requirements.txt': `-r ${outside}` })).rejects.toThrow('is outside')
   await expect(kernelOf({ 'requirements.txt': '-r .env', '.env': 'KEY=1' })).rejects.toThrow('Cannot include')
@@ -105,7 +105,7 @@ test.for([
   `${uvSource('{ index = "pypi" }')}[[tool.uv.index]]\nname = "pypi"\nurl = "https://pypi.org/simple/"`,
   `${project}[tool.poetry.dependencies]\nmy-lib = { version = "^1", source = "PyPI" }`,
   needing('my-lib @ git+https://git.lab/lib'),
-])('a source that changes nothing is accepted: %j', async (text) => {
+])('accepts a package source that does not affect the installation: %j', async (text) => {
   expect((await kernelOf({ 'pyproject.toml': text }))?.pip).toHaveLength(1)
 })
 

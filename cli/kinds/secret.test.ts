@@ -27,7 +27,7 @@ const secret = (args: string[], input = '') =>
     input,
   })
 
-it('set reads a line or a file, and never prints the value', async () => {
+it('`secret set` reads stdin or a file, and never prints the value', async () => {
   const line = await secret(['set', 's3', '--value-stdin', '--kind', 's3'], 'hunter2\n')
   expect(line, line.stderr).toMatchObject({ code: 0 })
   expect(line.stdout).toMatch(/^NAME .*\nadmin\/s3 +s3 +1 +- +private /)
@@ -47,7 +47,7 @@ it('set reads a line or a file, and never prints the value', async () => {
   }
 })
 
-it('a principal makes it a keytab; realms are added, replaced and deleted', async () => {
+it('stores a keytab secret, and adds, replaces and deletes Kerberos realms', async () => {
   const env = {
     SUBMARINE_ADDRESS: served.origin,
     SUBMARINE_TOKEN: served.world.logIn(),
@@ -55,8 +55,8 @@ it('a principal makes it a keytab; realms are added, replaced and deleted', asyn
   }
   const kerberos = (...args: string[]) => runCli(['admin', 'kerberos', ...args], { env, cwd: folder })
   await writeFile(path.join(folder, 'ana.keytab'), Buffer.from([5, 2, 0, 0]))
-  const made = await secret(['set', 'hdfs', '--principal', 'ana@LAB.EXAMPLE', '--from-file', 'ana.keytab'])
-  expect(made.stdout, made.stderr).toMatch(/admin\/hdfs +keytab \(ana@LAB\.EXAMPLE\) /)
+  const created = await secret(['set', 'hdfs', '--principal', 'ana@LAB.EXAMPLE', '--from-file', 'ana.keytab'])
+  expect(created.stdout, created.stderr).toMatch(/admin\/hdfs +keytab \(ana@LAB\.EXAMPLE\) /)
   await kerberos('set', 'LAB.EXAMPLE', '--kdc', 'kdc1', 'kdc2:88', '--domain', '.lab.example')
   await kerberos('set', 'OTHER.TEST', '--kdc', '10.0.0.5')
   const again = await kerberos('set', 'LAB.EXAMPLE', '--kdc', 'kdc3')
@@ -67,7 +67,7 @@ it('a principal makes it a keytab; realms are added, replaced and deleted', asyn
   expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('upper-case realm')])
 })
 
-it('without a value, or with a file that is not there, it says what would be right', async () => {
+it('`secret set` explains a missing value or file', async () => {
   const none = await secret(['set', 'git'])
   expect(none.code).toBe(2)
   expect(none.stderr).toContain('Use --from-file or --value-stdin.')
@@ -78,7 +78,7 @@ it('without a value, or with a file that is not there, it says what would be rig
   ])
 })
 
-it('delete fails the second time', async () => {
+it('`secret delete` fails for a secret that is already deleted', async () => {
   await secret(['set', 'old', '--value-stdin'], 'x\n')
   expect((await secret(['delete', 'old'])).stdout).toBe('Deleted secret old.\n')
   expect(served.world.log.state.resources.has('secret:admin/old')).toBe(false)
@@ -87,7 +87,7 @@ it('delete fails the second time', async () => {
   expect(again.stderr).toContain('Secret old not found.')
 })
 
-it('set stores every line of standard input, and drops the newline of a single line', async () => {
+it('`secret set` preserves multi-line input, but trims the newline of a single line', async () => {
   const bytesOf = async (input: string) =>
     (
       JSON.parse((await secret(['set', 'key', '--value-stdin', '-o', 'json'], input)).stdout) as {

@@ -25,7 +25,7 @@ const process = (part: Partial<GpuProcess>): GpuProcess => ({
 })
 const figures = { utilization_percent: 97, memory_used: GiB, temperature_c: 60, power_w: 301.4 }
 
-test('a node shows each device, who uses it, and what is wrong', () => {
+test('shows each GPU of a node with its processes and faults', () => {
   const node = {
     inventory: {
       gpus: [
@@ -54,7 +54,7 @@ test('a node shows each device, who uses it, and what is wrong', () => {
   expect(text).toContain('warning: GPU 2 (NVIDIA A100, GPU-c): gone.')
 })
 
-test('a device that is not the node’s to give is not free, and a sick one still shows who holds it', () => {
+test('shows an unassigned GPU as unavailable, and the task on a faulty GPU', () => {
   const gpus = [
     gpu('GPU-a', 0),
     gpu('GPU-b', 1, { fault: { code: 'driver_silent', message: 'silent', text: { key: 'silent' } } }),
@@ -69,6 +69,6 @@ test('a device that is not the node’s to give is not free, and a sick one stil
   expect(text).toMatch(/exp-1-worker-0 \(driver_silent\) +GPU-b/)
 })
 
-test('a node without GPUs shows nothing of them', () => {
+test('prints no GPU table for a node without GPUs', () => {
   expect(nodeGpus(terminal, { inventory: null, usage: null, gpus_held: [] } as unknown as Node)).toBe('')
 })

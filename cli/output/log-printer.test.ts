@@ -26,7 +26,7 @@ function piped(follow: boolean) {
   return { written, printer: new LogPrinter(terminal, () => '', follow) }
 }
 
-test('without a terminal, progress goes to stderr once a second, and stdout has only finished lines', () => {
+test('sends progress to stderr once a second and finished lines to stdout in a pipe', () => {
   const { written, printer } = piped(true)
   for (const step of [1, 2, 3]) printer.print(live(`step ${step}`))
   expect(written.err).toBe('step 1\n')
@@ -36,14 +36,14 @@ test('without a terminal, progress goes to stderr once a second, and stdout has 
   expect(written).toEqual({ out: 'step 4\n', err: 'step 1\nstep 3\n' })
 })
 
-test('a log that is not followed ends with the current state of its bars', () => {
+test('prints the current progress bars at the end of a log without --follow', () => {
   const { written, printer } = piped(false)
   printer.print(line('start'))
   printer.print(live('step 1'))
   expect(written).toEqual({ out: 'start\nstep 1\n', err: '' })
 })
 
-test('on a terminal, rows are drawn below other output, and cannot move the cursor or exceed the window', () => {
+test("draws sanitized progress rows below other output, within the terminal's height", () => {
   let shown = ''
   const write = (text: string | Uint8Array) => Boolean((shown += String(text)))
   const area = new LiveArea({ write, rows: 3 })

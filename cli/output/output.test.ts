@@ -24,7 +24,7 @@ describe('output', () => {
     expect(listed('remote')).not.toContain('no isolation')
   })
 
-  it('aligns columns whatever colour their cells have, and ends no line in blanks', () => {
+  it('aligns coloured table cells and trims trailing spaces', () => {
     const red = '\u001b[31mno\u001b[39m'
     const text = table(
       [
@@ -36,12 +36,12 @@ describe('output', () => {
     expect(text).toBe(`A       B\nlonger\n${red}\n`)
   })
 
-  it('lets no text of others move the cursor or break a line', () => {
+  it('removes control characters from untrusted text', () => {
     expect(plain('a\u001b[2Jb\nc\u0007d\u009b1m')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/)
     expect(plain('a\u2028b\u202ec\u2066d\u200fe')).toBe('a b c d e')
   })
 
-  it('tells a terminal nothing but text, colours and line ends, whoever wrote it; a file gets every byte', () => {
+  it('filters escape sequences except colours for a terminal, but not for a file', () => {
     const hostile =
       '\r10 %\u001b[31mred\u001b[39m\tb\r\n\u001b]0;title\u0007\u001b[2J\u009b2Jover\rwritten\u202e\n'
     const written = (isTTY: boolean) => {
@@ -53,7 +53,7 @@ describe('output', () => {
     expect(written(false)).toBe(hostile)
   })
 
-  it('colours terminals only, and none where NO_COLOR is set', () => {
+  it('uses colour only on a terminal and respects NO_COLOR', () => {
     expect(wantsColour(true, {})).toBe(true)
     expect(wantsColour(true, { NO_COLOR: '1' })).toBe(false)
     expect(wantsColour(true, { NO_COLOR: '' })).toBe(true)
@@ -61,7 +61,7 @@ describe('output', () => {
     expect(wantsColour(false, {})).toBe(false)
   })
 
-  it('tells a failure with its fields and its hint, and has a code for each kind', () => {
+  it('prints an error with its fields and hint, and maps it to an exit code', () => {
     const error = new ProblemError('invalid_spec', 'wrong', {
       errors: [{ pointer: '/name', message: 'expected a name' }],
     })

@@ -15,7 +15,7 @@ const failed = (...states: string[]) =>
     tasks: states.map((state, index) => task(index, state)),
   }) as unknown as Experiment
 
-it('names those of several tasks that failed', () => {
+it('names the failed tasks in the status line', () => {
   expect(stateLine(failed('Failed'))).toBe('exp-1: Failed: It ended with exit code 1.')
   expect(stateLine(failed('Succeeded', 'Failed', 'Failed'))).toBe(
     'exp-1: Failed: worker-1, worker-2 failed. It ended with exit code 1.',
@@ -25,21 +25,21 @@ it('names those of several tasks that failed', () => {
   )
 })
 
-it('prints the queue position and the start-up steps, and holds output back during a question', async () => {
-  let said = ''
-  const err = (text: string) => void (said += text)
+it('prints the queue position and start-up steps, and buffers them during a prompt', async () => {
+  let output = ''
+  const err = (text: string) => void (output += text)
   const terminal = { err, out: err, paint: (_style, text) => text } as Terminal
   const status = new RunStatus(terminal, { call: async () => ({ position: 3 }) } as unknown as Client)
   const show = (state: string, fields: object) =>
     status.show({ id: 'exp-1', state, tasks: [], ...fields } as unknown as Experiment)
   show('Queued', { reason: { message: 'Insufficient GPUs.' } })
-  await expect.poll(() => said).toBe('exp-1: Queued: Insufficient GPUs.\nexp-1: Queue position 3\n')
-  said = ''
+  await expect.poll(() => output).toBe('exp-1: Queued: Insufficient GPUs.\nexp-1: Queue position 3\n')
+  output = ''
   await status.pause(async () => {
     show('Starting', {
       tasks: [{ state: 'Starting', reason: { code: 'pulling', message: 'Pulling (1 GiB of 4 GiB).' } }],
     })
-    expect(said).toBe('')
+    expect(output).toBe('')
   })
-  expect(said).toBe('exp-1: Starting\nexp-1: Pulling (1 GiB of 4 GiB).\n')
+  expect(output).toBe('exp-1: Starting\nexp-1: Pulling (1 GiB of 4 GiB).\n')
 })

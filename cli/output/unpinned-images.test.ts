@@ -3,7 +3,7 @@ import type { Experiment } from '../../contract/api/objects.ts'
 import { parseSpec } from '../../contract/workload/spec.ts'
 import { unpinnedImagesNote } from './unpinned-images.ts'
 
-/** What is said of so many tasks of an image; `image_digest` is what the cluster keeps under its name. */
+/** Returns the note for a job that uses this image. `image_digest` is the digest that the cluster pinned. */
 function noteOf(
   image: string,
   { replicas = 2, ...more }: { replicas?: number; array?: string } = {},
@@ -22,7 +22,7 @@ function noteOf(
   })
 }
 
-it('tells of a gang whose hosts may have different images under one tag, and of nothing else', () => {
+it('warns only when a gang uses an image tag without a pinned digest', () => {
   expect(noteOf('lab/train:v3')).toMatch(/^note: Each node resolves lab\/train:v3 separately/)
   expect(noteOf('lab/train:v3', { replicas: 1 })).toBe('')
   expect(noteOf('lab/train:v3', { array: '1-2' })).toBe('')

@@ -14,7 +14,7 @@ const linesOf = (job: () => unknown): readonly string[] => {
 }
 
 describe('spec files', () => {
-  it('place each field error at its line, in YAML and JSON alike', () => {
+  it('reports the line of each field error in both YAML and JSON', () => {
     const yaml = 'name: a\nroles:\n  worker:\n    resources:\n      gpu: many\n'
     const json = '{\n  "roles": {"worker":\n    {"resources": {"gpu": "many"}}}\n}'
     const errors = [{ pointer: '/roles/worker/resources/gpu', message: 'expected a number' }]
@@ -22,13 +22,13 @@ describe('spec files', () => {
     expect(linesOf(() => parseSpecText(json, 'a.json').explain(errors))[0]).toMatch(/^a.json:3:27 {2}roles\./)
   })
 
-  it('tell their errors from top to bottom', () => {
+  it('sorts spec errors by line', () => {
     const errors = ['/timeout', '/name', '/tags'].map((pointer) => ({ pointer, message: 'm' }))
     const lines = linesOf(() => parseSpecText('name: a\ntags: b\ntimeout: c\n', 'f').explain(errors))
     expect(lines.map((line) => line.split(' ')[0])).toEqual(['f:1:7', 'f:2:7', 'f:3:10'])
   })
 
-  it('place a missing field at its nearest parent, and read escaped pointers', () => {
+  it('locates a missing field at its nearest parent and decodes escaped pointers', () => {
     const file = parseSpecText('env:\n  a/b: 1\nroles: {}\n', 'f')
     const at = (pointer: string) => linesOf(() => file.explain([{ pointer, message: 'm' }]))[0]?.split(' ')[0]
     expect(at('/env/a~1b')).toBe('f:2:8')
@@ -41,11 +41,11 @@ describe('spec files', () => {
     ['a: 1\na: 2', /^f:2:1/],
     ['a: 1\n---\nb: 2', /^f:2:1/],
     ['a: !!js/function "x"\n\tb: 1', /^f:2:1/],
-  ])('tell where %j breaks', (text, place) => {
+  ])('reports the position of the syntax error in %j', (text, place) => {
     expect(linesOf(() => parseSpecText(text, 'f'))[0]).toMatch(place)
   })
 
-  it('keep variables as they were written, though YAML reads numbers', () => {
+  it('preserves the spelling of environment variables that look like numbers', () => {
     const text =
       'cpu: 3.10\nenv: { A: 3.10, B: 0012, C: 0x1F, D: 12345678901234567890, E: True, F: x }\nroles:\n  w: { env: { G: 1e-5 } }'
     expect(parseSpecText(text, 'f').input).toEqual({
@@ -55,13 +55,13 @@ describe('spec files', () => {
     })
   })
 
-  it('are one to a file', () => {
+  it('rejects a file with several YAML documents', () => {
     expect(linesOf(() => parseSpecText('a: 1\n---\nb: 2', 'f'))).toEqual([
       'f:2:1  multiple YAML documents are not supported; use one file for each',
     ])
   })
 
-  it('refuse aliases that multiply', () => {
+  it('rejects a YAML alias bomb', () => {
     const bomb = ['a: &a [x,x,x,x,x,x,x,x,x]']
     for (let i = 0; i < 8; i++) {
       const [from, to] = ['abcdefghi'[i] ?? '', 'abcdefghi'[i + 1] ?? '']

@@ -3,7 +3,7 @@ import os from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeSshConfig } from './config.ts'
 
-test("the entry is replaced in a linked file, and the user's own settings keep their scope", async () => {
+test("replaces its entry in a symlinked SSH config and preserves the user's settings", async () => {
   const HOME = await mkdtemp(`${os.tmpdir()}/home-`)
   onTestFinished(() => rm(HOME, { recursive: true }))
   await mkdir(`${HOME}/.ssh`)

@@ -13,11 +13,11 @@ const validity = (since = Date.now() - 60_000) => ({
 export interface TestAuthority {
   readonly ca: string
   readonly sha256: string
-  /** Key and certificate of a server, signed by this authority. */
+  /** Issues a server key and a certificate signed by this CA. */
   issue(host?: string): Promise<{ key: string; cert: string }>
 }
 
-/** A private certificate authority as a cluster has one, made for one test run. */
+/** Creates a private CA for one test run. */
 export async function makeAuthority(name = 'test cluster', since?: number): Promise<TestAuthority> {
   const keys = await makeKeys()
   const root = await x509.X509CertificateGenerator.createSelfSigned({

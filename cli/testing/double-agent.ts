@@ -1,4 +1,4 @@
-// A double of the agent: speaks the contract over real HTTP(S), keeps everything in memory, runs nothing.
+// A fake agent that serves the API over real HTTP(S). It stores its state in memory and runs no tasks.
 import { createHash, randomUUID } from 'node:crypto'
 import { on } from 'node:events'
 import http, { type IncomingMessage, type ServerResponse } from 'node:http'
@@ -26,11 +26,11 @@ export class DoubleCluster extends DoubleState {
 export class DoubleAgent {
   readonly cluster: DoubleCluster
   readonly requests: Asked[] = []
-  /** Called after the work, before the answer: may kill the agent, or throw a problem instead of answering. */
-  beforeAnswer: (asked: Asked, agent: DoubleAgent) => void = () => undefined
-  /** Dies in the middle of a log after so many lines. */
+  /** Called before the response is sent. It may kill the agent, or throw an error to send instead. */
+  beforeAnswer: (request: Asked, agent: DoubleAgent) => void = () => undefined
+  /** The agent dies after sending this many log lines. */
   dieAfterLines = Infinity
-  /** Dies in the middle of a file, after so many bytes. */
+  /** The agent dies after sending this many bytes of a file. */
   cutBytesAt = Infinity
   readonly #server: http.Server
   private constructor(cluster: DoubleCluster, server: http.Server) {
@@ -65,19 +65,19 @@ export class DoubleAgent {
   async #serve(req: IncomingMessage, res: ServerResponse): Promise<void> {
     try {
       const url = new URL(req.url ?? '/', 'http://double')
-      const asked: Asked = {
+      const request: Asked = {
         ...match(req.method, url.pathname),
         query: url.searchParams,
         headers: req.headers,
         body: await buffer(req),
       }
-      this.requests.push(asked)
-      const access = routes[asked.id].access
+      this.requests.push(request)
+      const access = routes[request.id].access
       const token = req.headers.authorization?.replace('Bearer ', '') ?? ''
       if (access !== 'public' && !this.cluster.tokens.has(token)) throw new ProblemError('unauthenticated')
-      if (asked.id === 'experiments.logs') return await this.#sendLog(asked, res)
-      const [status, reply, headers] = this.#answer(asked)
-      this.beforeAnswer(asked, this)
+      if (request.id === 'experiments.logs') return await this.#sendLog(request, res)
+      const [status, reply, headers] = this.#answer(request)
+      this.beforeAnswer(request, this)
       const bytes = Buffer.isBuffer(reply)
       res.writeHead(status, {
         'content-type': bytes ? 'application/octet-stream' : 'application/json',
@@ -215,14 +215,14 @@ export class DoubleAgent {
         return page([])
       case 'experiments.create': {
         if (query.get('dry_run') === '1') {
-          const asked = c.add(json(), 'Running', 'dry-run')
-          c.experiments.delete(asked.id)
-          return [201, asked]
+          const request = c.add(json(), 'Running', 'dry-run')
+          c.experiments.delete(request.id)
+          return [201, request]
         }
         const key = String(headers['idempotency-key'])
-        const made = c.byKey.get(key) ?? c.add(json(), 'Running')
-        c.byKey.set(key, made)
-        return [201, made]
+        const created = c.byKey.get(key) ?? c.add(json(), 'Running')
+        c.byKey.set(key, created)
+        return [201, created]
       }
       case 'experiments.list':
         return page([...c.experiments.values()].filter((e) => (query.get('name') ?? e.name) === e.name))

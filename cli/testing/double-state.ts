@@ -53,7 +53,7 @@ export class DoubleState {
       })),
     )
     const { name } = parsed.spec
-    const made: Experiment = {
+    const created: Experiment = {
       ...times,
       id,
       name,
@@ -67,8 +67,8 @@ export class DoubleState {
       ...summarizeTasks(tasks),
       tasks,
     }
-    this.experiments.set(id, made)
-    return made
+    this.experiments.set(id, created)
+    return created
   }
 
   /** Appends a log line, by default to the experiment's first task. */
