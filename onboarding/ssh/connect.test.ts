@@ -25,7 +25,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true })
 })
 
-async function enter(login: Partial<Login> = {}): Promise<Host> {
+async function logIn(login: Partial<Login> = {}): Promise<Host> {
   const host = await connect(
     { target: server.target, password: server.password, agentSocket: null, ...login },
     known,
@@ -34,7 +34,7 @@ async function enter(login: Partial<Login> = {}): Promise<Host> {
   return host
 }
 const refusal = async (login: Partial<Login> = {}): Promise<HostError> => {
-  const error = await enter(login).then(
+  const error = await logIn(login).then(
     () => undefined,
     (reason: unknown) => reason,
   )
@@ -42,7 +42,7 @@ const refusal = async (login: Partial<Login> = {}): Promise<HostError> => {
   throw new Error(`no HostError: ${String(error)}`)
 }
 
-test('a host that is not known is not signed in to before somebody confirmed its key, which is remembered', async () => {
+test('requires confirmation of an unknown host key, then saves it', async () => {
   const unknown = await refusal()
   expect(unknown).toMatchObject({
     code: 'host_key_unknown',
@@ -50,14 +50,14 @@ test('a host that is not known is not signed in to before somebody confirmed its
   })
   const hostKey = unknown.hostKey?.fingerprint ?? ''
   expect(hostKey).toMatch(/^SHA256:[A-Za-z0-9+/]{43}$/)
-  const host = await enter({ hostKey })
+  const host = await logIn({ hostKey })
   expect(host).toMatchObject({ rights: 'root', user: 'root', address: '127.0.0.1' })
   expect(await readFile(known, 'utf8')).toContain(`[127.0.0.1]:${server.port} ssh-ed25519 AAAA`)
-  await enter()
+  await logIn()
 })
 
-test('another key than the known one is refused, and the command that forgets it is told', async () => {
-  await enter({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
+test('rejects a changed host key and suggests `ssh-keygen -R`', async () => {
+  await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
   const { port } = server
   await server.close()
   server = await startSshServer({ port, hostKey: newHostKey() })
@@ -67,17 +67,17 @@ test('another key than the known one is refused, and the command that forgets it
     command: `ssh-keygen -R '[127.0.0.1]:${port}' -f '${known}'`,
   })
   expect(changed.message).toMatch(/Host key verification failed for \S+: expected SHA256:\S+, got SHA256:/)
-  // Also when somebody "confirms" it.
+  // Confirming the new key does not bypass the check.
   expect(await refusal({ hostKey: changed.hostKey?.fingerprint ?? '' })).toMatchObject({
     code: 'host_key_changed',
   })
 })
 
-test('a key that is not the confirmed one gets no password', async () => {
+test('rejects a host key that differs from the confirmed fingerprint', async () => {
   expect(await refusal({ hostKey: 'SHA256:other' })).toMatchObject({ code: 'host_key_changed' })
 })
 
-test('a wrong password is told, with what the host would take', async () => {
+test("lists the host's login methods after a wrong password", async () => {
   const hostKey = (await refusal()).hostKey?.fingerprint ?? ''
   const refused = await refusal({ hostKey, password: 'wrong' })
   expect(refused).toMatchObject({
@@ -87,7 +87,7 @@ test('a wrong password is told, with what the host would take', async () => {
   await expect(readFile(known)).rejects.toThrow('ENOENT')
 })
 
-test('a key opens, and its passphrase is asked for', async () => {
+test('logs in with an encrypted SSH key only with the correct passphrase', async () => {
   const { private: key, public: publicKey } = newKeys('secret')
   const identity = path.join(folder, 'id')
   await writeFile(identity, key)
@@ -97,10 +97,10 @@ test('a key opens, and its passphrase is asked for', async () => {
   const login = { target: server.target, identity, hostKey, password: undefined } as unknown as Login
   expect(await refusal(login)).toMatchObject({ code: 'passphrase_needed' })
   expect(await refusal({ ...login, passphrase: 'wrong' })).toMatchObject({ code: 'passphrase_needed' })
-  expect((await enter({ ...login, passphrase: 'secret' })).rights).toBe('root')
+  expect((await logIn({ ...login, passphrase: 'secret' })).rights).toBe('root')
 })
 
-test('where nobody listens that is said', async () => {
+test('reports a refused SSH connection', async () => {
   await server.close()
   expect(await refusal()).toMatchObject({
     code: 'unreachable',
@@ -109,8 +109,8 @@ test('where nobody listens that is said', async () => {
   server = await startSshServer()
 })
 
-test('a script is run whole, whatever in it reads from stdin, and a cut connection is no end of it', async () => {
-  const host = await enter({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
+test('runs a whole script even if it reads stdin, and reports a lost connection', async () => {
+  const host = await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
   const lines: string[] = []
   const ended = await host.run('cat\necho "it\'s here"\necho wrong >&2\nexit 3', {
     onLine: (line) => lines.push(line),
@@ -122,11 +122,11 @@ test('a script is run whole, whatever in it reads from stdin, and a cut connecti
   await expect(host.run('true')).rejects.toMatchObject({ code: 'connection_lost' })
 })
 
-test('what the start files of the user print is no answer', async () => {
+test("ignores the output of the user's shell startup files", async () => {
   await server.close()
   server = await startSshServer({ greeting: 'Welcome to gpu-1' })
   const lines: string[] = []
-  const host = await enter({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
+  const host = await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
   expect(host).toMatchObject({ rights: 'root', address: '127.0.0.1' })
   expect((await host.run('uname', { onLine: (line) => lines.push(line) })).out).toBe('Linux\n')
   expect(lines).toEqual(['Linux'])
@@ -148,5 +148,5 @@ test.each([
 
 test('logs in without OpenSSH installed', async () => {
   vi.stubEnv('PATH', folder)
-  expect((await enter({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })).rights).toBe('root')
+  expect((await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })).rights).toBe('root')
 })

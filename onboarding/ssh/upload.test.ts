@@ -9,14 +9,14 @@ import { HostError } from '../host-error.ts'
 
 const mib = 1024 * 1024
 
-test('a file that was cut off is sent on from there', async () => {
+test('resumes an interrupted SFTP upload', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'submarine-upload-'))
   const server = await startSshServer()
   onTestFinished(async () => {
     await server.close()
     await rm(folder, { recursive: true })
   })
-  const enter = async () => {
+  const logIn = async () => {
     const login = { target: server.target, password: server.password, agentSocket: null }
     const known = path.join(folder, 'known_hosts')
     return connect(login, known).catch((error: HostError) =>
@@ -27,14 +27,14 @@ test('a file that was cut off is sent on from there', async () => {
   const [from, to] = [path.join(folder, 'from'), path.join(folder, 'to')]
   await writeFile(from, content)
   const file = { from, to, bytes: content.length }
-  const first = await enter()
+  const first = await logIn()
   const cut = first.upload(file, (done) => void (done > 6 * mib && server.cut()))
   await expect(cut).rejects.toMatchObject({ code: 'connection_lost' })
   const before = server.written()
   expect(before).toBeGreaterThan(5 * mib)
   expect(before).toBeLessThan(content.length)
 
-  const second = await enter()
+  const second = await logIn()
   const seen: number[] = []
   await second.upload(file, (done) => seen.push(done))
   expect(content.equals(await readFile(to))).toBe(true)
@@ -42,7 +42,7 @@ test('a file that was cut off is sent on from there', async () => {
   expect(seen[0]).toBeGreaterThan(3 * mib)
   expect(seen.at(-1)).toBe(content.length)
 
-  // What is longer than the file was something else.
+  // A remote file that is longer than the source cannot be a partial upload.
   await truncate(to, content.length + 1)
   await expect(
     second.upload({ ...file, to: path.join(folder, 'no/such') }, () => undefined),

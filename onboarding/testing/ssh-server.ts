@@ -1,5 +1,5 @@
-// An SSH server on loopback that runs what it is asked to in this machine's shell. Not OpenSSH: what depends on that is
-// tested on whole hosts (test/onboarding).
+// An SSH server on loopback that runs commands in the local shell. Behaviour that depends on OpenSSH is tested on full
+// hosts (test/onboarding).
 import { spawn } from 'node:child_process'
 import { closeSync, fstatSync, openSync, statSync, writeSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
