@@ -20,20 +20,20 @@ describe('spelling suggestions', () => {
 })
 
 describe('unknown fields', () => {
-  const faultsOf = (input: unknown) => {
+  const errorsOf = (input: unknown) => {
     const parsed = parseSpec(input)
     return 'errors' in parsed ? parsed.errors.map(({ pointer, message }) => `${pointer} ${message}`) : []
   }
 
   it('suggests the closest name for an unknown spec field at any depth', () => {
-    expect(faultsOf({ name: 'a', comand: 'x', coffee: 1, command: 'x' })).toEqual([
+    expect(errorsOf({ name: 'a', comand: 'x', coffee: 1, command: 'x' })).toEqual([
       '/comand unknown field; did you mean "command"?',
       '/coffee unknown field',
     ])
-    expect(faultsOf({ name: 'a', roles: { worker: { command: 'x', replica: 2 } } })).toEqual([
+    expect(errorsOf({ name: 'a', roles: { worker: { command: 'x', replica: 2 } } })).toEqual([
       '/roles/worker/replica unknown field; did you mean "replicas"?',
     ])
-    expect(faultsOf({ name: 'a', command: 'x', environment: { imgae: 'b' } })).toContain(
+    expect(errorsOf({ name: 'a', command: 'x', environment: { imgae: 'b' } })).toContain(
       '/environment/imgae unknown field; did you mean "image"?',
     )
   })

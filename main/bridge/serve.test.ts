@@ -10,16 +10,16 @@ const ours: IpcEvent = { senderFrame: { url: 'app://console/experiments', parent
 /** The bridge with handlers that say what they were given, over a double of ipcMain. */
 function bridge(handlers: Partial<Handlers> = {}) {
   const listeners = new Map<string, Listener>()
-  const asked: unknown[] = []
+  const calls: unknown[] = []
   const echo = (argument: unknown) => {
-    asked.push(argument)
+    calls.push(argument)
     return Promise.resolve({ connections: [] })
   }
   const all = Object.fromEntries(channelNames.map((name) => [name, echo])) as unknown as Handlers
   serveBridge({ handle: (name, listener) => void listeners.set(name, listener) }, { ...all, ...handlers })
-  const ask = (name: string, argument: unknown, event = ours) =>
+  const invoke = (name: string, argument: unknown, event = ours) =>
     listeners.get(name)?.(event, argument) ?? Promise.reject(new Error('no such channel'))
-  return { ask, asked, names: [...listeners.keys()] }
+  return { invoke, calls, names: [...listeners.keys()] }
 }
 
 describe('the bridge', () => {
@@ -36,9 +36,9 @@ describe('the bridge', () => {
   })
 
   it('answers our own page', async () => {
-    const { ask, asked } = bridge()
-    expect(await ask('connections.list', {})).toEqual({ ok: true, value: { connections: [] } })
-    expect(asked).toEqual([{}])
+    const { invoke, calls } = bridge()
+    expect(await invoke('connections.list', {})).toEqual({ ok: true, value: { connections: [] } })
+    expect(calls).toEqual([{}])
   })
 
   it.each<[string, IpcEvent]>([
@@ -48,12 +48,12 @@ describe('the bridge', () => {
     ['another scheme', { senderFrame: { url: 'https://console/', parent: null } }],
     ['no address', { senderFrame: { url: '', parent: null } }],
   ])('refuses %s', async (_, event) => {
-    const { ask, asked } = bridge()
-    expect(await ask('connections.list', {}, event)).toMatchObject({
+    const { invoke, calls } = bridge()
+    expect(await invoke('connections.list', {}, event)).toMatchObject({
       ok: false,
       error: { code: 'forbidden' },
     })
-    expect(asked).toEqual([])
+    expect(calls).toEqual([])
   })
 
   it.each([
@@ -65,21 +65,21 @@ describe('the bridge', () => {
     ['connections.inspect', { address: 'a'.repeat(301) }],
     ['links.open', { url: 5 }],
   ])('refuses %s with %j', async (name, argument) => {
-    const { ask, asked } = bridge()
-    expect(await ask(name, argument)).toMatchObject({ ok: false, error: { code: 'invalid_request' } })
-    expect(asked).toEqual([])
+    const { invoke, calls } = bridge()
+    expect(await invoke(name, argument)).toMatchObject({ ok: false, error: { code: 'invalid_request' } })
+    expect(calls).toEqual([])
   })
 
   it('hands errors on as code, message and hint', async () => {
-    const { ask } = bridge({
+    const { invoke } = bridge({
       'connections.use': () => Promise.reject(new ProblemError('not_found', 'none', { hint: 'look' })),
       'connections.list': () => Promise.reject(new Error('broken')),
     })
-    expect(await ask('connections.use', { id: 'a' })).toEqual({
+    expect(await invoke('connections.use', { id: 'a' })).toEqual({
       ok: false,
       error: { code: 'not_found', message: 'none', hint: 'look' },
     })
-    expect(await ask('connections.list', {})).toMatchObject({
+    expect(await invoke('connections.list', {})).toMatchObject({
       error: { code: 'internal', message: 'broken' },
     })
   })

@@ -10,88 +10,88 @@ const page = () => Response.json({ items: [], next_page_token: null, resource_ve
 
 /** Creates an API client with scripted responses, and records its requests. */
 function apiOver(...answers: (() => Response)[]) {
-  const asked: { path: string; key: string | undefined }[] = []
+  const requests: { path: string; key: string | undefined }[] = []
   let logouts = 0
   let leaderless = false
   const api = createApi({
     send: async (path, init) => {
-      asked.push({ path, key: (init.headers as Record<string, string>)['idempotency-key'] })
+      requests.push({ path, key: (init.headers as Record<string, string>)['idempotency-key'] })
       return (answers.length > 1 ? answers.shift() : answers[0])?.() ?? page()
     },
     onLoggedOut: () => logouts++,
     withoutLeader: () => leaderless,
     sleep: async () => {},
   })
-  return { api, asked, signedOut: () => logouts, loseLeader: () => (leaderless = true) }
+  return { api, requests, logouts: () => logouts, loseLeader: () => (leaderless = true) }
 }
 const body = { name: 'a', command: 'true' }
 
 describe("the console's API client", () => {
   test('retries a read while there is no leader', async () => {
-    const { api, asked } = apiOver(
+    const { api, requests } = apiOver(
       () => problem('no_leader'),
       () => problem('busy'),
       page,
     )
     await expect(api.call('nodes.list', {})).resolves.toMatchObject({ resource_version: 3 })
-    expect(asked).toHaveLength(3)
+    expect(requests).toHaveLength(3)
   })
 
   test('reuses the idempotency key when it retries a POST', async () => {
-    const { api, asked } = apiOver(
+    const { api, requests } = apiOver(
       () => problem('outcome_unknown'),
       () => problem('no_leader'),
       page,
     )
     await api.call('experiments.create', { body })
-    expect(new Set(asked.map(({ key }) => key)).size).toBe(1)
-    expect(asked[0]?.key).toMatch(/^[0-9a-f]{32}$/)
+    expect(new Set(requests.map(({ key }) => key)).size).toBe(1)
+    expect(requests[0]?.key).toMatch(/^[0-9a-f]{32}$/)
   })
 
   test('uses a new idempotency key for each submission', async () => {
-    const { api, asked } = apiOver(page)
+    const { api, requests } = apiOver(page)
     await api.call('experiments.create', { body })
     await api.call('experiments.create', { body })
-    expect(asked[0]?.key).not.toBe(asked[1]?.key)
+    expect(requests[0]?.key).not.toBe(requests[1]?.key)
   })
 
   test('does not retry a login', async () => {
-    const { api, asked } = apiOver(() => problem('no_leader'))
+    const { api, requests } = apiOver(() => problem('no_leader'))
     await expect(api.call('login.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
-    expect(asked).toHaveLength(1)
+    expect(requests).toHaveLength(1)
   })
 
   test('falls back to a local read without a leader and marks the result as stale', async () => {
-    const { api, asked } = apiOver(() => problem('no_leader'), page)
+    const { api, requests } = apiOver(() => problem('no_leader'), page)
     await expect(api.read('nodes.list', { query: { page_size: 5 } })).resolves.toMatchObject({ old: true })
-    expect(asked[1]?.path).toContain('page_size=5&consistency=local')
+    expect(requests[1]?.path).toContain('page_size=5&consistency=local')
   })
 
   test('reads locally during a known leader outage, unless strong consistency is requested', async () => {
-    const { api, asked, loseLeader } = apiOver(page)
+    const { api, requests, loseLeader } = apiOver(page)
     loseLeader()
     await expect(api.read('nodes.list', {})).resolves.toMatchObject({ old: true })
     await expect(api.read('nodes.list', { query: { consistency: 'strong' } })).resolves.toMatchObject({
       old: false,
     })
-    expect(asked.map(({ path }) => path.includes('consistency=local'))).toEqual([true, false])
+    expect(requests.map(({ path }) => path.includes('consistency=local'))).toEqual([true, false])
   })
 
   test('does not retry a read after a not_found error', async () => {
-    const { api, asked } = apiOver(() => problem('not_found'))
+    const { api, requests } = apiOver(() => problem('not_found'))
     await expect(api.read('nodes.get', { params: { node: 'x' } })).rejects.toMatchObject({
       code: 'not_found',
     })
-    expect(asked).toHaveLength(1)
+    expect(requests).toHaveLength(1)
   })
 
   test('logs out on an unauthenticated response, but not on a wrong password', async () => {
     const out = apiOver(() => problem('unauthenticated'))
     await expect(out.api.call('me.get', {})).rejects.toThrow()
-    expect(out.signedOut()).toBe(1)
+    expect(out.logouts()).toBe(1)
     const wrong = apiOver(() => problem('bad_credentials'))
     await expect(wrong.api.call('login.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
-    expect(wrong.signedOut()).toBe(0)
+    expect(wrong.logouts()).toBe(0)
   })
 
   test('converts an unexpected exception to an internal error', () => {

@@ -94,7 +94,7 @@ describe('retention', () => {
     expect(await Promise.all(ids.map(expired))).toEqual(['outputs', '', '', ''])
   })
 
-  it('does not expire older outputs because one new output exceeds the size limit', async () => {
+  it('attack: does not expire older outputs because one new output exceeds the size limit', async () => {
     for (const [at, id] of ['small', 'huge'].entries()) {
       const [task = ''] = world.submit(id, { owner: 'ana' })
       world.run(id)

@@ -27,13 +27,13 @@ test.each([
   ['git server', () => checkOut({ url: 'ssh://git@evil.test:2222/code.git' }, () => undefined)],
   ['database', () => connect({ id: 'db', url: 'postgres://evil.test/db', credentials: {} })],
   ['registry', () => images.ensure('evil.test:5000/tool:1')],
-])('rejects a %s whose name resolves to a link-local address', async (_, use) => {
+])('attack: rejects a %s whose name resolves to a link-local address', async (_, use) => {
   resolveTo('10.0.0.1', '169.254.169.254')
   await expect(use()).rejects.toThrow('evil.test: it leads to the link-local address 169.254.169.254')
 })
 
 test.each(['fe80::1', 'fd00:ec2::254', '::ffff:169.254.169.254', '::ffff:100.100.100.200'])(
-  'rejects a host name that resolves to %s',
+  'attack: rejects a host name that resolves to %s',
   async (address) => {
     resolveTo(address)
     await expect(refuseLinkLocal('evil.test')).rejects.toThrow('link-local')
