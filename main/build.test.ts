@@ -15,10 +15,10 @@ beforeAll(async () => {
 })
 afterAll(() => rm(folder, { recursive: true, force: true }))
 
-/** Whatever a bundle asks its host for at run time. */
+/** Returns the modules that a bundle imports at run time. */
 async function imports(file: string): Promise<string[]> {
   const code = await readFile(path.join(folder, 'out', file), 'utf8')
-  // Comments of bundled packages name files, too; statements and calls do not begin with a star.
+  // Skip lines that start with a star, because comments in bundled packages also mention imports.
   const found = code.matchAll(
     /^(?!\s*\*).*?\b(?:__)?require\(\s*["']([^"']+)["']|^import\b[^"']*["']([^"']+)["']/gm,
   )
@@ -26,7 +26,7 @@ async function imports(file: string): Promise<string[]> {
 }
 
 describe('the built app', () => {
-  it('has a preload of one CommonJS file that needs electron and nothing else', async () => {
+  it('builds the preload as one CommonJS file that imports only electron', async () => {
     expect(await imports('preload.cjs')).toEqual(['electron'])
     const code = await readFile(path.join(folder, 'out/preload.cjs'), 'utf8')
     expect(code).not.toMatch(/^(import|export) /m)
@@ -34,7 +34,7 @@ describe('the built app', () => {
     expect(code.match(/exposeInMainWorld/g)).toHaveLength(1)
   })
 
-  it('runs as that file: one object reaches the page, ipcRenderer does not', async () => {
+  it('exposes only the desktop API from the preload, not ipcRenderer', async () => {
     const code = await readFile(path.join(folder, 'out/preload.cjs'), 'utf8')
     const exposed: [string, Record<string, (argument: unknown) => unknown>][] = []
     const invoked: unknown[] = []
@@ -53,18 +53,18 @@ describe('the built app', () => {
     expect(invoked).toEqual([['connections.list', {}]])
   })
 
-  it('has a main process that needs electron and Node alone', async () => {
+  it('builds a main process that imports only electron and Node built-ins', async () => {
     const rest = (await imports('index.js')).filter((name) => !isBuiltin(name))
     expect(rest).toEqual(['electron'])
     const check = spawnSync(process.execPath, ['--check', path.join(folder, 'out/index.js')])
     expect(check.status).toBe(0)
-    const made = await readdir(path.join(folder, 'out'))
-    expect(made.toSorted()).toEqual(['index.js', 'preload.cjs', 'tray.png'])
+    const built = await readdir(path.join(folder, 'out'))
+    expect(built.toSorted()).toEqual(['index.js', 'preload.cjs', 'tray.png'])
   })
 })
 
 describe('Electron’s binary', () => {
-  it('is found in the override folder, then in the package; its absence is told with ways to get it', async () => {
+  it('finds Electron in the override directory if set, otherwise in its package', async () => {
     const modules = path.join(folder, 'modules')
     const dist = path.join(folder, 'dist')
     expect(findElectron({}, modules, 'linux')).toBeUndefined()
@@ -82,7 +82,7 @@ describe('Electron’s binary', () => {
 })
 
 describe('electron-builder.yml', () => {
-  it('packs exactly what is built, with every fuse on the safe side', async () => {
+  it('packages only the build output, with secure Electron fuses', async () => {
     const root = path.join(import.meta.dirname, '..')
     const config = parse(await readFile(path.join(root, 'electron-builder.yml'), 'utf8')) as Record<
       string,

@@ -3,7 +3,7 @@ import path from 'node:path'
 import { expect, it } from 'vitest'
 
 /** In plain Node, a value imported from electron starts a download and throws. */
-it('values of electron are imported in main/electron/ alone, by short files without branches', async () => {
+it('imports electron only in short, branch-free files in main/electron/', async () => {
   const importing: string[] = []
   for await (const name of glob('**/*.{ts,js}', { cwd: import.meta.dirname, exclude: ['out'] })) {
     const code = await readFile(path.join(import.meta.dirname, name), 'utf8')

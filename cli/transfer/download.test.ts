@@ -46,7 +46,7 @@ function output(name: string, content: Buffer | string, more: Partial<Artifact> 
 }
 
 describe('downloading outputs', () => {
-  it('restores names, modes, times, directories, symlinks and holes, and then skips them', async () => {
+  it('restores file metadata, symlinks and sparse files, and skips up-to-date files', async () => {
     output('caf%E9%0A', 'latin')
     output('empty', '')
     output('latest', '', { type: 'symlink', target: 'step_1100' })
@@ -76,7 +76,7 @@ describe('downloading outputs', () => {
     fs.chmodSync(local('step_1100'), 0o755)
   })
 
-  it('saves only the given path, and the files of several tasks separately', async () => {
+  it('downloads only the given path, into one directory per task', async () => {
     output('a/model', 'first')
     output('ab', 'other')
     output('a/model', 'second', { task: 'exp-1-worker-1' })
@@ -89,7 +89,7 @@ describe('downloading outputs', () => {
   it.each([
     ['large files', [large]],
     ['small files', [1, 2, 3].map((fill) => Buffer.alloc(30_000, fill))],
-  ])('continues %s through another agent when the first dies', async (_, contents) => {
+  ])('resumes downloading %s on another agent when the first dies', async (_, contents) => {
     for (const [index, content] of contents.entries()) output(`${index}`, content)
     agent(0).cutBytesAt = 40_000
     expect((await download()).code).toBe(0)
@@ -97,7 +97,7 @@ describe('downloading outputs', () => {
     expect(fetches(1)).toHaveLength(1)
   })
 
-  /** Runs a download that fails for good after some bytes, and returns the size of what it left. */
+  /** Runs a download that fails midway, and returns the path and size of its partial file. */
   async function interrupted(command: () => Promise<{ code: number | null }>, directory: string) {
     agent(0).cutBytesAt = MiB
     agent(1).beforeAnswer = () => {
@@ -126,7 +126,7 @@ describe('downloading outputs', () => {
     expect(hash('sha256', fs.readFileSync(local('model')))).toBe(at.cluster.artifacts[0]?.sha256)
   })
 
-  it('resumes an archive', async () => {
+  it('resumes an archive download', async () => {
     at.cluster.archive = large
     const { size } = await interrupted(() => artifacts('--archive', 'results/all.tar'), local())
     expect((await artifacts('--archive', 'results/all.tar')).code).toBe(0)
@@ -152,7 +152,7 @@ describe('downloading outputs', () => {
     expect(fs.readdirSync(local())).toEqual(['good'])
   })
 
-  it('says where no directory can be created', async () => {
+  it('reports a download directory that cannot be created', async () => {
     output('a', 'a')
     expect((await artifacts('--to', '/proc/none/such')).stderr).toContain(
       'Cannot create directory /proc/none',
@@ -162,7 +162,7 @@ describe('downloading outputs', () => {
 })
 
 describe('hostile outputs', () => {
-  it('are never written outside the directory', async () => {
+  it('never writes an output outside the download directory', async () => {
     const names = ['../out', 'a/../../out', 'a//b', './a', '..', 'a\\..\\b', 'a\u0000b', 'a%00b']
     for (const name of names) output(name, 'x')
     const { code, stderr } = await download()
@@ -171,7 +171,7 @@ describe('hostile outputs', () => {
     expect(fs.readdirSync(at.folder, { recursive: true })).toEqual(['config.json', 'results'])
   })
 
-  it('are never written through a symlink, from this download or an earlier one', async () => {
+  it('never writes an output through a new or existing symlink', async () => {
     const outside = path.join(at.folder, 'outside')
     fs.mkdirSync(outside, { mode: 0o700 })
     fs.writeFileSync(path.join(outside, 'file'), 'mine')
@@ -188,8 +188,8 @@ describe('hostile outputs', () => {
     expect([textOf('../outside/file'), textOf('file')]).toEqual(['mine', 'evil'])
   })
 
-  it('do not overwrite each other where the file system ignores case', async () => {
-    // Two links to one inode are how such a file system looks.
+  it('reports output names that collide on a case-insensitive file system', async () => {
+    // Two hard links simulate a case-insensitive file system.
     fs.mkdirSync(local())
     fs.writeFileSync(local('Model'), 'first')
     fs.linkSync(local('Model'), local('model'))
@@ -203,5 +203,5 @@ describe('hostile outputs', () => {
     ['.. ', '..%20'],
     ['nul.txt', '%6Eul.txt'],
     ['null.txt', 'null.txt'],
-  ])('get a safe name on Windows: %j', (name, safe) => expect(windowsName(name)).toBe(safe))
+  ])('gives the output %j a safe name on Windows', (name, safe) => expect(windowsName(name)).toBe(safe))
 })

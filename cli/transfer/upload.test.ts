@@ -60,7 +60,7 @@ async function upload() {
 }
 
 describe('uploading a directory', () => {
-  it('preserves any name, modes, times, empty directories and symlinks', async () => {
+  it('preserves unusual names, modes, times, empty directories and symlinks in an upload', async () => {
     write({ 'a/run.sh': 'echo', 'a.b': '', 'new\nline\\%41%0A': 'x', 'node_modules/x.js': '' })
     fs.writeFileSync(Buffer.concat([Buffer.from(inRoot('caf')), Buffer.of(0xe9)]), 'latin')
     fs.chmodSync(inRoot('a/run.sh'), 0o750)
@@ -135,7 +135,7 @@ describe('uploading a directory', () => {
     expect((await upload()).sent).toHaveLength(1)
   })
 
-  it('sends content again, and says so, if a blob expires during the upload', async () => {
+  it('uploads a blob again if it expires during the upload', async () => {
     write({ 'train.py': 'print()' })
     await upload()
     agent().beforeAnswer = ({ id }) => void (id === 'blobs.missing' && at.cluster.blobs.clear())
@@ -145,19 +145,22 @@ describe('uploading a directory', () => {
   })
 
   it('packs small blobs together after many edits', async () => {
-    let most = 0
+    let maxBlobs = 0
     for (let edit = 0; edit < 70; edit++) {
       write({ [`${edit}.py`]: `edit ${edit}` })
       const { entries } = await upload()
-      most = Math.max(most, new Set(entries.flatMap(({ parts = [] }) => parts.map(([blob]) => blob))).size)
+      maxBlobs = Math.max(
+        maxBlobs,
+        new Set(entries.flatMap(({ parts = [] }) => parts.map(([blob]) => blob))).size,
+      )
     }
-    expect(most).toBe(65)
+    expect(maxBlobs).toBe(65)
   })
 
   it.each([
     [1, 0, 'Uploaded 1 file'],
     [Infinity, 1, 'log.txt keeps changing during the upload'],
-  ])('reads a file again that changes %d times while it is read', async (changes, code, said) => {
+  ])('reads a file again that changes %d times while it is read', async (changes, code, message) => {
     write({ 'log.txt': 'x'.repeat(100_000) })
     const { readSync } = fs
     vi.spyOn(fs, 'readSync').mockImplementation((...args: Parameters<typeof readSync>) => {
@@ -165,11 +168,11 @@ describe('uploading a directory', () => {
       return readSync(...args)
     })
     syncBuiltinESMExports()
-    expect(await run()).toMatchObject({ code, stderr: expect.stringContaining(said) })
+    expect(await run()).toMatchObject({ code, stderr: expect.stringContaining(message) })
     expect([...at.cluster.blobs.values()].map(({ length }) => length)).toEqual(code ? [] : [100_004])
   })
 
-  it('names what makes an upload large, and refuses only more than the limit', async () => {
+  it('names the largest directory and rejects an upload above the size limit', async () => {
     write({ 'data/images.bin': '', 'train.py': 'print()' })
     fs.truncateSync(inRoot('data/images.bin'), limits.treeBytes + 1)
     const { code, stderr } = await run()
@@ -185,7 +188,7 @@ describe('the git diff', needs.git, () => {
       cwd: root,
     }).toString()
 
-  it('has the changes of uploaded and deleted files, and no secrets', async () => {
+  it('records a git diff of uploaded and deleted files, without secrets', async () => {
     const key = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
     const secrets = ['.env', 'old.env', 'untracked.yaml', 'private.txt', 'conf/.env']
     write({ 'train.py': 'lr = 1\n', 'gone.py': 'old\n', 'deleted-key': key, 'emptied-key': key, big: '' })
@@ -210,7 +213,7 @@ describe('the git diff', needs.git, () => {
     execFileSync('git', ['apply', '--check', '--reverse'], { cwd: root, input: diff })
   })
 
-  it('says so if git cannot produce it', async () => {
+  it('records a note when git cannot produce the diff', async () => {
     write({ 'train.py': 'lr = 1\n' })
     git('git init -qb main; git add -A; git commit -qm first')
     // As in a partial clone without a network, the old content is missing.

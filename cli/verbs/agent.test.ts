@@ -15,21 +15,21 @@ const terminal: Terminal = {
   paint: (_, text) => text,
 }
 
-/** Checked by the compiler: the agent's entry is what the command line takes it for. */
+/** A compile-time check that the agent's entry point has the type that the CLI expects. */
 export const fits = (agent: typeof realAgent): AgentModule => agent
 
-/** Runs the command with a double of the agent that only notes what it was asked. */
+/** Runs the command with a fake agent that records its calls. */
 async function run(...args: string[]) {
-  const asked: { start?: AgentOptions; peers?: [string, readonly PeerAddress[]]; stopped: boolean } = {
+  const calls: { start?: AgentOptions; peers?: [string, readonly PeerAddress[]]; stopped: boolean } = {
     stopped: false,
   }
   const agent = {
     startAgent: (options: AgentOptions) => {
-      asked.start = options
+      calls.start = options
       process.nextTick(() => process.emit('SIGTERM', 'SIGTERM'))
-      return Promise.resolve({ stop: () => Promise.resolve(void (asked.stopped = true)) })
+      return Promise.resolve({ stop: () => Promise.resolve(void (calls.stopped = true)) })
     },
-    setPeers: (...peers: [string, readonly PeerAddress[]]) => Promise.resolve(void (asked.peers = peers)),
+    setPeers: (...peers: [string, readonly PeerAddress[]]) => Promise.resolve(void (calls.peers = peers)),
   }
   const program = await createProgram(
     { terminal, loadAgent: () => Promise.resolve(agent as Partial<AgentModule> as AgentModule) },
@@ -37,12 +37,12 @@ async function run(...args: string[]) {
     'agent',
   )
   await program.parseAsync(['node', 'submarine', 'agent', ...args])
-  return asked
+  return calls
 }
 
 describe('submarine agent', () => {
-  it('starts with every option read, runs until a signal, and stops in order', async () => {
-    const asked = await run(
+  it('passes every option to the agent and stops it cleanly on SIGTERM', async () => {
+    const calls = await run(
       'start',
       '--data',
       'data',
@@ -73,8 +73,8 @@ describe('submarine agent', () => {
       '--log-level',
       'warn',
     )
-    expect(asked).toMatchObject({ stopped: true })
-    expect(asked.start).toEqual({
+    expect(calls).toMatchObject({ stopped: true })
+    expect(calls.start).toEqual({
       data: '/data',
       create: { clusterName: 'lab' },
       name: 'node-1',
@@ -91,7 +91,7 @@ describe('submarine agent', () => {
     })
   })
 
-  it('has defaults for restarting, creating and joining', async () => {
+  it('uses default options to restart an agent, create a cluster or join one', async () => {
     const plain = { data: '/d', docker: true, processRuntime: false, logLevel: 'info' }
     expect((await run('start', '--data', '/d')).start).toEqual(plain)
     expect((await run('start', '--create', '--data', '/d')).start).toEqual({
@@ -110,14 +110,14 @@ describe('submarine agent', () => {
     { clusterName: 'lab' },
     { visibleGpus: 'GPU-1,,' },
     { dockerSocket: '/x', docker: false },
-  ])('refuses %j', (options) => {
+  ])('rejects the agent options %j', (options) => {
     const base = { data: 'd', docker: true, logLevel: 'info' }
     expect(() => readStartOptions({ ...base, ...options }, '/')).toThrow()
   })
 
-  it('hands new addresses of members on', async () => {
-    const asked = await run('set-peer', '--data', 'tmp', 'node-1=10.0.0.1:7460', 'node-2=[fd00::2]:7460')
-    expect(asked.peers).toEqual([
+  it('`agent set-peer` passes the new addresses to the agent', async () => {
+    const calls = await run('set-peer', '--data', 'tmp', 'node-1=10.0.0.1:7460', 'node-2=[fd00::2]:7460')
+    expect(calls.peers).toEqual([
       '/tmp',
       [
         { node: 'node-1', address: '10.0.0.1:7460' },

@@ -45,13 +45,13 @@ async function verify(name: string, records: readonly object[]) {
   return runCli(['admin', 'audit', 'verify', file])
 }
 
-it('an export that is whole is told to be', async () => {
+it('verifies an intact audit export', async () => {
   const { code, stdout } = await verify('whole.jsonl', chain(3))
   expect(stdout).toContain('3 records, 1 to 3, hash chain verified')
   expect(code).toBe(0)
 })
 
-it('an export in which one record was altered is found out, and the record named', async () => {
+it('names the altered record in an audit export', async () => {
   const records = chain(3)
   const { code, stderr } = await verify(
     'altered.jsonl',

@@ -9,7 +9,7 @@ const program = await createProgram(
   '0',
 )
 
-/** What real bash offers for a line whose last word is being typed. */
+/** Returns the completions that real bash offers for the last word. */
 function complete(...words: string[]): string[] {
   const line = ['submarine', ...words].map((w) => `'${w}'`).join(' ')
   const script = `${completionScript(program, 'bash')}
@@ -20,7 +20,7 @@ COMP_WORDS=(${line}); COMP_CWORD=${words.length}; _submarine; printf '%s\\n' "\$
 }
 
 describe('completion', () => {
-  it('offers verbs, options and choices in bash', () => {
+  it('completes commands, options and choices in bash', () => {
     expect(complete('exp')).toEqual(['experiment'])
     expect(complete('experiment', 'l')).toEqual(['list', 'logs'])
     expect(complete('experiment', 'logs', '--f')).toEqual(['--follow'])
@@ -30,11 +30,11 @@ describe('completion', () => {
     expect(complete('completion', '')).toEqual(expect.arrayContaining([...shells]))
   })
 
-  it('leaves the command of run to the shell', () => {
+  it('offers no completions after `run --`', () => {
     expect(complete('run', '--', 'py')).toEqual([])
   })
 
-  it.each(shells)('has every verb in %s', (shell) => {
+  it.each(shells)('includes every command in the %s completion script', (shell) => {
     const script = completionScript(program, shell)
     for (const noun of program.commands) {
       expect(script).toContain(noun.name())

@@ -15,11 +15,11 @@ it.each([
   [['-t', 'worker-1', '--', 'ls', '-t'], { command: ['ls', '-t'], task: 'worker-1' }],
   [['-t', 'worker-1', 'env', 'A=b'], { command: ['env', 'A=b'], task: 'worker-1' }],
   [[], { command: [] }],
-])('exec NAME %j', (words, expected) => {
+])('separates exec options from the command in %j', (words, expected) => {
   expect(parsed(...words)).toEqual(expected)
 })
 
-it('knows its own help, and refuses an option that is nobody’s', () => {
+it('`exec` handles --help and rejects an unknown option', () => {
   expect(() => parsed('--help')).toThrow('(outputHelp)')
   expect(() => parsed('--tsk', 'worker-1')).toThrow("unknown option '--tsk'")
 })

@@ -9,8 +9,8 @@ afterEach(() => at.remove())
 const run = (...options: string[]) =>
   runCli(['run', '--detach', ...options, '--', 'true'], { env: at.env, cwd: at.folder })
 
-describe('what run tells the scheduler', () => {
-  it('is what its options say', async () => {
+describe('the options of `run`', () => {
+  it('copies the scheduling options of `run` into the spec', async () => {
     const done = await run(
       ...[
         '--queue',
@@ -58,7 +58,7 @@ describe('what run tells the scheduler', () => {
     })
   })
 
-  it('is a line for a shell where it was given in quotes', async () => {
+  it('runs a single quoted argument as a shell command', async () => {
     const options = { env: at.env, cwd: at.folder }
     await runCli(['run', '--detach', '--', 'echo a; echo b'], options)
     await runCli(['run', '--detach', '--', 'echo', 'a; b'], options)
@@ -69,7 +69,7 @@ describe('what run tells the scheduler', () => {
     ])
   })
 
-  it('is refused before anything is sent, under the name of its option', async () => {
+  it('reports invalid options by name before sending any request', async () => {
     const done = await run(
       '--array',
       '9-1',

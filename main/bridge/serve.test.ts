@@ -7,7 +7,7 @@ import { type Handlers, type IpcEvent, serveBridge } from './serve.ts'
 type Listener = (event: IpcEvent, argument: unknown) => Promise<unknown>
 const ours: IpcEvent = { senderFrame: { url: 'app://console/experiments', parent: null } }
 
-/** The bridge with handlers that say what they were given, over a double of ipcMain. */
+/** Creates the bridge on a fake ipcMain, with handlers that record their arguments. */
 function bridge(handlers: Partial<Handlers> = {}) {
   const listeners = new Map<string, Listener>()
   const calls: unknown[] = []
@@ -23,7 +23,7 @@ function bridge(handlers: Partial<Handlers> = {}) {
 }
 
 describe('the bridge', () => {
-  it('serves exactly the channels of the contract, and the page gets a function for each', async () => {
+  it('exposes exactly the declared IPC channels to the page', async () => {
     expect(bridge().names).toEqual([...channelNames])
     const sent: unknown[] = []
     const api = makeDesktopApi(
@@ -35,19 +35,19 @@ describe('the bridge', () => {
     expect(sent).toEqual([['connections.use', { id: 'c1' }]])
   })
 
-  it('answers our own page', async () => {
+  it('accepts IPC calls from the console page', async () => {
     const { invoke, calls } = bridge()
     expect(await invoke('connections.list', {})).toEqual({ ok: true, value: { connections: [] } })
     expect(calls).toEqual([{}])
   })
 
   it.each<[string, IpcEvent]>([
-    ['a frame that is gone', { senderFrame: null }],
-    ['a frame within the page', { senderFrame: { url: 'app://console/', parent: {} } }],
+    ['a destroyed frame', { senderFrame: null }],
+    ['an iframe', { senderFrame: { url: 'app://console/', parent: {} } }],
     ['another host', { senderFrame: { url: 'app://console.evil/', parent: null } }],
     ['another scheme', { senderFrame: { url: 'https://console/', parent: null } }],
-    ['no address', { senderFrame: { url: '', parent: null } }],
-  ])('refuses %s', async (_, event) => {
+    ['a frame without a URL', { senderFrame: { url: '', parent: null } }],
+  ])('rejects an IPC call from %s', async (_, event) => {
     const { invoke, calls } = bridge()
     expect(await invoke('connections.list', {}, event)).toMatchObject({
       ok: false,
@@ -64,13 +64,13 @@ describe('the bridge', () => {
     ['connections.add', { address: 'a', fingerprint: 'XYZ' }],
     ['connections.inspect', { address: 'a'.repeat(301) }],
     ['links.open', { url: 5 }],
-  ])('refuses %s with %j', async (name, argument) => {
+  ])('rejects the IPC call %s with the argument %j', async (name, argument) => {
     const { invoke, calls } = bridge()
     expect(await invoke(name, argument)).toMatchObject({ ok: false, error: { code: 'invalid_request' } })
     expect(calls).toEqual([])
   })
 
-  it('hands errors on as code, message and hint', async () => {
+  it('returns handler errors with their code, message and hint', async () => {
     const { invoke } = bridge({
       'connections.use': () => Promise.reject(new ProblemError('not_found', 'none', { hint: 'look' })),
       'connections.list': () => Promise.reject(new Error('broken')),

@@ -44,7 +44,7 @@ afterEach(async () => {
 const show = (addresses: string[], ca = authority.ca) =>
   cluster.select({ id: 'c1', name: 'lab', addresses, ca })
 
-/** A request as Electron hands it over, from the console's own page unless told otherwise. */
+/** Sends a request as Electron would. By default it comes from the console page. */
 function fromPage(
   path: string,
   init: RequestInit = {},
@@ -55,7 +55,7 @@ function fromPage(
   })
   return proxy.handle(request)
 }
-const signIn = (password = 'right') =>
+const logIn = (password = 'right') =>
   fromPage('/api/v2/login', {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -69,10 +69,10 @@ const post = (path: string, body: unknown) =>
   })
 const codeOf = async (response: Response) => ((await response.json()) as { code: string }).code
 
-describe('the sign-in', () => {
-  it('stays in this process: no cookie and no token reach the page, yet its requests carry it', async () => {
+describe('login', () => {
+  it('adds the login token to requests without exposing it to the page', async () => {
     expect((await fromPage('/api/v2/nodes')).status).toBe(401)
-    const answer = await signIn()
+    const answer = await logIn()
     expect(answer.status).toBe(201)
     expect(answer.headers.has('set-cookie')).toBe(false)
     expect(await answer.json()).toMatchObject({ user: 'admin', token: '' })
@@ -88,16 +88,16 @@ describe('the sign-in', () => {
     expect((await fromPage('/api/v2/nodes')).status).toBe(401)
   })
 
-  it('is not held after a wrong password, whose problem the page sees', async () => {
-    const answer = await signIn('wrong')
+  it('returns 401 to the page and saves no token after a wrong password', async () => {
+    const answer = await logIn('wrong')
     expect([answer.status, await codeOf(answer)]).toEqual([401, 'bad_credentials'])
     expect(cluster.token).toBeUndefined()
   })
 
-  it('counts although its one-time password does not allow to ask for the members, who are learnt once it is replaced', async () => {
+  it('accepts a one-time password and loads the members after the password changes', async () => {
     const refused = new ProblemError('forbidden', 'choose a password first')
     learn = () => Promise.reject(refused)
-    const answer = await signIn()
+    const answer = await logIn()
     expect([answer.status, noted]).toEqual([201, [refused]])
     expect((await fromPage('/api/v2/nodes')).status).toBe(200)
     learn = () => Promise.resolve(void learnt++)
@@ -107,7 +107,7 @@ describe('the sign-in', () => {
     expect(learnt).toBe(1)
   })
 
-  it('stays here as well when it was confirmed in a browser, where the provider’s page may be opened', async () => {
+  it("hides a device login's token from the page and allows the provider's URL", async () => {
     expect((await post('/api/v2/login/google/device', {})).status).toBe(201)
     expect(cluster.loginPages).toContain('https://idp.example/device')
     const answer = await post('/api/v2/login/google/device/poll', { handle: 'h' })
@@ -117,8 +117,8 @@ describe('the sign-in', () => {
     expect(cluster.loginPages).toEqual([])
   })
 
-  it('belongs to one cluster', async () => {
-    await signIn()
+  it("does not send one cluster's token to another cluster", async () => {
+    await logIn()
     await cluster.select({
       id: 'other',
       name: 'other',
@@ -129,26 +129,26 @@ describe('the sign-in', () => {
   })
 })
 
-describe('who may ask', () => {
+describe('request checks', () => {
   it.each([
     ['https://evil.example', 'GET'],
     ['app://console.evil', 'GET'],
     ['null', 'POST'],
     ['', 'POST'],
-  ])('refuses %j with %s', async (origin, method) => {
+  ])('rejects the origin %j for a %s request', async (origin, method) => {
     const answer = await fromPage('/api/v2/nodes', { method }, origin)
     expect([answer.status, await codeOf(answer)]).toEqual([403, 'foreign_origin'])
     expect(doubles.agents[0]?.requests).toEqual([])
   })
 
-  it('says so when no cluster is chosen', async () => {
+  it('returns no_leader when no cluster is selected', async () => {
     await cluster.select(undefined)
     expect(await codeOf(await fromPage('/api/v2/nodes'))).toBe('no_leader')
   })
 })
 
-describe('the way to the cluster', () => {
-  it('refuses an agent whose certificate another authority signed', async () => {
+describe('request forwarding', () => {
+  it('rejects an agent whose certificate is signed by another CA', async () => {
     await show([doubles.agents[0]?.origin ?? ''], (await makeAuthority()).ca)
     const answer = await fromPage('/api/v2/version')
     expect(await answer.json()).toMatchObject({
@@ -158,23 +158,23 @@ describe('the way to the cluster', () => {
     expect(doubles.agents[0]?.requests).toEqual([])
   })
 
-  it('goes on through another agent when the first is gone', async () => {
-    await signIn()
+  it('fails over to another agent when the first is down', async () => {
+    await logIn()
     doubles.agents[0]?.kill()
     expect((await fromPage('/api/v2/nodes')).status).toBe(200)
   })
 
-  it('makes one experiment of a POST whose agent dies before it answers', async () => {
-    await signIn()
+  it('creates only one experiment when the agent dies before it responds', async () => {
+    await logIn()
     const [first] = doubles.agents
-    if (first) first.beforeAnswer = (asked, agent) => asked.id === 'experiments.create' && agent.kill()
+    if (first) first.beforeAnswer = (request, agent) => request.id === 'experiments.create' && agent.kill()
     const answer = await post('/api/v2/experiments', { name: 'a', command: 'true' })
     expect(answer.status).toBe(201)
     expect(doubles.experiments.size).toBe(1)
   })
 
-  it('waits out a moment without leader, and passes other problems on', async () => {
-    await signIn()
+  it('retries while there is no leader and forwards other errors', async () => {
+    await logIn()
     let refusals = 3
     for (const agent of doubles.agents)
       agent.beforeAnswer = () => {
@@ -185,8 +185,8 @@ describe('the way to the cluster', () => {
     expect(await codeOf(await fromPage('/api/v2/experiments/nothing'))).toBe('not_found')
   })
 
-  it('carries an upload larger than it keeps', async () => {
-    await signIn()
+  it('streams an upload that is too large to buffer', async () => {
+    await logIn()
     const data = Buffer.alloc(3 * 1024 ** 2, 5)
     const body = new Blob([data]).stream()
     const answer = await fromPage('/api/v2/blobs', { method: 'POST', body, duplex: 'half' })
@@ -194,8 +194,8 @@ describe('the way to the cluster', () => {
     expect([...doubles.blobs.values()][0]?.equals(data)).toBe(true)
   })
 
-  it('hands ranges and their answers on', async () => {
-    await signIn()
+  it('forwards range requests and partial responses', async () => {
+    await logIn()
     doubles.add({ name: 'a', command: 'true' })
     doubles.artifacts.push({
       task: 't',
@@ -245,7 +245,7 @@ describe('streams', () => {
     server.close()
   })
 
-  it('arrive as they are written', async () => {
+  it('forwards stream events without buffering', async () => {
     const answer = await fromPage('/api/v2/watch')
     const reader = answer.body?.getReader()
     const [response] = open
@@ -259,7 +259,7 @@ describe('streams', () => {
   })
 
   it.each(['its body', 'its request'])(
-    'leave nothing open when a page lets go of %s a hundred times',
+    'closes 100 upstream streams when each page cancels %s',
     async (what) => {
       const none = new Promise<void>((resolve) => {
         let endings = 0
@@ -283,14 +283,14 @@ describe('streams', () => {
     },
   )
 
-  it('that break upstream break in the page, which then opens them again', async () => {
+  it("fails the page's stream when the upstream connection breaks", async () => {
     const answer = await fromPage('/api/v2/watch')
     const reader = answer.body?.getReader()
     open.forEach((response) => response.destroy())
     await expect(reader?.read()).rejects.toThrow()
   })
 
-  it('end when another cluster is shown', async () => {
+  it('aborts open streams when the cluster is deselected', async () => {
     const answer = await fromPage('/api/v2/watch')
     await cluster.select(undefined)
     await expect(answer.text()).rejects.toThrow()

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
 import { hideOnClose } from './closing.ts'
 
-/** A window and the app around it: a person closes, quits, and clicks a button where they are asked. */
-function open(isBroughtBack: boolean) {
-  const told: Record<string, (event: { preventDefault: () => void }) => void> = {}
-  const listen = (name: string) => (listener: (typeof told)[string]) => void (told[name] = listener)
+/** Simulates a window whose user can close it, quit the app and answer a dialog. */
+function open(hasTray: boolean) {
+  const listeners: Record<string, (event: { preventDefault: () => void }) => void> = {}
+  const listen = (name: string) => (listener: (typeof listeners)[string]) => void (listeners[name] = listener)
   let hides = 0
   let clicks = 'Stay'
   hideOnClose(
@@ -15,23 +15,23 @@ function open(isBroughtBack: boolean) {
       ask: ({ buttons = [] }) => buttons.indexOf(clicks),
       hide: () => hides++,
     },
-    isBroughtBack,
+    hasTray,
   )
   const isPrevented = (name: string) => {
     let prevented = false
-    told[name]?.({ preventDefault: () => (prevented = true) })
+    listeners[name]?.({ preventDefault: () => (prevented = true) })
     return prevented
   }
   return {
-    /** Whether the window closes; `isHeld`: its page wants to stay. */
-    closes: (isHeld = false) => !isPrevented('close') && (!isHeld || isPrevented('held')),
+    /** Returns whether the window closes. With `blocksUnload`, its page tries to prevent that. */
+    closes: (blocksUnload = false) => !isPrevented('close') && (!blocksUnload || isPrevented('held')),
     quit: () => isPrevented('quitting'),
     click: (button: string) => (clicks = button),
     hides: () => hides,
   }
 }
 
-it('a closed window is hidden where a tray brings it back, until the app is to end', () => {
+it('hides a closed window in the tray until the app quits', () => {
   const window = open(true)
   expect([window.closes(), window.hides()]).toEqual([false, 1])
   window.quit()
@@ -39,7 +39,7 @@ it('a closed window is hidden where a tray brings it back, until the app is to e
   expect(open(false).closes()).toBe(true)
 })
 
-it('whoever stays for what is under way has the app as before: closed, its window is hidden again', () => {
+it('hides the window on close again after the user cancels quitting', () => {
   const window = open(true)
   window.quit()
   expect(window.closes(true)).toBe(false)

@@ -48,7 +48,7 @@ const fingerprint = () => doubles.authority?.sha256 ?? ''
 const add = () => bridge['connections.add']({ address: origin(), fingerprint: fingerprint() })
 
 describe('connections', () => {
-  it('are shown before they are trusted, and kept once the fingerprint is confirmed', async () => {
+  it('saves a connection only after its fingerprint is confirmed', async () => {
     const found = await bridge['connections.inspect']({ address: origin() })
     expect(found).toMatchObject({ cluster: 'lab', fingerprint: fingerprint(), address: origin() })
     expect(store.all).toEqual([])
@@ -60,7 +60,7 @@ describe('connections', () => {
     expect((await ProfileStore.open(file())).current).toEqual(store.current)
   })
 
-  it("work through a proxy that the system's CAs verify, which gets no saved token", async () => {
+  it('connects through a proxy that the system CAs trust, without sending a saved token', async () => {
     const company = await makeAuthority('company')
     const proxy = tls.createServer(await company.issue('localhost'), (socket) => {
       const agent = tls.connect(+new URL(origin()).port, '127.0.0.1', { rejectUnauthorized: false })
@@ -86,13 +86,13 @@ describe('connections', () => {
     expect(await clientOf(cluster.upstream!).call('version.get', {})).toMatchObject({ cluster: { id: 'c1' } })
   })
 
-  it('are refused when the agent shows another certificate than the confirmed one', async () => {
+  it('rejects a connection whose certificate does not match the confirmed fingerprint', async () => {
     const wrong = bridge['connections.add']({ address: origin(), fingerprint: 'ab'.repeat(32) })
     await expect(wrong).rejects.toMatchObject({ code: 'bad_credentials' })
     expect(store.all).toEqual([])
   })
 
-  it('learn all agents after a sign-in, without ever writing the token', async () => {
+  it('saves all agent addresses after a login, but not the token', async () => {
     await add()
     cluster.loggedIn('known-token')
     await learnMembers(store, cluster)
@@ -100,7 +100,7 @@ describe('connections', () => {
     expect(await readFile(file(), 'utf8')).not.toContain('known-token')
   })
 
-  it('follow the cluster to the authority that took the place of the confirmed one, and not back', async () => {
+  it('accepts a rotated CA, but not an older one', async () => {
     await add()
     cluster.loggedIn('known-token')
     const next = await makeAuthority('test cluster', Date.now() - 30_000)
@@ -113,7 +113,7 @@ describe('connections', () => {
     expect(store.current?.fingerprint).not.toBe(doubles.replacement.sha256)
   })
 
-  it('are switched and forgotten', async () => {
+  it('switches between saved connections and removes them', async () => {
     await add()
     await store.put({ id: 'c2', name: 'other', addresses: ['https://10.0.0.9:7460'] }, false)
     expect(await bridge['connections.use']({ id: 'c2' })).toEqual({ starts: false })
@@ -130,16 +130,19 @@ describe('connections', () => {
     expect([cluster.profile, store.current]).toEqual([undefined, undefined])
   })
 
-  it.each(['http://192.0.2.1', 'https://lab/path', '', 'https://a:b@lab'])('refuse %j', async (address) => {
-    await expect(bridge['connections.inspect']({ address })).rejects.toMatchObject({
-      code: 'invalid_request',
-    })
-  })
+  it.each(['http://192.0.2.1', 'https://lab/path', '', 'https://a:b@lab'])(
+    'rejects the cluster address %j',
+    async (address) => {
+      await expect(bridge['connections.inspect']({ address })).rejects.toMatchObject({
+        code: 'invalid_request',
+      })
+    },
+  )
 
   it.each([
     ['localhost:1', /no agent is listening on localhost port 1\.$/, /systemctl status submarine/],
     ['no-such-host.invalid', /^Host no-such-host\S+ not found/, /IP address/],
-  ])('say of %s what is wrong and what to do', async (address, message, hint) => {
+  ])('explains why %s is unreachable and suggests a fix', async (address, message, hint) => {
     const refused = bridge['connections.inspect']({ address })
     await expect(refused).rejects.toMatchObject({
       message: expect.stringMatching(message),
@@ -147,7 +150,7 @@ describe('connections', () => {
     })
   })
 
-  it('tell another server from an agent', async () => {
+  it('reports that a server is not a Submarine agent', async () => {
     const server = http.createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
     const { port } = server.address() as AddressInfo
@@ -156,7 +159,7 @@ describe('connections', () => {
     server.close()
   })
 
-  it('set a damaged file aside instead of writing over it', async () => {
+  it('renames a damaged connections file instead of overwriting it', async () => {
     await add()
     await writeFile(file(), '{"version":1')
     expect((await ProfileStore.open(file())).all).toEqual([])
@@ -165,7 +168,7 @@ describe('connections', () => {
 })
 
 describe('links', () => {
-  it('open outside only when they lead to the cluster and a person said yes', async () => {
+  it('opens only links to the cluster or its login provider, after confirmation', async () => {
     await add()
     const open = (url: string) => bridge['links.open']({ url })
     expect(await open('https://127.0.0.1:7461/yes')).toEqual({ opened: true })

@@ -17,7 +17,7 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
 describe('the journal', () => {
-  it('holds no secret, wherever in a line one stands', () => {
+  it('redacts tokens and passwords in the desktop log', () => {
     for (const line of [
       'failed with sdc_plain',
       'authorization: Bearer plain',
@@ -32,12 +32,12 @@ describe('the journal', () => {
     expect(journal.read()).toContain('"user":"a"')
   })
 
-  it('takes what was thrown as well', () => {
+  it('writes Error objects to the desktop log', () => {
     journal.write(new Error('no way to the cluster'))
     expect(journal.read()).toContain('Error: no way to the cluster')
   })
 
-  it('stays small', async () => {
+  it('limits the size of the desktop log', async () => {
     for (let at = 0; at < 1300; at++) journal.write('x'.repeat(1000))
     expect((await stat(file())).size).toBeLessThan(600_000)
     expect(journal.read().length).toBeLessThan(1_200_000)
@@ -45,7 +45,7 @@ describe('the journal', () => {
 })
 
 describe('diagnostics', () => {
-  it('tell versions, the log and how each agent answers, and no secret', async () => {
+  it('includes versions, the log and agent status in diagnostics, but no secrets', async () => {
     const doubles = new DoubleCluster()
     const agent = await DoubleAgent.start(doubles)
     const { origin } = agent

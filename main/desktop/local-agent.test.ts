@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { stopLeftover, recordProcess } from './leftover.ts'
 import { stopAgent, hasExited, lastLogLine, startAgent } from './local-agent.ts'
 
-/** A double of the agent: one at a time has the folder, which it gives back when it ends in order. */
+/** A fake agent that locks its data directory and unlocks it on SIGTERM. */
 const agent = `
 const { closeSync, openSync, rmSync } = require('node:fs')
 const lock = process.argv[2]
@@ -35,21 +35,21 @@ async function start() {
   const one = await startAgent(program, data)
   started.push(one.process)
   await expect.poll(() => lastLogLine(data)).not.toBe('')
-  return { ...one, said: await lastLogLine(data) }
+  return { ...one, lastLine: await lastLogLine(data) }
 }
 
-describe('the agent of this computer', () => {
-  it('starts although that of an app that was killed still runs, which is ended first', async () => {
-    // Nobody ends it, as nobody does who was killed.
+describe('the local agent', () => {
+  it('stops an agent left by a killed app before starting a new one', async () => {
+    // Leave the first agent running, as a killed app would.
     const left = await start()
     const next = await start()
-    expect([left.said, next.said]).toEqual(['it runs', 'it runs'])
+    expect([left.lastLine, next.lastLine]).toEqual(['it runs', 'it runs'])
     await expect.poll(() => hasExited(left.process)).toBe(true)
     expect(hasExited(next.process)).toBe(false)
     await stopAgent(next)
   })
 
-  it('takes no other process for its own that has the same number by now', async () => {
+  it("does not stop an unrelated process that reuses the agent's PID", async () => {
     const file = path.join(folder, 'noted')
     const other = spawn(process.execPath, ['-e', 'setInterval(() => undefined, 60_000)'])
     started.push(other)
@@ -66,7 +66,7 @@ describe('the agent of this computer', () => {
     await expect.poll(() => other.signalCode).toBe('SIGTERM')
   })
 
-  it('is ended the hard way where it does not go by itself', async () => {
+  it('sends SIGKILL to a leftover agent that ignores SIGTERM', async () => {
     const file = path.join(folder, 'noted')
     const deaf = spawn(
       process.execPath,

@@ -6,7 +6,7 @@ import { listenOnLoopback } from './loopback.ts'
 import { tunnel } from './session-windows.ts'
 import { Upstream } from './upstream.ts'
 
-it("closes a tunnel whose client left during the handshake, because it counts toward the user's limit", async () => {
+it('closes a tunnel whose client disconnected during the handshake', async () => {
   const ending = new AbortController()
   const agent = createServer((_, response) => response.end())
   const upstream = new Upstream({ addresses: [await listenOnLoopback(agent, ending.signal)] })

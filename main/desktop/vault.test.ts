@@ -4,7 +4,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type Keyring, Vault, vaultHandlers } from './vault.ts'
 
-/** A double of a key ring: it turns the text round. */
+/** A fake keyring that encrypts by reversing the text. */
 const keyring = (backend: string, isAvailable = true): Keyring => ({
   isAvailable: async () => isAvailable,
   backend: () => backend,
@@ -21,8 +21,8 @@ beforeEach(async () => {
 })
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
-describe('sign-ins', () => {
-  it('are kept by the key ring, in a file that only their owner reads', async () => {
+describe('saved logins', () => {
+  it('encrypts login tokens with the keyring in a file with mode 0600', async () => {
     const vault = await open('gnome_libsecret')
     expect(vault.protection).toBe('keyring')
     vault.set('c1', 'sdc_one')
@@ -39,19 +39,22 @@ describe('sign-ins', () => {
     ['basic_text', true],
     ['unknown', true],
     ['gnome_libsecret', false],
-  ])('are not written where nothing protects them (%s, %s)', async (backend, available) => {
-    const vault = await Vault.open(file(), keyring(backend, available), 'linux')
-    vault.set('c1', 'sdc_one')
-    await vault.saved()
-    expect([vault.protection, vault.get('c1')]).toEqual(['none', 'sdc_one'])
-    await expect(stat(file())).rejects.toMatchObject({ code: 'ENOENT' })
-  })
+  ])(
+    'writes no token to disk without a secure keyring (backend %s, available: %s)',
+    async (backend, available) => {
+      const vault = await Vault.open(file(), keyring(backend, available), 'linux')
+      vault.set('c1', 'sdc_one')
+      await vault.saved()
+      expect([vault.protection, vault.get('c1')]).toEqual(['none', 'sdc_one'])
+      await expect(stat(file())).rejects.toMatchObject({ code: 'ENOENT' })
+    },
+  )
 
-  it('need no backend by name outside Linux, where the system always has one', async () => {
+  it('trusts the system keyring on macOS regardless of the backend name', async () => {
     expect((await open('basic_text', 'darwin')).protection).toBe('keyring')
   })
 
-  it('are kept under a passphrase, and opened by it alone', async () => {
+  it('encrypts login tokens with a passphrase and rejects a wrong one', async () => {
     const vault = await open()
     vault.set('c1', 'sdc_one')
     const bridge = vaultHandlers(vault)
@@ -66,7 +69,7 @@ describe('sign-ins', () => {
     await expect(nextBridge['vault.unlock']({ passphrase: 'wrong horse' })).rejects.toMatchObject({
       code: 'bad_credentials',
     })
-    // Signed in meanwhile: newer than what was kept, and not written over it while it is locked.
+    // A login while the vault is locked must not overwrite the saved tokens.
     next.set('c2', 'sdc_two')
     expect(await nextBridge['vault.unlock']({ passphrase: 'correct horse' })).toEqual({
       protection: 'passphrase',
@@ -77,7 +80,7 @@ describe('sign-ins', () => {
     expect((await open()).protection).toBe('none')
   })
 
-  it('are lost, not fatal, when the key ring was reset or the file is damaged', async () => {
+  it('opens an empty vault when the keyring cannot decrypt it', async () => {
     const vault = await open('kwallet6')
     vault.set('c1', 'sdc_one')
     await vault.saved()

@@ -14,7 +14,7 @@ import {
 } from './window-policy.ts'
 
 describe('the window', () => {
-  it('is closed in by every switch there is', () => {
+  it('enables the sandbox and context isolation, and disables Node integration', () => {
     expect(windowOptions({ preload: '/preload.cjs' }).webPreferences).toMatchObject({
       contextIsolation: true,
       sandbox: true,
@@ -38,14 +38,14 @@ describe('the window', () => {
     ['javascript:alert(1)', false],
     ['about:blank', false],
     ['', false],
-  ])('goes to %j: %s', (url, allowed) => {
+  ])('checks navigation to %j (allowed: %s)', (url, allowed) => {
     let prevented = false
     guardNavigation({ url, preventDefault: () => (prevented = true) })
     expect([isConsole(url), !prevented]).toEqual([allowed, allowed])
   })
 
-  it('grants two permissions to the console and none to others', () => {
-    const asked = [
+  it('grants only notification and clipboard-write permissions, and only to the console', () => {
+    const requested = [
       'notifications',
       'clipboard-sanitized-write',
       'media',
@@ -53,8 +53,10 @@ describe('the window', () => {
       'clipboard-read',
       'hid',
     ]
-    expect(asked.filter((name) => allowsPermission(name, 'app://console/'))).toEqual(asked.slice(0, 2))
-    expect(asked.filter((name) => allowsPermission(name, 'https://evil.example/'))).toEqual([])
+    expect(requested.filter((name) => allowsPermission(name, 'app://console/'))).toEqual(
+      requested.slice(0, 2),
+    )
+    expect(requested.filter((name) => allowsPermission(name, 'https://evil.example/'))).toEqual([])
   })
 
   it('shows developer tools in development only', () => {
@@ -82,14 +84,14 @@ describe('app://console', () => {
   })
   afterAll(() => rm(folder, { recursive: true, force: true }))
 
-  it('serves the console with the agents’ own policy', async () => {
+  it('serves the console with the same Content Security Policy as agents', async () => {
     const answer = await get('app://console/assets/a.js')
     expect(answer.headers.get('content-type')).toContain('text/javascript')
     expect(answer.headers.get('content-security-policy')).toBe(csp)
     expect(await answer.text()).toBe('script of console')
   })
 
-  it('answers every page with the console, and the API by the proxy', async () => {
+  it('routes page URLs to the console and API URLs to the proxy', async () => {
     expect(await text('app://console/experiments/exp-1')).toBe('page of console')
     expect(await text('app://console/api/v2/nodes')).toBe('api')
     expect(await text('app://console/experiments?owner=ana')).toBe('page of console')
@@ -109,7 +111,7 @@ describe('app://console', () => {
     expect((await get(url)).status).toBe(status)
   })
 
-  it('takes no writes but those of the API', async () => {
+  it('returns 405 for a POST outside the API', async () => {
     expect((await get('app://console/', 'POST')).status).toBe(405)
   })
 })

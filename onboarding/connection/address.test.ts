@@ -11,7 +11,7 @@ describe('addresses', () => {
     ['[fd00::2]:99', 'https://[fd00::2]:99'],
     ['http://127.0.0.1:7000', 'http://127.0.0.1:7000'],
     ['http://localhost', 'http://localhost:80'],
-  ])('%s is %s', (text, origin) => {
+  ])('normalizes the address %s to %s', (text, origin) => {
     expect(originOf(text)).toBe(origin)
   })
 
@@ -23,11 +23,11 @@ describe('addresses', () => {
     'https://lab?x=1',
     'a b',
     'ftp://x',
-  ])('refuses %j', (text) => {
+  ])('rejects the address %j', (text) => {
     expect(() => originOf(text)).toThrow()
   })
 
-  it('knows this machine from others', () => {
+  it('recognizes loopback addresses', () => {
     expect(['localhost', '127.8.9.1', '[::1]'].every(isLoopback)).toBe(true)
     expect(['127.0.0.1.evil.org', 'localhost.evil.org', '10.0.0.1'].some(isLoopback)).toBe(false)
   })

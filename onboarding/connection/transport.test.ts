@@ -31,40 +31,40 @@ const refuse = (why: string) => {
     }
 }
 
-it('says once that it waits for a leader, and goes on when there is one', async () => {
+it('reports once that it is waiting for a leader, then completes the request', async () => {
   refuse('no majority')
-  const told = vi.fn((_: string) => {
+  const onWaiting = vi.fn((_: string) => {
     for (const agent of cluster.agents) agent.beforeAnswer = () => undefined
   })
-  const { items } = await clientWith({ onWait: told }).call('nodes.list', {})
+  const { items } = await clientWith({ onWait: onWaiting }).call('nodes.list', {})
   expect(items).toEqual([])
-  expect(told.mock.calls).toEqual([
+  expect(onWaiting.mock.calls).toEqual([
     [expect.stringMatching(/^Waiting for a leader \(http.*: no leader; http/)],
   ])
 })
 
-it('ends with what an agent said when patience does, also where the others are gone', async () => {
+it("reports an agent's error on timeout, even if other agents are unreachable", async () => {
   refuse('2 of the 3 voters must reach each other')
   cluster.agents[1]?.kill()
-  const asked = clientWith({ patienceMs: 300 }).call('nodes.list', {})
-  await expect(asked).rejects.toMatchObject({
+  const request = clientWith({ patienceMs: 300 }).call('nodes.list', {})
+  await expect(request).rejects.toMatchObject({
     code: 'no_leader',
     message: '2 of the 3 voters must reach each other',
   })
 })
 
-it('has more patience with agents that answered before', async () => {
-  const told = vi.fn((_: string) => {
+it('retries for longer after an agent has responded once', async () => {
+  const onWaiting = vi.fn((_: string) => {
     for (const agent of cluster.agents) agent.beforeAnswer = () => undefined
   })
-  const client = clientWith({ patienceMs: 0, laterPatienceMs: 60_000, onWait: told })
+  const client = clientWith({ patienceMs: 0, laterPatienceMs: 60_000, onWait: onWaiting })
   await client.call('nodes.list', {})
   refuse('an election')
   await client.call('nodes.list', {})
-  expect(told).toHaveBeenCalledOnce()
+  expect(onWaiting).toHaveBeenCalledOnce()
 })
 
-it('says so when it sends a large upload again', async () => {
+it('warns when it restarts a large upload', async () => {
   cluster.agents[0]?.kill()
   const onWait = vi.fn()
   const body = new Blob([Buffer.alloc(9 * 1024 ** 2)])

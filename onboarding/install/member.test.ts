@@ -5,15 +5,15 @@ import type { StepContext } from './installation.ts'
 import { waitForNode } from './member.ts'
 import { aliveScript } from './on-host.ts'
 
-test('a slow host is left most of its time for the agent that it starts', async () => {
+test('spends less than half of the time polling a slow host', async () => {
   const began = Date.now()
   let busyMs = 0
   const run = async (script: string) => {
-    const asked = Date.now()
+    const calledAt = Date.now()
     await delay(200)
-    busyMs += Date.now() - asked
+    busyMs += Date.now() - calledAt
     if (script === aliveScript) return { code: 0, out: 'alive=yes\n', err: '' }
-    const out = asked - began > 1_500 ? 'cluster=c1\ncluster_name=lab\nnode=node-2\nname=gpu-2\n' : ''
+    const out = calledAt - began > 1_500 ? 'cluster=c1\ncluster_name=lab\nnode=node-2\nname=gpu-2\n' : ''
     return { code: 0, out, err: '' }
   }
   const mode = { kind: 'join', cluster: 'c1', token: async () => '', ready: async () => true } as const

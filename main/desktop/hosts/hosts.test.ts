@@ -33,19 +33,19 @@ const bad: Check = {
   fixable: true,
 }
 
-/** A double of onboarding/: hosts that ask for what they are told to ask for, and are installed at once. */
+/** A fake of onboarding/, with scripted login prompts and instant installations. */
 class DoubleHosts {
   readonly logins: Login[] = []
   readonly installed: string[] = []
-  /** What a host lacks before it lets anybody in. */
+  /** Returns the error for a login that lacks something the host requires. */
   wants: (login: Login) => HostError | undefined = () => undefined
   broken = new Set<string>()
-  /** Taken off again, with all data. */
+  /** The hosts that were uninstalled together with their data. */
   readonly cleaned: string[] = []
   fails = new Set<string>()
-  /** An upload takes as long. */
+  /** Uploads wait for this promise. */
   sending = Promise.resolve()
-  /** With which hosts joined. */
+  /** The join tokens that the hosts used. */
   readonly tokens: string[] = []
 
   readonly engine = {
@@ -95,7 +95,7 @@ class DoubleHosts {
 let folder: string
 let double: DoubleHosts
 let shown: { id: string; name: string } | undefined
-/** That lets the first admin in by now. */
+/** The current password of the first admin. */
 let password: string
 const file = () => path.join(folder, 'hosts.json')
 const open = () =>
@@ -126,8 +126,8 @@ beforeEach(async () => {
 })
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
-describe('hosts on their way into a cluster', () => {
-  it('make one of the first, which the others join without waiting for its password to be kept', async () => {
+describe('host installation', () => {
+  it('creates a cluster on the first host and joins the others before its password is saved', async () => {
     const hosts = open()
     for (const target of ['lab@a', 'lab@b', 'lab@c']) hosts.add({ target })
     await settle(hosts, 'ready', 'ready', 'ready')
@@ -145,7 +145,7 @@ describe('hosts on their way into a cluster', () => {
     await expect(readFile(file())).rejects.toThrow('ENOENT')
   })
 
-  it('ask for a password once, and for each host’s own key', async () => {
+  it("asks once for the sudo password, and for each host's key separately", async () => {
     double.wants = ({ hostKey, sudoPassword }) =>
       hostKey === undefined
         ? new HostError('host_key_unknown', verbatim('new'), {
@@ -168,7 +168,7 @@ describe('hosts on their way into a cluster', () => {
     expect(JSON.stringify(hosts.list.view)).not.toContain('secret')
   })
 
-  it('are left out while a check fails, until it is repaired', async () => {
+  it('skips a host with a failed check until it is repaired', async () => {
     double.broken.add('lab@b')
     const hosts = open()
     hosts.add({ target: 'lab@a' })
@@ -183,7 +183,7 @@ describe('hosts on their way into a cluster', () => {
     await settle(hosts, 'done', 'done')
   })
 
-  it('are installed on although a check fails, where somebody says so: that is remembered', async () => {
+  it('installs a host whose failed check is ignored, even after an app restart', async () => {
     double.broken.add('lab@a')
     double.fails.add('lab@a')
     const hosts = open()
@@ -196,7 +196,7 @@ describe('hosts on their way into a cluster', () => {
     await settle(open(), 'installing')
   })
 
-  it('join the cluster that was shown when they were told to, whichever is shown when they get there', async () => {
+  it('joins the cluster that was selected when the installation started', async () => {
     const sent = Promise.withResolvers<void>()
     double.sending = sent.promise
     shown = { id: 'a', name: 'lab-a' }
@@ -216,7 +216,7 @@ describe('hosts on their way into a cluster', () => {
     expect(after.list.host('lab@a')?.cluster?.name).toBe('lab-a')
   })
 
-  it('are cleaned of a half-made installation: taken off the list, or looked at anew as bare ones', async () => {
+  it('cleans a partial installation, then removes the host or checks it again', async () => {
     for (const target of ['lab@a', 'lab@b']) double.fails.add(target)
     const hosts = open()
     for (const target of ['lab@a', 'lab@b']) hosts.add({ target })
@@ -231,7 +231,7 @@ describe('hosts on their way into a cluster', () => {
     await expect(readFile(file())).rejects.toThrow('ENOENT')
   })
 
-  it('go on by themselves after a failure, and after the app was closed: without passwords on the disk', async () => {
+  it('resumes a failed installation after an app restart, without saving passwords', async () => {
     double.fails.add('lab@a')
     const before = open()
     before.add({ target: 'lab@a', password: 'secret', identity: '/key' })
@@ -252,7 +252,7 @@ describe('hosts on their way into a cluster', () => {
     expect(double.logins.at(-2)).toEqual({ target: 'lab@a', identity: '/key' })
   })
 
-  it('let another one make the cluster when the first is taken off', async () => {
+  it('creates the cluster on the next host when the first is removed', async () => {
     double.fails.add('lab@a')
     const hosts = open()
     hosts.add({ target: 'lab@a' })
@@ -265,7 +265,7 @@ describe('hosts on their way into a cluster', () => {
     expect(hosts.list.view.founder).toBe('lab@b')
   })
 
-  describe('whose cluster was made before the app was closed', () => {
+  describe('an app restart after cluster creation', () => {
     beforeEach(async () => {
       const before = open()
       before.add({ target: 'lab@a' })
@@ -274,7 +274,7 @@ describe('hosts on their way into a cluster', () => {
       await settle(before, 'installing')
     })
 
-    it('are done once somebody replaced the first password, which is not shown any more', async () => {
+    it('completes the installation if the initial password was already changed', async () => {
       password = 'of her own'
       const after = open()
       await settle(after, 'done')
@@ -283,7 +283,7 @@ describe('hosts on their way into a cluster', () => {
       expect(open().isCreating).toBe(false)
     })
 
-    it('make no second one when the first is taken off', async () => {
+    it('does not create a second cluster when the first host is removed', async () => {
       double.fails.add('lab@a')
       const after = open()
       after.add({ target: 'lab@b' })
@@ -297,7 +297,7 @@ describe('hosts on their way into a cluster', () => {
     })
   })
 
-  it('stop where a new cluster refuses its own password: nobody can have replaced it', async () => {
+  it('stops the installation when a new cluster rejects its initial password', async () => {
     password = 'another'
     const hosts = open()
     hosts.add({ target: 'lab@a' })

@@ -7,7 +7,7 @@ import { CurrentCluster } from '../current-cluster.ts'
 import { ProfileStore } from '../profiles.ts'
 import { membershipOf } from './membership.ts'
 
-it('a token is asked of the cluster that the host joins, not of the one that is shown', async () => {
+it('requests the join token from the target cluster, not the selected one', async () => {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-membership-'))
   const store = await ProfileStore.open(path.join(folder, 'connections.json'))
   const shown = new CurrentCluster()
