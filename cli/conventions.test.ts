@@ -17,7 +17,7 @@ const named = (names: string) => commands.filter((command) => names.split(' ').i
 const has = (command: Command, flag: string) => command.options.some(({ long }) => long === flag)
 const distinct = (values: unknown[]) => [...new Set(values)].sort()
 
-it('uses one verb for each action', () => {
+it('uses consistent verbs for CLI subcommands', () => {
   const others = named('ls show describe inspect new put update rm revoke destroy kill log artifacts')
   expect(others.map(pathOf)).toEqual([])
   expect(named('remove').map(pathOf)).toEqual(['node remove', 'team remove'])
@@ -99,7 +99,7 @@ it.each([
   ['run ls', 'run ls'],
   ['sweeps list', 'sweeps list'],
   ['cluster backup show', 'cluster backup show'],
-])('reads `%s` as `%s`', (typed, meant) => {
+])('resolves the command `%s` to `%s`', (typed, meant) => {
   expect(withoutSynonyms(program, typed.split(' ')).join(' ')).toBe(meant)
 })
 

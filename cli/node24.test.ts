@@ -7,11 +7,11 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { findNode, findScript, isNewEnough } from './node24.js'
 
 const starter = path.join(import.meta.dirname, 'node24.js')
-const folder = mkdtempSync(path.join(os.tmpdir(), 'node24-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const dir = mkdtempSync(path.join(os.tmpdir(), 'node24-'))
+afterAll(() => rmSync(dir, { recursive: true }))
 
 function script(source: string) {
-  const file = path.join(folder, 'script.ts')
+  const file = path.join(dir, 'script.ts')
   writeFileSync(file, source)
   return file
 }

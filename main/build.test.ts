@@ -8,16 +8,16 @@ import { parse } from 'yaml'
 import { buildDesktop } from './build.js'
 import { findElectron, howToGetElectron } from './electron-binary.js'
 
-let folder: string
+let dir: string
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-build-'))
-  await buildDesktop(path.join(folder, 'out'))
+  dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-build-'))
+  await buildDesktop(path.join(dir, 'out'))
 })
-afterAll(() => rm(folder, { recursive: true, force: true }))
+afterAll(() => rm(dir, { recursive: true, force: true }))
 
 /** Returns the modules that a bundle imports at run time. */
 async function imports(file: string): Promise<string[]> {
-  const code = await readFile(path.join(folder, 'out', file), 'utf8')
+  const code = await readFile(path.join(dir, 'out', file), 'utf8')
   // Skip lines that start with a star, because comments in bundled packages also mention imports.
   const found = code.matchAll(
     /^(?!\s*\*).*?\b(?:__)?require\(\s*["']([^"']+)["']|^import\b[^"']*["']([^"']+)["']/gm,
@@ -28,14 +28,14 @@ async function imports(file: string): Promise<string[]> {
 describe('the built app', () => {
   it('builds the preload as one CommonJS file that imports only electron', async () => {
     expect(await imports('preload.cjs')).toEqual(['electron'])
-    const code = await readFile(path.join(folder, 'out/preload.cjs'), 'utf8')
+    const code = await readFile(path.join(dir, 'out/preload.cjs'), 'utf8')
     expect(code).not.toMatch(/^(import|export) /m)
     expect(code.length).toBeLessThan(10_000)
     expect(code.match(/exposeInMainWorld/g)).toHaveLength(1)
   })
 
   it('exposes only the desktop API from the preload, not ipcRenderer', async () => {
-    const code = await readFile(path.join(folder, 'out/preload.cjs'), 'utf8')
+    const code = await readFile(path.join(dir, 'out/preload.cjs'), 'utf8')
     const exposed: [string, Record<string, (argument: unknown) => unknown>][] = []
     const invoked: unknown[] = []
     // A double of the sandbox's `require`, as Electron gives it to a preload.
@@ -56,17 +56,17 @@ describe('the built app', () => {
   it('builds a main process that imports only electron and Node built-ins', async () => {
     const rest = (await imports('index.js')).filter((name) => !isBuiltin(name))
     expect(rest).toEqual(['electron'])
-    const check = spawnSync(process.execPath, ['--check', path.join(folder, 'out/index.js')])
+    const check = spawnSync(process.execPath, ['--check', path.join(dir, 'out/index.js')])
     expect(check.status).toBe(0)
-    const built = await readdir(path.join(folder, 'out'))
+    const built = await readdir(path.join(dir, 'out'))
     expect(built.toSorted()).toEqual(['index.js', 'preload.cjs', 'tray.png'])
   })
 })
 
 describe('Electron’s binary', () => {
   it('finds Electron in the override directory if set, otherwise in its package', async () => {
-    const modules = path.join(folder, 'modules')
-    const dist = path.join(folder, 'dist')
+    const modules = path.join(dir, 'modules')
+    const dist = path.join(dir, 'dist')
     expect(findElectron({}, modules, 'linux')).toBeUndefined()
     expect(howToGetElectron).toContain('ELECTRON_OVERRIDE_DIST_PATH')
     await mkdir(path.join(modules, 'electron/dist'), { recursive: true })

@@ -6,17 +6,17 @@ import type { Terminal } from '../terminal.ts'
 import { type Context, loadConfig, saveConfig, withContext } from './config.ts'
 import { resolveTarget } from './open.ts'
 
-let folder: string
+let dir: string
 let messages: string
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-config-'))
+  dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-config-'))
   messages = ''
 })
-afterEach(() => rm(folder, { recursive: true, force: true }))
+afterEach(() => rm(dir, { recursive: true, force: true }))
 
 const terminal = (env: Terminal['env'] = {}): Terminal => ({
-  env: { XDG_CONFIG_HOME: folder, ...env },
-  cwd: folder,
+  env: { XDG_CONFIG_HOME: dir, ...env },
+  cwd: dir,
   stdin: process.stdin,
   interactive: false,
   out: () => undefined,
@@ -36,7 +36,7 @@ const config = withContext({ version: 1, contexts: [] }, context)
 describe('the configuration file', () => {
   it('saves the configuration with mode 0600 in a directory with mode 0700', async () => {
     await saveConfig(terminal(), config)
-    const file = path.join(folder, 'submarine/config.json')
+    const file = path.join(dir, 'submarine/config.json')
     expect((await stat(file)).mode & 0o777).toBe(0o600)
     expect((await stat(path.dirname(file))).mode & 0o777).toBe(0o700)
     expect(await readdir(path.dirname(file))).toEqual(['config.json'])
@@ -45,7 +45,7 @@ describe('the configuration file', () => {
 
   it('resets a world-readable configuration file to mode 0600 and warns', async () => {
     await saveConfig(terminal(), config)
-    const file = path.join(folder, 'submarine/config.json')
+    const file = path.join(dir, 'submarine/config.json')
     await chmod(file, 0o644)
     await loadConfig(terminal())
     expect((await stat(file)).mode & 0o777).toBe(0o600)
@@ -53,7 +53,7 @@ describe('the configuration file', () => {
   })
 
   it('rejects an invalid configuration file', async () => {
-    const file = path.join(folder, 'own.json')
+    const file = path.join(dir, 'own.json')
     await writeFile(file, '{"version":9}', { mode: 0o600 })
     await expect(loadConfig(terminal({ SUBMARINE_CONFIG: file }))).rejects.toThrow(
       'own.json is not a valid configuration',

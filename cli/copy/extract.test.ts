@@ -63,7 +63,7 @@ it('writes nothing outside the destination, whatever the archive contains', asyn
   expect(skipped).toHaveLength(12)
 })
 
-it('never makes the destination itself a symlink', async () => {
+it('never extracts a symlink as the destination of a copy', async () => {
   expect(await unpack('./out', entry('./out', 'SymbolicLink', 'outside'), endOfArchive)).toBe('outside')
   expect(await unpack('./out', entry('./out/', 'SymbolicLink', 'outside'), endOfArchive)).toBe('outside')
   expect(await readdir(root)).toEqual(['outside'])

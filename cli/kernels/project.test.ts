@@ -75,7 +75,7 @@ test.for([
   `${project}[tool.pixi.pypi-dependencies]\nmy-lib = { path = "lib" }`,
   needing('my-lib @ file:///${PROJECT_ROOT}/work'),
   needing('my-lib@{root:uri}/lib'),
-])('a dependency with its own source is refused: %j', async (text) => {
+])('rejects a Python dependency with a custom source: %j', async (text) => {
   await expect(kernelOf({ 'pyproject.toml': text })).rejects.toThrow(/Cannot install.*my-lib/)
 })
 
@@ -85,7 +85,7 @@ test.for([
   { 'pyproject.toml': `${project}[[tool.pdm.source]]\n${lab}` },
   { 'pyproject.toml': `${project}[[tool.poetry.source]]\n${lab}priority = "supplemental"` },
   { 'pyproject.toml': project, 'uv.toml': `[[index]]\n${lab}` },
-])('an additional index is refused: %j', async (files) => {
+])('rejects an additional package index: %j', async (files) => {
   await expect(kernelOf(files as Record<string, string>)).rejects.toThrow('additional package index')
 })
 
@@ -109,7 +109,7 @@ test.for([
   expect((await kernelOf({ 'pyproject.toml': text }))?.pip).toHaveLength(1)
 })
 
-test('only the members of a workspace inherit its sources', async () => {
+test('applies the package sources of a uv workspace only to its members', async () => {
   const root = `${uvSource('{ workspace = true }')}[tool.uv.workspace]\nmembers = ["./apps/*"]\nexclude = ["apps/b"]`
   const files = { 'pyproject.toml': root, 'apps/a/pyproject.toml': project, 'apps/b/pyproject.toml': project }
   await expect(kernelOf(files, 'apps/a')).rejects.toThrow('my-lib')

@@ -6,14 +6,14 @@ import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { runCli } from '../testing/run-cli.ts'
 
 let served: Served
-let folder: string
+let dir: string
 beforeAll(async () => {
   served = await serve()
-  folder = await mkdtemp(path.join(os.tmpdir(), 'secret-cli-'))
+  dir = await mkdtemp(path.join(os.tmpdir(), 'secret-cli-'))
 })
 afterAll(async () => {
   await served.close()
-  await rm(folder, { recursive: true })
+  await rm(dir, { recursive: true })
 })
 
 const secret = (args: string[], input = '') =>
@@ -21,9 +21,9 @@ const secret = (args: string[], input = '') =>
     env: {
       SUBMARINE_ADDRESS: served.origin,
       SUBMARINE_TOKEN: served.world.logIn(),
-      SUBMARINE_CONFIG: path.join(folder, 'config.json'),
+      SUBMARINE_CONFIG: path.join(dir, 'config.json'),
     },
-    cwd: folder,
+    cwd: dir,
     input,
   })
 
@@ -32,7 +32,7 @@ it('`secret set` reads stdin or a file, and never prints the value', async () =>
   expect(line, line.stderr).toMatchObject({ code: 0 })
   expect(line.stdout).toMatch(/^NAME .*\nadmin\/s3 +s3 +1 +- +private /)
   const bytes = Buffer.from([0, 255, 104, 117, 110, 116, 101, 114, 50])
-  await writeFile(path.join(folder, 'key.tab'), bytes)
+  await writeFile(path.join(dir, 'key.tab'), bytes)
   const file = await secret(['set', 's3', '--from-file', 'key.tab'])
   expect(file.stdout).toMatch(/admin\/s3 +s3 +2 /)
   const row = served.world.log.state.resources.get('secret:admin/s3')
@@ -51,10 +51,10 @@ it('stores a keytab secret, and adds, replaces and deletes Kerberos realms', asy
   const env = {
     SUBMARINE_ADDRESS: served.origin,
     SUBMARINE_TOKEN: served.world.logIn(),
-    SUBMARINE_CONFIG: path.join(folder, 'config.json'),
+    SUBMARINE_CONFIG: path.join(dir, 'config.json'),
   }
-  const kerberos = (...args: string[]) => runCli(['admin', 'kerberos', ...args], { env, cwd: folder })
-  await writeFile(path.join(folder, 'ana.keytab'), Buffer.from([5, 2, 0, 0]))
+  const kerberos = (...args: string[]) => runCli(['admin', 'kerberos', ...args], { env, cwd: dir })
+  await writeFile(path.join(dir, 'ana.keytab'), Buffer.from([5, 2, 0, 0]))
   const created = await secret(['set', 'hdfs', '--principal', 'ana@LAB.EXAMPLE', '--from-file', 'ana.keytab'])
   expect(created.stdout, created.stderr).toMatch(/admin\/hdfs +keytab \(ana@LAB\.EXAMPLE\) /)
   await kerberos('set', 'LAB.EXAMPLE', '--kdc', 'kdc1', 'kdc2:88', '--domain', '.lab.example')

@@ -7,7 +7,7 @@ import { experimentTable } from './describe.ts'
 import { plain, table } from './table.ts'
 
 describe('output', () => {
-  it('does not list every remote job as having no isolation', () => {
+  it('shows the no-isolation label for process jobs, but not for remote jobs', () => {
     const terminal = { paint: (_: string, text: string) => text } as unknown as Terminal
     const job = {
       id: 'a',

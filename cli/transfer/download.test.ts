@@ -134,7 +134,7 @@ describe('downloading outputs', () => {
     expect(fs.readFileSync(local('all.tar')).equals(large)).toBe(true)
   })
 
-  it('lists again when a running task has replaced a file', async () => {
+  it('downloads the newer file when a running task replaces an output', async () => {
     output('model', 'epoch 1')
     agent(0).beforeAnswer = ({ id }) => {
       if (id !== 'experiments.artifacts') return

@@ -160,7 +160,7 @@ describe('uploading a directory', () => {
   it.each([
     [1, 0, 'Uploaded 1 file'],
     [Infinity, 1, 'log.txt keeps changing during the upload'],
-  ])('reads a file again that changes %d times while it is read', async (changes, code, message) => {
+  ])('retries reading a file that changes %d times during an upload', async (changes, code, message) => {
     write({ 'log.txt': 'x'.repeat(100_000) })
     const { readSync } = fs
     vi.spyOn(fs, 'readSync').mockImplementation((...args: Parameters<typeof readSync>) => {

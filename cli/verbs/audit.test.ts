@@ -6,11 +6,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { auditOrigin, type AuditRecord, auditText } from '../../contract/api/audit.ts'
 import { runCli } from '../testing/run-cli.ts'
 
-let folder: string
+let dir: string
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'audit-cli-'))
+  dir = await mkdtemp(path.join(os.tmpdir(), 'audit-cli-'))
 })
-afterAll(() => rm(folder, { recursive: true }))
+afterAll(() => rm(dir, { recursive: true }))
 
 function chain(length: number): AuditRecord[] {
   const records: AuditRecord[] = []
@@ -40,7 +40,7 @@ function chain(length: number): AuditRecord[] {
 }
 
 async function verify(name: string, records: readonly object[]) {
-  const file = path.join(folder, name)
+  const file = path.join(dir, name)
   await writeFile(file, records.map((record) => JSON.stringify(record) + '\n').join(''))
   return runCli(['admin', 'audit', 'verify', file])
 }

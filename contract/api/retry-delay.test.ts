@@ -4,7 +4,7 @@ import { retryDelay } from './retry-delay.ts'
 it.each([
   [{ first: 100, longest: 500 }, [100, 200, 400, 500]],
   [{ first: 1, factor: 4 }, [1, 4, 16, 64]],
-])('grows the delays of %o as %o', (delays, expected) => {
+])('computes the retry delays for %o as %o', (delays, expected) => {
   expect([0, 1, 2, 3].map((retries) => retryDelay(retries, delays))).toEqual(expected)
 })
 

@@ -40,7 +40,7 @@ describe('code sources', () => {
     expect(errorOf({ code: { url } })).not.toMatch(/hunter2|ghp_/)
   })
 
-  test('refuses a mode that does not match the URL', () => {
+  test('rejects a sync_mode that does not match the code URL', () => {
     expect(errorOf({ code: { sync_mode: 'hdfs', url: 's3://a/b.tar' } })).toBe(
       '/code/sync_mode: expected s3 for this URL',
     )
@@ -68,7 +68,7 @@ test("a secret's URL covers only its own server and path", () => {
     expect(isBelowUrl(url, 'https://git.lab/team'), url).toBe(false)
 })
 
-test('datasets and downloads need separate targets', () => {
+test('rejects overlapping mount targets of a dataset and a download', () => {
   expect(
     errorOf({ datasets: ['a:/data'], localize_artifacts: [{ url: 's3://b/c', target: '/data/c' }] }),
   ).toContain('/localize_artifacts/0: the target /data/c overlaps /data')

@@ -20,7 +20,7 @@ const hostile = [
 ]
 
 it.each(['printf "<%s>" {{v}}', 'printf "<%s>" "{{v}}"', "# it's\nprintf '<%s>' '{{ v }}'"])(
-  'passes any value as one word in %j',
+  'quotes any placeholder value as one shell argument in %j',
   (script) => {
     for (const v of hostile) {
       const { command } = filled({ command: script }, { v }).document
@@ -45,7 +45,7 @@ it.each([
   'bash -c "echo {{v}}"',
   'echo {{v}} | sh',
   'echo $(({{v}}))',
-])('refuses special characters in %j', (command) => {
+])('rejects shell metacharacters in a placeholder value in %j', (command) => {
   expect(filled({ command }, { v: 'a;b' }).errors).toMatchObject([{ pointer: '/command' }])
   expect(filled({ command }, { v: 3 }).errors).toEqual([])
 })

@@ -18,6 +18,6 @@ test('renders a stored message and its nested messages in either language', () =
   expect(render(JSON.parse(stored) as Message, 'zh')).toBe('bert 失败：磁盘已满，EIO')
 })
 
-test.for(['newer.key', 'constructor'])('returns the unknown key %s as it is', (key) => {
+test.for(['newer.key', 'constructor'])('renders the unknown message key %s unchanged', (key) => {
   expect(render({ key })).toBe(key)
 })

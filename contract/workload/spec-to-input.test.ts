@@ -98,7 +98,7 @@ it('formats sizes and durations compactly without rounding', () => {
   expect([600, 60, 90, 0].map(secondsText)).toEqual(['10 mins', '1 min', '90s', '0'])
 })
 
-it("keeps an entrypoint, a working directory and the use of the image's CMD", () => {
+it('preserves the entrypoint, workdir and default CMD when it converts a spec to input', () => {
   const roles = { worker: { entrypoint: '', command: 'true' }, ps: {} }
   const parsed = parseSpec({ name: 'x', environment: { image: 'tool' }, workdir: '/app', roles })
   if (!('spec' in parsed)) throw new Error(JSON.stringify(parsed))

@@ -82,7 +82,7 @@ describe('valid specs', () => {
     [true, 'enabled'],
     ['disabled', undefined],
     [false, undefined],
-  ])('reads tensorboard: %s', (tensorboard, stored) => {
+  ])('parses the tensorboard field with the value %s', (tensorboard, stored) => {
     expect(read({ experiment: { name: 'abc', parameter: 'python t.py', tensorboard } }).tensorboard).toBe(
       stored,
     )

@@ -17,20 +17,20 @@ setInterval(() => undefined, 60_000)
 console.log('it runs')
 `
 
-let folder: string
+let dir: string
 const started: ChildProcess[] = []
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-local-agent-'))
-  await writeFile(path.join(folder, 'agent.cjs'), agent)
+  dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-local-agent-'))
+  await writeFile(path.join(dir, 'agent.cjs'), agent)
 })
 afterEach(async () => {
   for (const child of started.splice(0)) child.kill('SIGKILL')
-  await rm(folder, { recursive: true, force: true })
+  await rm(dir, { recursive: true, force: true })
 })
 
 async function start() {
-  const data = path.join(folder, 'this-computer')
-  const program = [process.execPath, path.join(folder, 'agent.cjs'), path.join(folder, 'lock')]
+  const data = path.join(dir, 'this-computer')
+  const program = [process.execPath, path.join(dir, 'agent.cjs'), path.join(dir, 'lock')]
   await rm(path.join(data, 'agent.log'), { force: true })
   const one = await startAgent(program, data)
   started.push(one.process)
@@ -50,7 +50,7 @@ describe('the local agent', () => {
   })
 
   it("does not stop an unrelated process that reuses the agent's PID", async () => {
-    const file = path.join(folder, 'noted')
+    const file = path.join(dir, 'noted')
     const other = spawn(process.execPath, ['-e', 'setInterval(() => undefined, 60_000)'])
     started.push(other)
     await once(other, 'spawn')
@@ -67,7 +67,7 @@ describe('the local agent', () => {
   })
 
   it('sends SIGKILL to a leftover agent that ignores SIGTERM', async () => {
-    const file = path.join(folder, 'noted')
+    const file = path.join(dir, 'noted')
     const deaf = spawn(
       process.execPath,
       ['-e', `process.on('SIGTERM', () => undefined); setInterval(() => undefined, 60_000); console.log()`],

@@ -12,14 +12,14 @@ const keyring = (backend: string, isAvailable = true): Keyring => ({
   decrypt: async (data) => [...data.toString()].toReversed().join(''),
 })
 
-let folder: string
-const file = () => path.join(folder, 'data/logins.json')
+let dir: string
+const file = () => path.join(dir, 'data/logins.json')
 const open = (backend = 'basic_text', platform: NodeJS.Platform = 'linux') =>
   Vault.open(file(), keyring(backend), platform)
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-vault-'))
+  dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-vault-'))
 })
-afterEach(() => rm(folder, { recursive: true, force: true }))
+afterEach(() => rm(dir, { recursive: true, force: true }))
 
 describe('saved logins', () => {
   it('encrypts login tokens with the keyring in a file with mode 0600', async () => {

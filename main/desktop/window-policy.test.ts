@@ -68,21 +68,21 @@ describe('the window', () => {
 })
 
 describe('app://console', () => {
-  let folder: string
+  let dir: string
   const get = (url: string, method = 'GET') =>
-    createConsoleHandler(path.join(folder, 'console'), {
+    createConsoleHandler(path.join(dir, 'console'), {
       handle: () => Promise.resolve(new Response('api')),
     })(new Request(url, { method }))
   const text = async (url: string) => (await get(url)).text()
 
   beforeAll(async () => {
-    folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-pages-'))
-    await mkdir(path.join(folder, 'console/assets'), { recursive: true })
-    await writeFile(path.join(folder, 'console/index.html'), 'page of console')
-    await writeFile(path.join(folder, 'console/assets/a.js'), 'script of console')
-    await writeFile(path.join(folder, 'secret.txt'), 'secret')
+    dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-pages-'))
+    await mkdir(path.join(dir, 'console/assets'), { recursive: true })
+    await writeFile(path.join(dir, 'console/index.html'), 'page of console')
+    await writeFile(path.join(dir, 'console/assets/a.js'), 'script of console')
+    await writeFile(path.join(dir, 'secret.txt'), 'secret')
   })
-  afterAll(() => rm(folder, { recursive: true, force: true }))
+  afterAll(() => rm(dir, { recursive: true, force: true }))
 
   it('serves the console with the same Content Security Policy as agents', async () => {
     const answer = await get('app://console/assets/a.js')

@@ -144,7 +144,7 @@ test('accepts a node of this cluster, but not a removed node or one of another c
   })
 })
 
-test('a finding can be rendered in Chinese, including its nested messages', () => {
+test('renders a host check result in Chinese, including nested messages', () => {
   const { what } = gpu.evaluate('nvidia=2', {}, { asked: 0, answered: 0 })
   expect(render(what, 'zh')).toBe('2 个 NVIDIA GPU，但没有驱动')
 })

@@ -8,21 +8,21 @@ import { connect } from './connect.ts'
 import type { Host } from './host.ts'
 import type { Login } from './login.ts'
 
-let folder: string
+let dir: string
 let known: string
 let server: SshServer
 const open: Host[] = []
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'submarine-ssh-'))
-  known = path.join(folder, 'config/known_hosts')
+  dir = await mkdtemp(path.join(tmpdir(), 'submarine-ssh-'))
+  known = path.join(dir, 'config/known_hosts')
   server = await startSshServer()
 })
 afterEach(async () => {
   vi.unstubAllEnvs()
   for (const host of open.splice(0)) host.close()
   await server.close()
-  await rm(folder, { recursive: true })
+  await rm(dir, { recursive: true })
 })
 
 async function logIn(login: Partial<Login> = {}): Promise<Host> {
@@ -89,7 +89,7 @@ test("lists the host's login methods after a wrong password", async () => {
 
 test('logs in with an encrypted SSH key only with the correct passphrase', async () => {
   const { private: key, public: publicKey } = newKeys('secret')
-  const identity = path.join(folder, 'id')
+  const identity = path.join(dir, 'id')
   await writeFile(identity, key)
   await server.close()
   server = await startSshServer({ publicKey })
@@ -142,11 +142,11 @@ test.each([
   "a'b@host",
   'a,b',
   'a\nb',
-])('rejects the destination %j', async (target) =>
+])('rejects the SSH destination %j', async (target) =>
   expect(await refusal({ target })).toMatchObject({ code: 'bad_target' }),
 )
 
 test('logs in without OpenSSH installed', async () => {
-  vi.stubEnv('PATH', folder)
+  vi.stubEnv('PATH', dir)
   expect((await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })).rights).toBe('root')
 })

@@ -10,21 +10,21 @@ import { HostError } from '../host-error.ts'
 const mib = 1024 * 1024
 
 test('resumes an interrupted SFTP upload', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'submarine-upload-'))
+  const dir = await mkdtemp(path.join(tmpdir(), 'submarine-upload-'))
   const server = await startSshServer()
   onTestFinished(async () => {
     await server.close()
-    await rm(folder, { recursive: true })
+    await rm(dir, { recursive: true })
   })
   const logIn = async () => {
     const login = { target: server.target, password: server.password, agentSocket: null }
-    const known = path.join(folder, 'known_hosts')
+    const known = path.join(dir, 'known_hosts')
     return connect(login, known).catch((error: HostError) =>
       connect({ ...login, hostKey: error.hostKey?.fingerprint ?? '' }, known),
     )
   }
   const content = randomBytes(12 * mib + 17)
-  const [from, to] = [path.join(folder, 'from'), path.join(folder, 'to')]
+  const [from, to] = [path.join(dir, 'from'), path.join(dir, 'to')]
   await writeFile(from, content)
   const file = { from, to, bytes: content.length }
   const first = await logIn()
@@ -45,6 +45,6 @@ test('resumes an interrupted SFTP upload', async () => {
   // A remote file that is longer than the source cannot be a partial upload.
   await truncate(to, content.length + 1)
   await expect(
-    second.upload({ ...file, to: path.join(folder, 'no/such') }, () => undefined),
+    second.upload({ ...file, to: path.join(dir, 'no/such') }, () => undefined),
   ).rejects.toBeInstanceOf(HostError)
 })

@@ -47,7 +47,7 @@ describe('the log buffer', () => {
     expect(buffer.lines).toHaveLength(100)
   })
 
-  test('sequence numbers never repeat, so rows keep their identity', () => {
+  test('never reuses the sequence number of a log line', () => {
     const buffer = new LogBuffer(10)
     buffer.push(lines(0, 30))
     const before = buffer.lines.at(-1)?.seq ?? 0

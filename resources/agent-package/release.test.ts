@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { installersIn } from './release.ts'
 
 it("includes only installers of the release's version and reports the others", async () => {
-  const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-release-'))
+  const dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-release-'))
   const names = [
     '0.2.0_amd64.deb',
     '0.1.0_amd64.deb',
@@ -15,9 +15,9 @@ it("includes only installers of the release's version and reports the others", a
     '0.2.0_arm64.dmg',
     '0.2.0_x64.tar.gz',
   ]
-  for (const name of names) await writeFile(path.join(folder, `submarine-console_${name}`), '')
+  for (const name of names) await writeFile(path.join(dir, `submarine-console_${name}`), '')
   const messages: string[] = []
-  const found = await installersIn(folder, '0.2.0', (line) => messages.push(line))
+  const found = await installersIn(dir, '0.2.0', (line) => messages.push(line))
   expect(found.map(({ platform, from }) => [platform, path.basename(from).split('_0.2.0_')[1]])).toEqual([
     ['linux-x64', 'amd64.deb'],
     ['mac-arm64', 'arm64.dmg'],
@@ -27,6 +27,6 @@ it("includes only installers of the release's version and reports the others", a
   expect(messages).toEqual([
     expect.stringContaining('submarine-console_0.1.0_amd64.deb: expected version 0.2.0'),
   ])
-  expect(await installersIn(path.join(folder, 'none'), '0.2.0', () => undefined)).toEqual([])
-  await rm(folder, { recursive: true })
+  expect(await installersIn(path.join(dir, 'none'), '0.2.0', () => undefined)).toEqual([])
+  await rm(dir, { recursive: true })
 })

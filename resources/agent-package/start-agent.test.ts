@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 
-let folder: string
+let dir: string
 let data: string
 let program: string
 
@@ -37,9 +37,9 @@ async function onTrial(version: string, before = ''): Promise<void> {
 }
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'submarine-start-'))
-  data = path.join(folder, 'data')
-  const installed = path.join(folder, 'lib/submarine')
+  dir = await mkdtemp(path.join(tmpdir(), 'submarine-start-'))
+  data = path.join(dir, 'data')
+  const installed = path.join(dir, 'lib/submarine')
   await mkdir(path.join(data, 'versions'), { recursive: true })
   await writeFile(path.join(data, 'identity.json'), '{}')
   await putVersion(installed, '1.9.0', 'exit 0')
@@ -47,12 +47,12 @@ beforeEach(async () => {
   await copyFile(path.join(import.meta.dirname, 'files/start-agent'), program)
   await chmod(program, 0o755)
 })
-afterEach(() => rm(folder, { recursive: true, force: true }))
+afterEach(() => rm(dir, { recursive: true, force: true }))
 
 describe('start-agent', () => {
   it('starts the packaged agent and passes it the versions directory', async () => {
     await putVersion(
-      path.join(folder, 'lib/submarine'),
+      path.join(dir, 'lib/submarine'),
       '1.9.0',
       'echo "$SUBMARINE_VERSIONS $SUBMARINE_INSTALLED"',
     )
@@ -64,7 +64,7 @@ describe('start-agent', () => {
     await putVersion(inVersions('1.10.0'), '1.10.0', 'exit 0')
     await symlink('1.10.0', inVersions('current'))
     expect((await start()).out).toMatch(/^1\.10\.0 /)
-    await putVersion(path.join(folder, 'lib/submarine'), '1.11.0', 'exit 0')
+    await putVersion(path.join(dir, 'lib/submarine'), '1.11.0', 'exit 0')
     expect((await start()).out).toMatch(/^1\.11\.0 /)
   })
 

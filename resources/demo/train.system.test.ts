@@ -27,13 +27,13 @@ interface Received {
   points: Point[]
 }
 
-let folder: string
+let dir: string
 let certificate: { key: string; cert: string }
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(os.tmpdir(), 'train-'))
+  dir = await mkdtemp(path.join(os.tmpdir(), 'train-'))
   certificate = await selfSigned()
 })
-afterAll(() => rm(folder, { recursive: true }))
+afterAll(() => rm(dir, { recursive: true }))
 
 async function selfSigned() {
   const keys = await crypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, [
@@ -76,7 +76,7 @@ describe.each([
   describe('training', need, () => {
     let output: string
     beforeEach(async () => {
-      output = await mkdtemp(path.join(folder, language))
+      output = await mkdtemp(path.join(dir, language))
     })
 
     async function train(env: NodeJS.ProcessEnv) {
@@ -139,7 +139,7 @@ describe.each([
     test("trusts the cluster's own certificate authority", async () => {
       const server = https.createServer(certificate)
       const { received, port } = await startServer(server)
-      const ca = path.join(folder, 'ca.pem')
+      const ca = path.join(dir, 'ca.pem')
       await writeFile(ca, certificate.cert)
       const env = { EPOCHS: '1', SUBMARINE_API: `https://127.0.0.1:${port}`, SUBMARINE_EXPERIMENT_ID: 'e-1' }
       const refused = await train(env)
@@ -173,7 +173,7 @@ test('prints the same training results in Python and Node', needs.python, async 
         '--epoch-seconds',
         '0',
         '--output',
-        folder,
+        dir,
       ]),
     ),
   )

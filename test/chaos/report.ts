@@ -6,13 +6,13 @@ import type { Fleet } from './fleet.ts'
 
 /** Saves the client history, the agent logs and the report for debugging, and returns their directory. */
 export async function keep(fleet: Fleet, report: ChaosReport, into?: string): Promise<string> {
-  const folder = into ?? (await mkdtemp(join(tmpdir(), 'submarine-chaos-kept-')))
-  await mkdir(folder, { recursive: true })
+  const dir = into ?? (await mkdtemp(join(tmpdir(), 'submarine-chaos-kept-')))
+  await mkdir(dir, { recursive: true })
   const history = report.history.map((operation) => `${JSON.stringify(operation)}\n`).join('')
-  await writeFile(join(folder, 'history.jsonl'), history)
-  await writeFile(join(folder, 'report.txt'), describeReport(report))
-  for (const { name, logFile } of fleet.agents) await copyFile(logFile, join(folder, `${name}.log`))
-  return folder
+  await writeFile(join(dir, 'history.jsonl'), history)
+  await writeFile(join(dir, 'report.txt'), describeReport(report))
+  for (const { name, logFile } of fleet.agents) await copyFile(logFile, join(dir, `${name}.log`))
+  return dir
 }
 
 /** Formats the report as text. */

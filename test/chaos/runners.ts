@@ -23,8 +23,8 @@ export class Runners {
   }
 
   static async start(fleet: Fleet): Promise<Runners> {
-    const folder = join(fleet.folder, 'starts')
-    await mkdir(folder)
+    const dir = join(fleet.folder, 'starts')
+    await mkdir(dir)
     const client = fleet.client(await fleet.leader())
     const { team, resources } = large
     await client.call('teams.put', { params: { team }, body: {} })
@@ -33,7 +33,7 @@ export class Runners {
     await client.call('quotas.put', { params: { subject: `team:${team}` }, body: { limits } })
     const runs: Run[] = []
     for (const agent of fleet.agents) {
-      const file = join(folder, agent.name)
+      const file = join(dir, agent.name)
       const script = `echo "$$" >> ${file}; while :; do sleep 1; done`
       const body = {
         name: `runs-${agent.name}`,

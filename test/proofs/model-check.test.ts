@@ -21,7 +21,7 @@ function search(...args: string[]): Result {
   return JSON.parse(run.stdout) as Result
 }
 
-test('no reachable state of three members breaks an invariant', { timeout: 600_000 }, () => {
+test('finds no invariant violation in the model check of three Raft members', { timeout: 600_000 }, () => {
   const { states, reports } = search('--states', '2000000')
   for (const [name, r] of Object.entries(reports)) {
     expect(r.violation, name).toBeUndefined()

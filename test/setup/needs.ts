@@ -127,8 +127,8 @@ function succeeds(command: string, args: string[]) {
 
 function onPath(name: string): string | undefined {
   // Debian installs dockerd and iptables in directories that are only on root's PATH.
-  const folders = [...(process.env['PATH'] ?? '').split(path.delimiter), '/usr/sbin', '/sbin']
-  return folders.map((folder) => path.join(folder, name)).find(isExecutable)
+  const dirs = [...(process.env['PATH'] ?? '').split(path.delimiter), '/usr/sbin', '/sbin']
+  return dirs.map((dir) => path.join(dir, name)).find(isExecutable)
 }
 
 function isExecutable(file: string) {

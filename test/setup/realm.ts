@@ -10,25 +10,25 @@ const realm = 'LAB.TEST'
 
 export class TestRealm {
   readonly realm = realm
-  readonly #folder: string
+  readonly #dir: string
   readonly #host: string
   readonly #port: number
   #process: ChildProcess | undefined
 
-  private constructor(folder: string, host: string, port: number) {
+  private constructor(dir: string, host: string, port: number) {
     this.#host = host
-    this.#folder = folder
+    this.#dir = dir
     this.#port = port
   }
 
   static async start(host = '127.0.0.1'): Promise<TestRealm> {
-    const folder = await mkdtemp(path.join(tmpdir(), 'submarine-realm-'))
-    const instance = new TestRealm(folder, host, await freePort())
+    const dir = await mkdtemp(path.join(tmpdir(), 'submarine-realm-'))
+    const instance = new TestRealm(dir, host, await freePort())
     await writeFile(
-      path.join(folder, 'krb5.conf'),
+      path.join(dir, 'krb5.conf'),
       `[libdefaults]\n  default_realm = ${realm}\n  dns_lookup_kdc = false\n[realms]\n  ${realm} = {\n    kdc = ${instance.kdc}\n  }\n`,
     )
-    await writeFile(path.join(folder, 'kdc.conf'), instance.#configuration())
+    await writeFile(path.join(dir, 'kdc.conf'), instance.#configuration())
     instance.#run('kdb5_util', ['create', '-s', '-r', realm, '-P', 'master'])
     await instance.resume()
     return instance
@@ -46,7 +46,7 @@ export class TestRealm {
 
   /** Creates a keytab with a new key, which invalidates the principal's earlier keytabs. */
   async keytab(principal: string): Promise<Buffer> {
-    const file = path.join(this.#folder, `${encodeURIComponent(principal)}.keytab`)
+    const file = path.join(this.#dir, `${encodeURIComponent(principal)}.keytab`)
     await rm(file, { force: true })
     this.admin(`ktadd -k ${file} ${principal}`)
     return readFile(file)
@@ -54,7 +54,7 @@ export class TestRealm {
 
   /** Starts the KDC, with `env` added to its environment. */
   async resume(env: NodeJS.ProcessEnv = {}): Promise<void> {
-    const args = ['-n', '-r', realm, '-P', path.join(this.#folder, 'pid')]
+    const args = ['-n', '-r', realm, '-P', path.join(this.#dir, 'pid')]
     const child = spawn('/usr/sbin/krb5kdc', args, { stdio: 'ignore', env: { ...this.#env(), ...env } })
     this.#process = child
     const deadline = performance.now() + 20_000
@@ -76,7 +76,7 @@ export class TestRealm {
 
   async stop(): Promise<void> {
     await this.pause()
-    await rm(this.#folder, { recursive: true, force: true })
+    await rm(this.#dir, { recursive: true, force: true })
   }
 
   #run(program: string, args: readonly string[]): void {
@@ -87,7 +87,7 @@ export class TestRealm {
   }
 
   #env(): NodeJS.ProcessEnv {
-    const at = (name: string) => path.join(this.#folder, name)
+    const at = (name: string) => path.join(this.#dir, name)
     return { ...process.env, KRB5_CONFIG: at('krb5.conf'), KRB5_KDC_PROFILE: at('kdc.conf') }
   }
 
@@ -97,13 +97,13 @@ export class TestRealm {
   kdc_tcp_listen = ${this.kdc}
 [realms]
   ${realm} = {
-    database_name = ${this.#folder}/principal
-    key_stash_file = ${this.#folder}/stash
-    acl_file = ${this.#folder}/acl
+    database_name = ${this.#dir}/principal
+    key_stash_file = ${this.#dir}/stash
+    acl_file = ${this.#dir}/acl
     max_life = 10h
   }
 [logging]
-  kdc = FILE:${this.#folder}/kdc.log
+  kdc = FILE:${this.#dir}/kdc.log
 `
   }
 }

@@ -112,8 +112,8 @@ export class SimDisk {
     return true
   }
 
-  flipFile(folder: string): boolean {
-    const names = [...this.files.keys()].filter((name) => name.startsWith(folder))
+  flipFile(dir: string): boolean {
+    const names = [...this.files.keys()].filter((name) => name.startsWith(dir))
     const f = names.length > 0 ? this.files.get(this.rng.pick(names)) : undefined
     if (!f || f.durable.length === 0) return false
     flip(f.durable, this.rng)
@@ -219,11 +219,11 @@ export class Mount {
         const f = files.get(name)
         return f && whole(f).length
       },
-      list: async (folder) => {
-        await this.wait('list', folder)
+      list: async (dir) => {
+        await this.wait('list', dir)
         return [...files.keys()]
-          .filter((name) => name.startsWith(`${folder}/`))
-          .map((name) => name.slice(folder.length + 1))
+          .filter((name) => name.startsWith(`${dir}/`))
+          .map((name) => name.slice(dir.length + 1))
       },
       read: (name, offset = 0) => this.#read(name, offset),
       write: (name, o) => this.#writer(name, o?.append ?? false),

@@ -11,14 +11,14 @@ const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 it('hides the password and confirms a deletion in a real terminal', async () => {
   const served = await serve()
-  const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-terminal-'))
+  const dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-terminal-'))
   const env = {
     PATH: process.env['PATH'],
-    HOME: folder,
-    SUBMARINE_CONFIG: path.join(folder, 'config.json'),
+    HOME: dir,
+    SUBMARINE_CONFIG: path.join(dir, 'config.json'),
     NO_COLOR: '1',
   }
-  const submarine = (...args: string[]) => startInTerminal(folder, [process.execPath, entry, ...args], env)
+  const submarine = (...args: string[]) => startInTerminal(dir, [process.execPath, entry, ...args], env)
   const login = await submarine('login', served.origin)
   await login.sees('User name:')
   login.type('admin\r')
@@ -39,5 +39,5 @@ it('hides the password and confirms a deletion in a real terminal', async () => 
     expect(deletion.shown()).toContain(message)
   }
   await served.close()
-  await rm(folder, { recursive: true })
+  await rm(dir, { recursive: true })
 })

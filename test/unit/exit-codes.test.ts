@@ -16,7 +16,7 @@ beforeEach(async () => {
 afterEach(() => served.close())
 const cli = (line: string) => runCli(line.split(' '), { env })
 
-it('fails a drain for power-off until the tasks of the node have ended', async () => {
+it('`node drain --power-off` fails while the node still has tasks', async () => {
   const { id } = JSON.parse((await cli('run --no-upload -d -o json -- true')).stdout) as { id: string }
   served.world.run(id, 'node-2')
   const early = await cli('node drain host-2 --power-off --deadline 2h')
@@ -25,7 +25,7 @@ it('fails a drain for power-off until the tasks of the node have ended', async (
   expect((await cli('node drain host-2 --power-off')).code).toBe(0)
 })
 
-it('fails a drain for power-off until the only voter has handed over its vote', async () => {
+it('`node drain --power-off` fails while the node is the only voter', async () => {
   const { cluster } = served.world
   const before = cluster.status()
   const status = vi.spyOn(cluster, 'status').mockReturnValue({ ...before, voters: [1], learners: [2, 3] })

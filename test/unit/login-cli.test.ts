@@ -8,16 +8,16 @@ import { runCli, startCli } from '../../cli/testing/run-cli.ts'
 import { client, type Issuer, startIssuer, Visitor } from '../setup/issuer.ts'
 
 let served: Served
-let folder: string
+let dir: string
 beforeAll(async () => {
   served = await serve({ nodes: 1 })
   // The CLI checks the expiry of the device code against the real clock.
   served.world.now = Date.now()
-  folder = await mkdtemp(path.join(os.tmpdir(), 'sign-in-cli-'))
+  dir = await mkdtemp(path.join(os.tmpdir(), 'sign-in-cli-'))
 })
 afterAll(async () => {
   await served.close()
-  await rm(folder, { recursive: true })
+  await rm(dir, { recursive: true })
 })
 const cli = (args: string[], input?: string) =>
   runCli(args, {
@@ -25,7 +25,7 @@ const cli = (args: string[], input?: string) =>
     ...(input === undefined ? {} : { input }),
   })
 async function writeSettings(name: string, settings: object): Promise<string> {
-  const file = path.join(folder, name)
+  const file = path.join(dir, name)
   await writeFile(file, stringify(settings))
   return file
 }
@@ -52,7 +52,7 @@ describe('browser login', () => {
   afterAll(() => issuer?.stop())
 
   it('waits until the user confirms the device code, then saves the login', async () => {
-    const config = path.join(folder, 'config.json')
+    const config = path.join(dir, 'config.json')
     const env = { SUBMARINE_CONFIG: config }
     const login = startCli(['login', served.origin, '--provider', 'campus'], { env })
     await login.saw('confirm the code')

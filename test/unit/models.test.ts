@@ -204,7 +204,7 @@ describe("an experiment's output", () => {
 })
 
 describe('the registry', () => {
-  test('moves and removes aliases, and edits versions', async () => {
+  test('moves and removes model aliases, and edits model versions', async () => {
     await register({ aliases: ['champion'], tags: { a: '1', b: '2' } })
     await register()
     const versionOf = (ref: string) => resolveModel(state(), `ana/net${ref}`)?.version

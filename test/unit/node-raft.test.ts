@@ -96,11 +96,11 @@ test('node-raft never applies a committed entry', async () => {
 })
 
 test('node-raft acknowledges an entry before it is on disk', async () => {
-  const folder = await mkdtemp(path.join(os.tmpdir(), 'node-raft-'))
-  await startNode('a', new FileStorage(folder))
+  const dir = await mkdtemp(path.join(os.tmpdir(), 'node-raft-'))
+  await startNode('a', new FileStorage(dir))
   expect(await appendTo()).toEqual({ term: 1, success: true })
   // No timer has fired yet, so a restart would find the term but not the entry.
-  const afterCrash = await new FileStorage(folder).loadState()
+  const afterCrash = await new FileStorage(dir).loadState()
   expect(afterCrash).toMatchObject({ currentTerm: 1, log: [] })
-  await rm(folder, { recursive: true })
+  await rm(dir, { recursive: true })
 })

@@ -82,17 +82,20 @@ describe('token accounting', () => {
     expect(recorded()).toEqual([1])
   })
 
-  it.each([true, false])('counts a batch with an unknown outcome once (applied: %s)', async (isApplied) => {
-    vi.spyOn(world.cluster, 'propose').mockImplementationOnce(async (command, actor) => {
-      if (isApplied) world.log.propose(command, actor)
-      throw new ProblemError('outcome_unknown')
-    })
-    call(0, 'ben')
-    await meter(0).flushAll()
-    call(0, 'ben')
-    await meter(0).flushAll()
-    expect(recorded()).toEqual([2])
-  })
+  it.each([true, false])(
+    'counts a retried usage batch only once (first attempt applied: %s)',
+    async (isApplied) => {
+      vi.spyOn(world.cluster, 'propose').mockImplementationOnce(async (command, actor) => {
+        if (isApplied) world.log.propose(command, actor)
+        throw new ProblemError('outcome_unknown')
+      })
+      call(0, 'ben')
+      await meter(0).flushAll()
+      call(0, 'ben')
+      await meter(0).flushAll()
+      expect(recorded()).toEqual([2])
+    },
+  )
 })
 
 it('applies a rate limit across gateways', async () => {

@@ -179,7 +179,7 @@ describe('pruning', () => {
   })
 
   it.each(['live', 'archived'])(
-    'charges code to the user whose %s experiment still uses it',
+    'counts pruned code against the quota of the user whose %s experiment uses it',
     async (where) => {
       const { storage, experiments } = served.services
       finished('rerun', 'ben', 3, await uploadTree(ana, { a: 'code' }))

@@ -11,7 +11,7 @@ const before = {
   canary_percent: 10,
 }
 
-test('an edit keeps the exact values of hidden and unchanged fields', () => {
+test('preserves hidden and unchanged fields when an endpoint is edited', () => {
   const { id: _, ...unchanged } = before
   expect(bodyOf({ ...formOf(before), max_replicas: '3' }, before)).toEqual({
     ...unchanged,

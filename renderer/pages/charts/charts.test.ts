@@ -44,7 +44,7 @@ describe('curves', () => {
     expect(curvesOf(lines, 'time', 1000, 0).map(xs)).toEqual([[5, 605]])
   })
 
-  test('a group interpolates between steps, but does not extend a run that ended', () => {
+  test('interpolates grouped runs between steps, but not beyond the end of a run', () => {
     const curves = curvesOf(
       [line([0, 2], [0, 4], 'g'), line([0, 1, 2, 3], [2, 6, 'Infinity', 9], 'g')],
       'step',
@@ -90,7 +90,7 @@ describe('scales', () => {
     expect(scaleOf([undefined]).ticks).toEqual([])
   })
 
-  test('ticks are round, also on narrow and on extreme logarithmic axes', () => {
+  test('chooses round tick values for narrow and very wide logarithmic axes', () => {
     expect(ticksOf(0.89, 0.98, true)).toEqual([0.9, 0.92, 0.94, 0.96, 0.98])
     expect(ticksOf(0.02, 2, true)).toEqual([0.03, 0.1, 0.3, 1])
     expect(ticksOf(1e-300, 1e300, true)).toHaveLength(7)

@@ -213,7 +213,7 @@ describe('form validation errors', () => {
   })
 })
 
-test('the project and TensorBoard are retained by Clone and Run again', () => {
+test('preserves the project and TensorBoard settings in a clone or rerun', () => {
   const fields = { project: 'ana/vision', tensorboard: 'enabled' } as const
   const parsed = parseSpec(toInput({ ...emptyForm(), name: 'train', command: 'true', ...fields }))
   if (!('spec' in parsed)) throw new Error(JSON.stringify(parsed))

@@ -32,7 +32,7 @@ describe('the run table', () => {
     ])
   })
 
-  test('nested runs follow their parent, and a cycle loses no run', () => {
+  test('lists child runs after their parent, and tolerates parent cycles', () => {
     const parents = { child: 'parent', orphan: 'gone', parent: '', a: 'b', b: 'a' }
     const runs = Object.entries(parents).map(([id, parent]) => run({ id, tags: { [parentTag]: parent } }))
     expect(nested(runs).map(({ id }) => id)).toEqual(['orphan', 'parent', 'child', 'a', 'b'])

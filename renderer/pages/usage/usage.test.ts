@@ -17,7 +17,7 @@ test('keeps separate usage rows for workloads of different users with the same n
   expect(partOf(row({}), 'workload')).toBe('Older workloads')
 })
 
-test('covers all days of a past month, and the current month up to today', () => {
+test('selects all days of a month for a usage report, up to today', () => {
   const now = Date.parse('2026-03-17T23:30:00Z')
   expect(monthsUntil(now).slice(0, 4)).toEqual(['2026-03', '2026-02', '2026-01', '2025-12'])
   expect(daysOf('2026-03', now)).toEqual({ from: '2026-03-01', to: '2026-03-17' })

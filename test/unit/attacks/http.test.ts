@@ -148,7 +148,7 @@ describe('attack: clickjacking', () => {
 describe('attack: header and log injection', () => {
   const broken = ['a\r\nset-cookie: x=1', 'a\nb', 'a\rb', 'a\u0000b', 'a\u007fb', '\u001b[2J']
 
-  it.each(broken)('rejects the name %j', async (name) => {
+  it.each(broken)('rejects control characters in the name %j', async (name) => {
     const names = [
       `/api/v2/users/${encodeURIComponent(name)}`,
       `/api/v2/nodes/${encodeURIComponent(name)}`,

@@ -67,7 +67,7 @@ test("lets team members import team images, but only team admins replace another
   await send(lead, 'vision/tool:1', own)
 })
 
-test("importing an image first gives no control over a teammate's name for it", async () => {
+test("does not let the first importer of an image replace a teammate's tag", async () => {
   lab.served.world.addTeam('vision', { ana: 'member', mallory: 'member' })
   await send(lab.mallory, 'mallory/base:1', real)
   await send(lab.ana, 'vision/base:1', real)

@@ -32,7 +32,7 @@ describe('an uploaded tree', () => {
     }
   }
 
-  test('denies a tree to another user who knows its digests and manifest', async () => {
+  test('denies access to uploaded files to another user who knows their digests', async () => {
     const { blobs } = served.services
     const { blob, manifest, tree } = await upload()
     expect([await blobs.missing(ana, [blob]), await blobs.missing(mallory, [blob])]).toEqual([[], [blob]])
