@@ -2,15 +2,19 @@ import type {
   Actor,
   AgentLog,
   AgentLogQuery,
+  Experiment,
+  ExperimentSpec,
   JoinReply,
   JoinRequest,
   LoadSpan,
   NodeLoad,
 } from '../../contract/index.ts'
+import type { KindName } from '../../contract/kinds/index.ts'
 import type { EndpointStats } from '../../contract/serving/stats.ts'
 import type { CaRotation } from '../pki/ca-rotation.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AuditNote } from '../state/commands/audit.ts'
+import type { KindTable } from '../state/kind-table.ts'
 import type { TaskRow } from '../state/state.ts'
 import type { Family } from '../monitoring/family.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
@@ -24,8 +28,32 @@ import type { Sandboxes } from './data/sandboxes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
 import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
 
+/** One step of a submission. It returns the changed spec, or nothing if it only checks. Throws ProblemError. */
+export type SpecStep = (
+  deps: ServiceDeps,
+  actor: Actor,
+  spec: ExperimentSpec,
+) => Promise<ExperimentSpec | void>
+
+/** What the shared services need from the features in `agent/kinds/`. */
+export interface Features {
+  readonly tableOf: (kind: KindName) => KindTable<KindName>
+  /** These steps authorize what a spec names, and pin it to its current version. They change nothing in the cluster. */
+  readonly resolveSteps: readonly SpecStep[]
+  /** These steps fetch and build what a resolved spec needs. A dry run skips them. */
+  readonly provisionSteps: readonly SpecStep[]
+  /** Submits a pipeline, a sweep or the call of a template. */
+  readonly submitDocument: (
+    deps: ServiceDeps,
+    actor: Actor,
+    input: unknown,
+    options: { dryRun: boolean; idempotencyKey?: string | undefined },
+  ) => Promise<Experiment>
+}
+
 /** The dependencies of the services. Tests pass doubles. */
 export interface ServiceDeps {
+  readonly features: Features
   readonly cluster: Cluster
   readonly blobs: Blobs
   readonly streams: Streams

@@ -1,9 +1,8 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { Readable } from 'node:stream'
 import type { z } from 'zod'
 import type { Actor, RouteId, Routes } from '../../contract/index.ts'
-import type { EventReply } from '../http/events.ts'
-import type { FileReply } from '../http/files.ts'
-import type { Credential } from '../http/login-cookie.ts'
+import type { Download } from './tree-files.ts'
 
 type ParamNames<P extends string> = P extends `${string}{${infer Name}}${infer Rest}`
   ? (Name extends `${infer Bare}*` ? Bare : Name) | ParamNames<Rest>
@@ -39,3 +38,45 @@ type Answer<K extends RouteId> = Routes[K] extends { stream: 'events' }
       : void
 
 export type Handlers = { [K in RouteId]: (call: Call<K>) => Answer<K> | Promise<Answer<K>> }
+
+export interface Credential {
+  readonly token: string
+  readonly from: 'bearer' | 'cookie'
+}
+
+export interface SentEvent {
+  readonly id?: string
+  readonly data: unknown
+}
+
+/** A handler result that is sent as an event stream. */
+export interface EventReply {
+  readonly events: AsyncIterable<SentEvent>
+  /** If set, events are sent as plain text lines instead. */
+  readonly asText?: (data: unknown) => string
+  /** Whether to wait for the first event before responding, so that an early failure gets its own HTTP status. */
+  readonly waitForFirst: boolean
+}
+
+/** A handler result that is sent as a file. */
+export interface FileReply {
+  readonly name: string
+  readonly type: string
+  /** The size in bytes. If it is unknown, range requests get the whole file. */
+  readonly bytes?: number
+  /** A strong ETag: the digest of the content. */
+  readonly etag?: string
+  readonly attachment: boolean
+  /** Opens the file, or an inclusive byte range of it. */
+  open(range?: ByteRange): Promise<Readable>
+}
+
+export interface ByteRange {
+  readonly start: number
+  readonly end: number
+}
+
+/** Files from tasks are always attachments, so that they cannot run in the console's origin. */
+export const inert = { type: 'application/octet-stream', attachment: true }
+
+export const attachment = (download: Download): FileReply => ({ ...download, ...inert })

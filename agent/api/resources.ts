@@ -23,12 +23,13 @@ import {
   type SpecOf,
 } from '../../contract/kinds/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { tableOf } from '../kinds/index.ts'
 import { activeOn, computeOf } from '../state/computes.ts'
+import type { KindTable } from '../state/kind-table.ts'
 import { resourceOf, resourceRefs, resourceTarget, workloadRefs, resourceKey } from '../state/references.ts'
 import { idempotencyKeyOf } from '../state/rules/idempotency.ts'
 import { resourceContext } from '../state/sealed.ts'
 import type { Ref, ResourceRow, ResourceVersion, State } from '../state/state.ts'
+import { userOf } from './access/actors.ts'
 import { authorize, authorizeOwn, mayKnowResource, mayUseUpload, ownTarget } from './access/authorize.ts'
 import { namesFor } from './access/redact.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from './context.ts'
@@ -56,11 +57,13 @@ export class ResourceService<K extends KindName> {
   readonly #cluster: Cluster
   readonly #seal: ServiceDeps['seal']
   readonly #kind: K
+  readonly #table: KindTable<KindName>
 
-  constructor({ cluster, seal }: Pick<ServiceDeps, 'cluster' | 'seal'>, kind: K) {
+  constructor({ cluster, seal, features }: Pick<ServiceDeps, 'cluster' | 'seal' | 'features'>, kind: K) {
     this.#cluster = cluster
     this.#seal = seal
     this.#kind = kind
+    this.#table = features.tableOf(kind)
   }
 
   async list(actor: Actor, query: PageQuery & ReadQuery): Promise<Page<ResourceOf<K>>> {
@@ -68,21 +71,23 @@ export class ResourceService<K extends KindName> {
     const rows = resourceRefs
       .find(state.resources, `kind:${this.#kind}`)
       .filter((row) => permits(actor, `${row.kind}:read`, resourceTarget(row)))
-    const view = (row: ResourceRow) => resourceView<K>(actor, state, row)
+    const view = (row: ResourceRow) => resourceView<K>(this.#table, actor, state, row)
     return pageOf(rows, query, 'ascending', ({ id }) => id, view, this.#cluster.status().applied)
   }
 
   /** For a versioned kind, `ref` can end in `@VERSION`. */
   async get(actor: Actor, ref: string, query: ReadQuery): Promise<ResourceOf<K>> {
     const state = await this.#read(actor, query)
-    return resourceView<K>(actor, state, findVersion(actor, state, this.#kind, ref))
+    return resourceView<K>(this.#table, actor, state, findVersion(actor, state, this.#kind, ref))
   }
 
   async versions(actor: Actor, ref: string, query: ReadQuery): Promise<{ items: ResourceOf<K>[] }> {
     const state = await this.#read(actor, query)
     const row = findResource(actor, state, this.#kind, ref)
     return {
-      items: [row, ...row.past].map((version) => resourceView<K>(actor, state, { ...row, ...version })),
+      items: [row, ...row.past].map((version) =>
+        resourceView<K>(this.#table, actor, state, { ...row, ...version }),
+      ),
     }
   }
 
@@ -97,7 +102,7 @@ export class ResourceService<K extends KindName> {
     const { id, before } = await authorizePut(this.#cluster, actor, this.#kind, ref, team)
     const request = { id, team: before ? before.team : team, fields, before } as PutRequest<K>
     const { spec, seal, data } = await this.prepare(actor, request)
-    for (const used of tableOf(kind).refs(spec))
+    for (const used of this.#table.refs(spec))
       if (!before || ![before, ...before.past].some(({ refs }) => refs.includes(used)))
         await this.#authorizeRef(actor, used)
     const version = (before?.version ?? 0) + 1
@@ -144,7 +149,7 @@ export class ResourceService<K extends KindName> {
     _actor: Actor,
     { fields, before }: PutRequest<K>,
   ): Promise<{ spec: object; seal?: string; data?: object }> {
-    return tableOf(this.#kind).fromInput?.(fields, before?.spec) ?? { spec: fields }
+    return this.#table.fromInput?.(fields, before?.spec) ?? { spec: fields }
   }
 
   async #read(actor: Actor, { consistency }: ReadQuery): Promise<State> {
@@ -179,9 +184,12 @@ export class ResourceService<K extends KindName> {
     const state = this.#cluster.state()
     const row = resourceOf(state, this.#kind, id)
     if (!row) throw new ProblemError('not_found', `The ${this.#kind} ${id} has just been deleted.`)
-    return resourceView<K>(actor, state, row)
+    return resourceView<K>(this.#table, actor, state, row)
   }
 }
+
+/** Returns the service of a kind. */
+export type ResourceServices = <K extends KindName>(kind: K) => ResourceService<K>
 
 /** Throws unless the actor may create the resource or, if it exists, edit it. Returns its ID and its current row. */
 export async function authorizePut<K extends KindName>(
@@ -241,8 +249,6 @@ export function findVersion<K extends KindName>(actor: Actor, state: State, kind
   })
 }
 
-const userOf = (actor: Actor): string => (actor.kind === 'user' ? actor.name : actor.kind)
-
 function idOf(actor: Actor, state: State, kind: KindName, ref: string): string {
   // Only admins can claim the name of a compute cluster, so it needs no owner.
   const compute = kind === 'compute' && computeOf(state, ref)
@@ -254,6 +260,7 @@ function idOf(actor: Actor, state: State, kind: KindName, ref: string): string {
 
 /** Returns a row as the API shows it to an actor. Only listed fields are copied, so sealed content cannot leak. */
 export function resourceView<K extends KindName>(
+  table: KindTable<KindName>,
   actor: Actor,
   state: State,
   row: ResourceRow,
@@ -270,7 +277,7 @@ export function resourceView<K extends KindName>(
   return {
     ...{ id, name: id.slice(owner.length + 1), owner, team, description, version },
     ...row.spec,
-    ...tableOf(row.kind).status?.view(state, row),
+    ...table.status?.view(state, row),
     ...{ sharing, created_at, updated_at, updated_by },
     ...(row.refs.some(isLost) && { data_missing: true }),
     used_by: users.map(({ id: workload, name }) => named({ workload, name })),

@@ -7,7 +7,7 @@ let world: World
 let watch: Watch
 beforeEach(async () => {
   world = await World.create(1)
-  watch = new Watch({ cluster: world.cluster }, { kept: 100, waiting: 50 })
+  watch = new Watch(world.deps(), { kept: 100, waiting: 50 })
 })
 afterEach(async () => {
   watch.close()

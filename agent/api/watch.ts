@@ -21,6 +21,8 @@ import { authorize, mayRead } from './access/authorize.ts'
 import { teamsOf } from './access/actors.ts'
 import { liveSeenBy, mayReadEvent, nodeSeenBy } from './access/redact.ts'
 
+type WatchDeps = Pick<ServiceDeps, 'cluster' | 'features'>
+
 const kinds = ['experiment', 'node', 'event', 'usage', ...kindNames] as const
 export type WatchKind = (typeof kinds)[number]
 
@@ -57,7 +59,7 @@ interface Kept {
 
 /** Turns applied entries into events for everyone who watches this agent. */
 export class Watch {
-  readonly #cluster: Cluster
+  readonly #deps: WatchDeps
   readonly #limits: { readonly kept: number; readonly waiting: number }
   readonly #subscriptions = new Set<Subscription>()
   readonly #stop: (() => void)[]
@@ -72,11 +74,9 @@ export class Watch {
   #usageAt = 0
   #usageTimer: NodeJS.Timeout | undefined
 
-  constructor(
-    { cluster }: Pick<ServiceDeps, 'cluster'>,
-    limits: { readonly kept?: number; readonly waiting?: number } = {},
-  ) {
-    this.#cluster = cluster
+  constructor(deps: WatchDeps, limits: { readonly kept?: number; readonly waiting?: number } = {}) {
+    const { cluster } = deps
+    this.#deps = deps
     this.#limits = { kept: limits.kept ?? mostKept, waiting: limits.waiting ?? mostWaiting }
     this.#before = watched(cluster.state())
     this.#from = cluster.status().applied
@@ -106,7 +106,7 @@ export class Watch {
   open(actor: Actor, query: WatchQuery, signal: AbortSignal): AsyncIterable<WatchItem> {
     authorize(actor, 'self:read')
     const wanted = readKinds(query.kinds)
-    const now = Math.max(this.#cluster.status().applied, this.#ring.at(-1)?.applied.index ?? 0)
+    const now = Math.max(this.#deps.cluster.status().applied, this.#ring.at(-1)?.applied.index ?? 0)
     const after = query.after ?? now
     if (after < this.#from)
       throw new ProblemError('watch_expired', `This agent retains changes only since version ${this.#from}.`)
@@ -120,7 +120,7 @@ export class Watch {
       .filter(({ applied }) => applied.index > after)
       .flatMap((kept) => changesOf(kept.applied, kept.before, kept.after))
       .flatMap((change) => sees(change) ?? [])
-    const subscription = new Subscription(this.#cluster, {
+    const subscription = new Subscription(this.#deps, {
       sees,
       usage,
       most: this.#limits.waiting,
@@ -228,7 +228,7 @@ interface Watcher {
 
 /** One reader's bounded queue. Newer changes of an object replace older ones, and an overflow ends the stream. */
 class Subscription {
-  readonly #cluster: Cluster
+  readonly #deps: WatchDeps
   /** The watching user, or undefined for other actors. */
   readonly name: string | undefined
   readonly #sees: Watcher['sees']
@@ -245,9 +245,9 @@ class Subscription {
   #ended = false
   #wake = () => {}
 
-  constructor(cluster: Cluster, { sees, usage, most, after, name, actor }: Watcher) {
+  constructor(deps: WatchDeps, { sees, usage, most, after, name, actor }: Watcher) {
     this.#actor = actor
-    this.#cluster = cluster
+    this.#deps = deps
     this.#sees = sees
     this.#wantsUsage = usage
     this.#most = most
@@ -324,13 +324,13 @@ class Subscription {
     if (this.#bookmarkDue) return this.#bookmark()
     if (!this.#usageDue || !this.#wantsUsage) return undefined
     this.#usageDue = false
-    return { data: usageOf(this.#cluster, this.#actor) }
+    return { data: usageOf(this.#deps.cluster, this.#actor) }
   }
 
   /** The queue is empty, so the reader has received everything that this agent has applied. */
   #bookmark(): WatchItem {
     this.#bookmarkDue = false
-    const { applied, leader } = this.#cluster.status()
+    const { applied, leader } = this.#deps.cluster.status()
     this.#reached = Math.max(this.#reached, applied)
     const object = { resource_version: this.#reached, leader }
     return { id: String(this.#reached), data: { kind: 'bookmark', type: 'BOOKMARK', object } }
@@ -340,7 +340,7 @@ class Subscription {
   #item(change: Change, next: Change | undefined): WatchItem {
     const told = next?.index === change.index ? change.index - 1 : change.index
     this.#reached = Math.max(this.#reached, told)
-    return { id: String(this.#reached), data: eventOf(this.#cluster, this.#actor, change) }
+    return { id: String(this.#reached), data: eventOf(this.#deps, this.#actor, change) }
   }
 }
 
@@ -379,7 +379,7 @@ function moved(before: State, after: State): string[] {
   return [...after.users.keys()].filter((name) => standing(before, name) !== standing(after, name))
 }
 
-function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
+function eventOf({ cluster, features }: WatchDeps, actor: Actor, change: Change): WatchEvent {
   if (change.kind === 'event') return { kind: 'event', type: 'ADDED', object: eventView(change.event) }
   const { type, state, index } = change
   if (change.kind === 'experiment')
@@ -388,7 +388,7 @@ function eventOf(cluster: Cluster, actor: Actor, change: Change): WatchEvent {
     return {
       kind: change.kind,
       type,
-      object: withVersion(resourceView(actor, state, change.row), type, index),
+      object: withVersion(resourceView(features.tableOf(change.kind), actor, state, change.row), type, index),
     }
   // A node shows what its tasks hold, so it changes with them, though its row does not.
   const node = nodeSeenBy(actor, state, nodeView(cluster, state, change.row))

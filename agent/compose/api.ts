@@ -9,16 +9,18 @@ import { createMonitor, type Monitor } from '../monitoring/monitor.ts'
 import { taskHost } from '../node/docker/spec.ts'
 import { runIn } from '../node/run-in.ts'
 import { openBaseImage } from '../api/images/base-image.ts'
-import { createServices } from '../api/index.ts'
 import { shippedFiles } from '../daemon/shipped-files.ts'
 import { occupantsOf } from '../state/rules/allocations.ts'
 import { Backups } from '../recovery/backups.ts'
 import { agentVersion } from '../daemon/version.ts'
 import type { AgentContext } from './context.ts'
 import type { Core } from './cluster.ts'
+import { features } from './features.ts'
 import { openGateway } from './gateway.ts'
+import { createHandlers } from './handlers.ts'
 import type { Host } from './node.ts'
 import type { BlobStores } from './blob-stores.ts'
+import { createServices } from './services.ts'
 import type { Stores } from './stores.ts'
 import { releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
@@ -72,6 +74,7 @@ export async function openApi(
   )
   const sealing = { seal: sealer.seal.bind(sealer), open: sealer.open.bind(sealer) }
   const services = createServices({
+    features,
     cluster,
     ...kept,
     tracking,
@@ -123,6 +126,7 @@ export async function openApi(
   const hosts = [address.advertise, `${taskHost}:${address.port}`]
   const api = await createHttp({
     services,
+    handlers: createHandlers(services, gateway.listener),
     gateway: gateway.listener,
     log,
     hosts,

@@ -1,8 +1,8 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Services } from '../api/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Services } from './services.ts'
 
 /**
  * Resets the password of the user that the file `reset-password` names, for an admin who is locked out. Only the owner

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
 import { type AuditRecord, type auditRoutes, type ProblemError, LoginRequest } from '../../contract/index.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import type { Handlers } from '../api/handlers.ts'
 
-export function auditHandlers({ audit }: Services): Pick<Handlers, keyof typeof auditRoutes> {
+export function auditHandlers({ audit }: CoreServices): Pick<Handlers, keyof typeof auditRoutes> {
   return {
     'audit.list': ({ actor, query }) => audit.list(actor, query),
     'audit.export': async ({ actor, query }) => {
@@ -24,7 +24,7 @@ async function* linesOf(records: AsyncIterable<AuditRecord>): AsyncGenerator<str
 }
 
 /** Records a denied request in the audit log. Every error response passes through here. */
-export function auditDenial({ audit }: Services, problem: ProblemError, request: FastifyRequest): void {
+export function auditDenial({ audit }: CoreServices, problem: ProblemError, request: FastifyRequest): void {
   const { actor, method, ip, id, params, routeOptions } = request
   const { route } = routeOptions.config
   audit.refused({

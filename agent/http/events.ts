@@ -2,21 +2,8 @@ import type { ServerResponse } from 'node:http'
 import { once } from 'node:events'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
+import type { EventReply, SentEvent } from '../api/handlers.ts'
 import { toProblem } from './problems.ts'
-
-export interface SentEvent {
-  readonly id?: string
-  readonly data: unknown
-}
-
-/** A handler result that is sent as an event stream. */
-export interface EventReply {
-  readonly events: AsyncIterable<SentEvent>
-  /** If set, events are sent as plain text lines instead. */
-  readonly asText?: (data: unknown) => string
-  /** Whether to wait for the first event before responding, so that an early failure gets its own HTTP status. */
-  readonly waitForFirst: boolean
-}
 
 export interface StreamOptions {
   readonly heartbeatMs: number

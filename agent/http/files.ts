@@ -2,25 +2,7 @@ import type { Http2ServerResponse } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { parse as parseRange } from 'range-parser'
-import type { Download } from '../api/tree-files.ts'
-
-/** A handler result that is sent as a file. */
-export interface FileReply {
-  readonly name: string
-  readonly type: string
-  /** The size in bytes. If it is unknown, range requests get the whole file. */
-  readonly bytes?: number
-  /** A strong ETag: the digest of the content. */
-  readonly etag?: string
-  readonly attachment: boolean
-  /** Opens the file, or an inclusive byte range of it. */
-  open(range?: ByteRange): Promise<Readable>
-}
-
-export interface ByteRange {
-  readonly start: number
-  readonly end: number
-}
+import { attachment, type ByteRange, type FileReply } from '../api/handlers.ts'
 
 /** Sends a file, or the requested range of it. */
 export async function sendFile(
@@ -96,8 +78,3 @@ export function disposition(name: string): string {
   )
   return `attachment; filename="${plain}"; filename*=UTF-8''${encoded}`
 }
-
-/** Files from tasks are always attachments, so that they cannot run in the console's origin. */
-export const inert = { type: 'application/octet-stream', attachment: true }
-
-export const attachment = (download: Download): FileReply => ({ ...download, ...inert })

@@ -1,14 +1,15 @@
 import type { gatewayRoutes } from '../../contract/api/routes/gateway.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
 import type { Handlers } from '../api/handlers.ts'
+import type { SessionService } from '../kinds/notebook/sessions.ts'
 import { entryOf } from './guard.ts'
 import { gatewayPath } from './gateway-path.ts'
 
 export function gatewayHandlers(
-  services: Services,
+  services: CoreServices & { sessions: SessionService },
   listener: GatewayListener,
-): Pick<Handlers, keyof typeof gatewayRoutes> {
+): Pick<Handlers, keyof typeof gatewayRoutes | 'sessions.open'> {
   return {
     'gateway.get': ({ actor, request, encrypted }) => {
       const port = encrypted ? listener.ports.tls : listener.ports.loopback
@@ -24,6 +25,14 @@ export function gatewayHandlers(
     },
     'publicAccess.get': ({ actor, query }) => services.publicAccess.get(actor, query.consistency),
     'publicAccess.update': ({ actor, body }) => services.publicAccess.update(actor, body),
+    'sessions.open': async ({ actor, params, body, credential, request }) => {
+      const { row, page } = await services.sessions.open(actor, params.session, body.notebook)
+      const { origin, isForwarded } = entryOf(request, services)
+      return {
+        url: await listener.sessions.link(row, page, credential?.token ?? '', origin),
+        needs_forward: isForwarded && !services.publicAccess.hasSessionUrl(),
+      }
+    },
     'endpoints.invoke': ({ actor, credential, params, body, signal }) => {
       const id = services.gateways.callable(actor, params.endpoint)
       async function* events() {

@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import { formatAddress } from '../net/host-port.ts'
 
 /** Matches the console's pages, which any site may link to, but not the API or the metrics. */
@@ -44,7 +44,7 @@ export interface Entry {
 
 export function entryOf(
   request: FastifyRequest,
-  { publicAccess, cluster }: Pick<Services, 'publicAccess' | 'cluster'>,
+  { publicAccess, cluster }: Pick<CoreServices, 'publicAccess' | 'cluster'>,
 ): Entry {
   const [scheme, { headers }] = [schemeOf(request), request]
   const { localPort, servername } = request.raw.socket as TLSSocket

@@ -3,36 +3,27 @@ import type { FastifyRequest } from 'fastify'
 import type { LogLine } from '../../contract/index.ts'
 import { logText } from '../api/workloads/logs.ts'
 import { message } from '../../contract/messages/cluster.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
-import { attachment, type FileReply, inert } from './files.ts'
 import { entryOf } from './guard.ts'
-import { notebookHandlers } from '../kinds/notebook/handlers.ts'
-import { resourceHandlers } from './resource-handlers.ts'
 import { auditHandlers } from './audit.ts'
-import type { GatewayListener } from '../gateway/listener.ts'
-import { gatewayHandlers } from './gateway-handlers.ts'
 import { identityHandlers } from './identity-handlers.ts'
 import { ifMatch, lastEventId } from './headers.ts'
 import { originOf, userHandlers } from './user-handlers.ts'
 import { endedCookie, loginCookie } from './login-cookie.ts'
-import type { Handlers } from '../api/handlers.ts'
+import { attachment, type FileReply, type Handlers, inert } from '../api/handlers.ts'
 
-/** Returns a handler for every route. Each one calls a service. */
-export function createHandlers(services: Services, gateway: GatewayListener): Handlers {
+/** Returns the handlers of the routes that belong to no kind. Each one calls a service. */
+export function coreHandlers(services: CoreServices) {
   const { account, cluster, nodes, experiments, events, logs, metrics, watch, monitoring } = services
-  const { images, registries, artifacts, blobs, backups, datasets, volumes, flows, shells, upgrade } =
-    services
-  const { models, endpoints, servingRuntimes, runs, runQueries, runFiles, queues, usage, storage } = services
+  const { images, registries, artifacts, blobs, backups, shells, upgrade } = services
+  const { runs, runQueries, runFiles, queues, usage, storage } = services
   // Password checks share a few slots, and no single address may take them all.
   const passwordChecks = new UserSlots(4, 'logins in progress from one address', 64)
   return {
-    ...resourceHandlers(services),
-    ...notebookHandlers(services, gateway.sessions),
     ...auditHandlers(services),
     ...userHandlers(services, passwordChecks),
     ...identityHandlers(services),
-    ...gatewayHandlers(services, gateway),
 
     'version.get': () => cluster.version(),
     'openapi.get': () => cluster.openApi(),
@@ -162,21 +153,6 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     'mounts.list': ({ actor, query }) => services.policy.mounts(actor, query),
     'policy.get': ({ actor, query }) => services.policy.get(actor, query),
 
-    'models.versions': ({ actor, params, query }) => models.versions(actor, params.model, query.consistency),
-    'models.register': ({ actor, params, body, idempotencyKey }) =>
-      models.register(actor, params.model, body, idempotencyKey),
-    'models.import': ({ actor, params, body }) => services.hubImports.import(actor, params.model, body),
-    'models.version': ({ actor, params, query }) => models.version(actor, params, query.consistency),
-    'models.edit_version': ({ actor, params, body }) => models.edit(actor, params, body),
-    'models.delete_version': ({ actor, params }) => models.delete(actor, params),
-    'models.files': ({ actor, params, query }) => models.files(actor, params, query),
-    'models.download': async ({ actor, params, query }) =>
-      attachment(await models.download(actor, params, query.path)),
-    'models.set_alias': ({ actor, params, body }) =>
-      models.setAlias(actor, params.model, params.alias, body.version),
-    'models.delete_alias': async ({ actor, params }) =>
-      void (await models.alias(actor, params.model, params.alias, null)),
-
     'projects.keys': ({ actor, params }) => runQueries.keys(actor, params.project),
     'runs.counts': ({ actor }) => runQueries.counts(actor),
     'runs.search': ({ actor, body }) => runQueries.search(actor, body),
@@ -197,61 +173,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
     'runs.upload': ({ actor, params, query, request }) =>
       runFiles.upload(actor, params.run, query.path, request.raw),
 
-    'volumes.files': ({ actor, params, query }) => volumes.files(actor, params.volume, query),
-    'volumes.download': async ({ actor, params, query }) =>
-      attachment(await volumes.download(actor, params.volume, query)),
-    'volumes.delete_conflict': ({ actor, params }) =>
-      volumes.deleteConflict(actor, params.volume, params.conflict),
-    'volumeStorage.get': ({ actor, query }) => volumes.storage(actor, query),
-    'volumeStorage.set': ({ actor, body }) => volumes.setStorage(actor, body),
-
-    'experiments.children': ({ actor, params, query }) =>
-      flows.children(actor, params.experiment, query.consistency),
-    'experiments.document': ({ actor, params, query }) =>
-      flows.document(actor, params.experiment, query.consistency),
-    'experiments.retry': ({ actor, params, body }) => flows.retry(actor, params.experiment, body.document),
-    'sweeps.sample': ({ actor, body }) => flows.sample(actor, body.trial),
-    'templates.builtin': async ({ actor }) => services.templates.builtin(actor),
-    'templates.expand': ({ actor, params, body }) => flows.expand(actor, params.template, body),
-
-    'computeDefault.get': ({ actor }) => services.computes.getDefault(actor),
-    'computeDefault.set': ({ actor, body }) => services.computes.setDefault(actor, body.cluster),
-    'computes.check': ({ actor, params }) => services.computes.check(actor, params.compute),
-
-    'notifications.test': ({ actor, params }) => services.notifications.test(actor, params.notification),
-    'notificationSettings.get': ({ actor, query }) =>
-      services.notifications.settings(actor, query.consistency),
-    'notificationSettings.set': ({ actor, body }) => services.notifications.setSettings(actor, body),
-
     'downloads.create': ({ actor, body }) => services.downloads.fetch(actor, body),
-    'storages.login': ({ actor, params, body }) => services.storageLogins.login(actor, params.storage, body),
-    'outputStorage.get': ({ actor, query }) => services.outputLocation.get(actor, query.consistency),
-    'outputStorage.set': ({ actor, body }) => services.outputLocation.set(actor, body),
-    'storages.check': ({ actor, params }) => services.storageLogins.check(actor, params.storage),
-    'datasets.files': ({ actor, params, query }) => datasets.files(actor, params.dataset, query.path),
-    'datasets.preview': ({ actor, params, query }) => datasets.preview(actor, params.dataset, query.path),
-    'datasets.download': async ({ actor, params, query }) =>
-      attachment(await datasets.download(actor, params.dataset, query.path)),
-    'datasets.lineage': ({ actor, params, query }) =>
-      datasets.lineage(actor, params.dataset, query.consistency),
-
-    'endpoints.stats': ({ actor, params }) => usage.stats(actor, params.endpoint),
-    'endpoints.edit': ({ actor, params, body }) =>
-      endpoints.change(actor, params.endpoint, { type: 'endpoint.edit', patch: body }),
-    'endpoints.rollback': ({ actor, params, body }) =>
-      endpoints.change(actor, params.endpoint, { type: 'endpoint.rollback', ...body }),
-    'endpoints.restart': ({ actor, params }) =>
-      endpoints.change(actor, params.endpoint, { type: 'endpoint.restart' }),
-
-    'environmentSettings.get': ({ actor, query }) => services.builds.settings(actor, query.consistency),
-    'environmentSettings.set': ({ actor, body }) => services.builds.setSettings(actor, body),
-    'environments.build': ({ actor, params }) => services.builds.build(actor, params.environment),
-    'kernels.list': ({ actor, query }) => services.builds.list(actor, query.consistency),
-    'environmentDefaults.get': ({ actor, query }) => services.environmentDefaults.get(actor, query),
-    'environmentDefaults.set_user': ({ actor, body }) =>
-      services.environmentDefaults.set(actor, 'user', body.environment),
-    'environmentDefaults.set_cluster': ({ actor, body }) =>
-      services.environmentDefaults.set(actor, 'cluster', body.environment),
 
     'retention.get': ({ actor, query }) => storage.retention(actor, query.consistency),
     'retention.set': ({ actor, body }) => storage.setRetention(actor, body),
@@ -292,11 +214,6 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
       return textFile(name, 'text/csv; charset=utf-8', text)
     },
 
-    'servingRuntimes.list': ({ actor, query }) => servingRuntimes.list(actor, query),
-    'servingRuntimes.get': ({ actor, params, query }) => servingRuntimes.get(actor, params.runtime, query),
-    'servingRuntimes.put': ({ actor, params, body }) => servingRuntimes.put(actor, params.runtime, body),
-    'servingRuntimes.delete': ({ actor, params }) => servingRuntimes.delete(actor, params.runtime),
-
     'releases.import': ({ actor, request }) =>
       upgrade.import(actor, request.raw, { bytes: Number(request.headers['content-length'] ?? 0) }),
     'releases.list': ({ actor, query }) => upgrade.releases(actor, query),
@@ -323,7 +240,7 @@ export function createHandlers(services: Services, gateway: GatewayListener): Ha
       const after = Number.isSafeInteger(resume) && resume >= 0 ? resume : query.resource_version
       return { events: watch.open(actor, { kinds: query.kinds, after }, signal), waitForFirst: false }
     },
-  }
+  } satisfies Partial<Handlers>
 }
 
 const backupTaken = {

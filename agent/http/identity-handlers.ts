@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import { type identityRoutes, ProblemError, type LoginReply } from '../../contract/index.ts'
 import type { Begun } from '../api/users/browser-login.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import type { Call, Handlers } from '../api/handlers.ts'
 import { entryOf } from './guard.ts'
 import { ifMatch } from './headers.ts'
@@ -17,7 +17,7 @@ import {
 type BrowserCall = Pick<Call<'login.begin'>, 'request' | 'reply' | 'encrypted'>
 
 /** Returns the handlers for identity providers and browser logins. */
-export function identityHandlers(services: Services): Pick<Handlers, keyof typeof identityRoutes> {
+export function identityHandlers(services: CoreServices): Pick<Handlers, keyof typeof identityRoutes> {
   const { identityProviders, browserLogin, cluster, publicAccess } = services
   const ownOrigin = ({ request }: BrowserCall) => new URL(entryOf(request, services).origin).origin
   return {

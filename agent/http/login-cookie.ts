@@ -1,6 +1,7 @@
 import { parseCookie, stringifySetCookie } from 'cookie'
 import type { FastifyRequest } from 'fastify'
 import type { Problem } from '../../contract/index.ts'
+import type { Credential } from '../api/handlers.ts'
 
 /** Holds the console's login token. Scripts cannot read it, and other sites cannot send it. */
 const cookieName = 'submarine_login'
@@ -12,11 +13,6 @@ const stateSeconds = 600
 const problemSeconds = 30
 
 type WithHeaders = Pick<FastifyRequest, 'headers'>
-
-export interface Credential {
-  readonly token: string
-  readonly from: 'bearer' | 'cookie'
-}
 
 /** Returns the bearer token, or else the login cookie. Credentials are never read from the URL. */
 export function credentialOf(request: WithHeaders): Credential | undefined {

@@ -2,11 +2,11 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 import type { Answered } from '../monitoring/monitor.ts'
 import { contentTypes, expose, formatFor } from '../monitoring/exposition.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import { credentialOf } from './login-cookie.ts'
 
 /** Serves Prometheus metrics at /metrics, to a bearer token or a logged-in user. */
-export function serveMetrics(app: FastifyInstance, { account, monitoring }: Services): void {
+export function serveMetrics(app: FastifyInstance, { account, monitoring }: CoreServices): void {
   app.get('/metrics', async (request, reply) => {
     const credential = credentialOf(request)
     if (!credential)

@@ -1,12 +1,13 @@
 import type { FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
 import { limits, type Route } from '../../contract/index.ts'
-import type { Services } from '../api/index.ts'
+import { attachment } from '../api/handlers.ts'
+import type { CoreServices } from '../api/index.ts'
 import type { Download } from '../api/tree-files.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
 import { downloadRoute } from '../compat/mlflow/artifacts.ts'
 import { mlflowRoutes, mlflowVersion } from '../compat/mlflow/index.ts'
-import type { MlflowRoute } from '../compat/mlflow/route.ts'
-import { attachment, sendFile } from './files.ts'
+import type { MlflowRoute, MlflowServices } from '../compat/mlflow/route.ts'
+import { sendFile } from './files.ts'
 import { credentialOf } from './login-cookie.ts'
 import { type MountOptions, streamBodies } from './mount.ts'
 
@@ -30,7 +31,7 @@ const noRoute = {
 /** Serves MLflow's REST API. Other paths below the prefix open the console. */
 export async function mountMlflow(
   app: FastifyInstance,
-  services: Services,
+  services: CoreServices & { mlflow: MlflowServices },
   admit: MountOptions['admit'],
 ): Promise<void> {
   app.addHook('onRequest', async (request, reply) => {
@@ -61,7 +62,11 @@ function useBasicAsBearer({ headers }: FastifyRequest): void {
       .replace(/^[^:]*:/, '')}`
 }
 
-function fastifyRoute({ account, mlflow }: Services, key: string, target: MlflowRoute): RouteOptions {
+function fastifyRoute(
+  { account, mlflow }: CoreServices & { mlflow: MlflowServices },
+  key: string,
+  target: MlflowRoute,
+): RouteOptions {
   const [method, path] = key.split(' ') as [Route['method'], string]
   const url = `/api/2.0/${path}`
   const route = {

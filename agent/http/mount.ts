@@ -12,14 +12,14 @@ import {
   routes,
 } from '../../contract/index.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import { checkScope } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
-import { type EventReply, sendEvents } from './events.ts'
-import { type FileReply, sendFile } from './files.ts'
-import type { Call, Handlers } from '../api/handlers.ts'
+import { sendEvents } from './events.ts'
+import { sendFile } from './files.ts'
+import type { Call, Credential, EventReply, FileReply, Handlers } from '../api/handlers.ts'
 import { idempotencyKey } from './headers.ts'
-import { type Credential, credentialOf } from './login-cookie.ts'
+import { credentialOf } from './login-cookie.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -41,7 +41,11 @@ export interface MountOptions {
 }
 
 /** Registers a Fastify route for every entry in the contract's route table. */
-export async function mount(app: FastifyInstance, services: Services, options: MountOptions): Promise<void> {
+export async function mount(
+  app: FastifyInstance,
+  services: CoreServices,
+  options: MountOptions,
+): Promise<void> {
   const entries = Object.entries<Route>(routes)
   app.addHook('onRequest', options.admit)
   mountAll(
@@ -70,7 +74,7 @@ export function streamBodies(app: FastifyInstance): void {
 function mountAll(
   app: FastifyInstance,
   entries: readonly (readonly [string, Route])[],
-  services: Services,
+  services: CoreServices,
   options: MountOptions,
 ): void {
   for (const [id, route] of entries) {
@@ -109,7 +113,7 @@ function mountAll(
  * Checks a request's token and its scope before the body is read, and holds the request to its user's limits until the
  * response has closed. A response that is never read therefore blocks only its own user.
  */
-export function admission(services: Services) {
+export function admission(services: CoreServices) {
   const requests = new UserSlots(
     limits.requestsPerUser,
     'requests in progress on one agent',
@@ -138,7 +142,7 @@ const isOpen = ({ access }: Pick<Route, 'access'>) => access === 'public' || acc
 
 /** Public routes ignore credentials, so that a stale cookie does not block them. */
 export async function whoAsks(
-  { account }: Services,
+  { account }: CoreServices,
   route: Pick<Route, 'access'>,
   request: FastifyRequest,
 ): Promise<{ actor: Actor; credential: Credential | undefined }> {
@@ -183,7 +187,7 @@ function parse<T extends z.ZodType>(schema: T, value: unknown, prefix: readonly 
 }
 
 /** Adds headers that mark a local read and show how stale it may be. */
-function markLocal({ cluster }: Services, reply: FastifyReply, query: Record<string, unknown>): void {
+function markLocal({ cluster }: CoreServices, reply: FastifyReply, query: Record<string, unknown>): void {
   if (query.consistency !== 'local') return
   reply
     .header('submarine-consistency', 'local')

@@ -2,9 +2,9 @@ import type { FastifyRequest } from 'fastify'
 import type { Actor, resourceRoutes, Sharing } from '../../contract/index.ts'
 import { type InputOf, type KindName, kinds } from '../../contract/kinds/index.ts'
 import type { ReadQuery } from '../api/context.ts'
-import type { Services } from '../api/index.ts'
 import type { PageQuery } from '../api/paging.ts'
 import type { Handlers } from '../api/handlers.ts'
+import type { ResourceServices } from '../api/resources.ts'
 import { ifMatch } from './headers.ts'
 
 interface Call<Body = undefined> {
@@ -17,9 +17,9 @@ interface Call<Body = undefined> {
 }
 
 /** Returns the handlers of the routes that every kind of resource has. */
-export function resourceHandlers(services: Services): Pick<Handlers, keyof typeof resourceRoutes> {
+export function resourceHandlers(resources: ResourceServices): Pick<Handlers, keyof typeof resourceRoutes> {
   const entries = Object.values(kinds).flatMap(({ kind, plural }) => {
-    const service = services.resources<KindName>(kind)
+    const service = resources<KindName>(kind)
     const write = ({ request, idempotencyKey }: Call<unknown>) => ({
       ifVersion: ifMatch(request),
       idempotencyKey,

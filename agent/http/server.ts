@@ -10,7 +10,9 @@ import {
   LogController,
 } from 'fastify'
 import type { Logger } from 'pino'
-import type { Services } from '../api/index.ts'
+import type { Handlers } from '../api/handlers.ts'
+import type { CoreServices } from '../api/index.ts'
+import type { SubmarineServices } from '../compat/submarine/route.ts'
 import type { Answered } from '../monitoring/monitor.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 import { carriesProgramValues, withJsonSpelling } from '../../contract/grammar/spelling.ts'
@@ -20,7 +22,6 @@ import { awaitTurn, runInTurn } from '../daemon/event-loop.ts'
 import { checkJsonSize, mostValuesFor } from '../net/untrusted-json.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
-import { createHandlers } from './handlers.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
 import { mountMlflow } from './mlflow.ts'
 import { admission, mount } from './mount.ts'
@@ -33,6 +34,8 @@ import { mountSubmarine } from './submarine.ts'
 import { isForGateway, relayToGateway } from './gateway-path.ts'
 
 export interface HttpDeps extends ConsoleDeps {
+  readonly services: SubmarineServices
+  readonly handlers: Handlers
   readonly log: Logger
   readonly gateway: GatewayListener
   /** The advertised and bound HOST:PORT addresses of this agent. */
@@ -76,9 +79,9 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   addHooks(app, deps)
   limitBodies(app, deps.bodyMs ?? usualBodyMs)
   if (deps.answered) meterRequests(app, deps.answered)
-  const { services, gateway, heartbeatMs = 15_000 } = deps
+  const { services, handlers, heartbeatMs = 15_000 } = deps
   const admit = admission(services)
-  const options = { handlers: createHandlers(services, gateway), heartbeatMs, admit }
+  const options = { handlers, heartbeatMs, admit }
   await app.register(async (api) => mount(api, services, options), { prefix: '/api/v2' })
   await app.register(async (api) => mountMlflow(api, services, admit), { prefix: '/mlflow' })
   await app.register(async (api) => mountSubmarine(api, services, options), { prefix: '/api' })
@@ -122,7 +125,7 @@ function addHooks(app: FastifyInstance, deps: HttpDeps): void {
 }
 
 /** Returns the user whose share of the main thread a request uses, or the address of an anonymous caller. */
-const senderOf = ({ account }: Services, { actor, ip }: FastifyRequest) =>
+const senderOf = ({ account }: CoreServices, { actor, ip }: FastifyRequest) =>
   actor ? account.ownerOf(actor) : ip
 
 const mostDrained = 32 * 1024 * 1024
@@ -154,7 +157,7 @@ async function drained({ raw }: FastifyRequest): Promise<void> {
 }
 
 /** Accepts only JSON bodies, including merge patches. Upload routes are mounted separately. */
-function readBodies(app: FastifyInstance, services: Services): void {
+function readBodies(app: FastifyInstance, services: CoreServices): void {
   app.removeAllContentTypeParsers()
   const parser = app.getDefaultJsonParser('error', 'error')
   const parse = promisify<FastifyRequest, string, unknown>(

@@ -4,10 +4,10 @@ import { fastifyStatic } from '@fastify/static'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { ProblemError } from '../../contract/index.ts'
 import { sendProblem } from './problems.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 
 export interface ConsoleDeps {
-  readonly services: Services
+  readonly services: CoreServices
   /** Directory of the built console. If it is missing, a page explains how to build it. */
   readonly consoleFolder: string
   /** Served at /demo.json. */

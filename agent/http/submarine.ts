@@ -3,12 +3,11 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { isDocument } from '../../contract/flows/document.ts'
 import { formatBytes, limits, LoginRequest } from '../../contract/index.ts'
-import type { Services } from '../api/index.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
 import { invalid } from '../compat/mlflow/errors.ts'
 import { parse } from '../compat/mlflow/route.ts'
 import { submarineRoutes } from '../compat/submarine/index.ts'
-import { envelope } from '../compat/submarine/route.ts'
+import { envelope, type SubmarineServices } from '../compat/submarine/route.ts'
 import { type MountOptions, whoAsks } from './mount.ts'
 import { YamlParser } from './yaml.ts'
 
@@ -17,7 +16,7 @@ const Login = z.object({ username: LoginRequest.shape.user, password: LoginReque
 /** Serves the REST API of Apache Submarine 0.8. */
 export function mountSubmarine(
   app: FastifyInstance,
-  services: Services,
+  services: SubmarineServices,
   { admit, handlers }: MountOptions,
 ): void {
   app.addHook('onRequest', admit)

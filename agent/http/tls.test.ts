@@ -4,8 +4,9 @@ import { connect as connectHttp2, createSecureServer } from 'node:http2'
 import { request as httpsRequest } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { createHandlers } from '../compose/handlers.ts'
+import { createServices, type Services } from '../compose/services.ts'
 import { createCa } from '../pki/crypto/ca.ts'
-import { createServices, type Services } from '../api/index.ts'
 import { password, World } from '../api/testing/world.ts'
 import { closedGateway } from '../gateway/testing/closed.ts'
 import { createLog } from './log.ts'
@@ -21,7 +22,14 @@ beforeAll(async () => {
   services = createServices(world.deps())
   const log = createLog('warn', { write: (line) => logged.push(line) })
   const gateway = closedGateway(world.cluster, services)
-  const http = await createHttp({ services, gateway, log, hosts: [], consoleFolder: '/nonexistent' })
+  const http = await createHttp({
+    services,
+    handlers: createHandlers(services, gateway),
+    gateway,
+    log,
+    hosts: [],
+    consoleFolder: '/nonexistent',
+  })
   const server = createSecureServer({ ...(await createCa('tls')), allowHTTP1: true }, http.handler)
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')

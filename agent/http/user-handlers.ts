@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
 import type { userRoutes } from '../../contract/index.ts'
-import type { Services } from '../api/index.ts'
+import type { CoreServices } from '../api/index.ts'
 import type { Origin } from '../api/users/login.ts'
 import type { UserSlots } from '../api/access/user-slots.ts'
 import type { Handlers } from '../api/handlers.ts'
@@ -10,7 +10,7 @@ type UserRoute = keyof typeof userRoutes
 
 /** Returns the handlers for users, teams, tokens and sharing. */
 export function userHandlers(
-  { account, users, teams, tokens, sharing }: Services,
+  { account, users, teams, tokens, sharing }: CoreServices,
   passwordChecks: UserSlots,
 ): Pick<Handlers, UserRoute> {
   return {

@@ -15,7 +15,7 @@ import { templateTable } from './template/state.ts'
 import { volumeTable } from './volume/state.ts'
 
 /** The table definition of every kind. The compiler reports a kind that is missing. */
-export const kindTables: { readonly [K in KindName]: KindTable<K> } = {
+const kindTables: { readonly [K in KindName]: KindTable<K> } = {
   dataset: datasetTable,
   endpoint: endpointTable,
   environment: environmentTable,

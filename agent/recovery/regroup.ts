@@ -3,7 +3,7 @@ import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { archiveOf, theArchive } from '../state/rules/archive.ts'
 import { allModels } from '../state/models.ts'
-import { setHolders } from '../kinds/model/rules.ts'
+import { setModelHolders } from '../state/rules/holders.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { manifestOf } from '../state/rules/upgrade.ts'
 import { hexOf, isImageMissing } from '../state/images.ts'
@@ -163,7 +163,7 @@ function keepWhatIsHere(tx: Transaction, here: Here): void {
   // An image without replicas keeps its name: engines may still have it, and the name must not resolve to another image.
   for (const [key, image] of tx.state.images)
     tx.put('images', key, { ...image, holders: here.holdersOf({ ...image, sha256: hexOf(key) }) })
-  for (const row of allModels(tx.state)) setHolders(tx, row, here.holdersOf)
+  for (const row of allModels(tx.state)) setModelHolders(tx, row, here.holdersOf)
   for (const [key, release] of tx.state.releases) {
     const files = manifestOf(release).files.map(({ sha256 }) => sha256)
     tx.put('releases', key, { ...release, holders: hasAll(files) ? holdersOfBlob(files[0] ?? '') : [] })

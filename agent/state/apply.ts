@@ -1,18 +1,14 @@
 import { actorName, ProblemError } from '../../contract/index.ts'
+import { kindRules } from '../kinds/rules.ts'
 import { type Audited, audited } from './audit/record.ts'
 import type { Command, Entry } from './commands.ts'
-import { selectEnvironment, setSettings } from '../kinds/environment/state.ts'
 import * as archive from './rules/archive.ts'
-import { ensureBuild } from '../kinds/environment/rules.ts'
 import * as authority from './rules/ca.ts'
 import * as blobs from './rules/blobs.ts'
-import { recordCalls } from '../kinds/endpoint/rules/calls.ts'
 import * as clusterKey from './rules/cluster-key.ts'
 import { extend } from './rules/extension.ts'
-import * as flows from '../kinds/flow/rules.ts'
 import { nextDay } from './rules/event-days.ts'
 import * as eviction from './rules/eviction.ts'
-import { awaitKernels } from './rules/kernel-use.ts'
 import { expire, setRetention, setTeamStorage } from './rules/retention.ts'
 import * as workloads from './rules/workloads.ts'
 import * as holders from './rules/holders.ts'
@@ -29,18 +25,13 @@ import { synced } from './rules/outputs.ts'
 import * as placement from './rules/placement.ts'
 import * as preemption from './rules/preemption.ts'
 import * as backups from './rules/backups.ts'
-import * as models from '../kinds/model/rules.ts'
 import * as monitoring from './rules/monitoring.ts'
 import * as queues from './rules/queues.ts'
 import * as removal from './rules/removal.ts'
 import * as kerberos from './rules/kerberos.ts'
 import * as policy from './rules/policy.ts'
-import * as replicas from '../kinds/endpoint/rules/replicas.ts'
-import * as revisions from '../kinds/endpoint/rules/revisions.ts'
 import * as reservations from './rules/reservations.ts'
 import * as resources from './rules/resources.ts'
-import { deleteRuntime, putRuntime } from '../kinds/endpoint/rules/runtimes.ts'
-import * as sessions from '../kinds/notebook/rules.ts'
 import * as sharing from './rules/sharing.ts'
 import * as tasks from './rules/tasks.ts'
 import * as teams from './rules/teams.ts'
@@ -49,20 +40,15 @@ import * as tracking from './rules/tracking.ts'
 import * as upgrade from './rules/upgrade.ts'
 import { release } from './rules/upload-release.ts'
 import * as users from './rules/users.ts'
-import * as volumes from '../kinds/volume/rules.ts'
 import type { State } from './state.ts'
-import { Transaction } from './transaction.ts'
+import { type Rules, Transaction } from './transaction.ts'
 import { moved, setOutputStorage } from './output-storage.ts'
 import { updatePublicAccess } from './rules/public-access.ts'
-import * as notifications from './rules/notify.ts'
-import { recordTick } from '../kinds/schedule/state.ts'
-import { adopt, selectCompute } from './rules/remote.ts'
+import { adopt } from './rules/remote.ts'
 
-type Rule<C extends Command> = (tx: Transaction, command: C) => unknown
-type Rules = { [T in Command['type']]: Rule<Extract<Command, { type: T }>> }
-
-/** These rules check every invariant of the cluster. A rule rejects a command by throwing a ProblemError. */
-const rules: Rules = {
+/** These rules check every invariant of the cluster. */
+const rules: Rules<Command> = {
+  ...kindRules,
   'cluster.create': members.createCluster,
   'joinToken.create': members.createJoinToken,
   'node.join': members.joinNode,
@@ -95,12 +81,9 @@ const rules: Rules = {
   'workload.share': sharing.shareWorkload,
   'queue.put': queues.putQueue,
   'queue.delete': queues.deleteQueue,
-  'runtime.put': putRuntime,
-  'runtime.delete': deleteRuntime,
   'quota.put': queues.putQuota,
   'quota.delete': queues.deleteQuota,
   'prices.put': queues.putPrices,
-  'calls.record': recordCalls,
   'reservation.create': reservations.create,
   'reservation.delete': reservations.remove,
   'workload.create': workloads.create,
@@ -108,10 +91,6 @@ const rules: Rules = {
   'workload.extend': extend,
   'workload.stop': workloads.stop,
   'workload.delete': workloads.remove,
-  'workload.retry': flows.retry,
-  'flow.update': flows.update,
-  'flow.record': flows.record,
-  'flow.suggest': flows.suggest,
   'workloads.archive': archive.archive,
   'workload.recall': archive.recall,
   'workload.wait': workloads.queue,
@@ -155,47 +134,13 @@ const rules: Rules = {
   'node.certificate': authority.certificate,
   'kerberos.set': kerberos.set,
   'clusterKey.rotate': clusterKey.rotate,
-  'compute.select': selectCompute,
-  'environment.select': selectEnvironment,
-  'environment.settings': setSettings,
-  'build.ensure': ensureBuild,
-  'workload.kernel_ended': awaitKernels,
-  'session.create': sessions.createSession,
-  'session.attach': sessions.attach,
-  'workspace.save': sessions.save,
-  'workspace.move': sessions.move,
-  'workspace.idle': sessions.idle,
   'resource.put': resources.put,
   'resource.delete': resources.remove,
   'resource.share': resources.share,
-  'model.register': models.register,
-  'model.edit_version': models.editVersion,
-  'model.delete_version': models.deleteVersion,
-  'model.alias': models.alias,
-  'model.rename': models.rename,
   'tracking.append': tracking.append,
   'tracking.trim': tracking.trim,
   'tracking.usage': tracking.setUsage,
-  'volume.usage': volumes.usage,
-  'volume.sync': volumes.sync,
-  'volume.conflict': volumes.conflict,
-  'volume.delete_conflict': volumes.deleteConflict,
-  'volumes.fence': volumes.fence,
-  'volumes.storage': volumes.setStorage,
-  'volumes.purged': volumes.purged,
-  'endpoint.edit': revisions.edit,
-  'endpoint.rollback': revisions.rollback,
-  'endpoint.restart': revisions.restart,
-  'endpoint.follow': revisions.follow,
-  'endpoint.scale': replicas.scale,
-  'endpoint.add_replica': replicas.addReplica,
-  'endpoint.failed': replicas.failed,
-  'endpoint.ready': replicas.ready,
-  'endpoints.yield': replicas.yieldTo,
-  'schedule.tick': recordTick,
   'publicAccess.update': updatePublicAccess,
-  'notification.attempt': notifications.recordAttempt,
-  'notificationSettings.set': notifications.setSettings,
   'registry.put': images.putRegistry,
   'registry.remove': images.removeRegistry,
   'backup.start': backups.start,
@@ -224,7 +169,7 @@ export class UnknownCommand extends Error {}
  */
 export function apply(state: State, index: number, entry: Entry): Audited {
   const rule = Object.hasOwn(rules, entry.command.type)
-    ? (rules[entry.command.type] as Rule<Command>)
+    ? (rules[entry.command.type] as (tx: Transaction, command: Command) => unknown)
     : undefined
   if (entry.v !== 1 || !rule)
     throw new UnknownCommand(

@@ -12,34 +12,26 @@ import type {
   WorkloadSpec,
 } from '../../contract/index.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
+import type { KindCommand } from '../kinds/commands.ts'
 import type { Origin } from './audit/origin.ts'
 import type { AttemptCommand } from './commands/attempt.ts'
 import type { AuthorityCommand } from './commands/ca.ts'
 import type { AuditCommand } from './commands/audit.ts'
-import type { EndpointCommand } from '../kinds/endpoint/commands.ts'
-import type { FlowCommand } from '../kinds/flow/commands.ts'
 import type { IdentityCommand } from './commands/identity.ts'
 import type { KerberosCommand } from './commands/kerberos.ts'
-import type { KernelCommand } from '../kinds/environment/commands.ts'
 import type { MonitoringCommand } from './commands/monitoring.ts'
 import type { NodeCommand } from './commands/node.ts'
 import type { ImageCommand } from './commands/image.ts'
 import type { QueueCommand } from './commands/queues.ts'
 import type { BackupCommand } from './commands/backups.ts'
-import type { DeleteRuntime, PutRuntime } from './commands/serving-runtimes.ts'
-import type { SessionCommand } from '../kinds/notebook/commands.ts'
 import type { TrackingCommand } from './commands/tracking.ts'
 import type { UserCommand } from './commands/users.ts'
 import type { PolicyCommand } from './commands/policy.ts'
-import type { Idempotency, ResourceCommand, SelectEnvironment } from './commands/resources.ts'
+import type { Idempotency, ResourceCommand } from './commands/resources.ts'
 import type { UpgradeCommand } from './commands/upgrade.ts'
-import type { ModelCommand } from '../kinds/model/commands.ts'
-import type { VolumeCommand } from '../kinds/volume/commands.ts'
 import type { Archived, BlobRow, ChildOf, EventRow, FlowOf, StoredOutput, TableName } from './state.ts'
 import type { OutputStorageCommand } from './commands/output-storage.ts'
 import type { PublicAccessFields } from './rows/public-access.ts'
-import type { NotificationCommand } from '../kinds/notification/commands.ts'
-import type { RecordTick } from '../kinds/schedule/commands.ts'
 import type { HoldersCommand } from './commands/holders.ts'
 
 /**
@@ -109,7 +101,6 @@ export type Command =
   | TaskReport
   /** What one node observed of several attempts at about the same time. */
   | { type: 'task.reports'; reports: readonly TaskReport[] }
-  | FlowCommand
   | AttemptCommand
   | AuditCommand
   | AuthorityCommand
@@ -120,25 +111,14 @@ export type Command =
   | UserCommand
   | PolicyCommand
   | KerberosCommand
-  | PutRuntime
-  | DeleteRuntime
   | IdentityCommand
   | ResourceCommand
-  | SelectEnvironment
-  /** Sets a user's default compute cluster. */
-  | { type: 'compute.select'; name: string; for_user: string }
-  | KernelCommand
-  | NotificationCommand
+  | KindCommand
   | { type: 'publicAccess.update'; change: Partial<PublicAccessFields> }
-  | RecordTick
   | BackupCommand
   | OutputStorageCommand
-  | SessionCommand
   | TrackingCommand
   | UpgradeCommand
-  | ModelCommand
-  | VolumeCommand
-  | EndpointCommand
   /** `by`: who uploaded it. */
   | {
       type: 'blob.create'

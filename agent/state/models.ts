@@ -1,6 +1,7 @@
-import { permits } from '../../contract/index.ts'
+import { permits, ProblemError, type WorkloadSpec } from '../../contract/index.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
-import { type ModelVersion, splitModelRef } from '../../contract/kinds/model.ts'
+import { type ModelSource, type ModelVersion, splitModelRef } from '../../contract/kinds/model.ts'
+import { message } from '../../contract/messages/cluster.ts'
 import { resourceOf, resourceRefs, resourceTarget } from './references.ts'
 import type { ResourceRow, State, StoredTree } from './state.ts'
 import { userActorOf } from './user-ids.ts'
@@ -82,4 +83,20 @@ export function versionView(row: ModelRow, { tree, digest: _, ...fields }: Store
     bytes: tree.bytes,
     ...(!tree.holders.length && { missing: true }),
   }
+}
+
+/** Throws ProblemError `invalid_spec` if a spec mounts a model that its owner cannot read. */
+export function checkModels(state: State, { models = [] }: WorkloadSpec, owner: string): void {
+  for (const [at, { model }] of models.entries())
+    if (!readableVersion(state, owner, model))
+      throw new ProblemError('invalid_spec', `Model ${model} does not exist, or ${owner} cannot read it.`, {
+        errors: [{ pointer: `/models/${at}`, message: `model ${model} not found` }],
+      })
+}
+
+/** The files of a new version. `tree.stored` counts against the storage quota of the model's owner. */
+export interface VersionContent {
+  readonly tree: Pick<StoredTree, 'sha256' | 'holders' | 'stored'>
+  readonly source: ModelSource
+  readonly outputs?: { readonly task: string; readonly sha256: string }
 }

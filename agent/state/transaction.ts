@@ -74,6 +74,11 @@ export interface ArchiveChange {
   readonly kept: boolean
 }
 
+/** The rule for each type of command. A rule rejects its command by throwing a ProblemError. */
+export type Rules<C extends { type: string }> = {
+  readonly [T in C['type']]: (tx: Transaction, command: Extract<C, { type: T }>) => unknown
+}
+
 /** The changes of one command. They become visible only at `end`, so a rule that throws changes nothing. */
 export class Transaction {
   readonly index: number

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { createServices, type Services } from '../../agent/api/index.ts'
 import { admin, GiB, World } from '../../agent/api/testing/world.ts'
+import { createServices, type Services } from '../../agent/compose/services.ts'
 import { ControllerRunner } from '../../agent/controllers/runner.ts'
 import type { Command } from '../../agent/state/commands.ts'
 import { storageOf } from '../../agent/state/rules/storage.ts'

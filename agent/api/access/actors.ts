@@ -93,3 +93,6 @@ export class TokenReader {
     return found
   }
 }
+
+/** Returns the name that owns what the actor creates. */
+export const userOf = (actor: Actor): string => (actor.kind === 'user' ? actor.name : actor.kind)

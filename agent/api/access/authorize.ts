@@ -20,6 +20,7 @@ import { resourceOf, resourceRefs, resourceTarget } from '../../state/references
 import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
+import { userOf } from './actors.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
@@ -130,7 +131,7 @@ export interface ObjectRef {
 export function targetOf(state: State, { kind, id }: ObjectRef, actor: Actor): AccessTarget | undefined {
   if (kind === 'team') return state.teams.has(id) ? { team: id } : undefined
   if (isKindName(kind)) {
-    const resource = resourceOf(state, kind, resourceId(actor.kind === 'user' ? actor.name : actor.kind, id))
+    const resource = resourceOf(state, kind, resourceId(userOf(actor), id))
     return resource && resourceTarget(resource)
   }
   const row = state.workloads.get(id)

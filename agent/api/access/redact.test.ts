@@ -137,7 +137,7 @@ describe('events', () => {
 
 describe('watch streams', () => {
   async function watchedChanges(actor: Actor, change: () => void): Promise<string[]> {
-    const watch = new Watch({ cluster: world.cluster })
+    const watch = new Watch(world.deps())
     const end = new AbortController()
     const items: WatchItem[] = []
     const reading = (async () => {
@@ -161,7 +161,7 @@ describe('watch streams', () => {
   })
 
   it("expires a user's watch when the user joins a team", async () => {
-    const watch = new Watch({ cluster: world.cluster })
+    const watch = new Watch(world.deps())
     const before = world.cluster.status().applied
     world.addTeam('nlp', { otto: 'member' })
     const open = (actor: Actor) =>

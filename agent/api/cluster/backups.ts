@@ -3,7 +3,6 @@ import type { BackupFile, BackupJob, BackupJobInput } from '../../../contract/cl
 import { type Actor, invalidField, ProblemError } from '../../../contract/index.ts'
 import type { Controller } from '../../controllers/controller.ts'
 import { nextRun } from '../../controllers/cron.ts'
-import { targetOf } from '../../kinds/storage/outputs.ts'
 import { describeError, writeFullBackup } from '../../recovery/full-backup.ts'
 import { Repository } from '../../recovery/repository.ts'
 import type { BackupRow } from '../../state/rows/backups.ts'
@@ -11,6 +10,7 @@ import { backupContext } from '../../state/sealed.ts'
 import { bearerTokenOf } from '../access/actors.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../context.ts'
+import { targetOf } from '../data/storage-target.ts'
 
 const progressEveryMs = 5000
 

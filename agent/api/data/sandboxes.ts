@@ -11,7 +11,7 @@ import { pathKey } from '../../state/host-paths.ts'
 import { resourceContext } from '../../state/sealed.ts'
 import { mayUse } from '../../state/storages.ts'
 import { uidOf } from '../../state/user-ids.ts'
-import { bearerTokenOf } from '../access/actors.ts'
+import { bearerTokenOf, userOf } from '../access/actors.ts'
 import { UserSlots } from '../access/user-slots.ts'
 
 /** Operations that leave no files, so that any node can run them. */
@@ -24,8 +24,6 @@ interface PeerQuery {
 
 const queryMs = 50_000
 const peerPath = '/sandbox'
-
-export const userOf = (actor: Actor): string => (actor.kind === 'user' ? actor.name : actor.kind)
 
 /** Runs sandboxes for requests to the API, within limits for each user and for the agent. */
 export class Sandboxes {

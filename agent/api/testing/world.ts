@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
 import { Readable } from 'node:stream'
+import { features } from '../../compose/features.ts'
 import { entriesOf, manifestOf } from '../../store/testing/trees.ts'
 import {
   type Actor,
@@ -108,6 +109,7 @@ export class World {
   deps(agent = this.cluster, more: Partial<ServiceDeps> = {}): ServiceDeps {
     const tracking = more.tracking ?? trackingInMemory(agent)
     return {
+      features,
       cluster: agent,
       blobs: this.blobs,
       streams: this.streams,

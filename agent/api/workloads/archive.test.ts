@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor } from '../../../contract/index.ts'
-import { createServices, type Services } from '../index.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import { admin, World } from '../testing/world.ts'
 import type { WatchItem } from '../watch.ts'
 

@@ -11,7 +11,6 @@ import { countPackages } from '../../../contract/kernels/kernel.ts'
 import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { hasPeers } from '../../../contract/workload/distributed.ts'
 import { usesJupyter } from '../../../contract/workload/notebook-job.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
 import { checkFeasible, checkWithinQuota } from '../../scheduler/feasible.ts'
 import { computeOf, computesOf, isLocal, usableCompute } from '../../state/computes.ts'
 import { imageToRun } from '../../state/images.ts'
@@ -19,6 +18,7 @@ import { resourceOf } from '../../state/references.ts'
 import { tasksOfSpec } from '../../state/spec-tasks.ts'
 import type { State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import type { ServiceDeps } from '../context.ts'
 
 /**
  * Returns the compute cluster that a submission names, or else its queue's, or else `usual` or the actor's default.
@@ -44,7 +44,7 @@ export function chooseCluster(
 
 /** Sets `cluster` in a spec, or removes it for the built-in cluster. SQL queries ignore the defaults. */
 export async function withCluster(
-  cluster: Cluster,
+  { cluster }: ServiceDeps,
   actor: Actor,
   asked: WorkloadSpec,
 ): Promise<WorkloadSpec> {

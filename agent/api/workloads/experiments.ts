@@ -24,7 +24,6 @@ import type { Page, PageQuery } from '../paging.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { experimentView } from '../views.ts'
 import { formOf } from '../../../contract/flows/document.ts'
-import { submitDocument } from '../../kinds/flow/submit.ts'
 import { create, readSpec, viewOf } from './submit.ts'
 
 export interface ExperimentFilter {
@@ -54,7 +53,7 @@ export function createExperiments(deps: ServiceDeps) {
     ): Promise<Experiment> {
       authorize(actor, 'experiment:create')
       if (formOf(input) !== 'spec')
-        return costly.run(actor, () => submitDocument(deps, actor, input, options))
+        return costly.run(actor, () => deps.features.submitDocument(deps, actor, input, options))
       const spec = await readSpec(cluster, actor, input)
       const { tasks, bytes } = sizeOfSpec(spec)
       const submit = () => create(deps, actor, spec, options)

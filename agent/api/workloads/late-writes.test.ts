@@ -1,9 +1,9 @@
 // A partitioned node keeps running an attempt that was replaced. Its writes must not affect the new attempt.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Actor } from '../../../contract/index.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import type { Command } from '../../state/commands.ts'
 import { TokenReader } from '../access/actors.ts'
-import { createServices, type Services } from '../index.ts'
 import { admin, World } from '../testing/world.ts'
 import { because } from '../../cluster/testing/reasons.ts'
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { LogLine } from '../../../contract/index.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import type { LogRecord } from '../../store/store.ts'
-import { createServices, type Services } from '../index.ts'
 import type { LogQuery } from './logs.ts'
 import { admin, World } from '../testing/world.ts'
 

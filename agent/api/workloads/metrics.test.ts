@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, MetricSeries } from '../../../contract/index.ts'
-import { createServices, type Services } from '../index.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import { admin, World } from '../testing/world.ts'
 import { Downsampler } from './downsampler.ts'
 

@@ -9,32 +9,25 @@ import {
 import type { Actor, Experiment, ExperimentSpec } from '../../../contract/index.ts'
 import { fieldError, invalid } from '../../../contract/messages/validation.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { withKernels } from '../../kinds/environment/kernels.ts'
-import { withNotebook } from '../../kinds/notebook/service.ts'
 import { archOf, imageToRun, isImageMissing, isMadeOnHost } from '../../state/images.ts'
 import { tasksOfSpec } from '../../state/spec-tasks.ts'
 import type { ChildOf, State } from '../../state/state.ts'
 import { checkActive, sizeOfSpec } from '../../state/rules/limits.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
-import { withEnvironments } from '../../kinds/environment/service.ts'
-import { withModels } from '../../kinds/model/service.ts'
 import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
 import { checkSecrets, placedSecrets } from '../../state/secret-access.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
-import { authorizeVolumes } from '../../kinds/volume/service.ts'
 import { checkSubmission } from '../../state/rules/storage.ts'
 import { waitForSpace } from '../../store/space.ts'
+import { userOf } from '../access/actors.ts'
 import { mayUseUpload } from '../access/authorize.ts'
 import { stateWith } from './archive.ts'
-import { type ServiceDeps, spacePatienceMs } from '../context.ts'
+import { type ServiceDeps, spacePatienceMs, type SpecStep } from '../context.ts'
 import { explainSpec } from './explanations.ts'
-import { withInputs } from './inputs.ts'
 import { experimentView } from '../views.ts'
-import { withDownloads } from '../data/downloads.ts'
-import { withData } from '../../kinds/dataset/spec.ts'
 import type { Idempotency } from '../../state/commands/resources.ts'
-import { checkRunnable, withCluster } from './compute.ts'
+import { checkRunnable } from './compute.ts'
 
 export interface CreateOptions {
   readonly dryRun: boolean
@@ -72,7 +65,7 @@ export async function create(
   options: CreateOptions,
 ): Promise<Experiment> {
   const { cluster, space } = deps
-  const owner = actor.kind === 'user' ? actor.name : actor.kind
+  const owner = userOf(actor)
   const idempotency = idempotencyOf(owner, asked, options)
   const earlier = await earlierResult(cluster, idempotency)
   if (earlier) return earlier
@@ -92,9 +85,8 @@ export async function create(
   }
   await waitForSpace(space, spacePatienceMs)
   checkRunnable(cluster.state(), spec, owner)
-  const fetched = await withDownloads(deps, actor, spec)
+  const exact = await runSteps(deps.features.provisionSteps, deps, actor, spec)
   const id = newId((deps.now ?? Date.now)())
-  const exact = await withKernels(deps, actor, await pinnedTogether(deps, fetched), owner)
   const made = await cluster.propose(
     {
       type: 'workload.create',
@@ -111,22 +103,18 @@ export async function create(
 }
 
 /** Authorizes what a spec names, and pins it to its current version. Throws ProblemError `invalid_spec` or `forbidden`. */
-export async function resolveSpec(
+export const resolveSpec = (deps: ServiceDeps, actor: Actor, asked: ExperimentSpec) =>
+  runSteps(deps.features.resolveSteps, deps, actor, asked)
+
+async function runSteps(
+  steps: readonly SpecStep[],
   deps: ServiceDeps,
   actor: Actor,
   asked: ExperimentSpec,
 ): Promise<ExperimentSpec> {
-  const { cluster } = deps
-  await checkTeam(cluster, actor, asked)
-  await authorizeVolumes(cluster, actor, asked)
-  const located = await withCluster(cluster, actor, asked)
-  const withImages = await pinned(cluster, await withEnvironments(cluster, actor, located))
-  const withFiles = await withModels(cluster, actor, await withInputs(deps, actor, withImages))
-  return withSecrets(
-    cluster,
-    actor,
-    await withNotebook(cluster, actor, await withData(cluster, actor, withFiles)),
-  )
+  let spec = asked
+  for (const step of steps) spec = (await step(deps, actor, spec)) ?? spec
+  return spec
 }
 
 /** Parses a spec whose code the actor may run. Throws ProblemError `invalid_spec`. */
@@ -152,10 +140,10 @@ export async function checkCode(cluster: Cluster, actor: Actor, { code }: Experi
 
 /** The token may allow less than its user. The user's permissions are checked again when the entry is applied. */
 export async function withSecrets(
-  cluster: Cluster,
+  { cluster }: ServiceDeps,
   actor: Actor,
   spec: ExperimentSpec,
-  owner = actor.kind === 'user' ? actor.name : actor.kind,
+  owner = userOf(actor),
 ): Promise<ExperimentSpec> {
   if (!spec.secrets) return spec
   await cluster.barrier()
@@ -167,7 +155,11 @@ export async function withSecrets(
 }
 
 /** Throws unless the spec's team exists and the actor may submit for it. */
-export async function checkTeam(cluster: Cluster, actor: Actor, { team }: ExperimentSpec): Promise<void> {
+export async function checkTeam(
+  { cluster }: ServiceDeps,
+  actor: Actor,
+  { team }: ExperimentSpec,
+): Promise<void> {
   if (team === undefined) return
   // The team may have just been created through another agent.
   if (!cluster.state().teams.has(team)) await cluster.barrier()
@@ -186,7 +178,11 @@ export async function checkTeam(cluster: Cluster, actor: Actor, { team }: Experi
  * Pins imported images to their digests, because a name can move to another image before a task starts or is retried. The
  * lookup includes every acknowledged import.
  */
-export async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<ExperimentSpec> {
+export async function withImportedImages(
+  { cluster }: ServiceDeps,
+  _actor: Actor,
+  spec: ExperimentSpec,
+): Promise<ExperimentSpec> {
   if (!Object.values(spec.roles).some(({ image }) => image !== undefined)) return spec
   await cluster.barrier()
   const state = cluster.state()
@@ -203,8 +199,9 @@ export async function pinned(cluster: Cluster, spec: ExperimentSpec): Promise<Ex
  * Pins the registry images of a gang, because a tag can resolve differently on each node. If the registry does not respond
  * quickly, each node resolves the tag itself.
  */
-async function pinnedTogether(
+export async function withRegistryImages(
   { cluster, digestNow }: ServiceDeps,
+  _actor: Actor,
   spec: ExperimentSpec,
 ): Promise<ExperimentSpec> {
   if (!digestNow || spec.array || tasksOfSpec(spec).length < 2) return spec

@@ -2,13 +2,26 @@ import { STATUS_CODES } from 'node:http'
 import { z } from 'zod'
 import { type Action, type Actor, failedWith, limits, line, ProblemError } from '../../../contract/index.ts'
 import { type InputOf, type KindName, kinds } from '../../../contract/kinds/index.ts'
-import type { Services } from '../../api/index.ts'
-import { userOf } from '../../kinds/notebook/sessions.ts'
+import { userOf } from '../../api/access/actors.ts'
+import type { CoreServices } from '../../api/index.ts'
+import type { ResourceServices } from '../../api/resources.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { parse } from '../mlflow/route.ts'
+import type { EndpointService } from '../../kinds/endpoint/service.ts'
+import type { ModelService } from '../../kinds/model/service.ts'
+import type { SessionService } from '../../kinds/notebook/sessions.ts'
+import { type MlflowServices, parse } from '../mlflow/route.ts'
+
+/** The services that Apache Submarine's requests are translated to. */
+export interface SubmarineServices extends CoreServices {
+  readonly resources: ResourceServices
+  readonly endpoints: EndpointService
+  readonly models: ModelService
+  readonly sessions: SessionService
+  readonly mlflow: MlflowServices
+}
 
 export interface Context {
-  readonly services: Services
+  readonly services: SubmarineServices
   readonly cluster: Cluster
   readonly actor: Actor
   /** Aborts when the response closes. */

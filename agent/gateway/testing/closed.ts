@@ -1,5 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { Services } from '../../api/index.ts'
+import type { Services } from '../../compose/services.ts'
 import { Gateway } from '../gateway.ts'
 import { GatewayListener } from '../listener.ts'
 import { SessionGateway } from '../sessions/gateway.ts'

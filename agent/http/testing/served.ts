@@ -2,9 +2,10 @@ import { createServer, type Server } from 'node:http'
 import { connect, createServer as createHttp2Server, type Http2Server } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { Writable } from 'node:stream'
-import { createServices, type Services } from '../../api/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { World } from '../../api/testing/world.ts'
+import { createHandlers } from '../../compose/handlers.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import { closedGateway } from '../../gateway/testing/closed.ts'
 import { createLog } from '../log.ts'
 import { createHttp, type HttpDeps } from '../server.ts'
@@ -37,9 +38,11 @@ export async function serve(options: ServeOptions = {}): Promise<Served> {
       done()
     },
   })
+  const gateway = options.http?.gateway ?? closedGateway(world.cluster, services)
   const http = await createHttp({
     services,
-    gateway: closedGateway(world.cluster, services),
+    handlers: createHandlers(services, gateway),
+    gateway,
     log: createLog('debug', lines),
     hosts: ['lab.example:7460'],
     consoleFolder: '/nonexistent',

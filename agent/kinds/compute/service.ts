@@ -1,6 +1,6 @@
 import { type Actor, invalidField } from '../../../contract/index.ts'
 import type { ComputeCheck, ComputeDefault } from '../../../contract/kinds/compute.ts'
-import { bearerTokenOf } from '../../api/access/actors.ts'
+import { bearerTokenOf, userOf } from '../../api/access/actors.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { PolledJobs } from '../../api/polled-jobs.ts'
@@ -11,7 +11,6 @@ import { computeName, type ComputeRow, isLocal } from '../../state/computes.ts'
 import type { Finding } from '../../submitters/interface.ts'
 import { credentialsOf } from '../../submitters/processes.ts'
 import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
-import { userOf } from '../../api/data/sandboxes.ts'
 
 export class ComputeService extends ResourceService<'compute'> {
   readonly #deps: ServiceDeps

@@ -3,10 +3,10 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { type Actor, parseSpec } from '../../../contract/index.ts'
 import type { InputOf } from '../../../contract/kinds/index.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import { KeyRing } from '../../pki/crypto/key-ring.ts'
 import { openForTask } from '../../state/secret-access.ts'
 import { credentialsFor, loginFor } from '../../state/storages.ts'
-import { createServices, type Services } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const

@@ -11,7 +11,8 @@ import {
 import type { StorageUse } from '../../../contract/data/spec-fields.ts'
 import { parseDataUrl } from '../../../contract/data/url.ts'
 import { type DatasetMount, datasetName } from '../../../contract/kinds/dataset.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import { userOf } from '../../api/access/actors.ts'
+import type { ServiceDeps } from '../../api/context.ts'
 import type { State } from '../../state/state.ts'
 import { missingData } from '../../../contract/cluster/backup.ts'
 import {
@@ -27,12 +28,15 @@ import {
 import { authorizeOwn } from '../../api/access/authorize.ts'
 import { present } from '../../api/present.ts'
 import { findResource, findVersion } from '../../api/resources.ts'
-import { userOf } from '../../api/data/sandboxes.ts'
 
 const storageUrls = /\b(?:s3a?|hdfs|abfss?|wasbs?):\/\/[\w.@:-]*/g
 
 /** Pins datasets to their versions, and adds the host mounts that data needs. Throws ProblemError `invalid_spec` or `forbidden`. */
-export async function withData(cluster: Cluster, actor: Actor, spec: WorkloadSpec): Promise<WorkloadSpec> {
+export async function withData(
+  { cluster }: ServiceDeps,
+  actor: Actor,
+  spec: WorkloadSpec,
+): Promise<WorkloadSpec> {
   const words = Object.values(spec.roles).flatMap(({ command, env }) => [...command, ...Object.values(env)])
   const urls = [...new Set(words.join(' ').match(storageUrls))]
     .slice(0, 64)

@@ -1,6 +1,8 @@
 import type { StoredReason } from '../../../contract/index.ts'
 import type { EndpointPatch } from '../../../contract/kinds/endpoint.ts'
+import type { ServingRuntimeSettings } from '../../../contract/serving/runtimes.ts'
 import type { Nomination } from '../../state/rows/workloads.ts'
+import type { Calls } from '../../state/state.ts'
 
 /** `id` is the endpoint's `OWNER/NAME`. */
 export type EndpointCommand =
@@ -23,3 +25,7 @@ export type EndpointCommand =
       places: Nomination['places']
       replicas: readonly { readonly id: string; readonly scales_down: boolean }[]
     }
+  /** Adds a gateway's requests to the usage. A batch whose `sequence` is not above the node's last one is ignored. */
+  | { type: 'calls.record'; node: string; sequence: number; calls: readonly Calls[] }
+  | { type: 'runtime.put'; name: string; change: Partial<ServingRuntimeSettings> }
+  | { type: 'runtime.delete'; name: string }

@@ -10,7 +10,7 @@ import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import { scriptWith } from '../../../contract/workload/command-text.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
-import { checkCode, checkTeam, pinned, withSecrets } from '../../api/workloads/submit.ts'
+import { checkCode, checkTeam, withImportedImages, withSecrets } from '../../api/workloads/submit.ts'
 import { endpointOf, mainRevision } from '../../state/endpoints.ts'
 import type { ResolvedModel } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
@@ -54,13 +54,14 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   const revisions = endpointOf(state, `${owner}/${name}`)?.status.revisions ?? []
   if (!revisions.some(({ template }) => template.spec.code?.upload === asked.code?.upload))
     await checkCode(cluster, actor, asked)
-  await checkTeam(cluster, userActorOf(state, owner) ?? actor, asked)
+  await checkTeam(deps, userActorOf(state, owner) ?? actor, asked)
   const usesEnvironment = !!(source.environment ?? runtime.environment) || runtime.image === null
-  const withImage = await pinned(
-    cluster,
-    usesEnvironment ? await withEnvironments(cluster, actor, asked) : asked,
+  const withImage = await withImportedImages(
+    deps,
+    actor,
+    usesEnvironment ? await withEnvironments(deps, actor, asked) : asked,
   )
-  const resolved = await withSecrets(cluster, actor, withImage, owner)
+  const resolved = await withSecrets(deps, actor, withImage, owner)
   const role = resolved.roles['server'] as RoleSpec
   const spec = model
     ? {

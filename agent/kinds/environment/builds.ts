@@ -11,7 +11,7 @@ import { reasonView } from '../../../contract/messages/cluster.ts'
 import { authorize, authorizeOwn, mayRead } from '../../api/access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { findResource, findVersion } from '../../api/resources.ts'
-import { pinned } from '../../api/workloads/submit.ts'
+import { withImportedImages } from '../../api/workloads/submit.ts'
 import { allBuilds, type BuildRow, environmentSettingsOf, kernelTreeOf } from '../../state/kernels.ts'
 import { buildsOf } from '../../state/references.ts'
 import { policyOf } from '../../state/rules/policy.ts'
@@ -41,13 +41,12 @@ export class BuildService {
     findVersion(actor, cluster.state(), 'environment', environment)
     const worker = { replicas: 1, environment, resources: defaultResources, command: [], env: {} }
     const run: WorkloadSpec = { name: 'build', type: 'script', tags: [], roles: { worker } }
-    const resolved = await pinned(cluster, await withEnvironments(cluster, actor, run))
-    const spec = await withKernels(
+    const resolved = await withImportedImages(
       this.#deps,
       actor,
-      resolved,
-      actor.kind === 'user' ? actor.name : actor.kind,
+      await withEnvironments(this.#deps, actor, run),
     )
+    const spec = await withKernels(this.#deps, actor, resolved)
     return this.#views(({ id }) => buildsOf(spec).includes(id))
   }
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Actor } from '../../../contract/index.ts'
-import { createServices, type Services } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const ben: Actor = { kind: 'user', name: 'ben', role: 'member' }

@@ -2,8 +2,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Actor, limits, formatConstraint } from '../../../contract/index.ts'
 import { kinds } from '../../../contract/kinds/index.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
-import { createServices, type Services } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import { allBuilds } from '../../state/kernels.ts'
 import { buildsOf } from '../../state/references.ts'
 import { withEnvironments } from './service.ts'
@@ -132,7 +132,7 @@ test('CUDA and driver versions constrain only tasks with GPUs', async () => {
     command: [],
     env: {},
   }
-  const { constraints = [] } = await withEnvironments(world.cluster, ana, { ...spec, roles: { worker } })
+  const { constraints = [] } = await withEnvironments(world.deps(), ana, { ...spec, roles: { worker } })
   expect(constraints.map(formatConstraint)).toEqual(['gpu.cuda >= 12', 'gpu.driver >= 550'])
 })
 

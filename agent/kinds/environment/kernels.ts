@@ -11,6 +11,7 @@ import { countPackages, type KernelUse, packagesOf } from '../../../contract/ker
 import { notebookPackages, presets } from '../../../contract/kernels/presets.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { usesJupyter } from '../../../contract/workload/notebook-job.ts'
+import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion } from '../../api/resources.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
@@ -37,7 +38,7 @@ export async function withKernels(
   { cluster, digestNow }: ServiceDeps,
   actor: Actor,
   spec: WorkloadSpec,
-  owner: string,
+  owner = userOf(actor),
 ): Promise<WorkloadSpec> {
   const roles: WorkloadSpec['roles'] = {}
   for (const [name, role] of Object.entries(spec.roles))

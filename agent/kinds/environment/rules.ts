@@ -1,13 +1,25 @@
 import { isFinal, limits, ProblemError } from '../../../contract/index.ts'
-import type { KernelCommand } from './commands.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { CommandOf } from '../../state/commands.ts'
+import { awaitKernels } from '../../state/rules/kernel-use.ts'
+import { theCluster } from '../../state/state.ts'
+import type { EnvironmentCommand } from './commands.ts'
 import { allBuilds, buildSharing, isBuildInUse, kernelTreeOf, usableBuild } from '../../state/kernels.ts'
-import { resourceOf } from '../../state/references.ts'
-import type { Transaction } from '../../state/transaction.ts'
+import { resourceKey, resourceOf } from '../../state/references.ts'
+import type { Rules, Transaction } from '../../state/transaction.ts'
 import { create, remove } from '../../state/rules/workloads.ts'
+import { environmentTable, programs } from './state.ts'
 
-export function ensureBuild(
+export const environmentRules: Rules<EnvironmentCommand> = {
+  'environment.select': selectEnvironment,
+  'environment.settings': setSettings,
+  'build.ensure': ensureBuild,
+  'workload.kernel_ended': awaitKernels,
+}
+
+function ensureBuild(
   tx: Transaction,
-  { key, environment, owner, spec }: Extract<KernelCommand, { type: 'build.ensure' }>,
+  { key, environment, owner, spec }: CommandOf<'build.ensure'>,
 ): { id: string } {
   const known = usableBuild(tx.state, key)
   if (known) return { id: known.id }
@@ -36,4 +48,42 @@ function evictOldest(tx: Transaction, owner: string): void {
       hint: 'Wait until some runs have finished. See `submarine environment kernel list`.',
     })
   remove(tx, { type: 'workload.delete', id: oldest.id })
+}
+
+/** Sets or removes the default environment of a user or of the cluster. */
+function selectEnvironment(tx: Transaction, { id, for_user: user }: CommandOf<'environment.select'>): void {
+  if (id !== null) tx.getOrThrow('resources', resourceKey({ kind: 'environment', id }), 'environment')
+  if (user !== null)
+    return tx.put('users', user, { ...tx.getOrThrow('users', user, 'user'), default_environment: id })
+  if (id !== null) publish(tx, id, 'default')
+  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
+  tx.put('cluster', theCluster, { ...cluster, default_environment: id })
+  const { who } = tx
+  const text =
+    id === null
+      ? message('cluster.default_environment_unset', { who })
+      : message('cluster.default_environment_set', { who, id })
+  tx.event('cluster.default_environment_set', { kind: 'cluster', id: cluster.id }, text)
+}
+
+function setSettings(tx: Transaction, { settings }: CommandOf<'environment.settings'>): void {
+  for (const [key, program] of programs) if (settings[key]) publish(tx, settings[key], program)
+  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
+  tx.put('cluster', theCluster, { ...cluster, environment_settings: settings })
+  tx.record('cluster.environment_settings', { kind: 'cluster', id: cluster.id }, { who: tx.who })
+}
+
+/** Makes an admin's environment visible to all users. */
+function publish(tx: Transaction, id: string, purpose: string): void {
+  const key = resourceKey({ kind: 'environment', id })
+  const row = tx.getOrThrow('resources', key, 'environment')
+  if (tx.get('users', row.owner)?.role !== 'admin')
+    throw new ProblemError(
+      'conflict',
+      `The cluster's ${purpose} environment must be owned by an admin, and ${id} is not.`,
+      { hint: 'Create a copy with `submarine environment set`, and use that.' },
+    )
+  const sharing = { ...row.sharing, visibility: 'everyone' } as const
+  environmentTable.checkChange?.(tx, row, { sharing })
+  tx.put('resources', key, { ...row, sharing })
 }

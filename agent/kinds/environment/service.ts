@@ -8,10 +8,10 @@ import {
 import { packagesOf } from '../../../contract/kernels/kernel.ts'
 import type { EnvironmentDefaults } from '../../../contract/kinds/environment.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
+import { userOf } from '../../api/access/actors.ts'
 import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
 import { findResource, findVersion } from '../../api/resources.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
 import { type State, theCluster } from '../../state/state.ts'
 import { computeOf } from '../../state/computes.ts'
 
@@ -33,7 +33,7 @@ export function createEnvironmentDefaults({ cluster }: ServiceDeps) {
       if (scope === 'user') authorizeOwn(actor, 'environment:edit')
       await cluster.barrier()
       const id = ref === null ? null : findResource(actor, cluster.state(), 'environment', ref).id
-      const user = scope === 'cluster' ? null : actor.kind === 'user' ? actor.name : actor.kind
+      const user = scope === 'cluster' ? null : userOf(actor)
       await cluster.propose({ type: 'environment.select', id, for_user: user }, actor)
       return defaultsOf(cluster.state(), actor)
     },
@@ -60,7 +60,7 @@ export function defaultHasPackage(state: State, actor: Actor, name: string): boo
  * image. Throws ProblemError `invalid_spec`.
  */
 export async function withEnvironments(
-  cluster: Cluster,
+  { cluster }: ServiceDeps,
   actor: Actor,
   spec: ExperimentSpec,
 ): Promise<ExperimentSpec> {

@@ -1,15 +1,10 @@
 import { ProblemError } from '../../../contract/index.ts'
-import type { EnvironmentSettings } from '../../../contract/kinds/environment.ts'
-import { message } from '../../../contract/messages/cluster.ts'
-import type { SelectEnvironment } from '../../state/commands/resources.ts'
 import { allBuilds, buildSharing, environmentSettingsOf } from '../../state/kernels.ts'
-import { resourceKey } from '../../state/references.ts'
 import { theCluster } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 
 /** The settings that name an environment for all users. */
-const programs = [
+export const programs = [
   ['jupyterlab', 'JupyterLab'],
   ['tensorboard', 'TensorBoard'],
 ] as const
@@ -37,42 +32,4 @@ export const environmentTable: KindTable<'environment'> = {
           : `First run \`submarine environment settings --${setting} ""\`.`,
       })
   },
-}
-
-/** Sets or removes the default environment of a user or of the cluster. */
-export function selectEnvironment(tx: Transaction, { id, for_user: user }: SelectEnvironment): void {
-  if (id !== null) tx.getOrThrow('resources', resourceKey({ kind: 'environment', id }), 'environment')
-  if (user !== null)
-    return tx.put('users', user, { ...tx.getOrThrow('users', user, 'user'), default_environment: id })
-  if (id !== null) publish(tx, id, 'default')
-  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
-  tx.put('cluster', theCluster, { ...cluster, default_environment: id })
-  const { who } = tx
-  const text =
-    id === null
-      ? message('cluster.default_environment_unset', { who })
-      : message('cluster.default_environment_set', { who, id })
-  tx.event('cluster.default_environment_set', { kind: 'cluster', id: cluster.id }, text)
-}
-
-export function setSettings(tx: Transaction, { settings }: { settings: EnvironmentSettings }): void {
-  for (const [key, program] of programs) if (settings[key]) publish(tx, settings[key], program)
-  const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
-  tx.put('cluster', theCluster, { ...cluster, environment_settings: settings })
-  tx.record('cluster.environment_settings', { kind: 'cluster', id: cluster.id }, { who: tx.who })
-}
-
-/** Makes an admin's environment visible to all users. */
-function publish(tx: Transaction, id: string, purpose: string): void {
-  const key = resourceKey({ kind: 'environment', id })
-  const row = tx.getOrThrow('resources', key, 'environment')
-  if (tx.get('users', row.owner)?.role !== 'admin')
-    throw new ProblemError(
-      'conflict',
-      `The cluster's ${purpose} environment must be owned by an admin, and ${id} is not.`,
-      { hint: 'Create a copy with `submarine environment set`, and use that.' },
-    )
-  const sharing = { ...row.sharing, visibility: 'everyone' } as const
-  environmentTable.checkChange?.(tx, row, { sharing })
-  tx.put('resources', key, { ...row, sharing })
 }

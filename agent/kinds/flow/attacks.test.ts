@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { templateKind } from '../../../contract/kinds/template.ts'
-import { createServices, type Services } from '../../api/index.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { World } from '../../api/testing/world.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const
 const eve = { ...ana, name: 'eve' }

@@ -2,9 +2,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, ProblemError } from '../../../contract/index.ts'
 import { templateKind } from '../../../contract/kinds/template.ts'
 import { parentTag } from '../../../contract/tracking/run.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 import { ControllerRunner } from '../../controllers/runner.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
-import { createServices, type Services } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 
 const ana = { kind: 'user', name: 'ana', role: 'member' } as const

@@ -1,35 +1,24 @@
 import { isFinal, jsonBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import { childrenOf, childState, type FlowRow, isFlow, wholeFamily } from '../../state/flows.ts'
-import { workloadRefs } from '../../state/references.ts'
-import type { ChildOf, Ending, WorkloadRow } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
+import { childrenOf, childState, isFlow, wholeFamily } from '../../state/flows.ts'
+import { activeFlow, addChild } from '../../state/rules/children.ts'
+import type { Ending, WorkloadRow } from '../../state/state.ts'
+import type { Rules, Transaction } from '../../state/transaction.ts'
 import { checkActive } from '../../state/rules/limits.ts'
 import { checkNotExpired } from '../../state/rules/retention.ts'
 import { stateEvent, workloadEvent } from '../../state/rules/status.ts'
 import { checkVersion } from '../../state/rules/versions.ts'
+import type { FlowCommand } from './commands.ts'
 
-function activeFlow(tx: Transaction, id: string): FlowRow {
-  const row = tx.get('workloads', id)
-  if (isFlow(row) && !isFinal(row.state)) return row
-  throw new ProblemError('conflict', `${id} is not a running pipeline or sweep.`)
+export const flowRules: Rules<FlowCommand> = {
+  'workload.retry': retry,
+  'flow.update': update,
+  'flow.record': record,
+  'flow.suggest': suggest,
 }
 
-/** Counts a new child, and returns the fields of its row. This check makes every step and trial run only once. */
-export function addChild(tx: Transaction, parent: string, child: ChildOf, team: string | undefined) {
-  const row = activeFlow(tx, parent)
-  if (workloadRefs.has(tx.state.workloads, `child:${parent}/${child.name}`))
-    throw new ProblemError('already_exists', `${row.name} already has the child ${child.name}.`)
-  tx.put('workloads', parent, {
-    ...row,
-    reason: null,
-    flow: { ...row.flow, children: row.flow.children + 1 },
-  })
-  return { parent, child, ...(row.sharing && team === row.spec.team && { sharing: row.sharing }) }
-}
-
-export function record(tx: Transaction, { id, parent, child, spec, end }: CommandOf<'flow.record'>): void {
+function record(tx: Transaction, { id, parent, child, spec, end }: CommandOf<'flow.record'>): void {
   const { owner, stop_requested } = activeFlow(tx, parent)
   if (stop_requested && end.state === 'Failed') return
   // Refused children take memory too.
@@ -45,7 +34,7 @@ function finish(tx: Transaction, row: Omit<WorkloadRow, 'resource_version'>, end
   stateEvent(tx, ended, end.state)
 }
 
-export function update(tx: Transaction, command: CommandOf<'flow.update'>): void {
+function update(tx: Transaction, command: CommandOf<'flow.update'>): void {
   const row = activeFlow(tx, command.id)
   const { id, if_version, progress = row.flow.progress, reason = row.reason, changes = [], end } = command
   checkVersion(id, row.resource_version, if_version)
@@ -60,14 +49,14 @@ export function update(tx: Transaction, command: CommandOf<'flow.update'>): void
   finish(tx, next, end)
 }
 
-export function suggest(tx: Transaction, { id, suggestion }: CommandOf<'flow.suggest'>): void {
+function suggest(tx: Transaction, { id, suggestion }: CommandOf<'flow.suggest'>): void {
   const row = activeFlow(tx, id)
   if (suggestion.number > (row.flow.suggestion?.number ?? -1))
     tx.put('workloads', id, { ...row, flow: { ...row.flow, suggestion } })
 }
 
 /** Reopens a pipeline. Only a workload without tasks can leave a final state, so no late report can interfere. */
-export function retry(tx: Transaction, { id, flow, code }: CommandOf<'workload.retry'>): void {
+function retry(tx: Transaction, { id, flow, code }: CommandOf<'workload.retry'>): void {
   const row = tx.getOrThrow('workloads', id, 'experiment')
   if (!isFlow(row) || (row.state !== 'Failed' && row.state !== 'Stopped'))
     throw new ProblemError('conflict', `Cannot retry ${row.name}: its state is ${row.state}.`, {

@@ -10,11 +10,11 @@ import {
 } from '../../../contract/index.ts'
 import { Code } from '../../../contract/data/sources.ts'
 import { Document, formOf, pickFields, unwrap, uploadsIn } from '../../../contract/flows/document.ts'
+import { userOf } from '../../api/access/actors.ts'
 import { invalidSpec } from '../template/expand.ts'
 import type { FlowOf } from '../../state/state.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { type ServiceDeps, spacePatienceMs } from '../../api/context.ts'
-import { userOf } from '../../api/data/sandboxes.ts'
 import {
   checkTeam,
   create,
@@ -88,7 +88,7 @@ export async function submitPrepared(
   if (formOf(document) === 'spec')
     return create(deps, actor, await readSpec(cluster, actor, document), options)
   const [owner, { spec, flow }] = [userOf(actor), flowOf(actor, document)]
-  await checkTeam(cluster, actor, spec)
+  await checkTeam(deps, actor, spec)
   if (options.dryRun) return { ...preview(spec, owner, deps), progress: flow.progress }
   await waitForSpace(deps.space, spacePatienceMs)
   const idempotency = idempotencyOf(owner, document, options)

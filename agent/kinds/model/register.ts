@@ -24,23 +24,16 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { authorizePut, findResource } from '../../api/resources.ts'
 import { findOutput, outputsHint } from '../../api/workloads/inputs.ts'
 import { recall } from '../../cluster/recall.ts'
-import { type ModelRow, versionView } from '../../state/models.ts'
+import { type ModelRow, type VersionContent, versionView } from '../../state/models.ts'
 import { idempotencyKeyOf } from '../../state/rules/idempotency.ts'
-import { existing } from './rules.ts'
-import type { StoredTree, TaskRow, WorkloadRow } from '../../state/state.ts'
+import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import { readManifest } from '../../store/trees/manifest.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
+import { existing } from './state.ts'
 
 type From = Exclude<ModelRegistration['from'], { run: string }>
-
-/** The files of a new version. `tree.stored` counts against the storage quota of the model's owner. */
-export interface VersionContent {
-  readonly tree: Pick<StoredTree, 'sha256' | 'holders' | 'stored'>
-  readonly source: ModelSource
-  readonly outputs?: { readonly task: string; readonly sha256: string }
-}
 
 /**
  * Adds a version to the model `NAME` or `OWNER/NAME`, and creates the model if needed. It checks the actor's access to the

@@ -1,13 +1,8 @@
-import {
-  formatBytes,
-  invalidField,
-  limits,
-  ProblemError,
-  type WorkloadSpec,
-} from '../../../contract/index.ts'
+import { formatBytes, invalidField, limits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { jsonBytes } from '../../../contract/workload/spec.ts'
-import { checkUnused } from './state.ts'
+import type { ModelCommand } from './commands.ts'
+import { checkUnused, existing } from './state.ts'
 import type { CommandOf } from '../../state/commands.ts'
 import {
   aliasesOf,
@@ -15,30 +10,27 @@ import {
   type ModelRow,
   modelsOwnedBy,
   type ModelStatus,
-  readableVersion,
-  selectVersion,
   type StoredVersion,
 } from '../../state/models.ts'
 import { resourceKey, resourceTarget } from '../../state/references.ts'
-import type { State, StoredTree } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
+import type { State } from '../../state/state.ts'
+import type { Rules, Transaction } from '../../state/transaction.ts'
 import { withFiles } from '../../state/rules/attempts.ts'
 import { replayOf } from '../../state/rules/idempotency.ts'
 import { put, remove } from '../../state/rules/resources.ts'
 import { recheckAccess } from '../../state/rules/sharing.ts'
 import { checkAddedStorage, checkTeamStorage } from '../../state/rules/storage.ts'
 
-/** Throws ProblemError `invalid_spec` if a spec mounts a model that its owner cannot read. */
-export function checkModels(state: State, { models = [] }: WorkloadSpec, owner: string): void {
-  for (const [at, { model }] of models.entries())
-    if (!readableVersion(state, owner, model))
-      throw new ProblemError('invalid_spec', `Model ${model} does not exist, or ${owner} cannot read it.`, {
-        errors: [{ pointer: `/models/${at}`, message: `model ${model} not found` }],
-      })
+export const modelRules: Rules<ModelCommand> = {
+  'model.register': register,
+  'model.edit_version': editVersion,
+  'model.delete_version': deleteVersion,
+  'model.alias': alias,
+  'model.rename': rename,
 }
 
 /** Adds a version, unless it would repeat the latest one, and applies the fields to it. */
-export function register(tx: Transaction, command: CommandOf<'model.register'>): { version: number } {
+function register(tx: Transaction, command: CommandOf<'model.register'>): { version: number } {
   const { id, content, fields } = command
   const { versions = [], last_version = 0 } = modelOf(tx.state, id)?.status ?? {}
   const latest = versions.slice(-1).find((last) => repeats(tx.state, last, content))?.version
@@ -105,7 +97,7 @@ function addVersion(
   tx.record('model.version_added', subjectOf(row), about(tx, row, version))
 }
 
-export function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'model.edit_version'>): void {
+function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'model.edit_version'>): void {
   const row = writable(tx, id)
   const before = existing(row, version)
   const { description = before.description, stage = before.stage } = patch
@@ -120,7 +112,7 @@ export function editVersion(tx: Transaction, { id, version, patch }: CommandOf<'
   tx.record('model.version_updated', subjectOf(row), { ...about(tx, row, version), stage })
 }
 
-export function deleteVersion(
+function deleteVersion(
   tx: Transaction,
   { id, version, with_aliases }: CommandOf<'model.delete_version'>,
 ): void {
@@ -137,7 +129,7 @@ export function deleteVersion(
   tx.record('model.version_deleted', subjectOf(row), about(tx, row, version))
 }
 
-export function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>): void {
+function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.alias'>): void {
   const row = writable(tx, id)
   const aliases = new Map(Object.entries(row.status.aliases))
   if (aliases.get(alias) === version) return
@@ -154,7 +146,7 @@ export function alias(tx: Transaction, { id, alias, version }: CommandOf<'model.
 }
 
 /** Throws ProblemError `already_exists`, or `conflict` while the model is in use under its old name. */
-export function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): void {
+function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rename'>): void {
   const before = writable(tx, id, 'model:delete')
   if (to !== id && modelOf(tx.state, to))
     throw new ProblemError('already_exists', `Model ${to} already exists.`)
@@ -169,15 +161,6 @@ export function rename(tx: Transaction, { id, to, title }: CommandOf<'model.rena
   )
 }
 
-/** Replaces the replica nodes of every version. */
-export function setHolders(tx: Transaction, row: ModelRow, of: (tree: StoredTree) => string[]): void {
-  const versions = row.status.versions.map((one) => ({
-    ...one,
-    tree: { ...one.tree, holders: of(one.tree) },
-  }))
-  tx.put('resources', resourceKey(row), { ...row, status: { ...row.status, versions } })
-}
-
 function writable(
   tx: Transaction,
   id: string,
@@ -187,23 +170,6 @@ function writable(
   if (!row) throw new ProblemError('not_found', `Model ${id} not found.`)
   recheckAccess(tx, action, resourceTarget(row))
   return row
-}
-
-/** Returns a version by its number, an alias or `latest`. Throws ProblemError `not_found`. */
-export function existing(row: ModelRow, selector: number | string): StoredVersion {
-  const found = selectVersion(row, String(selector))
-  if (found) return found
-  if (!row.status.versions.length)
-    throw new ProblemError('not_found', `Model ${row.id} has no versions.`, {
-      hint: `Add one with \`submarine model register ${row.id} --from SOURCE\`.`,
-    })
-  throw new ProblemError(
-    'not_found',
-    `Model ${row.id} has no version or alias ${String(selector).slice(0, 63)}.`,
-    {
-      hint: `Run \`submarine model versions ${row.id}\` to see its versions and aliases.`,
-    },
-  )
 }
 
 function save(tx: Transaction, row: ModelRow, change: Partial<ModelStatus>): void {

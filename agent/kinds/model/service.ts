@@ -31,12 +31,12 @@ import {
   type TreeQuery,
 } from '../../api/tree-files.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { type ModelRow, versionView } from '../../state/models.ts'
+import { type ModelRow, type VersionContent, versionView } from '../../state/models.ts'
 import { resourceTarget } from '../../state/references.ts'
-import { existing } from './rules.ts'
 import { TreeView } from '../../store/trees/view.ts'
 import { detectFormat } from './format.ts'
-import { addVersion, contentOf, type VersionContent } from './register.ts'
+import { addVersion, contentOf } from './register.ts'
+import { existing } from './state.ts'
 
 /** `model` is `NAME` or `OWNER/NAME`, and `version` is a number, an alias or `latest`. */
 type VersionRef = ReturnType<typeof splitModelRef>
@@ -200,7 +200,7 @@ async function findModel(
 
 /** Pins a spec's models to `OWNER/NAME@VERSION`. Throws ProblemError `invalid_spec` for one that the actor cannot see. */
 export async function withModels(
-  cluster: Cluster,
+  { cluster }: ServiceDeps,
   actor: Actor,
   spec: ExperimentSpec,
 ): Promise<ExperimentSpec> {

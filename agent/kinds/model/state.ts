@@ -1,6 +1,13 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { endpointsServing } from '../../state/endpoints.ts'
-import { mayReadModel, type ModelRow, type ModelStatus, versionView } from '../../state/models.ts'
+import {
+  mayReadModel,
+  type ModelRow,
+  type ModelStatus,
+  selectVersion,
+  type StoredVersion,
+  versionView,
+} from '../../state/models.ts'
 import { resourceKey, workloadRefs } from '../../state/references.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import type { Transaction } from '../../state/transaction.ts'
@@ -38,4 +45,21 @@ export function checkUnused({ state, who }: Transaction, row: ResourceRow, versi
   throw new ProblemError('conflict', `Model ${what} is in use by: ${shown.join(', ')}.`, {
     hint: 'Delete or update the endpoints and stop the experiments first, or stop sharing the model with their owners.',
   })
+}
+
+/** Returns a version by its number, an alias or `latest`. Throws ProblemError `not_found`. */
+export function existing(row: ModelRow, selector: number | string): StoredVersion {
+  const found = selectVersion(row, String(selector))
+  if (found) return found
+  if (!row.status.versions.length)
+    throw new ProblemError('not_found', `Model ${row.id} has no versions.`, {
+      hint: `Add one with \`submarine model register ${row.id} --from SOURCE\`.`,
+    })
+  throw new ProblemError(
+    'not_found',
+    `Model ${row.id} has no version or alias ${String(selector).slice(0, 63)}.`,
+    {
+      hint: `Run \`submarine model versions ${row.id}\` to see its versions and aliases.`,
+    },
+  )
 }

@@ -6,7 +6,7 @@ export interface Sender {
   attempt: number
 }
 
-export type SessionCommand =
+export type NotebookCommand =
   | {
       type: 'session.create'
       id: string

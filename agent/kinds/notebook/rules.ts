@@ -2,19 +2,27 @@ import { holdsResources, limits, ProblemError } from '../../../contract/index.ts
 import { resourcesPerUser } from '../../../contract/kinds/define.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import type { Sender } from './commands.ts'
+import type { NotebookCommand, Sender } from './commands.ts'
 import { resourceKey, resourceOf, resourceRefs } from '../../state/references.ts'
-import { type NotebookStatus, notebooksIn, type SessionRow, sessionsOf } from '../../state/sessions.ts'
 import { type ResourceRow, theCluster } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
+import type { Rules, Transaction } from '../../state/transaction.ts'
 import { put } from '../../state/rules/resources.ts'
 import { requestStop } from '../../state/rules/status.ts'
 import { create } from '../../state/rules/workloads.ts'
+import { notebooksIn, type NotebookStatus, type SessionRow, sessionsOf } from './state.ts'
+
+export const notebookRules: Rules<NotebookCommand> = {
+  'session.create': createSession,
+  'session.attach': attach,
+  'workspace.save': save,
+  'workspace.move': move,
+  'workspace.idle': idle,
+}
 
 /** No session can have this name. */
 const tensorBoardOrigin = ':tensorboard'
 
-export function createSession(
+function createSession(
   tx: Transaction,
   { id, owner, spec, shared, tensorboard }: CommandOf<'session.create'>,
 ): void {
@@ -54,7 +62,7 @@ function originOf(tx: Transaction, owner: string, name: string): number {
   return all.length
 }
 
-export function attach(tx: Transaction, { id, notebook }: CommandOf<'session.attach'>): void {
+function attach(tx: Transaction, { id, notebook }: CommandOf<'session.attach'>): void {
   const row = tx.getOrThrow('workloads', id, 'session') as SessionRow
   const document = tx.getOrThrow('resources', `notebook:${row.owner}/${notebook}`, 'notebook')
   const present = notebooksIn(tx.state, row)
@@ -64,7 +72,7 @@ export function attach(tx: Transaction, { id, notebook }: CommandOf<'session.att
 }
 
 /** Adds a version to the notebook at a path, and creates the notebook if there is none. */
-export function save(tx: Transaction, command: CommandOf<'workspace.save'>): void {
+function save(tx: Transaction, command: CommandOf<'workspace.save'>): void {
   const { path, content } = command
   const row = senderOf(tx, command)
   const before = notebooksIn(tx.state, row).get(path)
@@ -88,7 +96,7 @@ export function save(tx: Transaction, command: CommandOf<'workspace.save'>): voi
 }
 
 /** A notebook outlives the deletion of its file. It takes the file's new name, unless other users know the old one. */
-export function move(tx: Transaction, command: CommandOf<'workspace.move'>): void {
+function move(tx: Transaction, command: CommandOf<'workspace.move'>): void {
   const { from, to } = command
   const row = senderOf(tx, command)
   const present = notebooksIn(tx.state, row)
@@ -107,7 +115,7 @@ export function move(tx: Transaction, command: CommandOf<'workspace.move'>): voi
   }
 }
 
-export function idle(tx: Transaction, command: CommandOf<'workspace.idle'>): void {
+function idle(tx: Transaction, command: CommandOf<'workspace.idle'>): void {
   const { attempt, stops_in_seconds: seconds } = command
   const row = senderOf(tx, command)
   if (row.stop_requested) return

@@ -62,7 +62,7 @@ export function contentOf(
 
 /** Pins the stored notebook of a job to its current version, and adds its default parameters. */
 export async function withNotebook(
-  cluster: Cluster,
+  { cluster }: ServiceDeps,
   actor: Actor,
   spec: WorkloadSpec,
 ): Promise<WorkloadSpec> {

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Actor, limits } from '../../../contract/index.ts'
 import { kinds } from '../../../contract/kinds/index.ts'
 import { SessionInput } from '../../../contract/notebooks/session.ts'
-import { createServices, type Services } from '../../api/index.ts'
 import { World } from '../../api/testing/world.ts'
+import { createServices, type Services } from '../../compose/services.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const ben: Actor = { kind: 'user', name: 'ben', role: 'member' }

@@ -2,7 +2,7 @@ import { type Actor, isFinal, permits, ProblemError, type RoleSpec } from '../..
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { message, reasonView } from '../../../contract/messages/cluster.ts'
 import type { Session, SessionInput } from '../../../contract/notebooks/session.ts'
-import { notebooksIn, type SessionRow, sessionsOf } from '../../state/sessions.ts'
+import { userOf } from '../../api/access/actors.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { sharingOf } from '../../state/visibility.ts'
 import { authorize, authorizeOwn, mayRead, workloadTarget } from '../../api/access/authorize.ts'
@@ -11,8 +11,7 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { findResource } from '../../api/resources.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import { sessionSpec } from './session-spec.ts'
-
-export const userOf = (actor: Actor) => (actor.kind === 'user' ? actor.name : actor.kind)
+import { notebooksIn, type SessionRow, sessionsOf } from './state.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>

@@ -2,9 +2,9 @@ import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Actor } from '../../../contract/index.ts'
 import { TensorBoardInput } from '../../../contract/tracking/tensorboard.ts'
-import { sessionsOf } from '../../state/sessions.ts'
-import { createServices, type Services } from '../../api/index.ts'
 import { World } from '../../api/testing/world.ts'
+import { createServices, type Services } from '../../compose/services.ts'
+import { sessionsOf } from './state.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
 const ben: Actor = { kind: 'user', name: 'ben', role: 'member' }

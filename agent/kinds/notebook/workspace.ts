@@ -2,12 +2,12 @@ import type { Readable } from 'node:stream'
 import { type Actor, limits, ProblemError } from '../../../contract/index.ts'
 import type { WorkspaceFile } from '../../../contract/kinds/notebook.ts'
 import { contentOf } from './service.ts'
-import { notebooksIn, type SessionRow } from '../../state/sessions.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { authorizeOwn } from '../../api/access/authorize.ts'
 import { type BlobService, limited } from '../../api/blobs.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import type { Download } from '../../api/tree-files.ts'
+import { notebooksIn, type SessionRow } from './state.ts'
 
 /** The API for resources/tools/submarine_lab.py. A task's token reaches only the notebooks of its workspace. */
 export function createWorkspace(deps: ServiceDeps, blobs: BlobService) {

@@ -12,10 +12,10 @@ import { UserSlots } from '../../api/access/user-slots.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { Notice } from '../../state/rows/notifications.ts'
-import { settingsOf } from '../../state/rules/notify.ts'
 import { resourceContext, smtpContext } from '../../state/sealed.ts'
 import type { ResourceRow } from '../../state/state.ts'
 import { checkHost, sendEmail, sendWebhook, type Webhook } from './send.ts'
+import { settingsOf } from './state.ts'
 
 export class NotificationService extends ResourceService<'notification'> {
   readonly #deps: ServiceDeps

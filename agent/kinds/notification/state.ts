@@ -1,8 +1,10 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { notificationLimits } from '../../../contract/kinds/notification.ts'
+import type { CommandOf } from '../../state/commands.ts'
 import type { NotificationStatus } from '../../state/rows/notifications.ts'
 import { notificationsOf, statusOf } from '../../state/rules/notify.ts'
 import type { KindTable } from '../../state/kind-table.ts'
+import { type State, theCluster } from '../../state/state.ts'
 
 export const notificationTable: KindTable<'notification'> = {
   refs: () => [],
@@ -25,3 +27,6 @@ export const notificationTable: KindTable<'notification'> = {
     },
   },
 }
+
+export const settingsOf = (state: State): Omit<CommandOf<'notificationSettings.set'>, 'type'> =>
+  state.notificationSettings.get(theCluster) ?? { settings: { webhook_hosts: [], smtp: null }, sealed: null }

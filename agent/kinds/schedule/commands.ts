@@ -1,7 +1,7 @@
 import type { ScheduledRun } from '../../../contract/kinds/schedule.ts'
 
 /** Records a tick. The proposer computes `next_run`, because members can have different time zone data. */
-export interface RecordTick {
+export interface ScheduleCommand {
   type: 'schedule.tick'
   id: string
   run: ScheduledRun

@@ -1,14 +1,11 @@
-import { type Actor, ProblemError } from '../../../contract/index.ts'
-import { locationOf } from '../../../contract/data/url.ts'
+import type { Actor } from '../../../contract/index.ts'
 import type { OutputLocation } from '../../../contract/kinds/storage.ts'
 import { bearerTokenOf } from '../../api/access/actors.ts'
 import { authorize } from '../../api/access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
-import { userOf } from '../../api/data/sandboxes.ts'
-import { findResource } from '../../api/resources.ts'
+import { targetOf } from '../../api/data/storage-target.ts'
 import { outputsToMove, targetsOf } from '../../state/output-storage.ts'
-import { type State, theCluster } from '../../state/state.ts'
-import { storageFor } from '../../state/storages.ts'
+import { theCluster } from '../../state/state.ts'
 
 /** Lets admins choose where the logs and outputs of ended workloads are stored. */
 export class OutputLocationService {
@@ -44,20 +41,4 @@ export class OutputLocationService {
     await cluster.propose({ type: 'outputs.storage', target }, actor)
     return this.get(actor, 'strong')
   }
-}
-
-/** Resolves the URL of a directory that agents write to with the actor's credentials. */
-export function targetOf(state: State, actor: Actor, url: string, named: string | undefined) {
-  const [user, { type, key }] = [userOf(actor), locationOf(url)]
-  if (type === 'http' || type === 'path')
-    throw new ProblemError('invalid_spec', `${url} is not on a storage.`, {
-      hint: 'Use an s3://, hdfs://, abfs:// or nfs:// URL.',
-    })
-  const { id, spec } = storageFor(
-    state,
-    user,
-    url,
-    named ? [findResource(actor, state, 'storage', named)] : [],
-  )
-  return { url, storage: id, spec, key, user }
 }

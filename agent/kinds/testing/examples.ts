@@ -1,6 +1,6 @@
 import type { Actor } from '../../../contract/index.ts'
 import { type KindName, kinds } from '../../../contract/kinds/index.ts'
-import type { Services } from '../../api/index.ts'
+import type { Services } from '../../compose/services.ts'
 
 /** Creates a resource with this name of every kind, from the kinds' examples. */
 export async function putExamples(services: Services, actor: Actor, name: string): Promise<void> {

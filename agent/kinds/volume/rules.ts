@@ -1,14 +1,24 @@
 import { ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
-import type { VolumeReport } from './commands.ts'
+import type { VolumeCommand, VolumeReport } from './commands.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { theCluster } from '../../state/state.ts'
-import type { Transaction } from '../../state/transaction.ts'
+import type { Rules, Transaction } from '../../state/transaction.ts'
 import { isDirty, volumeKey, volumeOf, type VolumeRow } from '../../state/volumes.ts'
 import { noticeDrained } from '../../state/rules/drained.ts'
 import { recheckAccess } from '../../state/rules/sharing.ts'
 import { fenceVolumesOn, setStatus, subjectOf } from '../../state/rules/volume-use.ts'
+
+export const volumeRules: Rules<VolumeCommand> = {
+  'volume.usage': usage,
+  'volume.sync': sync,
+  'volume.conflict': conflict,
+  'volume.delete_conflict': deleteConflict,
+  'volumes.fence': fence,
+  'volumes.storage': setStorage,
+  'volumes.purged': purged,
+}
 
 const stale = (id: string) =>
   new ProblemError('stale_attempt', `The volume ${id} has moved, changed or been deleted since this report.`)
@@ -27,12 +37,12 @@ function current(tx: Transaction, report: VolumeReport): VolumeRow {
   return row
 }
 
-export function usage(tx: Transaction, command: CommandOf<'volume.usage'>): void {
+function usage(tx: Transaction, command: CommandOf<'volume.usage'>): void {
   setStatus(tx, current(tx, command), { bytes: command.bytes })
 }
 
 /** Publishes a sync. The volume may move once a complete one began after its last writer had ended. */
-export function sync(tx: Transaction, command: CommandOf<'volume.sync'>): void {
+function sync(tx: Transaction, command: CommandOf<'volume.sync'>): void {
   const row = current(tx, command)
   const { status, id: name } = row
   if (command.syncs !== status.syncs) throw stale(name)
@@ -55,7 +65,7 @@ export function sync(tx: Transaction, command: CommandOf<'volume.sync'>): void {
 }
 
 /** Records what a lost node had when it returned. */
-export function conflict(tx: Transaction, command: CommandOf<'volume.conflict'>): void {
+function conflict(tx: Transaction, command: CommandOf<'volume.conflict'>): void {
   const row = reportedOn(tx, command)
   const { conflicts } = row.status
   const { generation, tree, warning } = command
@@ -67,10 +77,7 @@ export function conflict(tx: Transaction, command: CommandOf<'volume.conflict'>)
   if (tree) tx.event('volume.conflict_saved', subjectOf(row), text)
 }
 
-export function deleteConflict(
-  tx: Transaction,
-  { id, generation }: CommandOf<'volume.delete_conflict'>,
-): void {
+function deleteConflict(tx: Transaction, { id, generation }: CommandOf<'volume.delete_conflict'>): void {
   const row = volumeOf(tx.state, id)
   if (!row?.status.conflicts.some((one) => one.generation === generation))
     throw new ProblemError('conflict', `Volume ${id} has no conflict copy ${generation}.`)
@@ -79,18 +86,18 @@ export function deleteConflict(
   tx.record('volume.conflict_deleted', subjectOf(row), { who: tx.who, name: id, id: generation })
 }
 
-export function fence(tx: Transaction, { node, since }: CommandOf<'volumes.fence'>): void {
+function fence(tx: Transaction, { node, since }: CommandOf<'volumes.fence'>): void {
   if (tx.get('nodes', node)?.unreachable_since === since) fenceVolumesOn(tx, node)
 }
 
-export function setStorage(tx: Transaction, { shared_path: path }: CommandOf<'volumes.storage'>): void {
+function setStorage(tx: Transaction, { shared_path: path }: CommandOf<'volumes.storage'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   tx.put('cluster', theCluster, { ...cluster, volume_path: path })
   const text = message('volume.storage_set', { who: tx.who, path })
   tx.event('cluster.volume_storage_set', { kind: 'cluster', id: cluster.id }, text)
 }
 
-export function purged(tx: Transaction, { directories }: CommandOf<'volumes.purged'>): void {
+function purged(tx: Transaction, { directories }: CommandOf<'volumes.purged'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   const volume_trash = (cluster.volume_trash ?? []).filter((one) => !directories.includes(one))
   tx.put('cluster', theCluster, { ...cluster, volume_trash })

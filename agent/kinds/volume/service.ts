@@ -1,6 +1,7 @@
 import { type Actor, type ExperimentSpec, permits, ProblemError } from '../../../contract/index.ts'
 import { type VolumeFile, type VolumeStorage, volumeUses } from '../../../contract/kinds/volume.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
+import { userOf } from '../../api/access/actors.ts'
 import { authorize, authorizeOwn, ownTarget } from '../../api/access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
 import type { Page, PageQuery } from '../../api/paging.ts'
@@ -12,7 +13,6 @@ import {
   listTree,
   type TreeQuery,
 } from '../../api/tree-files.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { checkVolumes } from '../../state/rules/volume-use.ts'
 import { theCluster } from '../../state/state.ts'
@@ -113,13 +113,17 @@ function treeOf({ id, status }: VolumeRow, conflict: number | undefined) {
  * Throws ProblemError `forbidden` if the actor's token may not read or change the volumes that a spec mounts, and
  * `invalid_spec` if one does not exist.
  */
-export async function authorizeVolumes(cluster: Cluster, actor: Actor, spec: ExperimentSpec): Promise<void> {
+export async function authorizeVolumes(
+  { cluster }: ServiceDeps,
+  actor: Actor,
+  spec: ExperimentSpec,
+): Promise<void> {
   const uses = volumeUses(spec)
   if (!uses.length) return
   authorizeOwn(actor, 'volume:read')
   if (uses.some(({ read_only }) => !read_only)) authorizeOwn(actor, 'volume:edit')
   await cluster.barrier()
-  const owner = actor.kind === 'user' ? actor.name : actor.kind
+  const owner = userOf(actor)
   checkVolumes(cluster.state(), spec, owner)
   // A volume of a team is closed to a creator who has left it.
   for (const { name } of uses)

@@ -1,8 +1,8 @@
 // Unless noted, the expected curves are those that `tensorboard --logdir` 2.22 serves for the same calls of tensorboardX.
 import { appendFileSync } from 'node:fs'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { createServices } from '../../api/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
+import { createServices } from '../../compose/services.ts'
 import { collectorRig, framed } from '../testing/event-files.ts'
 
 /** Events in time order, as "WRITER TAG STEP VALUE" or "WRITER purge STEP". Tags have one letter. */

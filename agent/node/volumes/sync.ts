@@ -2,7 +2,7 @@ import path from 'node:path'
 import type { Logger } from 'pino'
 import { message } from '../../../contract/messages/cluster.ts'
 import { defaultSyncSeconds } from '../../../contract/workload/inputs.ts'
-import type { VolumeCommand } from '../../kinds/volume/commands.ts'
+import type { Command } from '../../state/commands.ts'
 import { usersOf } from '../../state/rules/volume-use.ts'
 import { theCluster, type VolumeConflict } from '../../state/state.ts'
 import { allVolumes, isDirty, volumeKey, type VolumeRow } from '../../state/volumes.ts'
@@ -240,7 +240,7 @@ export class VolumeSync {
     return copies.filter((copy) => !needed.has(copy))
   }
 
-  async #propose(command: VolumeCommand): Promise<void> {
+  async #propose(command: Command): Promise<void> {
     await this.#context.cluster.propose(command, { kind: 'node', node: this.#context.node })
   }
 }

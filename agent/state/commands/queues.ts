@@ -1,5 +1,5 @@
 import type { Quota, Queue, Reservation } from '../../../contract/index.ts'
-import type { Calls, PricesRow } from '../state.ts'
+import type { PricesRow } from '../state.ts'
 
 /** Commands for queues, quotas, reservations and prices. */
 export type QueueCommand =
@@ -8,8 +8,6 @@ export type QueueCommand =
   | { type: 'queue.delete'; name: string }
   | { type: 'quota.put'; subject: string; change: QuotaChange; if_version?: number }
   | { type: 'quota.delete'; subject: string }
-  /** Adds a gateway's requests to the usage. A batch whose `sequence` is not above the node's last one is ignored. */
-  | { type: 'calls.record'; node: string; sequence: number; calls: readonly Calls[] }
   /** `over_running` allows the reservation even if other users' tasks would still be running when it begins. */
   | ({ type: 'reservation.create'; over_running: boolean } & Omit<
       Reservation,

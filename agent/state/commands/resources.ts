@@ -30,10 +30,3 @@ export type ResourceCommand =
     })
   | (Target & { type: 'resource.share'; sharing: Sharing })
   | (Target & { type: 'resource.delete' })
-
-/** Sets the default environment of a user, or of the cluster if `for_user` is null. An `id` of null removes it. */
-export interface SelectEnvironment {
-  type: 'environment.select'
-  id: string | null
-  for_user: string | null
-}

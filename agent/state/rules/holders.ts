@@ -1,13 +1,12 @@
 import { isFinal } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
 import type { HolderChange } from '../commands/holders.ts'
-import { modelOf } from '../models.ts'
+import { modelOf, type ModelRow } from '../models.ts'
 import { resourceKey } from '../references.ts'
-import type { PastAttempt, StoredOutput, TaskRow } from '../state.ts'
+import type { PastAttempt, StoredOutput, StoredTree, TaskRow } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 import { volumeOf } from '../volumes.ts'
 import { rewriteArchived } from './archive.ts'
-import { setHolders } from '../../kinds/model/rules.ts'
 import { withoutPrevious } from './outputs.ts'
 
 /** Records new holders. Items that were deleted or changed in the meantime are skipped. */
@@ -44,7 +43,7 @@ const updaters: Record<HolderChange['source'], (tx: Transaction, change: HolderC
   },
   model(tx, change) {
     const row = modelOf(tx.state, change.id)
-    if (row) setHolders(tx, row, (tree) => [...changed(tree, change).holders])
+    if (row) setModelHolders(tx, row, (tree) => [...changed(tree, change).holders])
   },
   volume(tx, change) {
     const row = volumeOf(tx.state, change.id)
@@ -71,4 +70,13 @@ function changedTask(task: TaskRow, change: HolderChange): TaskRow {
     return { ...one, [kind]: isFinal(task.state) && change.to.length > 1 ? withoutPrevious(after) : after }
   }
   return { ...changedAttempt(task), ...(task.past && { past: task.past.map(changedAttempt) }) }
+}
+
+/** Replaces the replica nodes of every version of a model. */
+export function setModelHolders(tx: Transaction, row: ModelRow, of: (tree: StoredTree) => string[]): void {
+  const versions = row.status.versions.map((one) => ({
+    ...one,
+    tree: { ...one.tree, holders: of(one.tree) },
+  }))
+  tx.put('resources', resourceKey(row), { ...row, status: { ...row.status, versions } })
 }

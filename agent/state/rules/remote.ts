@@ -69,7 +69,3 @@ export function adopt(tx: Transaction, { workload, from, node }: CommandOf<'task
   }
   noticeDrained(tx, from)
 }
-
-export function selectCompute(tx: Transaction, { name, for_user }: CommandOf<'compute.select'>): void {
-  tx.put('users', for_user, { ...tx.getOrThrow('users', for_user, 'user'), default_compute: name })
-}

@@ -3,6 +3,8 @@ import { type IncomingMessage, request as httpRequest } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { connect, type TLSSocket } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { createHandlers } from '../../../agent/compose/handlers.ts'
+import { createServices } from '../../../agent/compose/services.ts'
 import { type Credentials, renewNode } from '../../../agent/pki/crypto/ca.ts'
 import { RenewalGate } from '../../../agent/pki/renewal-gate.ts'
 import { Roster } from '../../../agent/cluster/roster.ts'
@@ -21,7 +23,6 @@ import { alpn } from '../../../agent/peers/tls.ts'
 import { closedGateway } from '../../../agent/gateway/testing/closed.ts'
 import { createLog } from '../../../agent/http/log.ts'
 import { createHttp } from '../../../agent/http/server.ts'
-import { createServices } from '../../../agent/api/index.ts'
 import { World } from '../../../agent/api/testing/world.ts'
 import { encodeMessage, frame, type Message } from '../../../raft/index.ts'
 
@@ -44,6 +45,7 @@ beforeEach(async () => {
   const gateway = closedGateway(world.cluster, services)
   const http = await createHttp({
     services,
+    handlers: createHandlers(services, gateway),
     gateway,
     log: createLog('silent'),
     hosts: [],

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { admin } from '../../../agent/api/testing/world.ts'
 import { openAiRoutes } from '../../../agent/gateway/gateway.ts'
 import { Rig } from '../../../agent/gateway/testing/rig.ts'
-import type { SessionRow } from '../../../agent/state/sessions.ts'
+import type { SessionRow } from '../../../agent/kinds/notebook/state.ts'
 import { portForwardProtocol } from '../../../contract/api/port-forward.ts'
 import { callers, openScene } from './users.ts'
 

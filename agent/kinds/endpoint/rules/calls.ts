@@ -1,4 +1,4 @@
-import type { QueueCommand } from '../../../state/commands/queues.ts'
+import type { CommandOf } from '../../../state/commands.ts'
 import type { Calls } from '../../../state/state.ts'
 import type { Transaction } from '../../../state/transaction.ts'
 import { keepDays, manyRows } from '../../../state/rules/accounting.ts'
@@ -12,10 +12,7 @@ export const plusCalls = (before: Calls | undefined, calls: Calls): Calls => ({
   completion_tokens: (before?.completion_tokens ?? 0) + calls.completion_tokens,
 })
 
-export function recordCalls(
-  tx: Transaction,
-  { node, sequence, calls }: Extract<QueueCommand, { type: 'calls.record' }>,
-): void {
+export function recordCalls(tx: Transaction, { node, sequence, calls }: CommandOf<'calls.record'>): void {
   if (sequence <= (tx.get('callBatches', node)?.sequence ?? 0)) return
   tx.put('callBatches', node, { sequence })
   const before = tx.state.calls.size

@@ -1,10 +1,10 @@
 import { formatBytes, jsonBytes, limits, ProblemError } from '../../../../contract/index.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
-import type { DeleteRuntime, PutRuntime } from '../../../state/commands/serving-runtimes.ts'
+import type { CommandOf } from '../../../state/commands.ts'
 import { builtInRuntimes } from './runtime-catalog.ts'
 import type { Transaction } from '../../../state/transaction.ts'
 
-export function putRuntime(tx: Transaction, { name, change }: PutRuntime): void {
+export function putRuntime(tx: Transaction, { name, change }: CommandOf<'runtime.put'>): void {
   const before = tx.get('runtimes', name)
   // Otherwise replicas with GPUs would keep the image that the admin wants to replace.
   const settings = {
@@ -26,7 +26,7 @@ export function putRuntime(tx: Transaction, { name, change }: PutRuntime): void 
   )
 }
 
-export function deleteRuntime(tx: Transaction, { name }: DeleteRuntime): void {
+export function deleteRuntime(tx: Transaction, { name }: CommandOf<'runtime.delete'>): void {
   const isBuiltIn = builtInRuntimes.has(name)
   if (isBuiltIn && !tx.get('runtimes', name))
     throw new ProblemError('conflict', `Runtime ${name} is built in, and has no changes to reset.`)

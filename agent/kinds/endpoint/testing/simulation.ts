@@ -10,6 +10,7 @@ import { findYield } from '../../../scheduler/yielding.ts'
 import type { Command } from '../../../state/commands.ts'
 import { endpointOf, type EndpointRow, routingOf } from '../../../state/endpoints.ts'
 import type { TaskRow } from '../../../state/state.ts'
+import { tableOf } from '../../index.ts'
 import { EndpointService } from '../service.ts'
 import { endpointController } from '../controller.ts'
 import { LoadTable } from '../load-table.ts'
@@ -71,7 +72,7 @@ export class Simulation {
 
   propose = (command: Command, actor = system) => void this.world.log.propose(command, actor)
   row = (name: string) => endpointOf(this.state, `admin/${name}`) as EndpointRow
-  view = (name: string) => resourceView<'endpoint'>(admin, this.state, this.row(name))
+  view = (name: string) => resourceView<'endpoint'>(tableOf('endpoint'), admin, this.state, this.row(name))
   stateOf = (workload: string) => this.state.workloads.get(workload)?.state
   /** The revisions of the replicas that get requests. */
   serving = (name: string) =>

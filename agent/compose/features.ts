@@ -1,0 +1,32 @@
+import type { Features } from '../api/context.ts'
+import { withDownloads } from '../api/data/downloads.ts'
+import { withCluster } from '../api/workloads/compute.ts'
+import { withInputs } from '../api/workloads/inputs.ts'
+import { checkTeam, withImportedImages, withRegistryImages, withSecrets } from '../api/workloads/submit.ts'
+import { withData } from '../kinds/dataset/spec.ts'
+import { withKernels } from '../kinds/environment/kernels.ts'
+import { withEnvironments } from '../kinds/environment/service.ts'
+import { submitDocument } from '../kinds/flow/submit.ts'
+import { tableOf } from '../kinds/index.ts'
+import { withModels } from '../kinds/model/service.ts'
+import { withNotebook } from '../kinds/notebook/service.ts'
+import { authorizeVolumes } from '../kinds/volume/service.ts'
+
+/** Steps run in order. For example, an environment supplies the image that the next step pins. */
+export const features: Features = {
+  tableOf,
+  resolveSteps: [
+    checkTeam,
+    authorizeVolumes,
+    withCluster,
+    withEnvironments,
+    withImportedImages,
+    withInputs,
+    withModels,
+    withData,
+    withNotebook,
+    withSecrets,
+  ],
+  provisionSteps: [withDownloads, withRegistryImages, withKernels],
+  submitDocument,
+}

@@ -1,0 +1,80 @@
+import type { KindName } from '../../contract/kinds/index.ts'
+import type { ServiceDeps } from '../api/context.ts'
+import { createCoreServices } from '../api/index.ts'
+import { ResourceService } from '../api/resources.ts'
+import { ComputeService } from '../kinds/compute/service.ts'
+import { DatasetService } from '../kinds/dataset/service.ts'
+import { createServingRuntimes } from '../kinds/endpoint/runtimes.ts'
+import { EndpointService } from '../kinds/endpoint/service.ts'
+import { BuildService } from '../kinds/environment/builds.ts'
+import { createEnvironmentDefaults } from '../kinds/environment/service.ts'
+import { flowController } from '../kinds/flow/controller.ts'
+import { PipelineDriver } from '../kinds/flow/pipeline.ts'
+import { FlowService } from '../kinds/flow/service.ts'
+import { sweepDriver } from '../kinds/flow/sweep.ts'
+import { HubImports } from '../kinds/model/hub/imports.ts'
+import { ModelService } from '../kinds/model/service.ts'
+import { EventFileService } from '../kinds/notebook/event-files.ts'
+import { NotebookService } from '../kinds/notebook/service.ts'
+import { SessionService } from '../kinds/notebook/sessions.ts'
+import { TensorBoardService } from '../kinds/notebook/tensorboard.ts'
+import { createWorkspace } from '../kinds/notebook/workspace.ts'
+import { NotificationService } from '../kinds/notification/service.ts'
+import { ScheduleService } from '../kinds/schedule/service.ts'
+import { OutputLocationService } from '../kinds/storage/outputs.ts'
+import { StorageLogins } from '../kinds/storage/service.ts'
+import { TemplateService } from '../kinds/template/service.ts'
+import { VolumeService } from '../kinds/volume/service.ts'
+
+export type Services = ReturnType<typeof createServices>
+
+/** Creates the core services, and those of every feature. */
+export function createServices(deps: ServiceDeps) {
+  const core = createCoreServices(deps)
+  const { audit, blobs, experiments, runs, runQueries, runFiles } = core
+  const specialized = {
+    compute: new ComputeService(deps),
+    dataset: new DatasetService(deps),
+    endpoint: new EndpointService(deps),
+    notebook: new NotebookService(deps),
+    notification: new NotificationService(deps),
+    schedule: new ScheduleService(deps, experiments),
+    template: new TemplateService(deps),
+  }
+  const byKind: Partial<Record<KindName, unknown>> = specialized
+  const models = new ModelService(deps, runFiles)
+  const hubImports = new HubImports(deps, blobs)
+  return {
+    ...core,
+    resources: <K extends KindName>(kind: K) =>
+      (byKind[kind] ?? new ResourceService(deps, kind)) as ResourceService<K>,
+    computes: specialized.compute,
+    datasets: specialized.dataset,
+    endpoints: specialized.endpoint,
+    servingRuntimes: createServingRuntimes(deps),
+    environmentDefaults: createEnvironmentDefaults(deps),
+    builds: new BuildService(deps),
+    flows: new FlowService(deps),
+    flowController: flowController(deps, {
+      pipeline: new PipelineDriver(deps, models, specialized.endpoint),
+      sweep: sweepDriver(deps),
+    }),
+    models,
+    hubImports,
+    mlflow: { deps, runs, runQueries, runFiles, models },
+    notebooks: specialized.notebook,
+    sessions: new SessionService(deps, audit),
+    tensorBoards: new TensorBoardService(deps),
+    eventFiles: new EventFileService(deps),
+    workspace: createWorkspace(deps, blobs),
+    notifications: specialized.notification,
+    storageLogins: new StorageLogins(deps),
+    outputLocation: new OutputLocationService(deps),
+    templates: specialized.template,
+    volumes: new VolumeService(deps),
+    close: (): Promise<void> => {
+      hubImports.close()
+      return core.close()
+    },
+  }
+}

@@ -1,0 +1,13 @@
+import type { Handlers } from '../../api/handlers.ts'
+import type { FlowService } from './service.ts'
+
+export const flowHandlers = (flows: FlowService) =>
+  ({
+    'experiments.children': ({ actor, params, query }) =>
+      flows.children(actor, params.experiment, query.consistency),
+    'experiments.document': ({ actor, params, query }) =>
+      flows.document(actor, params.experiment, query.consistency),
+    'experiments.retry': ({ actor, params, body }) => flows.retry(actor, params.experiment, body.document),
+    'sweeps.sample': ({ actor, body }) => flows.sample(actor, body.trial),
+    'templates.expand': ({ actor, params, body }) => flows.expand(actor, params.template, body),
+  }) satisfies Partial<Handlers>

@@ -1,0 +1,24 @@
+import { isFinal, ProblemError } from '../../../contract/index.ts'
+import { type FlowRow, isFlow } from '../flows.ts'
+import { workloadRefs } from '../references.ts'
+import type { ChildOf } from '../state.ts'
+import type { Transaction } from '../transaction.ts'
+
+export function activeFlow(tx: Transaction, id: string): FlowRow {
+  const row = tx.get('workloads', id)
+  if (isFlow(row) && !isFinal(row.state)) return row
+  throw new ProblemError('conflict', `${id} is not a running pipeline or sweep.`)
+}
+
+/** Counts a new child, and returns the fields of its row. This check makes every step and trial run only once. */
+export function addChild(tx: Transaction, parent: string, child: ChildOf, team: string | undefined) {
+  const row = activeFlow(tx, parent)
+  if (workloadRefs.has(tx.state.workloads, `child:${parent}/${child.name}`))
+    throw new ProblemError('already_exists', `${row.name} already has the child ${child.name}.`)
+  tx.put('workloads', parent, {
+    ...row,
+    reason: null,
+    flow: { ...row.flow, children: row.flow.children + 1 },
+  })
+  return { parent, child, ...(row.sharing && team === row.spec.team && { sharing: row.sharing }) }
+}
