@@ -2,7 +2,7 @@
 // type-only imports in every kind of file, Svelte components included.
 import path from 'node:path/posix'
 import ts from 'typescript'
-import { directories, layers } from './layers.ts'
+import { directories, layers, upwardImports } from './layers.ts'
 import { type Finding, isTestCode, lineAt, type Sources } from './sources.ts'
 
 interface Import {
@@ -81,6 +81,7 @@ function violation(file: string, target: string): string | undefined {
       ? undefined
       : `${directory} must not import ${target}.`
   }
+  if (upwardImports[file] === target) return undefined
   const from = layerOf(file)
   const to = layerOf(target)
   if (!from || from === to || (to && from.mayImport.includes(to.name))) return undefined

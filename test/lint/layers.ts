@@ -34,7 +34,8 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['crypto',      'pki/crypto/',            ''],
     ['storages',    'external-storage/',      ''],
     ['distributed', 'distributed/',           'base'],
-    ['state',       'state/ kinds/index.ts kinds/*/state.ts kinds/*/commands.ts kinds/*/rules', 'crypto distributed'],
+    ['state',       'state/',                 'crypto distributed'],
+    ['kind-rules',  'kinds/*.ts kinds/*/state.ts kinds/*/commands.ts kinds/*/rules.ts kinds/*/rules/', 'state'],
     ['interface',   'cluster/cluster.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts submitters/interface.ts', 'base state store'],
     ['program',     'sandbox/program/',       'storages sandbox node'],
     ['sandbox',     'sandbox/',               'storages state'],
@@ -48,12 +49,21 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['scheduler',   'scheduler/',             'state interface'],
     ['yarn',        'submitters/yarn/',       'storages interface node'],
     ['submitters',  'submitters/',            'base state interface scheduler'],
-    ['controllers', 'controllers/', 'base state interface scheduler'],
+    ['controllers', 'controllers/',           'base state interface scheduler'],
     ['upgrade',     'upgrade/',               'base state interface store controllers'],
     ['node',        'node/',                  'base crypto distributed storages sandbox state interface store pki'],
-    ['api',         'api/ kinds/ compat/',    'base crypto storages sandbox state interface store peers pki recovery monitoring scheduler plan-loop submitters controllers upgrade node'],
-    ['gateway',     'gateway/',               'base crypto state interface peers monitoring node api'],
-    ['http',        'http/',                  'base interface monitoring api gateway'],
-    ['compose',     'compose/',               'base crypto storages state interface store peers pki cluster recovery monitoring scheduler plan-loop submitters controllers upgrade node api gateway http'],
+    ['api',         'api/',                   'base crypto storages sandbox state interface store peers pki recovery monitoring scheduler plan-loop submitters controllers upgrade node'],
+    ['kinds',       'kinds/',                 'base sandbox state kind-rules interface store scheduler plan-loop submitters controllers node api'],
+    ['compat',      'compat/',                'base state kind-rules interface store api kinds'],
+    ['gateway',     'gateway/',               'base crypto state interface peers monitoring node api kind-rules kinds'],
+    ['http',        'http/',                  'base interface monitoring api kinds compat gateway'],
+    ['compose',     'compose/',               'base crypto storages state interface store peers pki cluster recovery monitoring scheduler plan-loop submitters controllers upgrade node api kind-rules kinds compat gateway http'],
   ],
+}
+
+/** The only imports that point upward. See docs/decisions/0042-one-directory-per-feature.md. */
+export const upwardImports: Readonly<Record<string, string>> = {
+  'agent/state/commands.ts': 'agent/kinds/commands.ts',
+  'agent/state/apply.ts': 'agent/kinds/rules.ts',
+  'agent/state/rules/resources.ts': 'agent/kinds/index.ts',
 }

@@ -1,4 +1,10 @@
-import { formatBytes, limits, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../../contract/index.ts'
+import {
+  formatBytes,
+  limits,
+  ProblemError,
+  type RoleSpec,
+  type WorkloadSpec,
+} from '../../../../contract/index.ts'
 import type { EndpointRow } from '../../../state/endpoints.ts'
 import type { Revision } from '../../../state/state.ts'
 

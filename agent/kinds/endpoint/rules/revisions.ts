@@ -2,7 +2,13 @@ import { ProblemError } from '../../../../contract/index.ts'
 import { Deployment, revisionsRetained } from '../../../../contract/kinds/endpoint.ts'
 import { message } from '../../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../../../state/commands.ts'
-import { endpointOf, type EndpointRow, movedModel, revisionOf, servingRevision } from '../../../state/endpoints.ts'
+import {
+  endpointOf,
+  type EndpointRow,
+  movedModel,
+  revisionOf,
+  servingRevision,
+} from '../../../state/endpoints.ts'
 import { readableVersion } from '../../../state/models.ts'
 import { resourceKey, resourceTarget } from '../../../state/references.ts'
 import type { EndpointStatus, Ref, Revision } from '../../../state/state.ts'
