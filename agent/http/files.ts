@@ -2,7 +2,7 @@ import type { Http2ServerResponse } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { parse as parseRange } from 'range-parser'
-import { attachment, type ByteRange, type FileReply } from '../api/handlers.ts'
+import type { ByteRange, FileReply } from '../api/handlers.ts'
 
 /** Sends a file, or the requested range of it. */
 export async function sendFile(

@@ -1,7 +1,6 @@
 import { permits, ProblemError, type WorkloadSpec } from '../../contract/index.ts'
 import type { SpecOf } from '../../contract/kinds/index.ts'
 import { type ModelSource, type ModelVersion, splitModelRef } from '../../contract/kinds/model.ts'
-import { message } from '../../contract/messages/cluster.ts'
 import { resourceOf, resourceRefs, resourceTarget } from './references.ts'
 import type { ResourceRow, State, StoredTree } from './state.ts'
 import { userActorOf } from './user-ids.ts'
