@@ -109,7 +109,7 @@ describe('the test Docker Engine', needs.engine, () => {
     expect(inspect.State).toMatchObject({ OOMKilled: true, ExitCode: 137 })
   })
 
-  test('gives a container only loopback with network none, and all interfaces with network host', async () => {
+  test('isolates a container with `--network none`, and shares interfaces with `--network host`', async () => {
     const list = ['cat', '/proc/net/dev']
     const count = (table: string) => table.trim().split('\n').length - 2
     const none = await run(engine.docker, list, { HostConfig: { NetworkMode: 'none' } })

@@ -388,7 +388,7 @@ describe('containers on a real engine', needs.engine, () => {
     expect(await holdersOf(...isolated)).toEqual([undefined, undefined])
   })
 
-  test("gives a task in a reused network the agent's host name and no leftover sockets", async () => {
+  test("clears old sockets and keeps the agent's hosts entry when a task reuses a network", async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     const seen = 'cat /etc/hosts /proc/net/tcp'

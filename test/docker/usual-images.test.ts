@@ -75,7 +75,7 @@ describe('an image made for another user', needs.engine, () => {
     return { exitCode, lines }
   }
 
-  test('lets a non-root task write caches, settings and temporary files in an image for root', async () => {
+  test('lets a non-root task write caches and temporary files in an image built for root', async () => {
     const script = `
 import getpass, os, pathlib, tempfile
 # As torch.hub, Hugging Face, matplotlib and Triton look for their folders.

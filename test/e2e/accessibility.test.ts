@@ -152,7 +152,7 @@ describe('the console', needs.chromium, () => {
     expect(await tooWide(page)).toEqual(['main'])
   })
 
-  it('shows Chinese for a zh-CN browser, and fits a small screen and double zoom', async () => {
+  it('fits the Chinese console on a small screen and at double zoom', async () => {
     for (const [width, height] of [
       [1024, 768],
       [640, 400],

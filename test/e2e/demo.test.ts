@@ -136,7 +136,7 @@ describe('the demo', () => {
       expect(await leftovers()).toEqual([])
     })
 
-    it('points a second demo to the running one, and stops even orphaned tasks on Ctrl-C', async () => {
+    it('refuses to start a second demo, and stops even orphaned tasks on Ctrl-C', async () => {
       const first = new Demo([], noEngine)
       const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
       const login = await first.says(/Login +(admin \/ \S+)/)

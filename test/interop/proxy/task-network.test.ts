@@ -6,7 +6,7 @@ import { small } from '../serving/cluster.ts'
 import { Hosts } from '../training/hosts.ts'
 
 it(
-  "gives tasks Docker's MTU and DNS server, and an HTTPS proxy that agent requests bypass",
+  "passes Docker's MTU and DNS settings and the HTTPS proxy to tasks",
   { ...needs.engine, timeout: 300_000 },
   async () => {
     const hosts = await Hosts.start(1, {
