@@ -3,9 +3,10 @@ import os from 'node:os'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { tarEnd, tarHeader, tarPadding } from '../../contract/trees/tar-writer.ts'
 import { remoteOf } from '../verbs/cp.ts'
 import { extract } from './extract.ts'
-import { encodeEntry, endOfArchive, paddingFor, type TarEntry } from './tar-format.ts'
+import type { TarEntry } from './tar-format.ts'
 
 let root: string
 let skipped: string[]
@@ -19,8 +20,15 @@ afterEach(() => rm(root, { recursive: true }))
 
 const entry = (name: string, type: TarEntry['type'], link = '', mode = 0o755) => {
   const content = Buffer.from(type === 'File' ? 'theirs' : '')
-  const header = encodeEntry({ name, type, link, mode, mtime: new Date(), size: content.length })
-  return Buffer.concat([header, content, paddingFor(content.length)])
+  const header = tarHeader({
+    path: name,
+    type,
+    linkpath: link,
+    mode,
+    mtime: new Date(),
+    size: content.length,
+  })
+  return Buffer.concat([header, content, tarPadding(content.length)])
 }
 const unpack = (top: string, ...blocks: Buffer[]) =>
   extract(Readable.from(blocks), {
@@ -53,7 +61,7 @@ it('writes nothing outside the destination, whatever the archive contains', asyn
     entry('./out/hard', 'Link', './out/link/key'),
     entry('./out/device', 'CharacterDevice'),
     entry('./out/setuid', 'File', '', 0o4755),
-    endOfArchive,
+    tarEnd,
   )
   expect(await readdir(root)).toEqual(['copy', 'outside'])
   expect(await readdir(`${root}/outside`)).toEqual(['key'])
@@ -64,8 +72,8 @@ it('writes nothing outside the destination, whatever the archive contains', asyn
 })
 
 it('never extracts a symlink as the destination of a copy', async () => {
-  expect(await unpack('./out', entry('./out', 'SymbolicLink', 'outside'), endOfArchive)).toBe('outside')
-  expect(await unpack('./out', entry('./out/', 'SymbolicLink', 'outside'), endOfArchive)).toBe('outside')
+  expect(await unpack('./out', entry('./out', 'SymbolicLink', 'outside'), tarEnd)).toBe('outside')
+  expect(await unpack('./out', entry('./out/', 'SymbolicLink', 'outside'), tarEnd)).toBe('outside')
   expect(await readdir(root)).toEqual(['outside'])
 })
 

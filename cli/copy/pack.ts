@@ -1,7 +1,9 @@
 import type { Stats } from 'node:fs'
 import { lstat, open, readdir, readlink } from 'node:fs/promises'
+import { encodeName } from '../../contract/trees/path.ts'
+import { tarEnd, tarHeader, tarPadding } from '../../contract/trees/tar-writer.ts'
 import type { Tally } from './tally.ts'
-import { encodeEntry, endOfArchive, paddingFor, toBinary, toBytes } from './tar-format.ts'
+import { toBinary, toBytes } from './tar-format.ts'
 
 interface Found {
   /** The local path and the name in the archive, as binary strings. */
@@ -19,7 +21,7 @@ export async function* pack(source: string, name: string, tally: Counter): Async
   for await (const { stats } of all(() => undefined)) if (stats.isFile()) tally.total += stats.size
   for await (const found of all((file, error) => tally.skip(file, error)))
     if (found.name !== '.') yield* packOne(found, tally)
-  yield endOfArchive
+  yield tarEnd
 }
 
 async function* walk(file: string, name: string, skip: Counter['skip']): AsyncGenerator<Found> {
@@ -37,19 +39,19 @@ async function* walk(file: string, name: string, skip: Counter['skip']): AsyncGe
 async function* packOne({ file, name, stats }: Found, tally: Counter): AsyncGenerator<Buffer, void, void> {
   // Windows has no execute bits, and a directory without them could not be entered.
   const mode = process.platform === 'win32' ? 0o755 : stats.mode & 0o777
-  const entry = { name, mode, mtime: stats.mtime, size: 0, link: '' }
-  if (stats.isDirectory()) return yield encodeEntry({ ...entry, type: 'Directory' })
+  const entry = { path: encodeName(toBytes(name)), mode, mtime: stats.mtime }
+  if (stats.isDirectory()) return yield tarHeader({ ...entry, type: 'Directory' })
   if (stats.isSymbolicLink())
-    return yield encodeEntry({
+    return yield tarHeader({
       ...entry,
       type: 'SymbolicLink',
-      link: await readlink(toBytes(file), 'latin1'),
+      linkpath: encodeName(await readlink(toBytes(file), 'buffer')),
     })
   if (!stats.isFile()) return tally.skip(file, new Error('It is not a file, directory or symlink.'))
   const handle = await open(toBytes(file)).catch((error: unknown) => tally.skip(file, error))
   if (!handle) return
   try {
-    yield encodeEntry({ ...entry, type: 'File', size: stats.size })
+    yield tarHeader({ ...entry, type: 'File', size: stats.size })
     for (let left = stats.size; left > 0;) {
       const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(Math.min(left, 512 * 1024)))
       if (bytesRead === 0) throw new Error(`${toBytes(file).toString()} became shorter while it was copied.`)
@@ -57,7 +59,7 @@ async function* packOne({ file, name, stats }: Found, tally: Counter): AsyncGene
       yield buffer.subarray(0, bytesRead)
       tally.add(bytesRead)
     }
-    yield paddingFor(stats.size)
+    yield tarPadding(stats.size)
     tally.files++
   } finally {
     await handle.close()

@@ -1,6 +1,7 @@
-// Reads and writes GNU tar streams. The `tar` package's own streams decode names as UTF-8, which a Linux file name need
+// Reads GNU tar streams. The `tar` package's own streams decode names as UTF-8, which a Linux file name need
 // not be. Here a name is a "binary string" with one character per byte.
 import { Header } from 'tar'
+import { tarBlockBytes, tarPadding } from '../../contract/trees/tar-writer.ts'
 
 export interface TarEntry {
   readonly name: string
@@ -15,30 +16,7 @@ export interface TarEntry {
 export const toBinary = (text: string): string => Buffer.from(text).toString('latin1')
 export const toBytes = (binary: string): Buffer => Buffer.from(binary, 'latin1')
 
-const block = 512
 const longestName = 64 * 1024
-
-/** Returns the zero bytes that follow content of this size. */
-export const paddingFor = (size: number): Buffer => Buffer.alloc((block - (size % block)) % block)
-export const endOfArchive = Buffer.alloc(2 * block)
-
-/** Returns the blocks that precede an entry's content. */
-export function encodeEntry({ name, link, ...fields }: TarEntry): Buffer {
-  const header = (data: ConstructorParameters<typeof Header>[0]) => {
-    const bytes = Buffer.alloc(block)
-    new Header(data).encode(bytes)
-    return bytes
-  }
-  const long = (type: TarEntry['type'], text: string) => {
-    const size = text.length + 1
-    return [header({ ...fields, path: '././@LongLink', type, size }), toBytes(`${text}\0`), paddingFor(size)]
-  }
-  return Buffer.concat([
-    ...(link ? long('NextFileHasLongLinkpath', link) : []),
-    ...long('NextFileHasLongPath', name),
-    header({ ...fields, path: '-', uid: 0, gid: 0 }),
-  ])
-}
 
 /** Yields each entry with its content, and skips content that was not read. Throws if the stream is invalid or cut off. */
 export async function* readEntries(
@@ -47,7 +25,7 @@ export async function* readEntries(
   const reader = new ByteReader(source)
   let long: { name?: string; link?: string } = {}
   for (;;) {
-    const bytes = await reader.read(block)
+    const bytes = await reader.read(tarBlockBytes)
     const { nullBlock, cksumValid, type, size = 0, mode = 0, mtime = new Date() } = new Header(bytes)
     if (nullBlock) return
     const isName = type === 'NextFileHasLongPath' || type === 'NextFileHasLongLinkpath'
@@ -60,7 +38,7 @@ export async function* readEntries(
       long = {}
       yield { name, link, type, size, mode, mtime, content: reader.until(end) }
     }
-    for await (const _ of reader.until(end + paddingFor(size).length));
+    for await (const _ of reader.until(end + tarPadding(size).length));
   }
 }
 

@@ -10,7 +10,8 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
 import type Docker from 'dockerode'
-import { Header, Pax } from 'tar'
+import { encodeName } from '../../../contract/trees/path.ts'
+import { tarEnd, tarHeader, tarPadding } from '../../../contract/trees/tar-writer.ts'
 
 const exec = promisify(execFile)
 
@@ -255,9 +256,8 @@ async function writeLayer(entries: Map<string, Entry>, file: string) {
         yield block
       }
     }
-    const end = Buffer.alloc(1024)
-    hash.update(end)
-    yield end
+    hash.update(tarEnd)
+    yield tarEnd
   }
   await pipeline(Readable.from(blocks()), createWriteStream(file))
   return `sha256:${hash.digest('hex')}`
@@ -292,28 +292,23 @@ async function* imageArchive(
   yield* packed('config.json', { type: 'Text', mode: 0o644, text: config })
   yield* packed('manifest.json', { type: 'Text', mode: 0o644, text: JSON.stringify(manifest) })
   yield* packed('layer.tar', { type: 'File', mode: 0o644, source: layer })
-  yield Buffer.alloc(1024)
+  yield tarEnd
 }
 
 /** One entry as tar holds it: header, content, padding to full blocks. */
 async function* packed(name: string, entry: Entry): AsyncGenerator<Buffer> {
   const content = entry.type === 'Text' ? Buffer.from(entry.text) : undefined
   const size = entry.type === 'File' ? (await stat(entry.source)).size : (content?.length ?? 0)
-  const header = new Header({
-    path: name,
+  yield tarHeader({
+    path: encodeName(name),
     type: entry.type === 'Text' ? 'File' : entry.type,
     mode: entry.type === 'SymbolicLink' ? 0o777 : entry.mode,
-    linkpath: entry.type === 'SymbolicLink' ? entry.target : undefined,
+    linkpath: entry.type === 'SymbolicLink' ? encodeName(entry.target) : undefined,
     size,
-    uid: 0,
-    gid: 0,
     mtime: new Date(0),
   })
-  // A name or target too long for the plain header goes into an extended one before it.
-  if (header.encode()) yield new Pax({ path: name, linkpath: header.linkpath }).encode()
-  yield header.block ?? Buffer.alloc(0)
   if (entry.type === 'File')
     yield* createReadStream(entry.source, { highWaterMark: 2 ** 20 }) as AsyncIterable<Buffer>
   else if (content) yield content
-  yield Buffer.alloc((512 - (size % 512)) % 512)
+  yield tarPadding(size)
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
-import { Header } from 'tar'
+import { tarEnd, tarHeader, tarPadding } from '../../../contract/trees/tar-writer.ts'
 
 /** An archive entry: file content or a symlink target. */
 export type Entry = Buffer | string | { readonly link: string }
@@ -17,14 +17,11 @@ export function* tarParts(entries: Readonly<Record<string, Entry>>): Generator<B
     const isLink = typeof entry === 'object' && 'link' in entry
     const content = isLink ? Buffer.alloc(0) : typeof entry === 'string' ? Buffer.from(entry) : entry
     const about = isLink ? { type: 'SymbolicLink' as const, linkpath: entry.link } : { type: 'File' as const }
-    const header = new Header({ path, size: content.length, mode: 0o644, mtime: new Date(0), ...about })
-    header.encode()
-    if (!header.block) throw new Error(`no header for ${path}`)
-    yield header.block
+    yield tarHeader({ path, size: content.length, mode: 0o644, mtime: new Date(0), ...about })
     yield content
-    yield Buffer.alloc((512 - (content.length % 512)) % 512)
+    yield tarPadding(content.length)
   }
-  yield Buffer.alloc(1024)
+  yield tarEnd
 }
 
 /** A layer with one file. */

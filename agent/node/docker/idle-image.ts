@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import type Docker from 'dockerode'
-import { Header } from 'tar'
+import { tarArchive } from '../../../contract/trees/tar-writer.ts'
 import { gone } from './engine.ts'
 
 /** The tag of the idle image, which each agent builds for itself. */
@@ -55,7 +55,7 @@ export function idleBinary(architecture: NodeJS.Architecture = process.arch): Bu
 export async function loadIdleImage(docker: Docker): Promise<string | undefined> {
   const program = idleBinary()
   if (!program) return undefined
-  const layer = layerOf(program)
+  const layer = tarArchive([{ path: idleProgram.slice(1), type: 'File', mode: 0o755, content: program }])
   const verifiedId = async () => {
     const found = await docker.getImage(idleImage).inspect().catch(gone)
     return found?.RootFS.Layers?.join() === `sha256:${hash('sha256', layer)}` ? found.Id : undefined
@@ -68,13 +68,4 @@ export async function loadIdleImage(docker: Docker): Promise<string | undefined>
     docker.modem.followProgress(progress, (error) => (error ? reject(error) : resolve()))
   })
   return verifiedId()
-}
-
-function layerOf(program: Buffer): Buffer {
-  const path = idleProgram.slice(1)
-  const header = new Header({ path, type: 'File', mode: 0o755, size: program.length, uid: 0, gid: 0 })
-  header.encode()
-  // A file fills up whole blocks, and two empty ones are the end.
-  const padding = Buffer.alloc(512 - (program.length % 512) + 1024)
-  return Buffer.concat([header.block ?? Buffer.alloc(0), program, padding])
 }

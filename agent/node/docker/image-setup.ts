@@ -2,8 +2,9 @@
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import type Docker from 'dockerode'
-import { Header } from 'tar'
 import { isWithin } from '../../../contract/index.ts'
+import { encodeName } from '../../../contract/trees/path.ts'
+import { tarArchive } from '../../../contract/trees/tar-writer.ts'
 import { labProgram } from '../../../contract/workload/notebook-job.ts'
 import type { Launch } from '../runtime.ts'
 import { unsavedWorkdirNote } from '../task/workdir.ts'
@@ -259,24 +260,16 @@ export async function giveDirectories(
   uid: number,
 ): Promise<string[]> {
   if (!directories.length) return []
-  const blocks = directories.map(({ path: at, mode }) => {
-    const header = new Header({
-      path: `${at.slice(1)}/`,
-      type: 'Directory',
+  const common = { type: 'Directory', uid, gid: uid, mtime: new Date() } as const
+  const archive = tarArchive(
+    directories.map(({ path: at, mode }) => ({
+      ...common,
+      path: `${encodeName(at.slice(1))}/`,
       mode: mode | 0o700,
-      uid,
-      gid: uid,
-      size: 0,
-      mtime: new Date(),
-    })
-    header.encode()
-    return header.block ?? Buffer.alloc(0)
-  })
+    })),
+  )
   try {
-    await container.putArchive(Buffer.concat([...blocks, Buffer.alloc(1024)]), {
-      path: '/',
-      noOverwriteDirNonDir: true,
-    })
+    await container.putArchive(archive, { path: '/', noOverwriteDirNonDir: true })
     return []
   } catch (error) {
     if (statusOf(error) === undefined) throw error

@@ -1,6 +1,6 @@
 import { access, chmod, constants } from 'node:fs/promises'
 import type Docker from 'dockerode'
-import { Header } from 'tar'
+import { tarArchive } from '../../../contract/trees/tar-writer.ts'
 import { statusOf } from './engine.ts'
 
 /** Returns the host directory of a container's writable layer, if the engine names one and the agent can read it. */
@@ -30,17 +30,7 @@ export async function openRoot(container: Docker.Container): Promise<void> {
   )
     return
   // This way works with any storage driver, but makes the engine mount the container once more.
-  const header = new Header({
-    path: '/',
-    type: 'Directory',
-    mode: sticky,
-    uid: 0,
-    gid: 0,
-    size: 0,
-    mtime: new Date(),
-  })
-  const archive = Buffer.alloc(3 * 512)
-  header.encode(archive)
+  const archive = tarArchive([{ path: '/', type: 'Directory', mode: sticky, mtime: new Date() }])
   await container.putArchive(archive, { path: '/' }).catch((error: unknown) => {
     if (statusOf(error) === undefined) throw error
   })

@@ -5,7 +5,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
-import { Header } from 'tar'
+import { tarArchive } from '../../../contract/trees/tar-writer.ts'
 import { entriesOf, readJson, type WebHdfs } from '../../external-storage/webhdfs.ts'
 import { ignoreMissing } from './hadoop.ts'
 
@@ -74,12 +74,8 @@ export class Staging {
 
 /** Returns a tar archive of private text files. */
 export function archive(files: Record<string, string>): Buffer {
-  const entries = Object.entries(files).map(([path, text]) => {
-    const size = Buffer.byteLength(text)
-    const entry = Buffer.alloc(512 + Math.ceil(size / 512) * 512)
-    new Header({ path, size, type: 'File', mode: 0o600, mtime: new Date() }).encode(entry)
-    entry.write(text, 512)
-    return entry
-  })
-  return Buffer.concat([...entries, Buffer.alloc(1024)])
+  const common = { type: 'File', mode: 0o600, mtime: new Date() } as const
+  return tarArchive(
+    Object.entries(files).map(([path, text]) => ({ ...common, path, content: Buffer.from(text) })),
+  )
 }
