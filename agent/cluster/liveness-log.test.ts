@@ -1,15 +1,16 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { render } from '../../contract/messages/cluster.ts'
 import { World } from '../api/testing/world.ts'
-import { LivenessLog } from './liveness-log.ts'
+import type { Chore } from './leader-chore.ts'
+import { startLivenessLog } from './liveness-log.ts'
 
 let world: World
 let now: number
-let log: LivenessLog
+let log: Chore
 beforeEach(async () => {
   world = await World.create(3)
   now = 0
-  log = new LivenessLog(world.cluster, { warn: () => undefined }, () => now)
+  log = startLivenessLog(world.cluster, { warn: () => undefined }, () => now)
 })
 afterEach(async () => {
   log.stop()
@@ -69,7 +70,7 @@ it('logs a leader change once, after the new leader has been stable for 2 s', as
   expect(world.cluster.state().cluster.get('self')?.leader).toBe('node-1')
   const second = world.agents[1]
   if (!second) throw new Error('expected a second agent')
-  const other = new LivenessLog(second, { warn: () => undefined }, () => now)
+  const other = startLivenessLog(second, { warn: () => undefined }, () => now)
   world.log.setLeader('node-2')
   await other.reconcile()
   now += 1_999

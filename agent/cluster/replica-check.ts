@@ -9,6 +9,7 @@ import type { Log } from '../daemon/log.ts'
 import { system } from '../state/commands.ts'
 import type { Cluster } from './cluster.ts'
 import { period } from '../time/time-scale.ts'
+import { type Chore, startChore } from './leader-chore.ts'
 
 const Asked = z.object({ index: z.int().min(0) })
 const Answer = z.object({ digest: z.number().nullable() })
@@ -55,34 +56,29 @@ export function verdictOf(digests: ReadonlyMap<string, number>, self: string): V
  */
 export class ReplicaCheck {
   readonly #options: ReplicaCheckOptions
-  readonly #timer: NodeJS.Timeout
-  #checking = false
+  readonly #chore: Chore
   #rebuilding = false
 
   constructor(options: ReplicaCheckOptions) {
     this.#options = options
-    const { peers } = options.cluster
+    const { cluster, log, everyMs = period(10_000) } = options
+    const { peers } = cluster
     peers.serve('/state-digest', (_from, request, response) => this.#answer(request, response))
     peers.serve('/state-rebuild', (from, request, response) => this.#obey(from, request, response))
-    this.#timer = setInterval(() => void this.check(), options.everyMs ?? period(10_000))
+    this.#chore = startChore(cluster, log, {
+      everyMs,
+      failure: 'failed to compare replicas',
+      work: async () => this.#judge(verdictOf(await this.#ask(), cluster.self.node)),
+    })
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#chore.stop()
   }
 
   /** Compares the replicas once, on the leader. Never throws. */
-  async check(): Promise<void> {
-    const { cluster, log } = this.#options
-    if (this.#checking || !cluster.status().isLeader) return
-    this.#checking = true
-    try {
-      await this.#judge(verdictOf(await this.#ask(), cluster.self.node))
-    } catch (error) {
-      log.warn({ err: error }, 'failed to compare replicas')
-    } finally {
-      this.#checking = false
-    }
+  check(): Promise<void> {
+    return this.#chore.reconcile()
   }
 
   async #ask(): Promise<Map<string, number>> {

@@ -12,14 +12,14 @@ import { ControllerRunner } from '../controllers/runner.ts'
 import { startRetention } from '../store/upkeep/retention.ts'
 import { startMaintenance } from '../tracking/maintenance.ts'
 import { upgradeController } from '../upgrade/coordinator.ts'
-import { Archivist } from '../controllers/archivist.ts'
+import { startArchivist } from '../controllers/archivist.ts'
 import { forgetFounding, readFounding } from '../cluster/join/create-cluster.ts'
 import { keepFresh } from '../cluster/freshness.ts'
-import { LivenessLog } from '../cluster/liveness-log.ts'
+import { startLivenessLog } from '../cluster/liveness-log.ts'
 import type { DataFolder } from '../store/data-directory/data-folder.ts'
 import type { Member } from '../cluster/member.ts'
 import { Membership } from '../cluster/membership.ts'
-import { NodeWatch } from '../controllers/node-watch/watch.ts'
+import { startNodeWatch } from '../controllers/node-watch/watch.ts'
 import { theCluster } from '../state/state.ts'
 import { departure } from '../cluster/departure.ts'
 import type { Monitor } from '../monitoring/monitor.ts'
@@ -75,7 +75,7 @@ export async function start(
     new Membership({ ...membership, ...(replaceAfterMs ? { replaceAfterMs } : {}) }),
     (it) => it.stop(),
   )
-  started.add(new LivenessLog(cluster, log), (it) => it.stop())
+  started.add(startLivenessLog(cluster, log), (it) => it.stop())
   const controllers = [
     drainController,
     remoteController(cluster),
@@ -88,13 +88,13 @@ export async function start(
     notificationController(services.notifications),
     upgradeController(cluster, log),
   ]
-  started.add(startYielder(cluster, loads, log), (stop) => stop())
+  started.add(startYielder(cluster, loads, log), (it) => it.stop())
   started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
-  started.add(startRetention({ cluster, tracking }, log), (stop) => stop())
-  started.add(new Archivist({ cluster, log }), (it) => it.stop())
-  started.add(startMaintenance(cluster, tracking, log), (stop) => stop())
+  for (const chore of startRetention({ cluster, tracking }, log)) started.add(chore, (it) => it.stop())
+  started.add(startArchivist({ cluster, log }), (it) => it.stop())
+  for (const chore of startMaintenance(cluster, tracking, log)) started.add(chore, (it) => it.stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
-  started.add(new NodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
+  started.add(startNodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
   const surroundings = () => surroundingsOf(cluster, Date.now)
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
   started.add(new RepairAndGc({ cluster, ...kept, tracking, log }), (it) => it.stop()).start()

@@ -1,13 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { World } from '../api/testing/world.ts'
-import { Archivist } from './archivist.ts'
+import type { Chore } from '../cluster/leader-chore.ts'
+import { startArchivist } from './archivist.ts'
 import type { StoredOutput } from '../state/state.ts'
 
 let world: World
-let archivist: Archivist
+let archivist: Chore
 beforeEach(async () => {
   world = await World.create(3)
-  archivist = new Archivist({ cluster: world.cluster, keep: 100, log: { warn: () => undefined } })
+  archivist = startArchivist({ cluster: world.cluster, keep: 100, log: { warn: () => undefined } })
 })
 afterEach(async () => {
   archivist.stop()
@@ -26,7 +27,7 @@ const names = (count: number, prefix = 'exp') =>
 describe('event retention', () => {
   it('advances the event retention clock once a day, and only on the leader', async () => {
     const now = () => Date.parse(world.log.events.at(-1)?.at ?? '')
-    const one = new Archivist({ cluster: world.cluster, now, log: { warn: () => undefined } })
+    const one = startArchivist({ cluster: world.cluster, now, log: { warn: () => undefined } })
     world.log.setLeader('node-2')
     await one.reconcile()
     expect(world.log.state.eventDays.size).toBe(0)
@@ -62,7 +63,7 @@ describe('upload cleanup', () => {
   }
   const blobsAfterHours = async (hours: number) => {
     const now = () => Date.parse('2026-03-01T08:00:00.000Z') + hours * 3600_000
-    const one = new Archivist({ cluster: world.cluster, now, keep: 100, log: { warn: () => undefined } })
+    const one = startArchivist({ cluster: world.cluster, now, keep: 100, log: { warn: () => undefined } })
     await one.reconcile()
     one.stop()
     return [...world.log.state.blobs.keys()].toSorted()

@@ -1,5 +1,6 @@
-import { isFinal, ProblemError } from '../../contract/index.ts'
+import { isFinal } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { type Chore, startChore } from '../cluster/leader-chore.ts'
 import type { Log } from '../daemon/log.ts'
 import { system } from '../state/commands.ts'
 import { holdersIn } from '../state/rules/archive.ts'
@@ -14,9 +15,6 @@ export interface ArchivistOptions {
   readonly log: Log
   /** How many finished tasks stay in memory. */
   readonly keep?: number
-  readonly everyMs?: number
-  /** Interval between searches for unused uploads, in milliseconds. */
-  readonly uploadsEveryMs?: number
   /** Wall clock, ms. */
   readonly now?: () => number
 }
@@ -29,67 +27,47 @@ const mostUploads = 1000
 const mostTasks = 2000
 /** Uploads that nothing refers to are deleted after this time. */
 const uploadsKeptMs = 24 * 3600_000
+const uploadsEveryMs = 3600_000
 
 /**
  * On the leader, moves old finished workloads from memory to the archive, expires events, and deletes unused uploads.
  */
-export class Archivist {
-  readonly #options: Required<ArchivistOptions>
-  readonly #timer: NodeJS.Timeout
-  #busy = false
-  #uploadsLooked = -Infinity
-
-  constructor(options: ArchivistOptions) {
-    this.#options = {
-      keep: keptFinished.tasks,
-      everyMs: 10_000,
-      uploadsEveryMs: 3600_000,
-      now: Date.now,
-      ...options,
-    }
-    this.#timer = setInterval(() => void this.reconcile(), this.#options.everyMs).unref()
-  }
-
-  stop(): void {
-    clearInterval(this.#timer)
-  }
-
-  /** Never throws. */
-  async reconcile(): Promise<void> {
-    const { cluster, log, keep, now } = this.#options
-    if (this.#busy || !cluster.status().isLeader) return
-    this.#busy = true
-    try {
+export function startArchivist({
+  cluster,
+  log,
+  keep = keptFinished.tasks,
+  now = Date.now,
+}: ArchivistOptions): Chore {
+  let uploadsCheckedAt = -Infinity
+  return startChore(cluster, log, {
+    everyMs: 10_000,
+    failure: 'archiving failed; retrying later',
+    expectsRefusals: true,
+    async work() {
       if (isNextDay(cluster.state(), now())) await cluster.propose({ type: 'events.day' }, system)
       for (const ids of inBatches(cluster.state(), surplus(cluster.state(), keep)))
         await cluster.propose({ type: 'workloads.archive', ids }, system)
-      await this.#forgetUploads()
-    } catch (error) {
-      // A ProblemError means that leadership changed. The next leader continues.
-      if (!(error instanceof ProblemError)) log.warn({ err: error }, 'archiving failed; retrying later')
-    } finally {
-      this.#busy = false
-    }
-  }
+      if (performance.now() - uploadsCheckedAt < uploadsEveryMs) return
+      await forgetUploads(cluster, now())
+      uploadsCheckedAt = performance.now()
+    },
+  })
+}
 
-  /**
-   * Deletes unused uploads. The live rows are read before the archive, so a workload that is archived in between is not
-   * missed. `apply` checks again for workloads that were restored or submitted since.
-   */
-  async #forgetUploads(): Promise<void> {
-    const { cluster, now, uploadsEveryMs } = this.#options
-    if (performance.now() - this.#uploadsLooked < uploadsEveryMs) return
-    const unused_since = new Date(now() - uploadsKeptMs).toISOString()
-    const sha256s: string[] = []
-    for (const sha256 of unusedUploads(cluster.state(), unused_since))
-      if (!(await cluster.archive().find('code', sha256, 1)).length) sha256s.push(sha256)
-    for (let at = 0; at < sha256s.length; at += mostUploads)
-      await cluster.propose(
-        { type: 'blobs.forget', sha256s: sha256s.slice(at, at + mostUploads), unused_since },
-        system,
-      )
-    this.#uploadsLooked = performance.now()
-  }
+/**
+ * Deletes unused uploads. The live rows are read before the archive, so a workload that is archived in between is not
+ * missed. `apply` checks again for workloads that were restored or submitted since.
+ */
+async function forgetUploads(cluster: Cluster, now: number): Promise<void> {
+  const unused_since = new Date(now - uploadsKeptMs).toISOString()
+  const sha256s: string[] = []
+  for (const sha256 of unusedUploads(cluster.state(), unused_since))
+    if (!(await cluster.archive().find('code', sha256, 1)).length) sha256s.push(sha256)
+  for (let at = 0; at < sha256s.length; at += mostUploads)
+    await cluster.propose(
+      { type: 'blobs.forget', sha256s: sha256s.slice(at, at + mostUploads), unused_since },
+      system,
+    )
 }
 
 /** Returns the workloads to archive so that about `keep` finished tasks remain, the least recently used first. */

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
 import { isFinal } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { every } from '../time/every.ts'
+import { type Chore, startChore } from '../cluster/leader-chore.ts'
 import { system } from '../state/commands.ts'
 import { projectByNumber } from '../state/projects.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
@@ -12,24 +12,20 @@ import type { TrackingStore } from './store.ts'
 const retainedMs = 30 * 24 * 3600_000
 const trimBytes = 256 * 1024
 
-/** Starts the leader's background work on runs. Returns the function that stops it. */
-export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Logger): () => void {
-  const repeat = (ms: number, work: (cluster: Cluster, store: TrackingStore) => Promise<void>) => {
-    let running: Promise<unknown> | undefined
-    return every(ms, () => {
-      if (!store.isUsed || !cluster.status().isLeader) return
-      running ??= work(cluster, store)
-        .catch((err: unknown) => log.warn({ err, step: work.name }, 'run maintenance failed; retrying'))
-        .then(() => (running = undefined))
+/** Starts the leader's background work on runs. */
+export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Logger): Chore[] {
+  const repeat = (ms: number, work: (cluster: Cluster, store: TrackingStore) => Promise<void>) =>
+    startChore(cluster, log.child({ step: work.name }), {
+      everyMs: ms,
+      failure: 'run maintenance failed; retrying',
+      work: async () => store.isUsed && work(cluster, store),
     })
-  }
-  const stops = [
+  return [
     repeat(1000, trimBatches),
     repeat(1000, endRuns),
     repeat(5000, publishUsage),
     repeat(30_000, purgeRuns),
   ]
-  return () => stops.forEach((stop) => stop())
 }
 
 /**

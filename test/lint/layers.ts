@@ -36,7 +36,7 @@ export const layers: Readonly<Record<string, readonly Layer[]>> = {
     ['distributed', 'distributed/',           'base'],
     ['state',       'state/',                 'crypto distributed'],
     ['kind-rules',  'kinds/*.ts kinds/*/state.ts kinds/*/commands.ts kinds/*/rules.ts kinds/*/rules/', 'state'],
-    ['interface',   'cluster/cluster.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts submitters/interface.ts', 'base state store'],
+    ['interface',   'cluster/cluster.ts cluster/leader-chore.ts cluster/recall.ts cluster/audit/origin.ts cluster/join/token.ts submitters/interface.ts', 'base state store'],
     ['program',     'sandbox/program/',       'storages sandbox node'],
     ['sandbox',     'sandbox/',               'storages state'],
     ['store',       'store/ tracking/',       'base crypto storages state interface'],

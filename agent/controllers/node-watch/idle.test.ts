@@ -2,11 +2,12 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type WorkloadSpec, ProblemError, type Usage } from '../../../contract/index.ts'
 import { render } from '../../../contract/messages/cluster.ts'
 import { admin, GiB, World } from '../../api/testing/world.ts'
-import { NodeWatch } from './watch.ts'
+import type { Chore } from '../../cluster/leader-chore.ts'
+import { startNodeWatch } from './watch.ts'
 
 const minute = 60_000
 let world: World
-let watch: NodeWatch
+let watch: Chore
 let now: number
 beforeEach(async () => {
   world = await World.create(1)
@@ -20,7 +21,7 @@ afterEach(async () => {
 })
 
 const newWatch = () =>
-  new NodeWatch({
+  startNodeWatch({
     cluster: world.cluster,
     log: { warn: (_, message) => expect.unreachable(message) },
     sinceRenewed: async () => Infinity,

@@ -3,6 +3,7 @@ import pMap from 'p-map'
 import type { Logger } from 'pino'
 import { DataCategory } from '../../../contract/cluster/data.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import { every } from '../../time/every.ts'
 import { system } from '../../state/commands.ts'
 import type { HolderChange } from '../../state/commands/holders.ts'
@@ -11,7 +12,7 @@ import type { Archived, NodeRow } from '../../state/state.ts'
 import { period } from '../../time/time-scale.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { inventory, needsReplicas, type StoredItem } from './inventory.ts'
-import { pause, ranked } from '../peer-io.ts'
+import { ranked } from '../peer-io.ts'
 import type { Scrubber } from './scrubber.ts'
 
 export interface ReplicatorOptions {
@@ -39,6 +40,7 @@ interface Repair {
 const lostAfterMs = period(60_000)
 const rebootMs = 15 * 60_000
 const repairsPerPass = 20_000
+const repairFailed = 'failed to replicate data; retrying'
 
 /** On the leader, gives every stored item two verified replicas. See docs/decisions/0030-re-replication.md. */
 export class Replicator {
@@ -48,32 +50,37 @@ export class Replicator {
   readonly #serially = pLimit(1)
   /** The digests whose last repair failed. They must not hold up the others. */
   readonly #failed = new Set<string>()
+  #chore: Chore | undefined
   #running: Promise<void> | undefined
+  #lastPass = { nodes: '', settledAt: -1, dueAt: 0 }
 
   constructor(options: ReplicatorOptions) {
     this.#options = options
   }
 
   start(): void {
-    this.#running ??= this.#run()
+    const { cluster, log } = this.#options
+    const work = () => (this.#running = this.#repairIfDue())
+    this.#chore ??= startChore(cluster, log, { everyMs: period(4000), failure: repairFailed, work })
   }
 
   async stop(): Promise<void> {
+    this.#chore?.stop()
     this.#stopped.abort()
     await this.#running
   }
 
-  async #run(): Promise<void> {
-    const { cluster } = this.#options
-    let last = { nodes: '', settledAt: -1, dueAt: 0 }
-    while (await pause(period(4000), this.#stopped.signal)) {
-      const [{ isLeader, applied }, began] = [cluster.status(), performance.now()]
-      const nodes = String([...this.#conditions()])
-      if (!isLeader || (nodes === last.nodes && (applied === last.settledAt || began < last.dueAt))) continue
-      const result = await this.repair().catch(this.#warn)
-      // Passes that achieve nothing take a small share of the time, however much is stored.
-      const restMs = result?.repaired ? 0 : Math.min(50 * (performance.now() - began), 10 * 60_000)
-      last = { nodes, settledAt: result?.planned === 0 ? applied : -1, dueAt: performance.now() + restMs }
+  async #repairIfDue(): Promise<void> {
+    const [{ applied }, began, last] = [this.#options.cluster.status(), performance.now(), this.#lastPass]
+    const nodes = String([...this.#conditions()])
+    if (nodes === last.nodes && (applied === last.settledAt || began < last.dueAt)) return
+    const result = await this.repair().catch(this.#warn)
+    // Passes that achieve nothing take a small share of the time, however much is stored.
+    const restMs = result?.repaired ? 0 : Math.min(50 * (performance.now() - began), 10 * 60_000)
+    this.#lastPass = {
+      nodes,
+      settledAt: result?.planned === 0 ? applied : -1,
+      dueAt: performance.now() + restMs,
     }
   }
 
@@ -106,7 +113,7 @@ export class Replicator {
   }
 
   readonly #warn = (err: unknown): undefined => {
-    if (!this.#stopped.signal.aborted) this.#options.log.warn({ err }, 'failed to replicate data; retrying')
+    if (!this.#stopped.signal.aborted) this.#options.log.warn({ err }, repairFailed)
   }
 
   #conditions(): Conditions {

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import { type Expiry, type Retention, retentionKinds } from '../../../contract/cluster/retention.ts'
+import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import { recall } from '../../cluster/recall.ts'
-import { every } from '../../time/every.ts'
 import { system } from '../../state/commands.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
 import { workloadRefs } from '../../state/references.ts'
@@ -25,29 +25,20 @@ const categories = { logs: 'logs', outputs: 'outputs', metrics: 'usage' } as con
 /** Keeps a pass short, so that its plan stays current. */
 const itemsPerPass = 1000
 
-/** Starts the leader's work on retention and team quotas. Returns the function that stops it. */
-export function startRetention(sources: DataSources, log: Logger): () => void {
+/** Starts the leader's work on retention and team quotas. */
+export function startRetention(sources: DataSources, log: Logger): Chore[] {
   const jumps = new ClockJumps(Date.now, () => performance.now())
-  const repeat = (failure: string, work: () => Promise<void>) => {
-    let due = 0
-    return every(period(10_000), () => {
-      const began = performance.now()
-      if (began < due || !sources.cluster.status().isLeader) return
-      due = Infinity
-      void work()
-        .catch((err: unknown) => log.warn({ err }, failure))
-        // However much is stored, the scans take a fiftieth of the time.
-        .then(() => (due = began + Math.min(3600_000, 50 * (performance.now() - began))))
-    })
-  }
-  const stops = [
+  // However much is stored, the scans take a fiftieth of the time.
+  const spacingMs = (tookMs: number) => Math.min(3600_000, 50 * tookMs)
+  const repeat = (failure: string, work: () => Promise<void>) =>
+    startChore(sources.cluster, log, { everyMs: period(10_000), spacingMs, failure, work })
+  return [
     repeat('failed to measure the storage of teams; retrying', () => publishTeamUsage(sources)),
     repeat('failed to apply the retention rules; retrying', async () => {
       // A clock that was set ahead makes everything look old.
       if (jumps.sinceLast() >= dayMs) await applyRetention(sources, Date.now())
     }),
   ]
-  return () => stops.forEach((stop) => stop())
 }
 
 /** Deletes the data that has expired at `now` (ms). One item that fails does not hold up the others. */
