@@ -6,7 +6,7 @@ import { retentionOf } from '../state/rules/retention.ts'
 import type { Archived, StoredOutput } from '../state/state.ts'
 import { type Replica, cluster, hour } from '../cluster/testing/replica.ts'
 import { Transaction } from '../state/transaction.ts'
-import { imageBlobs } from '../store/upkeep/repair-plan.ts'
+import { namedBlobs } from '../store/upkeep/repair-plan.ts'
 import { type NewGroup, regroup } from './regroup.ts'
 
 const at = '2026-03-11T00:00:00.000Z'
@@ -43,7 +43,7 @@ it('retains the image layers of the surviving node after a recovery', () => {
   })
   const { state, node } = recovered(lab)
   expect(state.images.get(digest('1'))?.holders).toEqual([node])
-  expect([...imageBlobs(state, node).kept]).toHaveLength(3)
+  expect([...namedBlobs(state, node).kept]).toHaveLength(3)
 })
 
 it('removes the retention rules in a restore, but not in a recovery', () => {

@@ -1,14 +1,11 @@
 import { type EventCode, holdsResources, isFinal, type StoredReason } from '../../contract/index.ts'
 import { message } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
+import { replicatedContent, type SurvivingCopies } from '../state/replicated-content.ts'
 import { archiveOf, theArchive } from '../state/rules/archive.ts'
-import { allModels } from '../state/models.ts'
-import { setModelHolders } from '../state/rules/holders.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
-import { manifestOf } from '../state/rules/upgrade.ts'
-import { hexOf, isImageMissing } from '../state/images.ts'
+import { isImageMissing } from '../state/images.ts'
 import { failGang, taskEvent } from '../state/rules/status.ts'
-import { replaceVolumeNodes } from '../state/rules/volume-use.ts'
 import {
   type Archived,
   type StoredOutput,
@@ -80,12 +77,11 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   if (!group.keepTokens) for (const key of tx.state.tokens.keys()) tx.delete('tokens', key)
   const lostNodes = replaceNodes(tx, group, member, node)
   const here = copiesHere(group, node)
-  keepWhatIsHere(tx, here)
+  for (const content of Object.values(replicatedContent)) content.recover(tx, here, lostNodes)
   keepEngine(tx, here)
   keepReservations(tx, here)
   keepArchive(tx, here, group.restored?.archived ? [[node, group.restored.archived]] : [])
   stopBackups(tx)
-  replaceVolumeNodes(tx, (was) => here.holders([was])[0] ?? null, lostNodes, here.holdersOf)
   const failedTasks = failLost(tx, group, node)
   const { state: next, events } = tx.end()
   const stored = events.map((event) => {
@@ -120,7 +116,7 @@ function replaceNodes(tx: Transaction, group: NewGroup, member: number, id: stri
 }
 
 /** Returns functions that drop the replicas on lost hosts, and assign the survivor's to the new node. */
-function copiesHere({ survivor, restored }: NewGroup, node: string) {
+function copiesHere({ survivor, restored }: NewGroup, node: string): SurvivingCopies {
   const nodeNow = (was: string | null) => (was !== null && was === survivor ? node : was)
   const holders = (were: readonly string[]) =>
     survivor !== undefined && were.includes(survivor) ? [node] : were.filter(isStorageHolder)
@@ -143,31 +139,7 @@ function copiesHere({ survivor, restored }: NewGroup, node: string) {
     ...attempt(row),
     ...(row.past ? { past: row.past.map(attempt) } : {}),
   })
-  return { nodeNow, holders, holdersOf, task }
-}
-type Here = ReturnType<typeof copiesHere>
-
-function keepWhatIsHere(tx: Transaction, here: Here): void {
-  for (const task of tx.state.tasks.values())
-    if (task.node || task.past || task.artifacts || task.log || task.metrics)
-      tx.put('tasks', task.id, here.task(task))
-  const { blobs } = tx.state
-  const holdersOfBlob = (sha256: string) =>
-    here.holdersOf({ sha256, holders: blobs.get(sha256)?.holders ?? [] })
-  const hasAll = (parts: readonly string[] = []) => parts.every((part) => holdersOfBlob(part).length)
-  for (const [key, blob] of blobs) {
-    const holders = hasAll(blob.tree?.blobs) ? holdersOfBlob(key) : []
-    if (holders.length) tx.put('blobs', key, { ...blob, holders })
-    else tx.delete('blobs', key)
-  }
-  // An image without replicas keeps its name: engines may still have it, and the name must not resolve to another image.
-  for (const [key, image] of tx.state.images)
-    tx.put('images', key, { ...image, holders: here.holdersOf({ ...image, sha256: hexOf(key) }) })
-  for (const row of allModels(tx.state)) setModelHolders(tx, row, here.holdersOf)
-  for (const [key, release] of tx.state.releases) {
-    const files = manifestOf(release).files.map(({ sha256 }) => sha256)
-    tx.put('releases', key, { ...release, holders: hasAll(files) ? holdersOfBlob(files[0] ?? '') : [] })
-  }
+  return { holders, holdersOf, task }
 }
 
 /** This cluster may be a test copy or lack data, so its backups must not become the newest ones unnoticed. */
@@ -180,7 +152,7 @@ function stopBackups(tx: Transaction): void {
 }
 
 /** Retains the survivor's images and image jobs. The jobs of lost hosts are dropped, because they would never finish. */
-function keepEngine(tx: Transaction, here: Here): void {
+function keepEngine(tx: Transaction, here: SurvivingCopies): void {
   for (const [was, row] of tx.state.engineImages) {
     tx.delete('engineImages', was)
     for (const node of here.holders([was])) tx.put('engineImages', node, row)
@@ -191,7 +163,7 @@ function keepEngine(tx: Transaction, here: Here): void {
   }
 }
 
-function keepReservations(tx: Transaction, here: Here): void {
+function keepReservations(tx: Transaction, here: SurvivingCopies): void {
   for (const [key, row] of tx.state.reservations) {
     const nodes = here.holders(row.nodes)
     if (nodes.length) tx.put('reservations', key, { ...row, nodes })
@@ -200,7 +172,11 @@ function keepReservations(tx: Transaction, here: Here): void {
 }
 
 /** Updates the archive's summary to match its converted records. */
-function keepArchive(tx: Transaction, here: Here, restored: [node: string, count: number][]): void {
+function keepArchive(
+  tx: Transaction,
+  here: SurvivingCopies,
+  restored: [node: string, count: number][],
+): void {
   if (!tx.get('archive', theArchive)) return
   const archive = archiveOf(tx.state)
   const holders = new Map(restored)

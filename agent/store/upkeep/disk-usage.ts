@@ -1,9 +1,10 @@
 import type { DiskGroup, DiskShare, DiskUsage } from '../../../contract/cluster/storage.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { projectByNumber } from '../../state/projects.ts'
+import type { StoredItem } from '../../state/replicated-content.ts'
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
-import { inventory, type StoredItem } from './inventory.ts'
+import { inventory } from './inventory.ts'
 
 export interface DataSources {
   readonly cluster: Cluster

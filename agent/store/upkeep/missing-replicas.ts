@@ -5,7 +5,7 @@ import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
 import { streamName } from '../streams/local-streams.ts'
 
 /** Collects the files that this node should store but has lost, with their other replicas. */
-export class Lacking {
+export class MissingBlobs {
   readonly #files = new Map<string, readonly string[]>()
   readonly #held: ReadonlySet<string>
 
@@ -14,7 +14,7 @@ export class Lacking {
   }
 
   /** Records the file if it is missing here and has other replicas. */
-  look(sha256: string, holders: readonly string[]): void {
+  check(sha256: string, holders: readonly string[]): void {
     if (holders.length > 1 && !this.#held.has(sha256)) this.#files.set(sha256, holders)
   }
 

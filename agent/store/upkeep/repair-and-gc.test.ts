@@ -68,7 +68,14 @@ class StateDouble {
     const blob = (sha256: string) => ({ digest: `sha256:${sha256}`, media_type: '', bytes: 1 })
     const about = { os: 'linux', architecture: 'amd64', config: blob(config), layers: layers.map(blob) }
     const { digest } = blob(manifest)
-    const row = { digest, media_type: '', manifests: [{ ...blob(manifest), ...about }], names: [], holders }
+    const row = {
+      digest,
+      media_type: '',
+      manifests: [{ ...blob(manifest), ...about }],
+      names: [],
+      holders,
+      imported_by: 'user:ana',
+    }
     this.state = { ...this.state, images: this.state.images.set(digest, row as unknown as ImageRow) }
   }
 
@@ -231,7 +238,13 @@ describe('garbage collection and repair', () => {
     cluster.nodes('a', 'b')
     const [old, current] = [await collected('a', 'x', 'shared'), await collected('a', 'y', 'shared')]
     const setVersions = (...trees: StoredOutput[]) => {
-      const row = { kind: 'model', id: 'ana/m', status: { versions: trees.map((tree) => ({ tree })) } }
+      const row = {
+        kind: 'model',
+        id: 'ana/m',
+        refs: [],
+        past: [],
+        status: { versions: trees.map((tree) => ({ tree })) },
+      }
       cluster.state = {
         ...cluster.state,
         resources: cluster.state.resources.set('model:ana/m', row as never),

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import { failedWith } from '../../../contract/index.ts'
+import { itemsOfTask, liveItems, replicatedContent } from '../../state/replicated-content.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { archivedTask } from '../metadata/archive.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
@@ -7,16 +8,8 @@ import { isSurplusOn } from '../../state/replication.ts'
 import type { HeldBlob } from '../blobs/local-blobs.ts'
 import { ClockJumps } from './clock-jumps.ts'
 import type { Incoming } from '../blobs/incoming-blobs.ts'
-import {
-  grace,
-  heldBy,
-  imageBlobs,
-  isNamed,
-  isUselessStream,
-  manifestsOf,
-  mayBeSwept,
-} from './repair-plan.ts'
-import { getStreamsBack, Lacking } from './missing-replicas.ts'
+import { grace, isUselessStream, manifestsOf, mayBeSwept, namedBlobs } from './repair-plan.ts'
+import { getStreamsBack, MissingBlobs } from './missing-replicas.ts'
 import { pause } from '../peer-io.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
 import type { ReplicatedStreams } from '../streams/replicated-streams.ts'
@@ -116,14 +109,14 @@ export class RepairAndGc {
     const { cluster, blobs, log } = this.#options
     const unnamed = new Map<string, HeldBlob>()
     for await (const blob of blobs.local.list()) unnamed.set(blob.sha256, blob)
-    const lacking = new Lacking(unnamed.keys())
+    const missing = new MissingBlobs(unnamed.keys())
     const released = new Map<string, number>()
     this.#superseded.beginCollection()
-    const read = await this.#readManifests(unnamed, released, lacking)
+    await this.#readManifests(unnamed, released, missing)
     for (const [sha256, touched] of this.#released) {
       if (unnamed.has(sha256) && !released.has(sha256)) released.set(sha256, touched)
     }
-    const { kept, passing } = imageBlobs(cluster.state(), this.#self)
+    const { kept, held, passing } = namedBlobs(cluster.state(), this.#self)
     for (const sha256 of kept) unnamed.delete(sha256)
     // Layers that were only forwarded to the engine get the shorter grace period.
     for (const [sha256, { touched }] of unnamed)
@@ -133,7 +126,6 @@ export class RepairAndGc {
     // After the clock jumps forward, files of uploads and attempts in progress would look abandoned.
     const isTrue = this.#jumps.sinceLast() >= grace.unknown
     for (const blob of unnamed.values()) {
-      if (isNamed(cluster.state(), this.#self, read, blob.sha256)) continue
       const isExpired =
         mayBeSwept(blob, released, now) && (isTrue || released.get(blob.sha256) === blob.touched)
       if (!isExpired && !this.#superseded.maySweep(blob)) continue
@@ -141,8 +133,8 @@ export class RepairAndGc {
       if (blobs.local.sweep(blob.sha256, blob.touched))
         log.debug({ sha256: blob.sha256 }, 'deleted an unused file')
     }
-    for (const [sha256, holders] of heldBy(cluster.state(), this.#self)) lacking.look(sha256, holders)
-    await lacking.getBack((...file) => blobs.fetch(...file), this.#stopped.signal)
+    for (const [sha256, holders] of held) missing.check(sha256, holders)
+    await missing.getBack((...file) => blobs.fetch(...file), this.#stopped.signal)
   }
 
   /**
@@ -154,8 +146,8 @@ export class RepairAndGc {
   async #readManifests(
     unnamed: Map<string, HeldBlob>,
     released: Map<string, number>,
-    lacking: Lacking,
-  ): Promise<Set<string>> {
+    missing: MissingBlobs,
+  ): Promise<void> {
     const { cluster } = this.#options
     const read = new Set<string>()
     const name = (sha256: string) => {
@@ -172,11 +164,11 @@ export class RepairAndGc {
         read.add(manifest)
         name(manifest)
         const isOurs = holders.includes(this.#self)
-        if (isOurs) lacking.look(manifest, holders)
+        if (isOurs) missing.check(manifest, holders)
         try {
           for await (const sha256 of this.#filesIn(manifest, holders)) {
             name(sha256)
-            if (isOurs) lacking.look(sha256, holders)
+            if (isOurs) missing.check(sha256, holders)
           }
         } catch (error) {
           this.#stopped.signal.throwIfAborted()
@@ -188,18 +180,19 @@ export class RepairAndGc {
     }
     for await (const { sha256, holders } of this.#options.tracking?.blobs() ?? []) {
       if (isNeeded([sha256, holders])) name(sha256)
-      if (holders.includes(this.#self)) lacking.look(sha256, holders)
+      if (holders.includes(this.#self)) missing.check(sha256, holders)
     }
     // List the live manifests first, so that none is missed if its task is archived meanwhile.
-    const before = manifestsOf(cluster.state().tasks.values())
-    for await (const { tasks } of cluster.archive().newestFirst())
-      await readAll([...manifestsOf(tasks)].filter(([, holders]) => holders.includes(this.#self)))
+    const before = manifestsOf(replicatedContent.task.items(cluster.state()))
+    for await (const { tasks } of cluster.archive().newestFirst()) {
+      const archived = manifestsOf(tasks.flatMap((task) => [...itemsOfTask(task)]))
+      await readAll([...archived].filter(([, holders]) => holders.includes(this.#self)))
+    }
     await readAll([...before].filter(isNeeded))
     const next = () =>
-      [...manifestsOf(cluster.state().tasks.values(), cluster.state().resources.values())].filter(
+      [...manifestsOf(liveItems(cluster.state(), 'tree'))].filter(
         (tree) => !read.has(tree[0]) && isNeeded(tree),
       )
     for (let todo = next(); todo.length > 0; todo = next()) await readAll(todo)
-    return read
   }
 }

@@ -1,5 +1,6 @@
 import { Map as ImmutableMap } from 'immutable'
 import { describe, expect, test } from 'vitest'
+import { liveItems } from '../../state/replicated-content.ts'
 import type { NodeRow, State, TaskRow } from '../../state/state.ts'
 import { emptyState } from '../../state/transaction.ts'
 import { grace, isUselessStream, manifestsOf, mayBeSwept } from './repair-plan.ts'
@@ -64,7 +65,7 @@ test('retains a released blob for an hour, and a never-referenced blob for a day
 })
 
 test('lists output manifests with their replica nodes', () => {
-  expect([...manifestsOf(stateOf(['a'], { artifacts: storedOn('a', 'b') }).tasks.values())]).toEqual([
+  expect([...manifestsOf(liveItems(stateOf(['a'], { artifacts: storedOn('a', 'b') })))]).toEqual([
     ['d1', ['a', 'b']],
   ])
 })

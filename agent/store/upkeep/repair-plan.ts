@@ -1,8 +1,6 @@
 import { isFinal } from '../../../contract/index.ts'
-import { blobsOf, hexOf } from '../../state/images.ts'
-import { type ModelRow, treesOfModel } from '../../state/models.ts'
-import type { ResourceRow, State, StoredOutput, StoredTree, TaskRow } from '../../state/state.ts'
-import { treesOfVolume, type VolumeRow } from '../../state/volumes.ts'
+import { liveItems, type StoredItem } from '../../state/replicated-content.ts'
+import type { State, StoredOutput, TaskRow } from '../../state/state.ts'
 import type { HeldBlob } from '../blobs/local-blobs.ts'
 import type { StreamKey } from '../store.ts'
 import type { HeldStream } from '../streams/local-streams.ts'
@@ -44,28 +42,20 @@ export function* streamsHeldBy(tasks: Iterable<TaskRow>, self: string): Generato
       }
 }
 
-/** Returns the trees that a volume or a model retains. */
-export function treesOfResource(row: ResourceRow): StoredTree[] {
-  if (row.kind === 'model') return treesOfModel(row as ModelRow)
-  return row.kind === 'volume' ? treesOfVolume(row as VolumeRow) : []
-}
-
-/** Yields the uploads and image blobs that this agent should store, each with all of its replica nodes. */
-export function* heldBy(state: State, self: string): Generator<[string, readonly string[]]> {
-  for (const [sha256, { holders }] of state.blobs) if (holders.includes(self)) yield [sha256, holders]
-  for (const row of state.images.values())
-    if (row.holders.includes(self)) for (const { digest } of blobsOf(row)) yield [hexOf(digest), row.holders]
-}
-
 /**
- * Returns the digests of image blobs: those that this agent stores for the cluster, and those that it only forwarded.
+ * Sorts the blobs that rows name directly, not through a manifest. This node must retain those in `kept`, is a recorded
+ * replica of those in `held`, and only forwards those in `passing` to its engine.
  */
-export function imageBlobs(state: State, self: string): { kept: Set<string>; passing: Set<string> } {
-  const kept = new Set<string>()
-  const passing = new Set<string>()
-  for (const row of state.images.values())
-    for (const { digest } of blobsOf(row)) (row.holders.includes(self) ? kept : passing).add(hexOf(digest))
-  return { kept, passing }
+export function namedBlobs(state: State, self: string) {
+  const [kept, passing] = [new Set<string>(), new Set<string>()]
+  const held: [sha256: string, holders: readonly string[]][] = []
+  for (const item of [...liveItems(state, 'blob'), ...liveItems(state, 'image')])
+    for (const sha256 of item.form === 'image' ? item.blobs : [item.sha256]) {
+      if (item.holders.includes(self)) held.push([sha256, item.holders])
+      if (item.form === 'image' && !item.holders.includes(self)) passing.add(sha256)
+      else if (!isSurplusOn(state, self, item)) kept.add(sha256)
+    }
+  return { kept, held, passing }
 }
 
 /**
@@ -92,31 +82,18 @@ export function isUselessStream(
 const isForgotten = ({ past = [] }: TaskRow, attempt: number): boolean =>
   attempt < (past.at(1)?.attempt ?? 0) && past.every((one) => one.attempt !== attempt)
 
-/** Whether a row needs this blob on this node. Files listed in manifests are not covered. */
-export function isNamed(state: State, self: string, manifests: ReadonlySet<string>, sha256: string): boolean {
-  const holders = state.blobs.get(sha256)?.holders
-  return (!!holders && !isSurplusOn(state, self, { sha256, holders })) || manifests.has(sha256)
-}
-
 /** Returns the trees that a task retains on nodes: its outputs, those of earlier attempts, and their previous syncs. */
 export const outputTreesOf = (task: TaskRow): StoredOutput[] =>
   [task, ...(task.past ?? [])]
     .flatMap(({ artifacts }) => [artifacts ?? [], artifacts?.previous ?? []].flat())
     .filter((tree) => !isOnStorage(tree))
 
-/** Returns the manifest of each tree of tasks and resources, with its replica nodes. */
-export function manifestsOf(
-  tasks: Iterable<TaskRow>,
-  resources: Iterable<ResourceRow> = [],
-): Map<string, readonly string[]> {
+/** Returns the manifest of each tree among the items, with its replica nodes. Outputs on a storage are left out. */
+export function manifestsOf(items: Iterable<StoredItem>): Map<string, readonly string[]> {
   const manifests = new Map<string, readonly string[]>()
-  const add = ({ sha256, holders }: Pick<StoredOutput, 'sha256' | 'holders'>) =>
-    manifests.set(sha256, [
-      ...(manifests.get(sha256) ?? []).filter((node) => !holders.includes(node)),
-      ...holders,
-    ])
-  for (const row of tasks) outputTreesOf(row).forEach(add)
-  for (const row of resources) treesOfResource(row).forEach(add)
+  for (const item of items)
+    if (item.form === 'tree' && !(item.source === 'task' && isOnStorage(item)))
+      manifests.set(item.sha256, [...new Set([...item.holders, ...(manifests.get(item.sha256) ?? [])])])
   return manifests
 }
 

@@ -7,13 +7,13 @@ import { recall } from '../../cluster/recall.ts'
 import { system } from '../../state/commands.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
 import { workloadRefs } from '../../state/references.ts'
+import { itemsOfTask } from '../../state/replicated-content.ts'
 import { isProtected, isRetained, retentionOf } from '../../state/rules/retention.ts'
 import type { State } from '../../state/state.ts'
 import { period } from '../../time/time-scale.ts'
 import { allWorkloads } from '../metadata/archive.ts'
 import { ClockJumps } from './clock-jumps.ts'
 import { type DataSources, publishTeamUsage } from './disk-usage.ts'
-import { itemsOfTask } from './inventory.ts'
 
 /** `ended` is in ms since 1970. */
 type Candidate = Expiry & { readonly workload: string | null; readonly ended: number }

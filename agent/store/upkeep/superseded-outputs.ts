@@ -1,8 +1,9 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Applied } from '../../state/commands.ts'
+import { treesOfResource } from '../../state/replicated-content.ts'
 import type { StoredOutput, TrackingWrite } from '../../state/state.ts'
 import type { HeldBlob } from '../blobs/local-blobs.ts'
-import { outputTreesOf, treesOfResource } from './repair-plan.ts'
+import { outputTreesOf } from './repair-plan.ts'
 import type { ReplicatedBlobs } from '../blobs/replicated-blobs.ts'
 import { blobsOfTree } from '../trees/manifest.ts'
 
