@@ -16,13 +16,14 @@ if (args[0] === 'agent' && ['start', 'init', 'join'].includes(args[1] ?? '')) {
   raiseCpuPriority()
 }
 
-// `submarine … | head` closes stdout early, which needs no message. The command is cut short, though, and a job
-// that it follows may still fail. 141 is the code of other programs in that case (SIGPIPE).
-for (const stream of [process.stdout, process.stderr])
-  stream.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 141 : 1))
-
-if (args[0] === '--version') process.stdout.write(`${manifest.version}\n`)
+// Even creating `process.stdout` would be a large part of the time that this takes.
+if (args[0] === '--version') process.getBuiltinModule('node:fs').writeSync(1, `${manifest.version}\n`)
 else {
+  // `submarine … | head` closes stdout early, which needs no message. The command is cut short, though, and a job
+  // that it follows may still fail. 141 is the code of other programs in that case (SIGPIPE).
+  for (const stream of [process.stdout, process.stderr])
+    stream.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 141 : 1))
+
   const { runCommand } = await import('./command.ts')
   const { processTerminal } = await import('./terminal.ts')
   const code = await runCommand(processTerminal(), args)

@@ -21,14 +21,15 @@ export interface Terminal {
 export type Style = 'green' | 'red' | 'yellow' | 'cyan' | 'dim' | 'bold'
 
 export function processTerminal(): Terminal {
-  const { stdout, stderr, stdin, env } = process
+  const { stdout, stderr, env } = process
   const colour = wantsColour(stdout.isTTY, env)
   const area = new LiveArea(stderr)
   return {
     env,
     cwd: process.cwd(),
-    stdin,
-    interactive: Boolean(stdin.isTTY && stderr.isTTY),
+    // Node creates the stream on first use, and most commands never read it.
+ get stdin() { return process.stdin },
+    interactive: Boolean(stderr.isTTY && process.stdin.isTTY),
     out: area.above(writerTo(stdout)),
     err: area.above(writerTo(stderr)),
     live: stderr.isTTY && env.TERM !== 'dumb' ? area.show : undefined,

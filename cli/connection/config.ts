@@ -54,7 +54,8 @@ export async function loadConfig(terminal: Terminal): Promise<Config> {
   } catch {
     json = undefined
   }
-  const parsed = Config.safeParse(json)
+  // Compiling the schema would cost more than this one parse.
+  const parsed = Config.safeParse(json, { jitless: true })
   if (parsed.success) return parsed.data
   throw new UsageError(
     `${file} is not a valid configuration file.`,

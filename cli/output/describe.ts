@@ -2,34 +2,21 @@ import { counted } from '../../contract/grammar/counted.ts'
 import { formatModelMount } from '../../contract/kinds/model.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import { tagsOf } from '../../contract/workload/experiment-search.ts'
-import type { Cluster, Event, Experiment, ExperimentSummary, Task } from '../../contract/api/objects.ts'
-import { isolationOf, type Node } from '../../contract/cluster/nodes.ts'
+import type { Cluster, Event, Experiment, Task } from '../../contract/api/objects.ts'
+import type { Node } from '../../contract/cluster/nodes.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import type { Resources } from '../../contract/grammar/resources.ts'
 import type { Reservation } from '../../contract/workload/scheduling.ts'
-import { isFinal, type RunState } from '../../contract/workload/states.ts'
+import { isFinal } from '../../contract/workload/states.ts'
 import { type EarlierAttempt, earlierAttempts, mostEarlier, taskName } from '../../contract/workload/tasks.ts'
-import type { Style, Terminal } from '../terminal.ts'
+import type { Terminal } from '../terminal.ts'
+import { runtimeOf, stateOf } from './experiment-table.ts'
 import { nodeGpus } from './gpus.ts'
 import { type Column, plain, properties, table } from './table.ts'
-import { localTime } from './time.ts'
+import { ago, localTime } from './time.ts'
 import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
 import type { Replication } from '../../contract/cluster/data.ts'
 import { replicationText } from './replication.ts'
-
-const stateStyle: Record<RunState, Style> = {
-  Accepted: 'dim',
-  Queued: 'yellow',
-  Starting: 'cyan',
-  Running: 'cyan',
-  Succeeded: 'green',
-  Failed: 'red',
-  Stopped: 'yellow',
-}
-
-/** Returns the state, marked if a process was killed for lack of memory. */
-const stateOf = (terminal: Terminal, { state, oom_killed }: Pick<Task, 'state' | 'oom_killed'>): string =>
-  terminal.paint(stateStyle[state], state) + (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
 export function oomWarning({ tasks }: Experiment): string | undefined {
@@ -40,17 +27,8 @@ export function oomWarning({ tasks }: Experiment): string | undefined {
   return `A process of ${names} was killed: out of memory (OOM). The results may be incomplete. Request more memory with --memory.`
 }
 
-const ago = (time: string | null): string =>
-  time === null ? '-' : formatDuration(Math.max(0, (Date.now() - Date.parse(time)) / 1000))
-
 const reasonOf = (object: { reason: { code: string; message: string } | null }): string =>
   object.reason ? plain(`${object.reason.message} (${object.reason.code})`) : '-'
-
-/** Returns the task's runtime, marked if it provides no isolation. */
-export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {
-  if (task.runtime === null) return '-'
-  return task.isolation === 'none' ? `${task.runtime} (no isolation)` : task.runtime
-}
 
 /** Returns the node's name. An unreachable node is marked, because the task's state may be stale. */
 const nodeOf = (task: Task): string | null =>
@@ -77,36 +55,6 @@ export function unreachableWarnings(terminal: Terminal, { tasks }: Experiment): 
 
 export const resourcesText = (r: Resources): string =>
   `cpu=${r.cpu} memory=${formatBytes(r.memory)}${r.gpu ? ` gpu=${r.gpu}` : ''}`
-
-const unique = (values: readonly (string | null)[]) =>
-  [...new Set(values.filter((v) => v !== null))].join(',') || '-'
-
-export function experimentTable(terminal: Terminal, experiments: readonly ExperimentSummary[]): string {
-  const columns: Column<ExperimentSummary>[] = [
-    { title: 'ID', cell: (e) => e.id },
-    { title: 'NAME', cell: (e) => e.name },
-    { title: 'STATE', cell: (e) => stateOf(terminal, e) },
-    {
-      title: 'NODE',
-      cell: (e) =>
-        e.spec.cluster ??
-        unique(e.nodes.map(({ name, unreachable }) => (unreachable ? `${name} (unreachable)` : name))),
-    },
-    {
-      title: 'RUNTIME',
-      // A summary does not tell whether a remote task is isolated.
-      cell: (e) =>
-        unique(
-          e.runtimes.map((runtime) =>
-            runtimeOf({ runtime, isolation: runtime === 'remote' ? null : isolationOf(runtime) }),
-          ),
-        ),
-    },
-    { title: 'OWNER', cell: (e) => plain(e.owner) },
-    { title: 'AGE', cell: (e) => ago(e.created_at) },
-  ]
-  return table(columns, experiments)
-}
 
 /** Lists the images, with the digest resolved at submission for those that the cluster stores. */
 function imagesOf({ roles }: Experiment['spec']): string {

@@ -3,7 +3,7 @@ import type { ExperimentSummary } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { describeFailure, exitCodeOf, UsageError } from '../failure.ts'
 import { type Terminal, wantsColour, writerTo } from '../terminal.ts'
-import { experimentTable } from './describe.ts'
+import { experimentTable } from './experiment-table.ts'
 import { plain, table } from './table.ts'
 
 describe('output', () => {

@@ -1,3 +1,5 @@
+import { formatDuration } from '../../contract/grammar/duration.ts'
+
 /** Formats a time in the local time zone, such as `2026-01-31 13:00:05 +01:00`. */
 export function localTime(time: string | number): string {
   const at = new Date(time)
@@ -7,3 +9,8 @@ export function localTime(time: string | number): string {
   const day = `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())}`
   return `${day} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())} ${zone}`
 }
+
+/** Formats how long ago an ISO time was. */
+export const ago = (time: string | null): string =>
+  time === null ? '-' : formatDuration(Math.max(0, (Date.now() - Date.parse(time)) / 1000))
+

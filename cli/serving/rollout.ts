@@ -7,6 +7,7 @@ import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { orInterrupt } from '../verbs/follow.ts'
 import { printReplicaLog } from './logs.ts'
+import { isActive } from './replicas.ts'
 
 const pollMs = 250
 const failureLogLines = 20
@@ -69,8 +70,7 @@ export async function awaitRollout(
   throw new Exit(exitCode.failure, failureText(endpoint))
 }
 
-export const isActive = ({ state }: Endpoint['replicas'][number]): boolean =>
-  state !== 'failed' && state !== 'stopped'
+
 
 function failureText({ id, revision, revisions, stable_revision: stable }: Endpoint): string {
   const reason = plain(revisions.find((one) => one.revision === revision)?.failure?.message ?? '')

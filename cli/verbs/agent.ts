@@ -6,14 +6,8 @@ import type { AgentOptions, PeerAddress } from '../agent-module.ts'
 import { isHostPort } from '../../onboarding/connection/address.ts'
 import { UsageError } from '../failure.ts'
 import type { Tool } from '../tool.ts'
-import {
-  bytesOption,
-  cpuOption,
-  durationOption,
-  hostPortOption,
-  nameOption,
-  integerOption,
-} from './options.ts'
+import { bytesOption, durationOption, hostPortOption, integerOption } from './options.ts'
+import { cpuOption, nameOption } from './schema-options.ts'
 
 export interface StartOptions extends Omit<AgentOptions, 'create' | 'processRuntime'> {
   create?: boolean

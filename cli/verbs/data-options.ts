@@ -8,7 +8,8 @@ import { ProgressLine } from '../output/progress.ts'
 import { plain } from '../output/table.ts'
 import { withFields } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
-import { repeated, datasetOption } from './options.ts'
+import { repeated } from './options.ts'
+import { datasetOption } from './schema-options.ts'
 import { pickFields, unwrap } from '../../contract/flows/document.ts'
 
 export interface DataOptions {

@@ -10,7 +10,8 @@ import { plain, table } from '../output/table.ts'
 import { requireConfirmation, confirm, yesOption } from '../prompt.ts'
 import { type CommonOptions, connected, type Tool, verb, withOutput } from '../tool.ts'
 import { describeArguments } from './help.ts'
-import { nameOption, repeated } from './options.ts'
+import { repeated } from './options.ts'
+import { nameOption } from './schema-options.ts'
 
 type HostOptions = HostBatchOptions & CommonOptions
 

@@ -21,7 +21,7 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
 import { logInWithBrowser } from './device-login.ts'
 import { newPassword } from './account.ts'
-import { nameOption } from './options.ts'
+import { nameOption } from './schema-options.ts'
 
 interface LoginOptions extends CommonOptions, TrustOptions {
   user?: string

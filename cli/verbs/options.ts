@@ -1,18 +1,12 @@
 import { InvalidArgumentError } from 'commander'
 import { parseDuration } from '../../contract/grammar/duration.ts'
 import { parseSize } from '../../contract/grammar/bytes.ts'
-import { parseCpu, parseGpu } from '../../contract/grammar/resources.ts'
-import { parseSince, sinceExpected } from '../../contract/grammar/since.ts'
-import { Name } from '../../contract/grammar/text.ts'
 import { isHostPort } from '../../onboarding/connection/address.ts'
-import { parseMount } from '../../contract/cluster/policy.ts'
-import { parseModelMount } from '../../contract/kinds/model.ts'
-import { parseVolumeMount } from '../../contract/kinds/volume.ts'
-import { parseDatasetMount } from '../../contract/kinds/dataset.ts'
 
 // Parsers for option values. Commander turns their errors into usage errors that name the option.
 
-const reader =
+/** Converts a parser that returns `{ error }` to one that throws. */
+export const reader =
   <T>(parse: (text: string) => T) =>
   (text: string) => {
     const value = parse(text)
@@ -21,9 +15,7 @@ const reader =
     return value as Exclude<T, { error: string }>
   }
 
-export const cpuOption = reader(parseCpu)
 export const bytesOption = reader(parseSize)
-export const gpuOption = reader(parseGpu)
 export const durationOption = reader(parseDuration)
 
 /** Parses a grace period, from 0 to 1 hour, into seconds. */
@@ -32,11 +24,6 @@ export function graceOption(text: string): number {
   if (seconds <= 3600) return seconds
   throw new InvalidArgumentError('expected at most 1h.')
 }
-
-export const nameOption = reader((text) => {
-  const parsed = Name.safeParse(text)
-  return parsed.success ? text : { error: parsed.error.issues[0]?.message ?? 'expected a name' }
-})
 
 /** Returns a case-insensitive parser for one of the given values. */
 export const oneOf = (all: readonly string[]) =>
@@ -58,9 +45,6 @@ export const integerOption = (from: number, to: number) =>
       ? value
       : { error: `expected a whole number from ${from} to ${to}` }
   })
-
-/** Parses an RFC 3339 time, or a duration before now such as `10m`, into an ISO time. */
-export const sinceOption = reader((text) => parseSince(text, Date.now()) ?? { error: sinceExpected })
 
 /** Parses a repeatable `KEY=VALUE` option. An empty value becomes null, which removes the tag. */
 export const tagOption = (
@@ -87,7 +71,3 @@ export const repeatedValid = (parse: (text: string) => object) => (text: string,
   reader(parse)(text)
   return repeated(text, before)
 }
-export const datasetOption = repeatedValid(parseDatasetMount)
-export const modelOption = repeatedValid(parseModelMount)
-export const mountOption = repeatedValid(parseMount)
-export const volumeOption = repeatedValid(parseVolumeMount)

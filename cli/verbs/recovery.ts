@@ -8,7 +8,8 @@ import { requireConfirmation, confirmByTyping, confirmationRequired, yesOption }
 import { type CommonOptions, type Tool, withOutput } from '../tool.ts'
 import { knownPassphrase, type PassphraseOptions, passphraseOption } from './backup.ts'
 import { readingBackup, type SourceOptions, withBackupSource } from './full-backup.ts'
-import { hostPortOption, nameOption } from './options.ts'
+import { hostPortOption } from './options.ts'
+import { nameOption } from './schema-options.ts'
 
 interface RestoreOptions extends SourceOptions, PassphraseOptions {
   data: string

@@ -1,7 +1,8 @@
 import { type Command, Option } from 'commander'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
-import { bytesOption, cpuOption, gpuOption, repeated, mountOption } from './options.ts'
+import { bytesOption, repeated } from './options.ts'
+import { cpuOption, gpuOption, mountOption } from './schema-options.ts'
 import { definedFields } from './partial-update.ts'
 
 /** The options that `run` and `serve` share. */

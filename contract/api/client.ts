@@ -4,6 +4,9 @@ import { isProblem, ProblemError } from './problem.ts'
 import type { Route } from './route.ts'
 import { type RouteId, type Routes, routes } from './routes.ts'
 
+/** The fields of a route that the client reads. The bundled CLI has no others. */
+export type ClientRoute = Pick<Route, 'method' | 'path' | 'stream'>
+
 type In<T> = T extends z.ZodType ? z.input<T> : never
 type Out<T> = T extends z.ZodType ? z.output<T> : undefined
 type ParamNames<P extends string> = P extends `${string}{${infer Name}}${infer Rest}`
@@ -53,7 +56,7 @@ export function createClient(send: Send): Client {
     input: AnyInput,
     body?: NonNullable<RequestInit['body']>,
   ): Promise<Response> {
-    const route: Route = routes[id]
+    const route: ClientRoute = routes[id]
     const headers: Record<string, string> = { accept: acceptOf(route), ...input.headers }
     if (body !== undefined) headers['content-type'] ??= 'application/octet-stream'
     else if (input.body !== undefined) headers['content-type'] = 'application/json'
@@ -92,7 +95,7 @@ interface AnyInput {
 }
 
 /** Returns the URL of a route, with its parameters and query filled in. */
-export function urlOf(route: Route, input: Pick<AnyInput, 'params' | 'query'>): string {
+export function urlOf(route: ClientRoute, input: Pick<AnyInput, 'params' | 'query'>): string {
   const path = route.path.replaceAll(/\{(\w+)(\*?)\}/g, (_, name: string, rest: string) => {
     const value = input.params?.[name] ?? ''
     return rest ? value.split('/').map(encodeURIComponent).join('/') : encodeURIComponent(value)
@@ -104,7 +107,7 @@ export function urlOf(route: Route, input: Pick<AnyInput, 'params' | 'query'>): 
   return `/api/v2${path}${query.size ? `?${query.toString()}` : ''}`
 }
 
-const acceptOf = (route: Route) =>
+const acceptOf = (route: ClientRoute) =>
   route.stream === 'events' ? 'text/event-stream' : route.stream === 'bytes' ? '*/*' : 'application/json'
 
 /** Returns the ProblemError of a failed response. Other error bodies, such as a proxy's page, become `internal`. */

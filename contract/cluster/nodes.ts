@@ -90,9 +90,7 @@ export type GpuProcess = z.infer<typeof GpuProcess>
 
 export const RuntimeName = z.enum(['docker', 'process', 'remote']).meta({ id: 'RuntimeName' })
 export type RuntimeName = z.infer<typeof RuntimeName>
-/** Returns the isolation that a runtime gives its tasks. */
-export const isolationOf = (runtime: RuntimeName): 'container' | 'none' =>
-  runtime === 'docker' ? 'container' : 'none'
+
 
 export const Architecture = z.enum(['x64', 'arm64'])
 export type Architecture = z.infer<typeof Architecture>

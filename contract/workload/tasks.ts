@@ -1,3 +1,4 @@
+import type { RuntimeName } from '../cluster/nodes.ts'
 import type { Experiment, ExperimentSummary, Task } from '../api/objects.ts'
 import { commandText } from './command-text.ts'
 
@@ -74,3 +75,7 @@ export function summaryOf({
     },
   }
 }
+
+/** Returns the isolation that a runtime gives its tasks. */
+export const isolationOf = (runtime: RuntimeName): 'container' | 'none' =>
+  runtime === 'docker' ? 'container' : 'none'

@@ -1,6 +1,9 @@
-import { builtinModules } from 'node:module'
+import { isBuiltin } from 'node:module'
 import path from 'node:path'
 import { build, type Plugin } from 'vite'
+import type { ClientRoute } from '../../contract/api/client.ts'
+import type { Route } from '../../contract/api/route.ts'
+import { routes } from '../../contract/api/routes.ts'
 
 const here = import.meta.dirname
 const root = path.resolve(here, '../..')
@@ -19,6 +22,17 @@ const duckDbBinding = levelBinding.replace('classic-level', 'duckdb')
 /** Other native bindings are optional. They are stubbed, so that the bundle does not depend on the build machine. */
 const noBinding = `throw new Error('not part of the bundle')`
 
+/** In a single file, Node would load every imported built-in module at the start. This wrapper loads it with its importer. */
+const builtinPrefix = '\0builtin:'
+
+/** All that the API client reads of each route. The real table builds every schema, which takes longer than most commands. */
+const clientRoutes = Object.fromEntries(
+  Object.entries<Route>(routes).map(([id, { method, path, stream }]): [string, ClientRoute] => [
+    id,
+    { method, path, ...(stream && { stream }) },
+  ]),
+)
+
 interface BundleOptions {
   readonly codeSplitting?: boolean
   /** Builds the CLI that users install: without the agent, and for the oldest Node.js that the installers accept. */
@@ -31,13 +45,19 @@ function inBundle(version: string, standalone: boolean): Plugin {
     enforce: 'pre',
     async resolveId(source, importer) {
       if (source.endsWith('.node')) return '\0no-binding'
+      if (isBuiltin(source)) return builtinPrefix + source
       if (!source.startsWith('.') || !importer) return null
       const found = path.relative(root, path.resolve(path.dirname(importer), source))
+      if (found === 'contract/api/routes.ts' && importer.endsWith('/contract/api/client.ts'))
+        return '\0client-routes'
       const instead = standalone && found === 'cli/load-agent.ts' ? 'no-agent.ts' : replaced[found]
       return instead === undefined ? null : path.join(here, 'in-bundle', instead)
     },
     load(id) {
       if (id === path.join(root, 'package.json')) return JSON.stringify({ version })
+      if (id === '\0client-routes') return `export const routes = ${JSON.stringify(clientRoutes)}`
+      if (id.startsWith(builtinPrefix))
+        return `module.exports = process.getBuiltinModule('${id.slice(builtinPrefix.length)}')`
       if (id === '\0no-binding') return noBinding
       if (id.endsWith('/@duckdb/node-bindings/duckdb.js')) return duckDbBinding
       return id.endsWith('/classic-level/binding.js') ? levelBinding : null
@@ -69,11 +89,15 @@ async function bundle(
       minify: false,
       rolldownOptions: {
         input: { [name]: path.join(root, entry) },
-        external: [...builtinModules, ...builtinModules.map((one) => `node:${one}`)],
+        external: (id) => (standalone ? id === 'node:module' : isBuiltin(id)),
+        optimization: { pifeForModuleWrappers: !process.env.NOP },
         output: {
           entryFileNames: standalone ? '[name].mjs' : '[name].js',
           chunkFileNames: '[name].js',
           codeSplitting,
+          // Node reads and checksums the whole file at every start, which is fastest for short ASCII text.
+          ...(standalone &&
+            !process.env.NOMIN && { minify: { compress: true, mangle: true, codegen: { asciiOnly: true } } }),
         },
       },
     },

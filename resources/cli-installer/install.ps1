@@ -29,7 +29,7 @@
     [IO.File]::Delete($download)
   }
   # A .cmd file runs under every execution policy, and in cmd.exe too.
-  Set-Content -LiteralPath (Join-Path $directory 'submarine.cmd') -Encoding Ascii -Value '@node "%~dp0submarine.mjs" %*'
+  Set-Content -LiteralPath (Join-Path $directory 'submarine.cmd') -Encoding Ascii -Value '@setlocal', '@set "NODE_COMPILE_CACHE=%~dp0compiled"', '@node "%~dp0submarine.mjs" %*'
   Write-Host "Installed submarine $version in $directory."
 
   node $cli context add '@ORIGIN@' --trust-fingerprint '@CA_SHA256@'

@@ -52,6 +52,8 @@ write_launcher() {
 directory='$(printf '%s' "$directory" | sed "s/'/'\\\\''/g")'
 node=\$directory/node
 [ -x "\$node" ] || node=node
+# Under sudo, root must not read or write the user's cache.
+[ ! -O "\${HOME:-}" ] || export NODE_COMPILE_CACHE="\${XDG_CACHE_HOME:-\$HOME/.cache}/submarine/compiled"
 exec "\$node" "\$directory/submarine.mjs" "\$@"
 END
   chmod 755 "$work/submarine"

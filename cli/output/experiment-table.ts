@@ -1,0 +1,57 @@
+import type { ExperimentSummary, Task } from '../../contract/api/objects.ts'
+import type { RunState } from '../../contract/workload/states.ts'
+import { isolationOf } from '../../contract/workload/tasks.ts'
+import type { Style, Terminal } from '../terminal.ts'
+import { type Column, plain, table } from './table.ts'
+import { ago } from './time.ts'
+
+const stateStyle: Record<RunState, Style> = {
+  Accepted: 'dim',
+  Queued: 'yellow',
+  Starting: 'cyan',
+  Running: 'cyan',
+  Succeeded: 'green',
+  Failed: 'red',
+  Stopped: 'yellow',
+}
+
+/** Returns the state, marked if a process was killed for lack of memory. */
+export const stateOf = (terminal: Terminal, { state, oom_killed }: Pick<Task, 'state' | 'oom_killed'>): string =>
+  terminal.paint(stateStyle[state], state) + (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
+
+/** Returns the task's runtime, marked if it provides no isolation. */
+export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {
+  if (task.runtime === null) return '-'
+  return task.isolation === 'none' ? `${task.runtime} (no isolation)` : task.runtime
+}
+
+const unique = (values: readonly (string | null)[]) =>
+  [...new Set(values.filter((v) => v !== null))].join(',') || '-'
+
+export function experimentTable(terminal: Terminal, experiments: readonly ExperimentSummary[]): string {
+  const columns: Column<ExperimentSummary>[] = [
+    { title: 'ID', cell: (e) => e.id },
+    { title: 'NAME', cell: (e) => e.name },
+    { title: 'STATE', cell: (e) => stateOf(terminal, e) },
+    {
+      title: 'NODE',
+      cell: (e) =>
+        e.spec.cluster ??
+        unique(e.nodes.map(({ name, unreachable }) => (unreachable ? `${name} (unreachable)` : name))),
+    },
+    {
+      title: 'RUNTIME',
+      // A summary does not tell whether a remote task is isolated.
+      cell: (e) =>
+        unique(
+          e.runtimes.map((runtime) =>
+            runtimeOf({ runtime, isolation: runtime === 'remote' ? null : isolationOf(runtime) }),
+          ),
+        ),
+    },
+    { title: 'OWNER', cell: (e) => plain(e.owner) },
+    { title: 'AGE', cell: (e) => ago(e.created_at) },
+  ]
+  return table(columns, experiments)
+}
+
