@@ -38,7 +38,7 @@ const deviceColumns: Column<Device>[] = [
   { title: 'POWER', cell: ({ usage }) => figure(usage?.power_w, ' W') },
   { title: 'NUMA', cell: ({ gpu }) => String(gpu.numa ?? '-') },
   { title: 'LINKS', cell: linksOf },
-  { title: 'STATUS', cell: useOf },
+  { title: 'STATE', cell: useOf },
   { title: 'UUID', cell: ({ gpu }) => plain(gpu.uuid) },
 ]
 
@@ -74,7 +74,7 @@ function linksOf({ gpu }: Device): string {
 function useOf({ gpu, usage, held, pooled }: Device): string {
   const fault = gpu.fault ?? usage?.fault
   if (fault) return plain(held.length ? `${held.join(', ')} (${fault.code})` : `UNAVAILABLE: ${fault.code}`)
-  if (gpu.mig_mode) return 'MIG enabled'
+  if (gpu.mig_mode) return 'partitioned (MIG)'
   const shared = gpu.shared ? ' (shared, no isolation)' : ''
   if (held.length) return plain(held.join(', ')) + shared
   if (!pooled) return 'UNAVAILABLE: not assigned to this node'

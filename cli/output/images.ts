@@ -7,12 +7,13 @@ type OnNode = Image['nodes'][number]
 const platformsOf = ({ platforms }: Image) =>
   [...new Set(platforms.map(({ architecture }) => architecture))].map(plain).join(',') || '-'
 
-/** Returns an image's state on a node. `pulled`: it is in the Docker Engine. `replica`: the node stores a replica. */
+/** Returns an image's state on a node. `ready`: it is in the Docker Engine. `replica`: the node stores a replica. */
 export function stateOn({ engine, layers, pull, job }: OnNode): string {
   if (pull) return pull.total ? `pulling ${Math.floor((pull.bytes / pull.total) * 100)} %` : 'pulling'
-  if (job?.reason) return `${job.kind} failed`
+  if (job?.reason) return job.kind === 'pull' ? 'pull failed' : 'removal failed'
   if (job) return job.kind === 'pull' ? 'pull pending' : 'removal pending'
-  return [...(engine ? ['pulled'] : []), ...(layers ? ['replica'] : [])].join('+') || '-'
+  if (engine) return layers ? 'ready, has replica' : 'ready'
+  return layers ? 'replica only' : '-'
 }
 
 /** Formats images as a table with one column per node. */

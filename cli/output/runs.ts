@@ -1,5 +1,5 @@
 import { formatDuration } from '../../contract/grammar/duration.ts'
-import type { MetricSummary, Run } from '../../contract/tracking/run.ts'
+import { type MetricSummary, type Run, stateOfRun } from '../../contract/tracking/run.ts'
 import { commandText } from '../../contract/workload/command-text.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
@@ -35,7 +35,7 @@ export function runTable(
     { title: 'ID', cell: ({ id }) => id },
     { title: 'NAME', cell: ({ name }) => plain(name).slice(0, 40) },
     { title: 'PROJECT', cell: ({ project }) => project },
-    { title: 'STATUS', cell: ({ status }) => status },
+    { title: 'STATE', cell: ({ status }) => stateOfRun[status] },
     ...shown.map((key) => ({ title: plain(key), cell: (run: Run) => valueOf(run, key) })),
   ]
   return table(columns, runs)
@@ -58,7 +58,7 @@ export function describeRun(run: Run): string {
     ['run', `${run.name} (${run.id})`],
     ['project', run.project],
     ['owner', run.owner],
-    ['status', run.status + (run.deleted ? ' (deleted)' : '')],
+    ['state', stateOfRun[run.status] + (run.deleted ? ' (deleted)' : '')],
     ['reason', run.reason?.message],
     ['started', localTime(start_time)],
     ['duration', end_time === null ? '' : formatDuration(Math.max(0, end_time - start_time) / 1000)],

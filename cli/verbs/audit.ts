@@ -77,7 +77,7 @@ const columns: Column<AuditRecord>[] = [
     cell: ({ object }) => plain(object.id === null ? object.kind : `${object.kind}/${object.id}`),
   },
   {
-    title: 'DECISION',
+    title: 'RESULT',
     cell: ({ decision, code, count }) =>
       `${decision}${code ? `: ${plain(code)}` : ''}${count > 1 ? ` (${count} times)` : ''}`,
   },

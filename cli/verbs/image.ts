@@ -77,7 +77,7 @@ function listVerbs(image: Command, tool: Tool): void {
   readVerb(
     image,
     'list',
-    'List images and their state on each node\n\n"pulled" means that the image is in the node\'s Docker Engine. "replica" means that the node stores a replica of an imported image.',
+    'List images and their state on each node\n\n"ready" means that the image is in the node\'s Docker Engine. "replica" means that the node stores a replica of an imported image.',
   )
     .option('--imported', 'Show only imported images')
     .action((options: CommonOptions & { imported?: boolean }) =>

@@ -38,6 +38,7 @@ export function tokenVerbs(parent: Command, tool: Tool): void {
     )
   deleteVerb(token, tool, {
     names: 'IDs of API tokens or logins, from `submarine account token list`',
+    note: 'Deleting a token revokes it at once.',
     remove: (client, name) => client.call('tokens.delete', { params: { token: name } }),
   })
   describeArguments(token, { name: 'Name that identifies the token' })

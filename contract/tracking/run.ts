@@ -4,9 +4,19 @@ import { MetricBatch, MetricValue } from '../api/objects.ts'
 import { Reason } from '../api/reason.ts'
 import { Resources } from '../grammar/resources.ts'
 import { line } from '../grammar/text.ts'
+import type { RunState } from '../workload/states.ts'
 
 export const runStatuses = ['RUNNING', 'SCHEDULED', 'FINISHED', 'FAILED', 'KILLED'] as const
 export type RunStatus = (typeof runStatuses)[number]
+
+/** The state that the CLI and the console show for each of MLflow's statuses. */
+export const stateOfRun: Readonly<Record<RunStatus, RunState>> = {
+  SCHEDULED: 'Queued',
+  RUNNING: 'Running',
+  FINISHED: 'Succeeded',
+  FAILED: 'Failed',
+  KILLED: 'Stopped',
+}
 
 /** The tag that holds the ID of a nested run's parent. */
 export const parentTag = 'mlflow.parentRunId'

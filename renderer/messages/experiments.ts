@@ -56,7 +56,7 @@ export const t = texts({
   notDuration: ['Enter a duration such as 2h or 30m.', '请输入时长，例如 2h 或 30m。'],
   extended: [(name: string) => `Extended the time limit of ${name}`, (name) => `已延长 ${name} 的时限`],
   endsBy: ['time limit expires {when}', '时限于 {when} 到期'],
-  runAgain: ['Run again', '再次运行'],
+  rerun: ['Rerun', '再次运行'],
   submittedAgain: [(name: string) => `Resubmitted ${name}`, (name) => `已重新提交 ${name}`],
   notSubmitted: [(name: string) => `Failed to submit ${name}`, (name) => `无法提交 ${name}`],
   clone: ['Clone', '克隆'],

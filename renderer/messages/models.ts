@@ -4,7 +4,7 @@ export const t = texts({
   create: ['Register model', '注册模型'],
   empty: ['No models', '没有模型'],
   hint: [
-    'A model is a named set of files with versions. You can deploy it, or mount it in an experiment.',
+    'A model is a named set of files with versions. You can serve it, or mount it in an experiment.',
     '模型是一组带版本的命名文件，可以部署，也可以挂载到实验中。',
   ],
   deleteEffect: ['All versions and their files are deleted.', '将删除所有版本及其文件。'],
@@ -24,7 +24,7 @@ export const t = texts({
   ],
   tags: ['Tags', '标签'],
   tagsHint: ['One KEY=VALUE per line.', '每行一个 KEY=VALUE。'],
-  deploy: ['Deploy', '部署'],
+  deploy: ['Serve', '部署'],
   newVersion: ['New version', '新建版本'],
   deleteVersionEffect: ['The files of this version are deleted.', '将删除此版本的文件。'],
   nameHint: ['An existing model gets a new version.', '如果模型已存在，将添加一个新版本。'],

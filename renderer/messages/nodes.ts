@@ -122,7 +122,7 @@ export const t = texts({
   cordon: ['Cordon', '停止调度'],
   uncordon: ['Uncordon', '恢复调度'],
   drain: ['Drain', '排空'],
-  confirmDown: ['Mark as down', '标记为宕机'],
+  confirmDown: ['Confirm down', '确认宕机'],
   nodeCordoned: [(node: string) => `Cordoned ${node}`, (node) => `已停止向 ${node} 调度`],
   notCordoned: [(node: string) => `Failed to cordon ${node}`, (node) => `无法停止向 ${node} 调度`],
   nodeUncordoned: [(node: string) => `Uncordoned ${node}`, (node) => `已恢复向 ${node} 调度`],
@@ -132,8 +132,8 @@ export const t = texts({
     (node) => `已将 ${node} 标记为宕机并释放其任务`,
   ],
   notConfirmed: [(node: string) => `Failed to mark ${node} as down`, (node) => `无法将 ${node} 标记为宕机`],
-  markDownTitle: [(node: string) => `Mark ${node} as down?`, (node) => `将 ${node} 标记为宕机？`],
-  markDown: ['Mark as down', '标记为宕机'],
+  markDownTitle: [(node: string) => `Confirm that ${node} is down?`, (node) => `确认 ${node} 已宕机？`],
+  markDown: ['Confirm down', '确认宕机'],
   markDownEffect: [
     (held: number) =>
       `Continue only if you are sure that the node is down. Its ${tasks(held)} will be marked as lost and may restart on other nodes. If the node is still running, tasks may run twice. The event log records this action under your name.`,
@@ -225,7 +225,7 @@ export const cards = texts({
   process: ['Process', '进程'],
   pid: ['PID', 'PID'],
   unknownUser: ['unknown user', '未知用户'],
-  foreign: ['external, blocking', '外部，阻止分配'],
+  foreign: ['external (blocks GPU)', '外部，阻止分配'],
   foreignWhy: [
     'Started outside the cluster. This GPU cannot be allocated while the process runs.',
     '在集群之外启动。该进程运行期间不会分配此 GPU。',

@@ -52,8 +52,8 @@ export const t = texts({
     (url) => `凭据会先在 ${url} 上测试，然后保存为机密。要退出登录，请删除该机密。`,
   ],
   method: ['Login method', '登录方式'],
-  check: ['Test connection', '测试连接'],
-  checkOne: [(id: string) => `Test connection to ${id}`, (id) => `测试连接 ${id}`],
+  check: ['Check connection', '检查连接'],
+  checkOne: [(id: string) => `Check connection to ${id}`, (id) => `检查连接 ${id}`],
   connected: [
     (id: string, secret: string | null) =>
       `Connected to ${id} ${secret ? `with the secret ${secret}` : 'without credentials'}`,

@@ -25,11 +25,11 @@ export const t = texts({
     (done, all) => `${all} 个 Agent 中已完成 ${done} 个`,
   ],
   inProgress: [
-    'Agents are updated one at a time, with the leader last. Tasks keep running.',
+    'Agents are upgraded one at a time, with the leader last. Tasks keep running.',
     '逐个升级 Agent，Leader 最后。任务继续运行。',
   ],
   waiting: ['waiting', '等待中'],
-  upgrading: ['updating', '更新中'],
+  upgrading: ['upgrading', '升级中'],
   done: ['done', '完成'],
   manual: ['manual upgrade', '需手动升级'],
   manualHint: [

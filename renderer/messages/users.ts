@@ -5,7 +5,7 @@ export const t = texts({
   teams: ['Teams', '团队'],
   yourTokens: ['Your tokens', '我的令牌'],
   role: ['Role', '角色'],
-  account: ['Status', '状态'],
+  account: ['State', '状态'],
   lastLogin: ['Last login', '最近登录'],
   never: ['never', '从未'],
   create: ['Create', '创建'],

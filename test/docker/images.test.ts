@@ -146,10 +146,10 @@ describe('images without a registry', needs.engine, () => {
     expect((await get('lab/base:v1')).last_used_at).not.toBeNull()
     const [head, line] = (await cli('image', 'list')).split('\n')
     expect(head).toMatch(/^NAME .* host-1 +host-2 +host-3$/)
-    expect(line?.match(/pulled(\+replica)?/g)?.toSorted()).toEqual([
-      'pulled',
-      'pulled+replica',
-      'pulled+replica',
+    expect(line?.match(/ready(, has replica)?/g)?.toSorted()).toEqual([
+      'ready',
+      'ready, has replica',
+      'ready, has replica',
     ])
     for (const { docker } of engines) {
       const all = await imagesOf(docker)

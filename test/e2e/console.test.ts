@@ -266,7 +266,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => experiment.state(), later).toBe('Stopped')
 
     const main = page.getByRole('main')
-    await main.getByRole('button', { name: 'Run again' }).click()
+    await main.getByRole('button', { name: 'Rerun' }).click()
     await expect.poll(() => experiment.id, soon).not.toBe(id)
     const second = experiment.id
     await main.getByRole('button', { name: 'Extend time limit' }).click()

@@ -116,7 +116,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await fill({ 'Secret access key': s3.credentials.secret_key })
     await save('Log in')
     await ui.main.getByText('Logged in', { exact: true }).waitFor()
-    await click('Test connection to admin/lab')
+    await click('Check connection to admin/lab')
     await ui.toasts.getByText('with the secret admin/storage.admin.lab').waitFor()
     await accessible()
   })
@@ -174,7 +174,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await ui.main.getByText(first.slice(0, 12)).waitFor()
     await accessible()
     git.git('vision.git', 'tag', '--force', 'v1')
-    await click('Run again')
+    await click('Rerun')
     await visit.page.waitForURL((url) => !url.pathname.endsWith(id))
     expect((await ended()).spec).toEqual(spec)
 

@@ -94,7 +94,7 @@ describe('serving in the console', needs.chromium, () => {
     await submit()
 
     await visit.goto('/models?model=admin/iris')
-    await click('Deploy admin/iris@1')
+    await click('Serve admin/iris@1')
     await field('Runtime').selectOption('tiny')
     await field('Resources per replica').fill(resources)
     await field('Code').setInputFiles(file('server.cjs', serverScript))
@@ -152,12 +152,10 @@ describe('serving in the console', needs.chromium, () => {
       env: { A: 'b' },
       resources: { cpu: 0.1, memory: '256Mi' },
     }
-    await lab
-      .client()
-      .call('endpoints.put', {
-        params: { endpoint: 'iris' },
-        body: { ...unchanged, model, idle_seconds: 77 },
-      })
+    await lab.client().call('endpoints.put', {
+      params: { endpoint: 'iris' },
+      body: { ...unchanged, model, idle_seconds: 77 },
+    })
     await expect.poll(async () => (await endpoint()).stable_revision).toBe(2)
 
     // Other pages link to a replica as they do to an experiment.

@@ -20,7 +20,7 @@
   import ShareExperiment from '../sharing/ShareExperiment.svelte'
   import { asked, canDelete, canExtend, canStop, deleteAll, stopAll, stopEffect } from './actions.ts'
   import ExtendTime from './ExtendTime.svelte'
-  import { runAgain } from './run-again.ts'
+  import { rerun } from './run-again.ts'
 
   const { experiment }: { experiment: Experiment } = $props()
   const shell = getConsole()
@@ -38,7 +38,7 @@
   let again = $state(false)
   async function repeat() {
     again = true
-    await runAgain(shell, experiment)
+    await rerun(shell, experiment)
     again = false
   }
 
@@ -58,7 +58,7 @@
   <Button icon={ClockPlus} onclick={() => (extending = true)}>{t.extend}</Button>
 {/if}
 {#if hasDocument && isFinal(experiment.state) && !experiment.spec.interactive && shell.login.may('experiments.create')}
-  <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.runAgain}</Button>
+  <Button icon={RotateCw} busy={again} onclick={() => void repeat()}>{t.rerun}</Button>
 {/if}
 {#if hasDocument && shell.login.may('experiments.create')}
   <Button icon={CopyPlus} href={href(editor, undefined, { from: experiment.id })}>{t.clone}</Button>

@@ -6,7 +6,7 @@ import { href } from '../../app/routes.ts'
 import { t } from '../../messages/experiments.ts'
 
 /** Resubmits an experiment with the same spec and name, and opens the new experiment. */
-export async function runAgain(
+export async function rerun(
   { api, notices, router }: Console,
   { id, name, spec, progress }: Experiment,
 ): Promise<void> {

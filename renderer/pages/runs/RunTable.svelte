@@ -1,6 +1,6 @@
 <script lang="ts">
   import Nested from '@lucide/svelte/icons/corner-down-right'
-  import { parentTag, type Run } from '../../../contract/tracking/run.ts'
+  import { parentTag, type Run, stateOfRun } from '../../../contract/tracking/run.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { localized } from '../../messages/localized.ts'
@@ -13,7 +13,7 @@
   import type { Column, Sort } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
   import { splitField, titleOf, valueOf } from './fields.ts'
-  import { commandOf, runSubject, stateOf, timeOf } from './subjects.ts'
+  import { commandOf, runSubject, timeOf } from './subjects.ts'
   import { nested, parseSort, sortText } from './table-view.ts'
 
   /** `selection` can also hold runs of other pages. */
@@ -62,7 +62,7 @@
   </span>
 {/snippet}
 {#snippet cell(run: Run, field: string)}
-  {#if field === 'attributes.status'}<Status state={stateOf[run.status]} />
+  {#if field === 'attributes.status'}<Status state={stateOfRun[run.status]} />
   {:else if field === 'attributes.start_time'}<Time at={timeOf(run.start_time)} relative />
   {:else if field === 'attributes.duration'}<Duration
       from={timeOf(run.start_time)}

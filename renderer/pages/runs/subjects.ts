@@ -5,7 +5,7 @@ import {
   parentTag,
   type Run,
   type RunSeries,
-  type RunStatus,
+  stateOfRun,
 } from '../../../contract/tracking/run.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 import type { RunState } from '../../../contract/workload/states.ts'
@@ -36,14 +36,6 @@ export interface Subject {
   readonly metrics: ReadonlyMap<string, SubjectMetric>
 }
 
-export const stateOf: Readonly<Record<RunStatus, RunState>> = {
-  SCHEDULED: 'Queued',
-  RUNNING: 'Running',
-  FINISHED: 'Succeeded',
-  FAILED: 'Failed',
-  KILLED: 'Stopped',
-}
-
 /** The tags in which MLflow's client records the script and its commit. */
 export const sourceTags = { script: 'mlflow.source.name', commit: 'mlflow.source.git.commit' } as const
 
@@ -72,7 +64,7 @@ export function runSubject(run: Run): Subject {
     name: name || id,
     href: href('run', { id }),
     owner,
-    state: stateOf[run.status],
+    state: stateOfRun[run.status],
     started_at: timeOf(run.start_time),
     finished_at: timeOf(run.end_time),
     experiment: job?.experiment,
