@@ -5,7 +5,7 @@ import type { Experiment } from '../contract/api/objects.ts'
 import { ProblemError } from '../contract/api/problem.ts'
 import { makeAuthority } from './testing/certificates.ts'
 import { formatFingerprint } from '../onboarding/connection/trust.ts'
-import { runCli, signedInCluster, startCli } from './testing/run-cli.ts'
+import { followCli, runCli, signedInCluster, startCli } from './testing/run-cli.ts'
 
 const spec = { name: 'train', command: 'true' }
 type LoggedInCluster = Awaited<ReturnType<typeof signedInCluster>>
@@ -330,7 +330,7 @@ describe('submit', () => {
 
   it("prints the experiment ID, and exits with the task's exit code under --wait", async () => {
     expect(await submit('name: a\ncommand: "true"\n')).toMatchObject({ code: 0, stdout: 'exp-1\n' })
-    const waiting = startCli(['experiment', 'submit', '-f', '-', '--wait', '-o', 'json'], {
+    const waiting = followCli(['experiment', 'submit', '-f', '-', '--wait', '-o', 'json'], {
       env: at.env,
       input: 'name: b\ncommand: "exit 9"\n',
     })
@@ -347,7 +347,7 @@ describe('submit', () => {
     expect(again.code, again.stderr).toBe(0)
     const { id, spec } = JSON.parse(again.stdout) as Experiment
     expect([id, spec]).toEqual(['exp-2', at.cluster.find('exp-1').spec])
-    const followed = startCli(['experiment', 'rerun', 'a', '--wait'], { env: at.env })
+    const followed = followCli(['experiment', 'rerun', 'a', '--wait'], { env: at.env })
     await followed.saw('exp-3 (a) submitted')
     at.cluster.finish('exp-3', 'Failed', 3)
     expect(await followed.ended).toMatchObject({ code: 3 })
@@ -397,7 +397,7 @@ describe('following logs and runs', () => {
     const lines = Array.from({ length: 40 }, (_, i) => `line ${i}`)
     lines.slice(0, 20).forEach((line) => at.cluster.log('exp-1', line))
     first().dieAfterLines = 13
-    const logs = startCli(['experiment', 'logs', '-f', 'exp-1'], { env: at.env })
+    const logs = followCli(['experiment', 'logs', '-f', 'exp-1'], { env: at.env })
     await logs.saw('line 19')
     lines.slice(20).forEach((line) => at.cluster.log('exp-1', line))
     at.cluster.finish('exp-1', 'Succeeded')
@@ -413,7 +413,7 @@ describe('following logs and runs', () => {
     both('one')
     both('two')
     first().dieAfterLines = 3
-    const logs = startCli(['experiment', 'logs', '-f', 'exp-1'], { env: at.env })
+    const logs = followCli(['experiment', 'logs', '-f', 'exp-1'], { env: at.env })
     await logs.saw('[worker-1] two')
     both('three')
     at.cluster.finish('exp-1', 'Succeeded')
@@ -423,7 +423,7 @@ describe('following logs and runs', () => {
 
   it("`run` uploads the directory once and exits with the task's exit code", async () => {
     await writeFile(path.join(at.folder, 'train.py'), 'print(1)')
-    const run = startCli(['run', '--env', 'A=1', '--cpu', '500m', '--', 'python', 'train.py', '--lr', '1'], {
+    const run = followCli(['run', '--env', 'A=1', '--cpu', '500m', '--', 'python', 'train.py', '--lr', '1'], {
       env: at.env,
       cwd: at.folder,
     })
@@ -446,7 +446,7 @@ describe('following logs and runs', () => {
   })
 
   it('`run -o json` prints the result to stdout and the log to stderr', async () => {
-    const run = startCli(['run', '--no-upload', '-o', 'json', '--', 'true'], { env: at.env, cwd: at.folder })
+    const run = followCli(['run', '--no-upload', '-o', 'json', '--', 'true'], { env: at.env, cwd: at.folder })
     await run.saw('exp-1: Running')
     at.cluster.log('exp-1', 'hello')
     at.cluster.finish('exp-1', 'Succeeded')

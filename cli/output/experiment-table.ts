@@ -5,7 +5,7 @@ import type { Style, Terminal } from '../terminal.ts'
 import { type Column, plain, table } from './table.ts'
 import { ago } from './time.ts'
 
-const stateStyle: Record<RunState, Style> = {
+export const stateStyle: Record<RunState, Style> = {
   Accepted: 'dim',
   Queued: 'yellow',
   Starting: 'cyan',
@@ -16,8 +16,10 @@ const stateStyle: Record<RunState, Style> = {
 }
 
 /** Returns the state, marked if a process was killed for lack of memory. */
-export const stateOf = (terminal: Terminal, { state, oom_killed }: Pick<Task, 'state' | 'oom_killed'>): string =>
-  terminal.paint(stateStyle[state], state) + (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
+export const stateOf = (
+  terminal: Terminal,
+  { state, oom_killed }: Pick<Task, 'state' | 'oom_killed'>,
+): string => terminal.paint(stateStyle[state], state) + (oom_killed ? terminal.paint('yellow', ' (OOM)') : '')
 
 /** Returns the task's runtime, marked if it provides no isolation. */
 export function runtimeOf(task: Pick<Task, 'runtime' | 'isolation'>): string {
@@ -54,4 +56,3 @@ export function experimentTable(terminal: Terminal, experiments: readonly Experi
   ]
   return table(columns, experiments)
 }
-

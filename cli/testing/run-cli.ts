@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
@@ -18,12 +18,17 @@ export interface Ended {
   stderr: string
 }
 
-export interface Running {
+type Write = (text: string) => void
+
+interface Followed {
   readonly ended: Promise<Ended>
   /** Resolves when the text has appeared on stdout or stderr. */
   saw(text: string): Promise<void>
   /** Returns the output so far: stdout, then stderr. */
   said(): string
+}
+
+export interface Running extends Followed {
   interrupt(): void
   /** kill -9 */
   kill(): void
@@ -44,53 +49,58 @@ const environment = ({ env }: Options) => ({
   ...env,
 })
 
-/** Starts the CLI as a child process, for tests of signals and of output while it runs. Otherwise use `runCli`. */
-export function startCli(args: readonly string[], options: Options = {}): Running {
-  const child = spawn(process.execPath, [entry, ...args], {
-    env: environment(options),
-    ...(options.cwd ? { cwd: options.cwd } : {}),
-  })
+/** Collects the output of a command, which `run` starts. */
+function observe(run: (out: Write, err: Write) => Promise<number | null>): Followed {
   const output = { stdout: '', stderr: '' }
-  for (const name of ['stdout', 'stderr'] as const)
-    child[name].setEncoding('utf8').on('data', (text: string) => {
-      output[name] += text
-      child.emit('output')
-    })
-  child.stdin.on('error', () => undefined).end(options.input ?? '')
-  const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, ...output }))
+  const events = new EventEmitter()
+  const writer = (name: keyof typeof output) => (text: string) => {
+    output[name] += text
+    events.emit('output')
+  }
+  const ended = run(writer('stdout'), writer('stderr')).then((code) => ({ code, ...output }))
   return {
     ended,
     said: () => output.stdout + output.stderr,
-    interrupt: () => void child.kill('SIGINT'),
-    kill: () => void child.kill('SIGKILL'),
     saw: async (text) => {
       const seen = () => output.stdout.includes(text) || output.stderr.includes(text)
       while (!seen()) {
-        const over = await Promise.race([once(child, 'output').then(() => false), ended.then(() => true)])
+        const over = await Promise.race([once(events, 'output').then(() => false), ended.then(() => true)])
         if (over && !seen()) throw new Error(`ended without "${text}":\n${output.stdout}\n${output.stderr}`)
       }
     },
   }
 }
 
-/** Runs a CLI command in this process, which saves about a second per call. `exec` and `agent start` need `startCli`. */
-export async function runCli(args: readonly string[], options: Options = {}): Promise<Ended> {
-  const output = { stdout: '', stderr: '' }
-  const stdin = Readable.from(options.input ? [Buffer.from(options.input)] : [], { objectMode: false })
-  const code = await runCommand(
-    {
-      env: environment(options),
-      cwd: options.cwd ?? process.cwd(),
-      stdin: stdin as NodeJS.ReadStream,
-      interactive: false,
-      out: (text) => void (output.stdout += text),
-      err: (text) => void (output.stderr += text),
-      paint: (_style, text) => text,
-    },
-    args,
-  )
-  return { code, ...output }
+/** Starts the CLI as a child process, for signals, `exec` and `agent start`. Otherwise use `runCli` or `followCli`. */
+export function startCli(args: readonly string[], options: Options = {}): Running {
+  const child = spawn(process.execPath, [entry, ...args], {
+    env: environment(options),
+    ...(options.cwd ? { cwd: options.cwd } : {}),
+  })
+  child.stdin.on('error', () => undefined).end(options.input ?? '')
+  const followed = observe((out, err) => {
+    child.stdout.setEncoding('utf8').on('data', out)
+    child.stderr.setEncoding('utf8').on('data', err)
+    return once(child, 'close').then(([code]) => code as number | null)
+  })
+  return { ...followed, interrupt: () => void child.kill('SIGINT'), kill: () => void child.kill('SIGKILL') }
 }
+
+/** Starts a CLI command in this process, for tests of its output while it runs. */
+export function followCli(args: readonly string[], options: Options = {}): Followed {
+  const stdin = Readable.from(options.input ? [Buffer.from(options.input)] : [], { objectMode: false })
+  const terminal = {
+    env: environment(options),
+    cwd: options.cwd ?? process.cwd(),
+    stdin: stdin as NodeJS.ReadStream,
+    interactive: false,
+  }
+  return observe((out, err) => runCommand({ ...terminal, out, err, paint: (_style, text) => text }, args))
+}
+
+/** Runs a CLI command to its end in this process. */
+export const runCli = (args: readonly string[], options: Options = {}): Promise<Ended> =>
+  followCli(args, options).ended
 
 /** Starts a cluster of agent doubles and writes a CLI configuration file that is logged in to it. */
 export async function signedInCluster(agents = 1) {

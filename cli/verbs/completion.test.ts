@@ -14,7 +14,7 @@ function complete(...words: string[]): string[] {
   const line = ['submarine', ...words].map((w) => `'${w}'`).join(' ')
   const script = `${completionScript(program, 'bash')}
 COMP_WORDS=(${line}); COMP_CWORD=${words.length}; _submarine; printf '%s\\n' "\${COMPREPLY[@]}"`
-  const { stdout, stderr } = spawnSync('bash', ['-c', script], { encoding: 'utf8' })
+  const { stdout, stderr } = spawnSync('bash', ['--norc', '-c', script], { encoding: 'utf8' })
   expect(stderr).toBe('')
   return stdout.split('\n').filter(Boolean)
 }
