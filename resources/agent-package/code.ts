@@ -90,14 +90,12 @@ async function bundle(
       rolldownOptions: {
         input: { [name]: path.join(root, entry) },
         external: (id) => (standalone ? id === 'node:module' : isBuiltin(id)),
-        optimization: { pifeForModuleWrappers: !process.env.NOP },
         output: {
           entryFileNames: standalone ? '[name].mjs' : '[name].js',
           chunkFileNames: '[name].js',
           codeSplitting,
           // Node reads and checksums the whole file at every start, which is fastest for short ASCII text.
-          ...(standalone &&
-            !process.env.NOMIN && { minify: { compress: true, mangle: true, codegen: { asciiOnly: true } } }),
+          ...(standalone && { minify: { compress: true, mangle: true, codegen: { asciiOnly: true } } }),
         },
       },
     },

@@ -72,7 +72,7 @@ test('messages, scripts and the other documents name only commands that exist', 
     .map(read)
     .join('\n')
   const mentions = source.match(/(?<=(?:`|: |：|\\n +)submarine )[a-z][a-z -]*/g) ?? []
-  // "submarine on HOST" is the name of a login, and "submarine backup" starts a backup file.
+  // "submarine on HOST" is the name of a login, and "submarine backup" is a label in a key derivation.
   const errors = await refusals(mentions.filter((line) => !['on ', 'backup '].includes(line)))
   expect(errors.filter((error) => error.includes('unknown command'))).toEqual([])
 })
