@@ -209,7 +209,7 @@ describe('a language model', requirements, () => {
   })
 
   it("counts each user's prompt and completion tokens", async () => {
-    const { rows } = await cluster.hosts.json<UsageReport>('usage')
+    const { rows } = await cluster.hosts.json<UsageReport>('cluster', 'usage')
     expect(rows.find(({ user }) => user === 'eve')).toMatchObject({
       requests: 1,
       prompt_tokens: expect.toSatisfy((tokens: number) => tokens > 20),
