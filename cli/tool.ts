@@ -73,7 +73,7 @@ export async function connected<T>(
     if (answering !== addresses[0]) await refreshMembers(tool.terminal, connection).catch(() => undefined)
     return done
   } finally {
-    await connection.transport.close()
+    connection.transport.close()
   }
 }
 

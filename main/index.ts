@@ -71,7 +71,7 @@ async function start(): Promise<void> {
     window.toFront()
   }
   // Disconnecting closes the windows of sessions, which must not outlive the console.
-  window.onClosed(() => void cluster.select(undefined))
+  window.onClosed(() => cluster.select(undefined))
   app.onAllWindowsClosed(app.quit)
   app.onActivate(window.toFront)
   const hide = () => {
@@ -110,7 +110,7 @@ async function openParts() {
   const store = await ProfileStore.open(file('connections.json'))
   const vault = await Vault.open(file('logins.json'), keyring)
   const cluster = new CurrentCluster(vault, journal.write)
-  await cluster.select(store.current)
+  cluster.select(store.current)
   const resources = app.isDevelopment() ? undefined : app.resources()
   const program = shippedAgent(resources, path.join(here, '../..'))
   const local = new LocalCluster({

@@ -2,17 +2,24 @@
 //
 //   const host = await connect({ target: 'lab@10.0.0.5', password }, knownHostsFile)
 //   await preflight(host, {}, (check) => show(check))        // then repair(host, check.id) where needed
-//   await install(host, { bundle, mode }, (event) => show(event))
+//   await install(host, { bundles, mode }, (event) => show(event))
 //   host.close()
 //
 // A call that lacks input throws a HostError with a code: ask the user, then call again. All events are plain data.
-export { type Check, type CheckId, type CheckState, checkTitles, type CheckOptions } from './checks/check.ts'
-export { check, platformOn, preflight, repair } from './checks/preflight.ts'
+export {
+  blocksInstall,
+  type Check,
+  type CheckId,
+  type CheckState,
+  checkTitles,
+  type CheckOptions,
+} from './checks/check.ts'
+export { check, preflight, repair } from './checks/preflight.ts'
 export { HostError, type HostErrorCode, type HostKey, messageOf } from './host-error.ts'
-export { type Bundle, findBundles, openBundle } from './install/bundle.ts'
+export { type Bundles, findBundles, openBundles } from './install/bundle.ts'
 export { install } from './install/install.ts'
 export type { Installation } from './install/installation.ts'
-export { nodeOn, type NodeOnHost } from './install/member.ts'
+export { joinMode, nodeOn, type NodeOnHost } from './install/member.ts'
 export { uninstall } from './install/remove.ts'
 export * from './install/step.ts'
 export { connect } from './ssh/connect.ts'

@@ -7,8 +7,7 @@ import type { Terminal } from '../terminal.ts'
 import { isLoopback } from '../../onboarding/connection/address.ts'
 import {
   type CaCertificate,
-  fetchPublicCa,
-  fetchUnverifiedCa,
+  discoverCa,
   formatFingerprint,
   readCa,
   readFingerprint,
@@ -34,17 +33,7 @@ export async function trustedCa(
     throw new UsageError('--ca and --trust-fingerprint cannot be used together.')
   if (options.ca) return readCa(String(await readInputFile(terminal, options.ca)), options.ca)
   const wanted = options.trustFingerprint && readFingerprint(options.trustFingerprint)
-  const shown =
-    (await fetchPublicCa(origin, options.ssh)) ??
-    (await fetchUnverifiedCa(origin, options.ssh).catch((error: unknown) => {
-      if (error instanceof UsageError || error instanceof ProblemError) throw error
-      const { cause } = error as Error
-      const why = options.ssh && cause instanceof Error ? ` (${cause.message})` : ''
-      throw new ProblemError('no_leader', `Cannot connect to an agent at ${origin}${why}.`, {
-        hint: otherScheme(origin, error) ?? 'Check the address, and that the agent is running.',
-        cause: error,
-      })
-    }))
+  const shown = await discoverCa(origin, options.ssh)
   if (wanted !== undefined) {
     if (wanted === shown.sha256) return shown
     throw new ProblemError(
@@ -64,23 +53,4 @@ export async function trustedCa(
     )
   if (await confirm(terminal, 'Check this fingerprint with your admin. Trust this cluster?')) return shown
   throw new UsageError('The cluster was not trusted. No credentials were sent.')
-}
-
-/** Returns a hint if the error suggests HTTP on an HTTPS port, or the reverse. */
-function otherScheme(origin: string, error: unknown): string | undefined {
-  const { host, protocol } = new URL(origin)
-  const { code, message = '' } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
-  if (
-    protocol === 'https:' &&
-    (code === 'ERR_SSL_WRONG_VERSION_NUMBER' ||
-      code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG' ||
-      /wrong version number/i.test(message))
-  )
-    return `That port serves plain HTTP. Try http://${host}.`
-  if (
-    protocol === 'http:' &&
-    (code === 'ECONNRESET' || code === 'UND_ERR_SOCKET' || code?.startsWith('HPE_'))
-  )
-    return `That port may serve only HTTPS. Try https://${host}.`
-  return undefined
 }

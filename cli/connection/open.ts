@@ -3,7 +3,7 @@ import { ProblemError } from '../../contract/api/problem.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
-import { isLoopback, originOf } from '../../onboarding/connection/address.ts'
+import { isLoopback, memberOrigins, originOf } from '../../onboarding/connection/address.ts'
 import { type Config, type Context, findContext, loadConfig } from './config.ts'
 import { Transport } from '../../onboarding/connection/transport.ts'
 import { readCa } from '../../onboarding/connection/trust.ts'
@@ -41,6 +41,12 @@ export function connect(terminal: Terminal, target: Target, laterPatienceMs?: nu
   const seconds = Number(terminal.env.SUBMARINE_PATIENCE_SECONDS)
   const transport = new Transport({
     ...target,
+    publicOrigin: target.public_origin,
+    hints: {
+      unreachable: 'Set SUBMARINE_PATIENCE_SECONDS to retry for longer.',
+      untrusted:
+        'If the cluster was recreated, run `submarine login` again. For a reverse proxy, set NODE_EXTRA_CA_CERTS to the file of its CA, and log in without --ca.',
+    },
     ...(seconds > 0 ? { patienceMs: seconds * 1000 } : { laterPatienceMs }),
     onWait: (what) => terminal.err(`${what}\n`),
   })
@@ -97,12 +103,6 @@ const targetOf = (context: Context): Target => ({
   token: context.token,
   user: context.user,
 })
-
-/** Returns the origins of all cluster members, for failover. */
-export async function memberOrigins(client: Client): Promise<string[]> {
-  const cluster = await client.call('cluster.get', { query: { consistency: 'local' } })
-  return cluster.members.filter((m) => m.address).map((m) => originOf(`https://${m.address}`))
-}
 
 /** Adds all cluster members to the connection's failover list. Ignores every error except `unauthenticated`. */
 export async function learnMembers({ client, transport }: Connection): Promise<void> {

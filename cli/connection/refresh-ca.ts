@@ -1,8 +1,7 @@
-import { X509Certificate } from 'node:crypto'
 import type { Terminal } from '../terminal.ts'
 import { loadConfig, saveConfig } from './config.ts'
 import type { Connection } from './open.ts'
-import { type CaCertificate, readCa } from '../../onboarding/connection/trust.ts'
+import { fetchRotatedCa, readCa } from '../../onboarding/connection/trust.ts'
 
 /**
  * Saves the cluster's new CA certificate after a rotation, in every context of that cluster. The new certificate
@@ -12,9 +11,8 @@ export async function refreshCa(terminal: Terminal, { client, transport }: Conne
   const { ca: known, replacedBy } = transport
   if (known === undefined || replacedBy === undefined) return
   const held = readCa(known, 'the known CA')
-  if (held.sha256 === replacedBy) return
-  const told = readCa(await (await client.raw('ca.get', {})).text(), 'ca.pem')
-  if (told.sha256 !== replacedBy || !isNewer(told, held)) return
+  const rotated = await fetchRotatedCa(client, held, replacedBy)
+  if (!rotated) return
   const config = await loadConfig(terminal)
   const contexts = config.contexts.filter(
     ({ ca, addresses, public_origin }) =>
@@ -25,10 +23,6 @@ export async function refreshCa(terminal: Terminal, { client, transport }: Conne
       addresses.some((address) => transport.addresses.includes(address)),
   )
   if (contexts.length === 0) return
-  for (const context of contexts) context.ca = told.pem
+  for (const context of contexts) context.ca = rotated.pem
   await saveConfig(terminal, config)
 }
-
-/** An agent that lags behind may still report an older CA. */
-const isNewer = (one: CaCertificate, than: CaCertificate) =>
-  new X509Certificate(one.pem).validFromDate > new X509Certificate(than.pem).validFromDate

@@ -1,6 +1,7 @@
+import { memberOrigins } from '../../onboarding/connection/address.ts'
 import type { Terminal } from '../terminal.ts'
 import { loadConfig, saveConfig } from './config.ts'
-import { type Connection, memberOrigins } from './open.ts'
+import type { Connection } from './open.ts'
 
 /**
  * Updates the saved context with the current members' addresses, starting with the agent that responded. The

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { createPublicKey } from 'node:crypto'
-import { type Bundle, findBundles, openBundle } from '../../onboarding/index.ts'
+import { type Bundles, findBundles, openBundles } from '../../onboarding/index.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -20,10 +20,7 @@ const packager = path.join(source, 'resources/agent-package/package.ts')
  * Returns the agent packages to install, by platform: those given with --bundle, or else the newest next to this
  * program or in the working directory. When run from source, it builds them if there are none.
  */
-export async function bundlesFor(
-  terminal: Terminal,
-  options: BundleOptions,
-): Promise<ReadonlyMap<string, Bundle>> {
+export async function bundlesFor(terminal: Terminal, options: BundleOptions): Promise<Bundles> {
   const isSource = existsSync(packager)
   const dist = path.join(source, 'dist')
   let files = options.bundle?.map((file) => path.resolve(terminal.cwd, file))
@@ -44,17 +41,11 @@ export async function bundlesFor(
   }
   if (!files.length)
     throw new UsageError('No agent package found.', 'Use --bundle submarine-agent-VERSION-linux-x64.tar.gz.')
-  const keys = await releaseKeys(terminal, options.key, isSource)
-  const bundles = await Promise.all(files.map((file) => openBundle(file, keys)))
-  return new Map(bundles.map((bundle) => [bundle.platform, bundle]))
+  return openBundles(files, () => releaseKey(terminal, options.key, isSource))
 }
 
-/** Returns the keys that may sign agent packages: the one given with --key, or else this program's release key. */
-async function releaseKeys(
-  terminal: Terminal,
-  key: string | undefined,
-  isSource: boolean,
-): Promise<string[]> {
+/** Returns the key that signs agent packages: the one given with --key, or else this program's release key. */
+async function releaseKey(terminal: Terminal, key: string | undefined, isSource: boolean): Promise<string> {
   const file =
     key === undefined
       ? path.join(
@@ -69,5 +60,5 @@ async function releaseKeys(
       'Use --key submarine-release.pub.',
     )
   })
-  return [createPublicKey(pem).export({ type: 'spki', format: 'pem' }).toString()]
+  return createPublicKey(pem).export({ type: 'spki', format: 'pem' }).toString()
 }

@@ -16,7 +16,7 @@ export async function savedLogin(terminal: Terminal, cluster: string): Promise<C
     if (error instanceof ProblemError && error.code === 'unauthenticated') return undefined
     throw error
   } finally {
-    await transport.close()
+    transport.close()
   }
 }
 

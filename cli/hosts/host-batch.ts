@@ -1,13 +1,14 @@
 import {
+  type Bundles,
   type Check,
   check,
   type CreatedCluster,
   type Host,
   type Installed,
+  joinMode,
   nodeOn,
   type InstallMode,
   uninstall,
-  type CheckOptions,
 } from '../../onboarding/index.ts'
 import { type Context, findContext, loadConfig } from '../connection/config.ts'
 import { connect, type Connection } from '../connection/open.ts'
@@ -15,7 +16,7 @@ import { refreshMembers } from '../connection/refresh-members.ts'
 import { readCa } from '../../onboarding/connection/trust.ts'
 import { UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
-import { installAgent, joinMode } from './install.ts'
+import { installAgent } from './install.ts'
 import { type BundleOptions, bundlesFor } from './bundles.ts'
 import { readCredentials, sshLogin, type SshOptions, firstLine } from './ssh-login.ts'
 import { savedLogin, firstLogin } from './first-login.ts'
@@ -88,17 +89,9 @@ export async function createAll(
     // If the first host is installed and its login is saved, an earlier run created the cluster.
     const done = there && !there.unfinished && (await savedLogin(terminal, there.cluster.id))
     const wanted = { platforms: [...bundles.keys()], ...(there ? { cluster: there.cluster.id } : {}) }
-    const checked = done
-      ? []
-      : [
-          {
-            host: first,
-            checks: await runPreflight(terminal, first, { platforms: wanted.platforms }, options),
-          },
-        ]
-    for (const host of rest)
-      checked.push({ host, checks: await runPreflight(terminal, host, wanted, options) })
-    requireChecksPassed(checked, options.ignore ?? [])
+    const checks = done ? [] : await runPreflight(terminal, first, { platforms: wanted.platforms }, options)
+    for (const host of rest) checks.push(...(await runPreflight(terminal, host, wanted, options)))
+    requireChecksPassed(checks, options.ignore ?? [])
     const told: { created?: CreatedCluster } = {}
     const logIn = async (created: CreatedCluster) => {
       await firstLogin(terminal, created, password)
@@ -131,16 +124,13 @@ export async function joinAll(
   options: HostBatchOptions,
 ): Promise<Installed[]> {
   const bundles = await bundlesFor(terminal, options)
-  const mode = await joinMode(connection.client)
+  const { id } = await connection.client.call('cluster.get', { query: {} })
+  const mode = joinMode(id, (job) => job(connection.client))
   return withHosts(terminal, targets, options, async (hosts) => {
-    const wanted: CheckOptions = {
-      platforms: [...bundles.keys()],
-      ...(mode.kind === 'join' ? { cluster: mode.cluster } : {}),
-    }
-    const checked = []
-    for (const host of hosts)
-      checked.push({ host, checks: await runPreflight(terminal, host, wanted, options) })
-    requireChecksPassed(checked, options.ignore ?? [])
+    const wanted = { platforms: [...bundles.keys()], cluster: id }
+    const checks = []
+    for (const host of hosts) checks.push(...(await runPreflight(terminal, host, wanted, options)))
+    requireChecksPassed(checks, options.ignore ?? [])
     return joinEach(terminal, connection, hosts, mode, bundles)
   })
 }
@@ -151,7 +141,7 @@ async function joinEach(
   connection: Connection,
   hosts: readonly Host[],
   mode: InstallMode,
-  bundles: Parameters<typeof installAgent>[2]['bundles'],
+  bundles: Bundles,
 ): Promise<Installed[]> {
   const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, { bundles, mode })))
   // The saved login needs the new nodes' addresses to survive the loss of the first node.
@@ -174,9 +164,8 @@ async function withJoinMode<T>(
   work: (mode: InstallMode, connection: Connection) => Promise<T>,
 ): Promise<T> {
   const connection = connect(terminal, await savedContext(terminal, cluster))
-  return joinMode(connection.client)
-    .then((mode) => work(mode, connection))
-    .finally(() => connection.transport.close())
+  const mode = joinMode(cluster, (job) => job(connection.client))
+  return work(mode, connection).finally(() => connection.transport.close())
 }
 
 export const cleanHost = (

@@ -1,44 +1,21 @@
-import { message, render, verbatim } from '../../contract/messages/hosts.ts'
-import type { Client } from '../../contract/api/client.ts'
+import { render } from '../../contract/messages/hosts.ts'
 import {
-  type Bundle,
   type Host,
-  HostError,
   install,
+  type Installation,
   type Installed,
-  platformOn,
   type Progress,
-  type InstallMode,
   stepTitles,
 } from '../../onboarding/index.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
-import { ifMissing } from '../failure.ts'
-
-export interface InstallOptions {
-  readonly bundles: ReadonlyMap<string, Bundle>
-  readonly mode: InstallMode
-  readonly name?: string
-}
 
 /** Installs the agent on a host and prints each step. Throws HostError. */
-export async function installAgent(
+export const installAgent = (
   terminal: Terminal,
   host: Host,
-  { bundles, mode, name }: InstallOptions,
-): Promise<Installed> {
-  const platform = await platformOn(host)
-  const bundle = bundles.get(platform)
-  if (!bundle)
-    throw new HostError('bundle_unreadable', message('bundle.missing', { platform }), {
-      hint: verbatim(`Specify one with --bundle submarine-agent-VERSION-${platform}.tar.gz.`),
-    })
-  return install(
-    host,
-    { bundle, mode, ...(name === undefined ? {} : { name }) },
-    progressLines(terminal, host.target),
-  )
-}
+  installation: Installation,
+): Promise<Installed> => install(host, installation, progressLines(terminal, host.target))
 
 /** Prints a line for each finished or slow step and, on a terminal, the upload progress. */
 function progressLines(terminal: Terminal, target: string): (event: Progress) => void {
@@ -61,19 +38,5 @@ function progressLines(terminal: Terminal, target: string): (event: Progress) =>
       )
       percent = -1
     }
-  }
-}
-
-/** Returns the install mode that joins a host to the cluster that `client` is logged in to. */
-export async function joinMode(client: Client): Promise<InstallMode> {
-  const { id } = await client.call('cluster.get', { query: {} })
-  return {
-    kind: 'join',
-    cluster: id,
-    token: async () => (await client.call('joinTokens.create', {})).token,
-    ready: async (node) => {
-      const found = await client.call('nodes.get', { params: { node } }).catch(ifMissing)
-      return found?.liveness === 'ready'
-    },
   }
 }

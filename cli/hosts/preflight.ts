@@ -1,6 +1,13 @@
 import { render } from '../../contract/messages/hosts.ts'
 import { counted } from '../../contract/grammar/counted.ts'
-import { type Check, type Host, preflight, repair, type CheckOptions } from '../../onboarding/index.ts'
+import {
+  blocksInstall,
+  type Check,
+  type Host,
+  preflight,
+  repair,
+  type CheckOptions,
+} from '../../onboarding/index.ts'
 import { Exit, exitCode } from '../failure.ts'
 import { plain } from '../output/table.ts'
 import { confirm } from '../prompt.ts'
@@ -57,20 +64,13 @@ export async function runPreflight(
 }
 
 /** Throws Exit if a check that is not ignored failed on any host, so that nothing is installed. */
-export function requireChecksPassed(
-  checked: readonly { host: Host; checks: readonly Check[] }[],
-  ignored: readonly string[],
-): void {
-  const broken = checked.flatMap(({ host, checks }) =>
-    checks
-      .filter(({ id, state }) => state === 'failed' && !ignored.includes(id))
-      .map((check) => ({ host, check })),
-  )
+export function requireChecksPassed(checks: readonly Check[], ignored: readonly string[]): void {
+  const broken = checks.filter((check) => blocksInstall(check, ignored))
   if (!broken.length) return
-  const hint = broken.some(({ check }) => check.fixable)
+  const hint = broken.some((check) => check.fixable)
     ? 'Use --fix to apply the available fixes, or run the commands above.'
     : 'Run the commands above, then try again.'
-  const ids = [...new Set(broken.map(({ check }) => check.id))]
+  const ids = [...new Set(broken.map((check) => check.id))]
   throw new Exit(
     exitCode.failure,
     `error: ${counted(broken.length, 'check')} failed. Nothing was installed.\nhint: ${hint} To continue anyway, add: ${ids.map((id) => `--ignore ${id}`).join(' ')}\n`,

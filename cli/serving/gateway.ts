@@ -1,14 +1,13 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { createParser } from 'eventsource-parser'
-import { Agent, fetch, type RequestInit, type Response } from 'undici'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import type { ExampleAccess } from '../../contract/serving/examples.ts'
 import { configPath } from '../connection/config.ts'
 import { makeDirectory } from '../connection/directory.ts'
 import type { Connection } from '../connection/open.ts'
-import { pinnedAgent } from '../../onboarding/connection/pool.ts'
-import { isPubliclyTrusted, readCa } from '../../onboarding/connection/trust.ts'
+import { ConnectionPool, type HttpRequest, reasonOf, systemCas } from '../../onboarding/connection/pool.ts'
+import { readCa } from '../../onboarding/connection/trust.ts'
 import { Exit, exitCode } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -34,17 +33,20 @@ export async function verifiedOrigin(
   url: string,
   urls: readonly string[],
 ): Promise<{ origin: string; ca?: string }> {
-  if (!ca || url.startsWith('http:') || (await isPubliclyTrusted(url))) return { origin: url }
+  if (!ca || url.startsWith('http:') || (await firstVerified([url], systemCas()))) return { origin: url }
   const file = await saveCa(terminal, readCa(ca, 'The login').sha256.slice(0, 8), ca)
-  const dispatcher = new Agent({ connect: { ca } })
-  const probe = (origin: string) =>
-    fetch(origin, { method: 'HEAD', dispatcher, signal: AbortSignal.timeout(probeMs) }).then(() => origin)
-  const found = await probe(url)
-    .catch(() => Promise.any(urls.map(probe)))
-    .catch(() => undefined)
-  await dispatcher.destroy()
+  const found = (await firstVerified([url], [ca])) ?? (await firstVerified(urls, [ca]))
   if (!found) terminal.err(`warning: Cannot verify a connection to ${url}. ${firewallHint}\n`)
   return { origin: found ?? url, ca: file }
+}
+
+/** Returns the first of `urls` that responds with a certificate that these CAs issued for its host name. */
+function firstVerified(urls: readonly string[], ca: string[]): Promise<string | undefined> {
+  const pool = new ConnectionPool(() => ({ ca }))
+  const init = { method: 'HEAD', timeoutMs: probeMs }
+  return Promise.any(urls.map((url) => pool.fetch(url, init).then(() => url)))
+    .catch(() => undefined)
+    .finally(() => pool.close())
 }
 
 /** Saves CA certificates next to the login file, and returns the path. */
@@ -58,17 +60,12 @@ export async function saveCa(terminal: Terminal, name: string, pem: string): Pro
 }
 
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */
-async function request({ transport }: Connection, url: string, init: RequestInit): Promise<Response> {
-  const dispatcher = pinnedAgent(transport.ca, transport.ssh, transport.publicOrigin).compose(
-    (dispatch) => (options, handler) =>
-      dispatch({ ...options, headersTimeout: 0, bodyTimeout: 0, reset: true }, handler),
-  )
+async function request({ transport }: Connection, url: string, init: HttpRequest): Promise<Response> {
   const headers = { authorization: `Bearer ${transport.token ?? ''}`, 'content-type': 'application/json' }
-  return fetch(url, { ...init, headers, dispatcher, redirect: 'manual' }).catch((error: Error) => {
-    const why = error.cause instanceof Error ? error.cause.message : error.message
+  return transport.pool.fetch(url, { ...init, headers }).catch((error: unknown) => {
     throw new Exit(
       exitCode.unreachable,
-      `error: The request to ${url} failed (${why}).\nhint: ${firewallHint}`,
+      `error: The request to ${url} failed (${reasonOf(error)}).\nhint: ${firewallHint}`,
     )
   })
 }

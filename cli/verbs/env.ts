@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { memberOrigins } from '../connection/open.ts'
+import { memberOrigins } from '../../onboarding/connection/address.ts'
 import { systemCas } from '../../onboarding/connection/pool.ts'
 import { print } from '../output/print.ts'
 import { saveCa, verifiedOrigin } from '../serving/gateway.ts'

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { originOf } from '../../onboarding/connection/address.ts'
+import { memberOrigins, originOf } from '../../onboarding/connection/address.ts'
 import {
   type Context,
   findContext,
@@ -11,7 +11,7 @@ import {
   withContext,
 } from '../connection/config.ts'
 import { trustedCa, type TrustOptions, withTrustOptions } from '../connection/confirm-ca.ts'
-import { connect, memberOrigins, type Target } from '../connection/open.ts'
+import { connect, type Target } from '../connection/open.ts'
 import { type CaCertificate, readCa } from '../../onboarding/connection/trust.ts'
 import { Exit, exitCodeOf, UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
@@ -157,7 +157,7 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
         `Saved as context ${plain(context.name)}, because another user is logged in too. Switch with \`submarine context use\`.\n`,
       )
   } finally {
-    await transport.close()
+    transport.close()
   }
 }
 
@@ -200,7 +200,7 @@ async function logout(tool: Tool, name: string | undefined): Promise<void> {
         `error: The login token was removed from this computer, but could not be revoked. ${error.message}\nhint: The token stays valid until it expires. To end it sooner, log in and use \`submarine account token\`.`,
       )
   } finally {
-    await transport.close()
+    transport.close()
     await saveConfig(terminal, config)
   }
   terminal.err(`Logged out of ${plain(context.cluster.name)}.\n`)

@@ -34,10 +34,10 @@ beforeEach(async () => {
     () => learn(),
     (what) => noted.push(what),
   )
-  await show(doubles.agents.map((agent) => agent.origin))
+  show(doubles.agents.map((agent) => agent.origin))
 })
-afterEach(async () => {
-  await cluster.select(undefined)
+afterEach(() => {
+  cluster.select(undefined)
   doubles.agents.forEach((agent) => agent.kill())
 })
 
@@ -113,13 +113,13 @@ describe('login', () => {
     const answer = await post('/api/v2/login/google/device/poll', { handle: 'h' })
     expect(await answer.json()).toMatchObject({ login: { user: 'ana', token: '' } })
     expect([cluster.token, learnt]).toEqual(['known-token', 1])
-    await cluster.select(undefined)
+    cluster.select(undefined)
     expect(cluster.loginPages).toEqual([])
   })
 
   it("does not send one cluster's token to another cluster", async () => {
     await logIn()
-    await cluster.select({
+    cluster.select({
       id: 'other',
       name: 'other',
       addresses: [doubles.agents[0]?.origin ?? ''],
@@ -142,18 +142,18 @@ describe('request checks', () => {
   })
 
   it('returns no_leader when no cluster is selected', async () => {
-    await cluster.select(undefined)
+    cluster.select(undefined)
     expect(await codeOf(await fromPage('/api/v2/nodes'))).toBe('no_leader')
   })
 })
 
 describe('request forwarding', () => {
   it('rejects an agent whose certificate is signed by another CA', async () => {
-    await show([doubles.agents[0]?.origin ?? ''], (await makeAuthority()).ca)
+    show([doubles.agents[0]?.origin ?? ''], (await makeAuthority()).ca)
     const answer = await fromPage('/api/v2/version')
     expect(await answer.json()).toMatchObject({
       code: 'no_leader',
-      hint: expect.stringContaining('was not issued by this cluster') as string,
+      hint: expect.stringContaining('add the connection again') as string,
     })
     expect(doubles.agents[0]?.requests).toEqual([])
   })
@@ -238,7 +238,7 @@ describe('streams', () => {
     })
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
-    await show([`https://127.0.0.1:${(server.address() as AddressInfo).port}`])
+    show([`https://127.0.0.1:${(server.address() as AddressInfo).port}`])
   })
   afterEach(() => {
     server.closeAllConnections()
@@ -292,7 +292,7 @@ describe('streams', () => {
 
   it('aborts open streams when the cluster is deselected', async () => {
     const answer = await fromPage('/api/v2/watch')
-    await cluster.select(undefined)
+    cluster.select(undefined)
     await expect(answer.text()).rejects.toThrow()
   })
 })

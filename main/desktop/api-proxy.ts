@@ -1,11 +1,9 @@
-import { text } from 'node:stream/consumers'
 import type { DeviceLogin } from '../../contract/cluster/identity.ts'
 import type { LoginReply } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { liveStream, readBody } from './body.ts'
+import { readBody } from './body.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 import type { CurrentCluster } from './current-cluster.ts'
-import type { Incoming } from './upstream.ts'
 import { consoleOrigin } from './window-policy.ts'
 
 /** Electron's Request, with the origin of the requesting page. Unlike `Origin` and `Referer`, the page cannot influence it. */
@@ -38,6 +36,9 @@ const loginPath = '/api/v2/login'
 const passwordPath = '/api/v2/me/password'
 /** The device login flow, which is started here and confirmed in a browser. */
 const devicePath = /^\/api\/v2\/login\/[^/]+\/device(\/poll)?$/
+
+/** Keeps each Request alive while its signal is in use. Once garbage-collected, it would no longer signal an abort. */
+const requestsBySignal = new WeakMap<AbortSignal, Request>()
 
 export interface ApiProxy {
   handle(request: PageRequest): Promise<Response>
@@ -78,46 +79,34 @@ async function forward(
   cluster: CurrentCluster,
   onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
-  const { upstream } = cluster
+  const { transport } = cluster
   // An https: URL treats a backslash as a slash, which could lead out of /api/.
   if (request.url.includes('\\')) throw new ProblemError('not_found')
-  if (!upstream)
+  if (!transport)
     throw new ProblemError('no_leader', 'No cluster is selected.', { hint: 'Connect to a cluster first.' })
   const url = new URL(request.url)
   const path = url.pathname + url.search
-  // The page can cancel in two ways: by its signal, or by no longer reading.
-  const cancelled = new AbortController()
-  const cancel = () => cancelled.abort()
-  request.signal.addEventListener('abort', cancel, { once: true })
-  if (request.signal.aborted) cancel()
+  requestsBySignal.set(request.signal, request)
   const headers = headersFor(request, cluster.token)
   // A logout must also work while the cluster is unreachable.
   if (url.pathname === loginPath && request.method === 'DELETE') cluster.loggedOut()
-  const answer = await upstream.send({
+  const answer = await transport.send(path, {
     method: request.method,
-    path,
     headers,
-    body: await readBody(request.body),
-    signal: cancelled.signal,
+    body: request.body && (await readBody(request.body)),
+    signal: request.signal,
   })
   if (url.pathname === loginPath && request.method === 'POST' && answer.status < 300)
     return passwordLogin(answer, cluster, onLoggedIn)
   if (devicePath.test(url.pathname) && answer.status < 300) return deviceLogin(answer, cluster, onLoggedIn)
   // A login with a one-time password is usable only from now on.
   if (url.pathname === passwordPath && answer.status === 204) await onLoggedIn()
-  const isEmpty = request.method === 'HEAD' || answer.status === 204 || answer.status === 304
-  const onCancel = () => {
-    // This reference keeps the Request alive. Once garbage-collected, it would no longer signal an abort.
-    request.signal.removeEventListener('abort', cancel)
-    cancel()
-  }
-  const body = isEmpty ? null : liveStream(answer.body, onCancel)
+  const body = request.method === 'HEAD' ? null : answer.body
   return new Response(body, { status: answer.status, headers: headersOf(answer) })
 }
 
 function headersFor(request: Request, token: string | undefined): Record<string, string> {
-  // Electron does not decompress the responses of a protocol handler.
-  const headers: Record<string, string> = { 'accept-encoding': 'identity' }
+  const headers: Record<string, string> = {}
   for (const name of forwardedHeaders) {
     const value = request.headers.get(name)
     if (value !== null) headers[name] = value
@@ -126,21 +115,20 @@ function headersFor(request: Request, token: string | undefined): Record<string,
   return headers
 }
 
-function headersOf(answer: Incoming): Headers {
+function headersOf(answer: Response): Headers {
   const headers = new Headers()
-  for (const [name, value] of Object.entries(answer.headers))
-    if (value !== undefined && !hiddenHeaders.has(name)) headers.set(name, String(value))
+  for (const [name, value] of answer.headers) if (!hiddenHeaders.has(name)) headers.set(name, value)
   for (const [name, value] of Object.entries(securityHeaders)) headers.set(name, value)
   return headers
 }
 
 /** The token stays in this process. The page only learns the user. */
 async function passwordLogin(
-  answer: Incoming,
+  answer: Response,
   cluster: CurrentCluster,
   onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
-  const reply = JSON.parse(await text(answer.body)) as LoginReply
+  const reply = (await answer.json()) as LoginReply
   const headers = headersOf(answer)
   headers.delete('content-length')
   cluster.loggedIn(reply.token)
@@ -150,11 +138,11 @@ async function passwordLogin(
 
 /** The provider's page may be opened in the browser; the token stays in this process, as with a password. */
 async function deviceLogin(
-  answer: Incoming,
+  answer: Response,
   cluster: CurrentCluster,
   onLoggedIn: () => Promise<void>,
 ): Promise<Response> {
-  const reply = JSON.parse(await text(answer.body)) as Partial<DeviceLogin> & { login?: LoginReply | null }
+  const reply = (await answer.json()) as Partial<DeviceLogin> & { login?: LoginReply | null }
   const headers = headersOf(answer)
   headers.delete('content-length')
   const { verification_uri, verification_uri_complete, login } = reply

@@ -1,22 +1,22 @@
 import { type Client, createClient } from '../../contract/api/client.ts'
-import type { Upstream } from './upstream.ts'
+import { Transport, type TransportOptions } from '../../onboarding/connection/transport.ts'
 
-/** Returns an API client for the app's own requests. Requests time out after 10 s unless they have a signal. */
-export const clientOf = (upstream: Upstream, token?: string): Client =>
-  createClient(async (path, init) => {
-    const headers = {
-      ...(init.headers as Record<string, string>),
-      'accept-encoding': 'identity',
-      ...(token ? { authorization: `Bearer ${token}` } : {}),
-    }
-    const bytes = typeof init.body === 'string' ? Buffer.from(init.body) : undefined
-    const signal = init.signal ?? AbortSignal.timeout(10_000)
-    const answer = await upstream.send({
-      method: init.method ?? 'GET',
-      path,
-      headers,
-      body: { kind: 'whole', bytes },
-      signal,
+const hints = { untrusted: 'If the cluster was recreated, add the connection again.' }
+
+export const openTransport = (options: TransportOptions): Transport => new Transport({ ...options, hints })
+
+/** Returns an API client for the app's own requests. The token is separate, because a transport outlives a login. */
+export const clientOf = (transport: Transport, token?: string): Client =>
+  createClient((path, init) => {
+    const login = token ? { authorization: `Bearer ${token}` } : {}
+    return transport.send(path, {
+      ...init,
+      headers: { ...(init.headers as Record<string, string>), ...login },
     })
-    return new Response(ReadableStream.from(answer.body), { status: answer.status })
   })
+
+/** Runs `job` on a connection of its own, and closes that connection afterwards. */
+export function withClient<T>(options: TransportOptions, job: (client: Client) => Promise<T>): Promise<T> {
+  const transport = openTransport(options)
+  return job(createClient(transport.send)).finally(() => transport.close())
+}

@@ -39,7 +39,7 @@ beforeEach(async () => {
   bridge = createConnections(store, cluster, opener, { startIfSelected })
 })
 afterEach(async () => {
-  await cluster.select(undefined)
+  cluster.select(undefined)
   doubles.agents.forEach((agent) => agent.kill())
   await rm(folder, { recursive: true, force: true })
 })
@@ -83,7 +83,9 @@ describe('connections', () => {
     cluster.loggedIn('known-token')
     await bridge['connections.add'](found)
     expect(cluster.token).toBeUndefined()
-    expect(await clientOf(cluster.upstream!).call('version.get', {})).toMatchObject({ cluster: { id: 'c1' } })
+    expect(await clientOf(cluster.transport!).call('version.get', {})).toMatchObject({
+      cluster: { id: 'c1' },
+    })
   })
 
   it('rejects a connection whose certificate does not match the confirmed fingerprint', async () => {
@@ -107,7 +109,7 @@ describe('connections', () => {
     doubles.replacement = next
     await learnMembers(store, cluster)
     expect(store.current).toMatchObject({ ca: `${next.ca}\n`, fingerprint: next.sha256 })
-    await cluster.select({ ...(store.current as Profile), ca: doubles.authority?.ca })
+    cluster.select({ ...(store.current as Profile), ca: doubles.authority?.ca })
     doubles.replacement = await makeAuthority('test cluster', Date.now() - 90_000)
     await learnMembers(store, cluster)
     expect(store.current?.fingerprint).not.toBe(doubles.replacement.sha256)
@@ -151,10 +153,10 @@ describe('connections', () => {
   })
 
   it('reports that a server is not a Submarine agent', async () => {
-    const server = http.createServer().listen(0, '127.0.0.1')
+    const server = http.createServer((_, response) => response.end('Hello')).listen(0, '127.0.0.1')
     await once(server, 'listening')
     const { port } = server.address() as AddressInfo
-    const refused = bridge['connections.inspect']({ address: `127.0.0.1:${port}` })
+    const refused = bridge['connections.inspect']({ address: `http://127.0.0.1:${port}` })
     await expect(refused).rejects.toThrow(`The server at 127.0.0.1:${port} is not a Submarine agent.`)
     server.close()
   })

@@ -1,14 +1,12 @@
-import { X509Certificate } from 'node:crypto'
 import type { Client } from '../../contract/api/client.ts'
 import type { Version } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { memberOrigins, originOf } from '../../onboarding/connection/address.ts'
+import { discoverCa, fetchCa, fetchRotatedCa, readCa } from '../../onboarding/connection/trust.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
-import { originOf } from './address.ts'
-import { clientOf } from './client.ts'
+import { clientOf, withClient } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 import type { Profile, ProfileStore } from './profiles.ts'
-import { fetchCa, readCa } from './trust.ts'
-import { type Route, Upstream } from './upstream.ts'
 import { allowsLink } from './window-policy.ts'
 
 /** The operating system functions that the bridge needs. */
@@ -30,17 +28,15 @@ export function createConnections(
     'connections.list': () => Promise.resolve(listed()),
     'connections.inspect': async ({ address }) => {
       const origin = originOf(address)
-      const unverified = await fetchCa(origin, false)
-      const verified = origin.startsWith('https:') && (await fetchCa(origin, true).catch(() => undefined))
-      const { pem, fingerprint } = verified || unverified
-      const isPublic = Boolean(verified)
+      const { pem, sha256: fingerprint, public_origin } = await discoverCa(origin)
+      const isPublic = public_origin !== undefined
       const { cluster, version } = await readVersion(routeTo(origin, pem, isPublic))
       return { address: origin, cluster: cluster.name, version, fingerprint, isPublic }
     },
     'connections.add': async ({ address, fingerprint, isPublic = false }) => {
       const origin = originOf(address)
       const ca = await fetchCa(origin, isPublic)
-      if (ca.fingerprint !== fingerprint) throw otherFingerprint()
+      if (ca.sha256 !== fingerprint) throw otherFingerprint()
       const route = routeTo(origin, ca.pem, isPublic)
       const version = await readVersion(route)
       if (version.ca_sha256 !== fingerprint) throw otherFingerprint()
@@ -48,23 +44,23 @@ export function createConnections(
       // Any server can claim a saved cluster's ID, and must not get its token.
       cluster.forget(id)
       await store.put({ id, name, ...route, fingerprint }, true)
-      await cluster.select(store.current)
+      cluster.select(store.current)
       return listed()
     },
     'connections.use': async ({ id }) => {
       if (!(await store.use(id))) throw new ProblemError('not_found', 'Connection not found.')
-      if (cluster.profile?.id !== id) await cluster.select(store.current)
+      if (cluster.profile?.id !== id) cluster.select(store.current)
       return { starts: await local.startIfSelected() }
     },
     'connections.remove': async ({ id }) => {
       const wasCurrent = store.current?.id === id
       await store.remove(id)
       cluster.forget(id)
-      if (wasCurrent) await cluster.select(undefined)
+      if (wasCurrent) cluster.select(undefined)
       return listed()
     },
     'links.open': async ({ url }) => {
-      if (!allowsLink(url, [...(cluster.upstream?.addresses ?? []), ...cluster.loginPages]))
+      if (!allowsLink(url, [...(cluster.transport?.addresses ?? []), ...cluster.loginPages]))
         throw new ProblemError('forbidden', 'Only links to hosts of this cluster can be opened.', {
           hint: '',
         })
@@ -74,6 +70,8 @@ export function createConnections(
     },
   }
 }
+
+type Route = Pick<Profile, 'addresses' | 'ca' | 'publicOrigin'>
 
 const routeTo = (origin: string, ca: string, isPublic: boolean): Route => ({
   addresses: [origin],
@@ -98,41 +96,27 @@ const otherFingerprint = () =>
     },
   )
 
-async function readVersion(route: Route): Promise<Version> {
-  const upstream = new Upstream(route, { retryForMs: 0 })
-  try {
-    return await clientOf(upstream).call('version.get', {})
-  } finally {
-    await upstream.close()
-  }
-}
+const readVersion = (route: Route): Promise<Version> =>
+  withClient({ ...route, patienceMs: 0 }, (client) => client.call('version.get', {}))
 
 /** Saves the addresses of all agents after a login, so that the next start can find one that is running. */
 export async function learnMembers(store: ProfileStore, cluster: CurrentCluster): Promise<void> {
-  const { upstream, profile, token } = cluster
-  if (!upstream || !profile) return
-  const client = clientOf(upstream, token)
-  const { members } = await client.call('cluster.get', { query: { consistency: 'local' } })
-  upstream.learn(members.map((m) => originOf(`https://${m.address}`)))
+  const { transport, profile, token } = cluster
+  if (!transport || !profile) return
+  const client = clientOf(transport, token)
+  transport.learn(await memberOrigins(client))
   const rotated = await rotatedCa(client, profile)
   // The user may have switched clusters meanwhile.
-  await store.put({ ...profile, ...rotated, addresses: [...upstream.addresses] }, false)
+  await store.put({ ...profile, ...rotated, addresses: [...transport.addresses] }, false)
 }
 
-/**
- * Follows a CA rotation. The new CA is fetched over a connection that the saved CA still verifies, and replaces it from the
- * next start on.
- */
+/** Follows a CA rotation. The new CA replaces the saved one from the next start on. */
 async function rotatedCa(
   client: Client,
-  { ca, fingerprint }: Profile,
+  { ca, name }: Profile,
 ): Promise<Pick<Profile, 'ca' | 'fingerprint'>> {
   if (ca === undefined) return {}
   const { ca_sha256 } = await client.call('version.get', {})
-  if (ca_sha256 === fingerprint) return {}
-  const current = readCa(await (await client.raw('ca.get', {})).text())
-  const isNewer = new X509Certificate(current.pem).validFromDate > new X509Certificate(ca).validFromDate
-  return current.fingerprint === ca_sha256 && isNewer
-    ? { ca: current.pem, fingerprint: current.fingerprint }
-    : {}
+  const rotated = await fetchRotatedCa(client, readCa(ca, name), ca_sha256)
+  return rotated ? { ca: rotated.pem, fingerprint: rotated.sha256 } : {}
 }

@@ -1,6 +1,7 @@
 import { ProblemError } from '../../contract/api/problem.ts'
+import type { Transport } from '../../onboarding/connection/transport.ts'
+import { openTransport } from './client.ts'
 import type { Profile } from './profiles.ts'
-import { Upstream } from './upstream.ts'
 
 /** Login tokens by cluster ID: a Vault, or a Map that lasts until the app exits. */
 export interface LoginTokens {
@@ -10,7 +11,7 @@ export interface LoginTokens {
 }
 
 export interface Login {
-  readonly upstream: Upstream
+  readonly transport: Transport
   readonly token: string
   /** Aborts when the user logs out, logs in again or switches clusters. */
   readonly ended: AbortSignal
@@ -23,7 +24,7 @@ export class CurrentCluster {
   readonly #listeners: (() => void)[] = []
   /** The identity provider's pages for a device login in progress. They may be opened although they are outside the cluster. */
   loginPages: readonly string[] = []
-  #open: { profile: Profile; upstream: Upstream } | undefined
+  #open: { profile: Profile; transport: Transport } | undefined
   #login: Login | undefined
   #ending = new AbortController()
 
@@ -38,8 +39,8 @@ export class CurrentCluster {
   get profile(): Profile | undefined {
     return this.#open?.profile
   }
-  get upstream(): Upstream | undefined {
-    return this.#open?.upstream
+  get transport(): Transport | undefined {
+    return this.#open?.transport
   }
   get token(): string | undefined {
     return this.#open && this.tokenOf(this.#open.profile.id)
@@ -47,9 +48,9 @@ export class CurrentCluster {
 
   /** Returns the same object until the login ends. Throws ProblemError `unauthenticated`. */
   login(): Login {
-    const { upstream, token } = this
-    if (!upstream || !token) throw new ProblemError('unauthenticated')
-    return (this.#login ??= { upstream, token, ended: this.#ending.signal })
+    const { transport, token } = this
+    if (!transport || !token) throw new ProblemError('unauthenticated')
+    return (this.#login ??= { transport, token, ended: this.#ending.signal })
   }
 
   /** Returns the login token of any saved cluster. */
@@ -76,16 +77,16 @@ export class CurrentCluster {
   }
 
   /** Switches to another cluster, and closes the connections to the previous one. */
-  async select(profile: Profile | undefined): Promise<void> {
+  select(profile: Profile | undefined): void {
     const before = this.#open
     this.loginPages = []
-    this.#open = profile && { profile, upstream: new Upstream(profile, { note: this.#note }) }
+    this.#open = profile && { profile, transport: openTransport({ ...profile, onFailure: this.#note }) }
     this.#changed()
-    await before?.upstream.close()
+    before?.transport.close()
   }
 
   #changed(): void {
-    if (this.#login?.upstream !== this.upstream || this.#login?.token !== this.token) {
+    if (this.#login?.transport !== this.transport || this.#login?.token !== this.token) {
       this.#ending.abort()
       this.#ending = new AbortController()
       this.#login = undefined

@@ -60,7 +60,7 @@ describe('diagnostics', () => {
     agent.kill()
     expect(text).toContain('app 0.1.0\nelectron 45')
     expect(text).toContain(`${origin}: version 0, responded in `)
-    expect(text).toMatch(/127\.0\.0\.1:1: Cannot reach any agent of the cluster \(.*ECONNREFUSED/)
+    expect(text).toMatch(/127\.0\.0\.1:1: Cannot reach any agent \(.*ECONNREFUSED/)
     expect(text).toContain('signed in with sdc_[secret]')
     expect(text).not.toContain('planted')
   })

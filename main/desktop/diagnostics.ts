@@ -1,8 +1,7 @@
 import os from 'node:os'
-import { clientOf } from './client.ts'
+import { withClient } from './client.ts'
 import { type Journal, withoutSecrets } from './journal.ts'
 import type { Profile, ProfileStore } from './profiles.ts'
-import { Upstream } from './upstream.ts'
 import type { Vault } from './vault.ts'
 
 export interface DiagnosticsParts {
@@ -45,15 +44,13 @@ async function stateOf(
   isCurrent: boolean,
 ): Promise<string> {
   const answers = addresses.map(async (address) => {
-    const upstream = new Upstream({ addresses: [address], ca, ssh, publicOrigin }, { retryForMs: 0 })
+    const route = { addresses: [address], ca, ssh, publicOrigin, patienceMs: 0 }
     const began = performance.now()
     try {
-      const { version } = await clientOf(upstream).call('version.get', {})
+      const { version } = await withClient(route, (client) => client.call('version.get', {}))
       return `  ${address}: version ${version}, responded in ${Math.round(performance.now() - began)} ms`
     } catch (error) {
       return `  ${address}: ${error instanceof Error ? error.message : String(error)}`
-    } finally {
-      await upstream.close()
     }
   })
   const title = `${name} (${id})${isCurrent ? ', selected' : ''}, CA fingerprint ${fingerprint ?? 'none'}`

@@ -4,11 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { LocalState } from '../bridge/contract.ts'
 import type { HandlersOf } from '../bridge/serve.ts'
-import { clientOf } from './client.ts'
+import { withClient } from './client.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 import { stopAgent, hasExited, lastLogLine, type LocalAgent, startAgent } from './local-agent.ts'
 import type { ProfileStore } from './profiles.ts'
-import { Upstream } from './upstream.ts'
 
 /** Generous, because the computer may be busy and the user can cancel. */
 const startTimeoutMs = 5 * 60_000
@@ -90,17 +89,15 @@ export class LocalCluster {
     // If the user switched to another cluster meanwhile, do not switch back.
     const isAwaited = store.current?.id === before
     await store.put(profile, isAwaited)
-    if (isAwaited) await cluster.select(profile)
+    if (isAwaited) cluster.select(profile)
     cluster.loggedIn(token, profile.id)
     this.#setState('running', `Running at ${agent.origin} until you stop it or quit this app.`)
   }
 
   /** Retries the login, because an agent responds before its cluster has a leader. */
-  async #logIn({ origin, password, process }: LocalAgent) {
-    const upstream = new Upstream({ addresses: [origin] }, { retryForMs: 0 })
-    const client = clientOf(upstream)
+  #logIn({ origin, password, process }: LocalAgent) {
     const deadline = Date.now() + startTimeoutMs
-    try {
+    return withClient({ addresses: [origin], patienceMs: 0 }, async (client) => {
       for (;;) {
         if (hasExited(process)) throw new Error(`The agent exited: ${await lastLogLine(this.#parts.folder)}`)
         try {
@@ -115,9 +112,7 @@ export class LocalCluster {
         }
         await sleep(250)
       }
-    } finally {
-      await upstream.close()
-    }
+    })
   }
 
   #setState(state: LocalState['state'], step: string): void {

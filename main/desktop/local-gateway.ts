@@ -35,7 +35,7 @@ const hopByHop = /^(host|connection|keep-alive|transfer-encoding|upgrade|expect)
 const endToEnd = (headers: IncomingHttpHeaders) =>
   Object.fromEntries(Object.entries(headers).filter(([name]) => !hopByHop.test(name)))
 
-async function forward({ upstream }: Login, request: IncomingMessage, response: ServerResponse) {
+async function forward({ transport }: Login, request: IncomingMessage, response: ServerResponse) {
   const { method = 'GET', headers } = request
   // After DNS rebinding, a page sends its own name as the host.
   if (
@@ -46,18 +46,14 @@ async function forward({ upstream }: Login, request: IncomingMessage, response: 
     throw new ProblemError('forbidden', 'This address accepts only programs on this computer, not web pages.')
   const closed = new AbortController()
   response.once('close', () => closed.abort())
-  const { origin, dispatcher } = await upstream.findAgent(closed.signal)
-  const answer = await dispatcher.request({
-    origin,
+  const origin = await transport.findAgent(closed.signal)
+  // There is no timeout, because a cold start or a long completion can take minutes.
+  const answer = await transport.pool.request(origin, `/gateway${request.url}`, {
     method,
-    path: `/gateway${request.url}`,
     headers: endToEnd(headers),
-    body: request,
+    body: headers['content-length'] || headers['transfer-encoding'] ? request : undefined,
     signal: closed.signal,
-    // A cold start or a long completion can take minutes.
-    headersTimeout: 0,
-    bodyTimeout: 0,
   })
-  response.writeHead(answer.statusCode, endToEnd(answer.headers)).flushHeaders()
-  await pipeline(answer.body, response)
+  response.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers)).flushHeaders()
+  await pipeline(answer, response)
 }

@@ -53,11 +53,11 @@ async function followOne(
   ports: NotificationPorts,
   signal: AbortSignal,
 ): Promise<void> {
-  const { upstream, token } = cluster
-  if (!upstream) return ports.setStatus('no cluster')
+  const { transport, token } = cluster
+  if (!transport) return ports.setStatus('no cluster')
   if (!token) return ports.setStatus('logged out')
   ports.setStatus('connecting')
-  const client = clientOf(upstream, token)
+  const client = clientOf(transport, token)
   let after: number | undefined
   while (!signal.aborted) {
     try {

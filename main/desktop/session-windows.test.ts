@@ -2,17 +2,20 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { Socket } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
+import { openTransport } from './client.ts'
 import { listenOnLoopback } from './loopback.ts'
 import { tunnel } from './session-windows.ts'
-import { Upstream } from './upstream.ts'
 
 it('closes a tunnel whose client disconnected during the handshake', async () => {
   const ending = new AbortController()
   const agent = createServer((_, response) => response.end())
-  const upstream = new Upstream({ addresses: [await listenOnLoopback(agent, ending.signal)] })
-  onTestFinished(() => upstream.close().then(() => ending.abort()))
+  const transport = openTransport({ addresses: [await listenOnLoopback(agent, ending.signal)] })
+  onTestFinished(() => {
+    transport.close()
+    ending.abort()
+  })
   const client = new Socket()
-  void tunnel({ upstream, token: 'token', ended: ending.signal }, 'task', client)
+  void tunnel({ transport, token: 'token', ended: ending.signal }, 'task', client)
 
   const [, remote] = (await once(agent, 'upgrade')) as [unknown, Socket]
   await once(client.destroy(), 'close')

@@ -25,7 +25,7 @@ const maxWindows = 10
 export const sessionHandlers = (cluster: CurrentCluster, desktop: Desktop): HandlersOf<'sessions'> => ({
   'sessions.open': async ({ session, notebook }) => {
     const login = cluster.login()
-    const client = clientOf(login.upstream, login.token)
+    const client = clientOf(login.transport, login.token)
     const { url } = await client.call('sessions.open', { params: { session }, body: { notebook } })
     const { tasks } = await client.call('experiments.get', { params: { experiment: session } })
     const closed = new AbortController()
@@ -39,11 +39,17 @@ export const sessionHandlers = (cluster: CurrentCluster, desktop: Desktop): Hand
 })
 
 /** Connects a local socket to a session. Never throws. */
-export async function tunnel({ upstream, token, ended: signal }: Login, task: string, socket: Socket) {
+export async function tunnel({ transport, token, ended: signal }: Login, task: string, socket: Socket) {
   try {
-    const { origin, dispatcher } = await upstream.findAgent(signal)
-    const target = { origin, path: `/gateway/tasks/${task}/ports/session`, protocol: portForwardProtocol }
-    const remote = await dispatcher.upgrade({ ...target, headers: { authorization: `Bearer ${token}` } })
+    const origin = await transport.findAgent(signal)
+    const remote = await transport.pool.request(origin, `/gateway/tasks/${task}/ports/session`, {
+      headers: { authorization: `Bearer ${token}`, connection: 'upgrade', upgrade: portForwardProtocol },
+      timeoutMs: 120_000,
+    })
+    if (remote.statusCode !== 101) {
+      remote.destroy()
+      throw new Error(`HTTP ${remote.statusCode}`)
+    }
     // With a closed socket, `pipeline` throws and leaves the other one open.
     if (socket.destroyed) return void remote.socket.destroy()
     pipeline(socket, remote.socket, socket, () => undefined)

@@ -62,3 +62,9 @@ export interface RoundTrip {
   readonly asked: number
   readonly answered: number
 }
+
+/** Returns whether a check prevents the installation. `ignored` has the IDs of the checks that the user overrides. */
+export const blocksInstall = (
+  { id, state }: { id: string; state: CheckState },
+  ignored: readonly string[],
+): boolean => state === 'failed' && !ignored.includes(id)

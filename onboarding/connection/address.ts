@@ -1,10 +1,11 @@
 import net from 'node:net'
-import { UsageError } from '../../cli/failure.ts'
+import type { Client } from '../../contract/api/client.ts'
+import { ProblemError } from '../../contract/api/problem.ts'
 
 export const defaultPort = 7460
 
 /**
- * Converts `host`, `host:port` or a URL to an origin. Throws UsageError for an invalid address, and for plain HTTP
+ * Converts `host`, `host:port` or a URL to an origin. Throws ProblemError for an invalid address, and for plain HTTP
  * to another machine, which would expose the token.
  */
 export function originOf(input: string): string {
@@ -19,9 +20,10 @@ export function originOf(input: string): string {
   if (!url.hostname || url.username || url.password || url.search || url.hash || url.pathname !== '/')
     throw notAnAddress(input)
   if (url.protocol === 'http:' && !isLoopback(url.hostname))
-    throw new UsageError(
+    throw new ProblemError(
+      'invalid_request',
       `Plain HTTP is only allowed for localhost, not for ${url.hostname}.`,
-      `Use https://${url.hostname}:${url.port || defaultPort}.`,
+      { hint: `Use https://${url.hostname}:${url.port || defaultPort}.` },
     )
   // `URL` drops the scheme's default port. Our default differs, so read the port from the text.
   const port = /:(\d+)$/.exec(host)?.[1]
@@ -30,10 +32,9 @@ export function originOf(input: string): string {
 }
 
 const notAnAddress = (input: string) =>
-  new UsageError(
-    `Invalid address ${JSON.stringify(input)}.`,
-    `Use HOST, HOST:PORT or https://HOST:PORT. The default port is ${defaultPort}.`,
-  )
+  new ProblemError('invalid_request', `Invalid address ${JSON.stringify(input)}.`, {
+    hint: `Use HOST, HOST:PORT or https://HOST:PORT. The default port is ${defaultPort}.`,
+  })
 
 export function isLoopback(hostname: string): boolean {
   const host = hostname.replace(/^\[|\]$/g, '')
@@ -45,4 +46,10 @@ export function isHostPort(text: string): boolean {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9._-]+)):(\d{1,5})$/.exec(text)
   if (!match || Number(match[3]) < 1 || Number(match[3]) > 65535) return false
   return match[1] === undefined || net.isIPv6(match[1])
+}
+
+/** Returns the origins of all cluster members, for failover. */
+export async function memberOrigins(client: Client): Promise<string[]> {
+  const cluster = await client.call('cluster.get', { query: { consistency: 'local' } })
+  return cluster.members.filter((m) => m.address).map((m) => originOf(`https://${m.address}`))
 }

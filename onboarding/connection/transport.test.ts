@@ -1,6 +1,7 @@
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { createClient } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
@@ -13,8 +14,8 @@ beforeEach(async () => {
   cluster = new DoubleCluster()
   for (let i = 0; i < 2; i++) await DoubleAgent.start(cluster)
 })
-afterEach(async () => {
-  for (const transport of open.splice(0)) await transport.close()
+afterEach(() => {
+  for (const transport of open.splice(0)) transport.close()
   for (const agent of cluster.agents) agent.kill()
 })
 
@@ -79,4 +80,79 @@ it('warns when it restarts a large upload', async () => {
   expect(onWait).toHaveBeenCalledWith(
     expect.stringMatching(/^The upload failed \(http.*again from the start/),
   )
+})
+
+/** Returns a transport to one server for each listener. */
+async function transportTo(listeners: RequestListener[], options: Partial<TransportOptions> = {}) {
+  const addresses: string[] = []
+  for (const listener of listeners) {
+    const server = createServer(listener).listen(0, '127.0.0.1')
+    onTestFinished(() => server.close().closeAllConnections())
+    await once(server, 'listening')
+    addresses.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+  }
+  const transport = new Transport({ addresses, ...options })
+  open.push(transport)
+  return transport
+}
+const json = { 'content-type': 'application/json' }
+const disconnect: RequestListener = ({ socket }) => socket.destroy()
+const echo: RequestListener = (request, response) => request.pipe(response)
+
+it.each<[string, RequestListener]>([
+  ['never responds', () => undefined],
+  ['stalls in a JSON body', (_, response) => response.writeHead(200, json).write('{')],
+  [
+    'disconnects in a JSON body',
+    (_, response) => response.writeHead(200, json).write('{', () => response.destroy()),
+  ],
+  ['redirects', (_, response) => response.writeHead(302, { location: '/other' }).end()],
+])('fails over from an agent that %s', async (_, broken) => {
+  const transport = await transportTo([broken, (_, response) => response.end('ok')], { patienceMs: 1 })
+  expect(await (await transport.send('/', {})).text()).toBe('ok')
+})
+
+it.each(['POST', 'PUT'])('retries a %s with the same idempotency key', async (method) => {
+  const [first, second] = [vi.fn(disconnect), vi.fn(echo)]
+  await (await transportTo([first, second])).send('/', { method })
+  const keys = [first, second].map(({ mock }) => mock.lastCall?.[0].headers['idempotency-key'])
+  expect(keys).toEqual([expect.any(String), keys[0]])
+})
+
+it('treats a 404 as success only when a DELETE is retried', async () => {
+  const transport = await transportTo([disconnect, (_, response) => response.writeHead(404).end()])
+  expect((await transport.send('/', { method: 'DELETE' })).status).toBe(204)
+  expect((await transport.send('/', { method: 'DELETE' })).status).toBe(404)
+})
+
+it.each(['POST', 'DELETE'])('finds a running agent before it streams the body of a %s', async (method) => {
+  const transport = await transportTo([disconnect, echo])
+  const response = await transport.send('/', { method, body: new Blob(['data']).stream() })
+  expect(await response.text()).toBe('data')
+})
+
+it('reports an unknown outcome when a streamed upload loses its connection', async () => {
+  const transport = await transportTo([
+    (request, response) => void text(request).then((body) => (body ? response.destroy() : response.end())),
+    echo,
+  ])
+  const sent = transport.send('/', { method: 'POST', body: new Blob(['data']).stream() })
+  await expect(sent).rejects.toMatchObject({ code: 'outcome_unknown' })
+})
+
+it('returns a refusal that arrives before the upload has ended', async () => {
+  const transport = await transportTo([(_, response) => response.writeHead(413, json).end('{}')])
+  const response = await transport.send('/', { method: 'POST', body: new Blob([Buffer.alloc(2 ** 25)]) })
+  expect([response.status, await response.json()]).toEqual([413, {}])
+})
+
+it('reuses its connection', async () => {
+  const transport = await transportTo([({ socket }, response) => response.end(String(socket.remotePort))])
+  const port = async () => (await transport.send('/', {})).text()
+  expect(await port()).toBe(await port())
+})
+
+it('stops retrying when it is closed', async () => {
+  const transport: Transport = await transportTo([() => transport.close()], { patienceMs: 3600_000 })
+  await expect(transport.send('/', {})).rejects.toMatchObject({ code: 'no_leader' })
 })

@@ -1,11 +1,12 @@
+// The failover client of the CLI and the desktop app. Every command loads it, so it imports no schemas.
 import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Agent, fetch } from 'undici'
 import type { Send } from '../../contract/api/client.ts'
 import { imagePartBytes } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { pinnedAgent } from './pool.ts'
+import { retryDelay } from '../../contract/api/retry-delay.ts'
+import { ConnectionPool, type HttpRequest, reasonOf, tlsOptions, toResponse } from './pool.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]
@@ -14,13 +15,18 @@ export interface TransportOptions {
   /** The SSH route to the agents, written like ProxyJump. Absent if they are reached directly. */
   ssh?: string | undefined
   /** The only address that is verified with the system's CAs instead. */
-  public_origin?: string | undefined
+  publicOrigin?: string | undefined
   token?: string | undefined
+  /** Retry timeout in milliseconds. With 0, each agent is tried once. */
   patienceMs?: number | undefined
   /** Retry timeout in milliseconds once an agent has responded, so that following survives restarts. */
   laterPatienceMs?: number | undefined
   /** Called with a status message, once per request that has to wait, and whenever a large upload restarts. */
   onWait?: (reason: string) => void
+  /** Called with a log line whenever an agent does not respond. */
+  onFailure?: (line: string) => void
+  /** This program's advice for when no agent responds, and for when an agent's certificate is not trusted. */
+  hints?: { readonly unreachable?: string; readonly untrusted?: string }
 }
 
 /** The 503 responses that are worth retrying, on this agent or another. */
@@ -33,22 +39,34 @@ const retryReasons: Record<string, string> = {
 /** Long enough for an election, and short enough to fail quickly without a quorum. */
 const defaultPatienceMs = 15_000
 const reportWaitAfterMs = 3000
-/** Request timeouts in milliseconds. Uploads and commits may take longer than reads. */
-const patience = { read: 10_000, write: 60_000 }
+/** How long a request may make no progress. */
+const timeoutsMs = {
+  read: 10_000,
+  write: 60_000,
+  upload: 120_000,
+  // An agent responds to an upload only after it has replicated it, which can take many minutes.
+  largeUpload: 3600_000,
+  // Streams carry periodic keep-alive comments, so a stream that is idle for this long is dead.
+  stream: 45_000,
+}
 
 /** Sends requests to any agent of a cluster, with a pinned CA, failover, backoff and idempotent retries. */
 export class Transport {
+  /** The verified connections, for requests that must not be retried. */
+  readonly pool: ConnectionPool
   readonly #options: TransportOptions
   readonly #known: string[]
   #at = 0
   #answered = false
   #copyAge: number | 'unknown' | undefined
   #replacedBy: string | undefined
-  #dispatcher: Agent
-  constructor(options: TransportOptions) {
+  #learnedCa: string | undefined
+
+  constructor(options: TransportOptions, pool?: ConnectionPool) {
     this.#options = options
     this.#known = [...options.addresses]
-    this.#dispatcher = pinnedAgent(options.ca, options.ssh, options.public_origin)
+    const trust = (origin: string) => tlsOptions(origin, this.#learnedCa ?? options.ca, options.publicOrigin)
+    this.pool = pool ?? new ConnectionPool(trust, options.ssh)
   }
 
   get addresses(): readonly string[] {
@@ -70,7 +88,7 @@ export class Transport {
   }
 
   get publicOrigin(): string | undefined {
-    return this.#options.public_origin
+    return this.#options.publicOrigin
   }
 
   get token(): string | undefined {
@@ -90,40 +108,48 @@ export class Transport {
   /** Adds agents to try when the known ones fail. */
   learn(addresses: readonly string[], ca?: string): void {
     for (const address of addresses) if (!this.#known.includes(address)) this.#known.push(address)
-    if (ca) this.#dispatcher = pinnedAgent(ca, this.ssh, this.publicOrigin)
+    if (ca) this.#learnedCa = ca
   }
 
   /** Returns a `Send` without failover, for work that only one agent can continue. */
   sendTo(origin: string, waitMs: number, { quiet = false } = {}): Send {
-    const { patienceMs = waitMs, onWait } = this.#options
-    const one = new Transport({
-      token: this.#options.token,
-      addresses: [origin],
-      patienceMs: quiet ? waitMs : patienceMs,
-      ...(onWait && !quiet ? { onWait } : {}),
-    })
-    one.#dispatcher = this.#dispatcher
-    return one.send
+    const { patienceMs = waitMs, onWait, token, hints = {} } = this.#options
+    const waiting = quiet ? { patienceMs: waitMs } : { patienceMs, ...(onWait && { onWait }) }
+    return new Transport({ addresses: [origin], token, hints, ...waiting }, this.pool).send
   }
 
-  close(): Promise<void> {
-    return this.#dispatcher.destroy()
+  /** Aborts all open requests. */
+  close(): void {
+    this.pool.close()
   }
 
+  /** Returns the origin of an agent that responds. Throws ProblemError `no_leader` if there is none. */
+  async findAgent(signal: AbortSignal | null = null): Promise<string> {
+    await (await this.send('/api/v2/version', { method: 'GET', signal })).arrayBuffer()
+    return this.answering ?? ''
+  }
+
+  /** The body can be a string, a Uint8Array, a Blob or a ReadableStream. Only a stream is never sent again. */
   readonly send: Send = async (path, init) => {
+    const request = prepared(init, this.#options.token)
+    if (init.body instanceof ReadableStream) return this.#sendOnce(path, request)
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#options.onWait?.(waitingFor(failures)))
     // Uploads are expected to be slow, so they get no waiting message.
     const timer = init.body instanceof Blob ? undefined : setTimeout(tell, reportWaitAfterMs)
-    try {
-      return await this.#persist(path, prepared(init, this.#options.token), failures, tell)
-    } finally {
-      clearTimeout(timer)
-    }
+    return this.#persist(path, request, failures, tell).finally(() => clearTimeout(timer))
+  }
+
+  async #sendOnce(path: string, init: HttpRequest): Promise<Response> {
+    const origin = await this.findAgent(init.signal)
+    return this.#fetch(origin, path, init, timeoutsMs.largeUpload).catch((cause: unknown) => {
+      init.signal?.throwIfAborted()
+      throw new ProblemError('outcome_unknown', 'The connection was lost during the upload.', { cause })
+    })
   }
 
   /** Tries the agents in turn until one responds or the timeout expires. */
-  async #persist(path: string, init: RequestInit, failures: Failures, tell: () => void): Promise<Response> {
+  async #persist(path: string, init: HttpRequest, failures: Failures, tell: () => void): Promise<Response> {
     const { patienceMs = defaultPatienceMs, laterPatienceMs = patienceMs } = this.#options
     const deadline = Date.now() + (this.#answered ? laterPatienceMs : patienceMs)
     let last: Response | undefined
@@ -131,50 +157,66 @@ export class Transport {
       const at = this.#at
       if (tries > 1 && isLarge(init.body))
         this.#options.onWait?.(`The upload failed (${whyOf(failures)}). Sending it again from the start.`)
-      const answer = await this.#attempt(at, path, init, deadline, failures)
-      if (answer && tries > 1 && init.method === 'DELETE' && answer.response.status === 404)
-        return new Response(null, { status: 204 })
-      if (answer && !answer.passing) this.#answered = true
-      if (answer && !answer.passing) return answer.response
+      const timeoutMs = timeoutOf(init, patienceMs === 0 ? Infinity : deadline)
+      const answer = await this.#attempt(path, init, timeoutMs, failures)
+      if (answer && !answer.isRetryable) {
+        this.#answered = true
+        // An earlier try may have deleted the object.
+        const isDeleted = tries > 1 && init.method === 'DELETE' && answer.response.status === 404
+        return isDeleted ? new Response(null, { status: 204 }) : answer.response
+      }
       last = answer?.response ?? last
-      // A stream that was read cannot be sent a second time; texts and file-backed blobs can.
-      if (init.body instanceof ReadableStream) return last ?? fail(failures)
       // A concurrent request may have switched to the next agent already.
       if (this.#at === at) this.#at++
       if (tries % this.#known.length !== 0) continue
-      const pause = backOff(waits++)
-      if (Date.now() + pause > deadline || failures.untrusted.size === this.#known.length)
-        return last ?? fail(failures)
+      const pause = retryDelay(waits++, { first: 200, longest: 3000 }) + randomInt(100)
+      const isPermanent = this.pool.isClosed || failures.untrusted.size === this.#known.length
+      if (isPermanent || Date.now() + pause > deadline) return last ?? fail(failures, this.#options)
+      failures.untrusted.clear()
       if (waits === 2) tell()
       await sleep(pause, undefined, init.signal ? { signal: init.signal } : {})
     }
   }
 
-  /** Sends the request to one agent. On failure, records the reason and returns undefined. */
+  /** Sends the request to the current agent. On failure, records the reason and returns undefined. */
   async #attempt(
-    at: number,
     path: string,
-    init: RequestInit,
-    deadline: number,
+    init: HttpRequest,
+    timeoutMs: number,
     failures: Failures,
-  ): Promise<{ response: Response; passing: boolean } | undefined> {
-    const origin = this.#known[at % this.#known.length] ?? ''
+  ): Promise<{ response: Response; isRetryable: boolean } | undefined> {
+    const origin = this.answering ?? ''
     try {
-      // The Referer tells the agent its public URL if a proxy replaces the Host header.
-      const headers = { ...(init.headers as Record<string, string>), referer: origin }
-      const response = await fetchInTime(origin + path, { ...init, headers }, this.#dispatcher, deadline)
+      const response = await this.#fetch(origin, path, init, timeoutMs)
       const why =
         response.status === 503 ? retryableCodes.exec(await response.clone().text())?.[1] : undefined
       this.#noteAge(response.headers.get('submarine-age'))
       this.#replacedBy = response.headers.get('submarine-ca') ?? this.#replacedBy
       if (why) failures.reasons.set(origin, retryReasons[why] ?? why)
-      return { response, passing: why !== undefined }
+      return { response, isRetryable: why !== undefined }
     } catch (error) {
       init.signal?.throwIfAborted()
       failures.reasons.set(origin, reasonOf(error))
+      this.#options.onFailure?.(`${origin} did not respond: ${reasonOf(error)}`)
       if (isCertificateError(error)) failures.untrusted.add(origin)
       return undefined
     }
+  }
+
+  async #fetch(origin: string, path: string, init: HttpRequest, timeoutMs: number): Promise<Response> {
+    const { pathname, search } = new URL(origin + path)
+    // The Referer tells the agent its public URL if a proxy replaces the Host header.
+    const headers = { ...init.headers, referer: origin }
+    const message = await this.pool.request(origin, pathname + search, { ...init, headers, timeoutMs })
+    if ([301, 302, 303, 307, 308].includes(message.statusCode ?? 0)) {
+      message.destroy()
+      throw new Error('unexpected redirect')
+    }
+    const { 'content-type': type = '', 'content-disposition': download } = message.headers
+    if (download || !/[/+]json\b/.test(type)) return toResponse(message, timeoutsMs.stream)
+    // JSON is buffered here, where a connection lost halfway can still be retried. A download can have any size.
+    const response = toResponse(message, Math.min(timeoutMs, timeoutsMs.stream))
+    return new Response(response.body && (await response.arrayBuffer()), response)
   }
 
   #noteAge(header: string | null): void {
@@ -190,70 +232,38 @@ interface Failures {
   readonly untrusted: Set<string>
 }
 
-const isLarge = (body: RequestInit['body']) => body instanceof Blob && body.size > imagePartBytes
+const isLarge = (body: HttpRequest['body']) => body instanceof Blob && body.size > imagePartBytes
 
-/** An agent responds to an upload only after it has replicated it, which can take many minutes. */
-const withLongWait = (agent: Agent) =>
-  agent.compose(
-    (dispatch) => (options, handler) => dispatch({ ...options, headersTimeout: 3600_000 }, handler),
-  )
+/** A read is abandoned at the deadline. The result of a write is worth waiting for. */
+function timeoutOf({ method, body }: HttpRequest, deadline: number): number {
+  if (body instanceof Blob) return isLarge(body) ? timeoutsMs.largeUpload : timeoutsMs.upload
+  return method === 'GET'
+    ? Math.min(timeoutsMs.read, Math.max(1000, deadline - Date.now()))
+    : timeoutsMs.write
+}
 
-/** Fetches with a timeout that covers the headers and, for JSON, the whole body. */
-async function fetchInTime(
-  url: string,
-  init: RequestInit,
-  dispatcher: Agent,
-  deadline: number,
-): Promise<Response> {
-  const late = new AbortController()
-  // A read is abandoned at the deadline. The result of a write is worth waiting for.
-  const left = Math.max(1000, deadline - Date.now())
-  const limit = init.method === 'GET' ? Math.min(patience.read, left) : patience.write
-  // Uploads have no overall timeout. The dispatcher detects a stalled connection.
-  const timer =
-    init.body instanceof Blob
-      ? undefined
-      : setTimeout(() => late.abort(new Error(`timed out after ${Math.round(limit / 1000)} s`)), limit)
-  const signal = AbortSignal.any(init.signal ? [late.signal, init.signal] : [late.signal])
-  try {
-    const via = isLarge(init.body) ? withLongWait(dispatcher) : dispatcher
-    const response = await fetch(url, { ...(init as object), dispatcher: via, redirect: 'error', signal })
-    return await buffered(response)
-  } finally {
-    clearTimeout(timer)
+function prepared(
+  { method = 'GET', headers, body, signal }: RequestInit,
+  token: string | undefined,
+): HttpRequest {
+  return {
+    method,
+    signal,
+    body: (body ?? undefined) as HttpRequest['body'],
+    headers: {
+      // With this key, a retry through another agent finds the outcome of the first try.
+      ...(['POST', 'PUT'].includes(method) && { 'idempotency-key': randomUUID() }),
+      ...(headers as Record<string, string> | undefined),
+      ...(token && { authorization: `Bearer ${token}` }),
+      // This becomes the login's name in the list of tokens. A header cannot hold every character.
+      'user-agent': `submarine on ${encodeURI(hostname())}`,
+      'accept-encoding': 'identity',
+    },
   }
 }
 
-/** Every POST carries a key, so a retry through another agent finds the first one's outcome. */
-function prepared(init: RequestInit, token: string | undefined): RequestInit {
-  const headers = new Headers(init.headers)
-  if (token) headers.set('authorization', `Bearer ${token}`)
-  // This becomes the login's name in `submarine account token list`.
-  headers.set('user-agent', `submarine on ${hostname()}`)
-  if (['POST', 'PUT'].includes(init.method ?? '') && !headers.has('idempotency-key'))
-    headers.set('idempotency-key', randomUUID())
-  return { ...init, headers: Object.fromEntries(headers) }
-}
-
-/** Buffers a JSON response here, where a connection lost halfway can still be retried. */
-async function buffered(response: Response): Promise<Response> {
-  if (!response.body || !/[/+]json\b/.test(response.headers.get('content-type') ?? '')) return response
-  const { status, headers } = response
-  return new Response(await response.text(), { status, headers })
-}
-
-const backOff = (waits: number) => Math.min(200 * 2 ** waits, 3000) + randomInt(100)
-
-function reasonOf(error: unknown): string {
-  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error
-  if (cause instanceof AggregateError && cause.errors[0] instanceof Error) return cause.errors[0].message
-  return cause instanceof Error ? cause.message : String(cause)
-}
-
-function isCertificateError(error: unknown): boolean {
-  const cause = error instanceof Error ? (error.cause as NodeJS.ErrnoException | undefined) : undefined
-  return /CERT|SELF_SIGNED|UNABLE_TO|ERR_TLS|ERR_SSL/.test(cause?.code ?? '')
-}
+const isCertificateError = (error: unknown) =>
+  /CERT|SELF_SIGNED|UNABLE_TO|ERR_TLS|ERR_SSL/.test((error as NodeJS.ErrnoException).code ?? '')
 
 function waitingFor(failures: Failures): string {
   const lacksLeader = [...failures.reasons.values()].includes(retryReasons.no_leader ?? '')
@@ -271,9 +281,9 @@ function once(job: () => void): () => void {
 
 const whyOf = ({ reasons }: Failures) => [...reasons].map(([origin, why]) => `${origin}: ${why}`).join('; ')
 
-function fail(failures: Failures): never {
+function fail(failures: Failures, { hints = {} }: TransportOptions): never {
   const hint = failures.untrusted.size
-    ? "An agent's certificate is not signed by this cluster's CA. If the cluster was recreated, run `submarine login` again. For a reverse proxy, set NODE_EXTRA_CA_CERTS to the file of its CA, and log in without --ca."
-    : 'Check that the agents are running and reachable from this machine. Set SUBMARINE_PATIENCE_SECONDS to retry for longer.'
-  throw new ProblemError('no_leader', `Cannot reach any agent (${whyOf(failures)}).`, { hint })
+    ? `An agent's certificate is not signed by this cluster's CA. ${hints.untrusted ?? ''}`
+    : `Check that the agents are running and reachable from this machine. ${hints.unreachable ?? ''}`
+  throw new ProblemError('no_leader', `Cannot reach any agent (${whyOf(failures)}).`, { hint: hint.trim() })
 }

@@ -1,9 +1,8 @@
 import { X509Certificate } from 'node:crypto'
-import { Agent, fetch } from 'undici'
-import { connectThrough } from '../ssh/tunnel.ts'
-import { systemCas } from './pool.ts'
+import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { UsageError } from '../../cli/failure.ts'
+import { defaultPort } from './address.ts'
+import { ConnectionPool, reasonOf, systemCas } from './pool.ts'
 
 /** A CA certificate as PEM with its SHA-256 in lower-case hex. */
 export interface CaCertificate {
@@ -13,51 +12,100 @@ export interface CaCertificate {
   public_origin?: string | undefined
 }
 
-/** Fetches the cluster's CA certificate from a server that the system's CAs verify. Returns undefined for any other. */
-export async function fetchPublicCa(origin: string, ssh?: string): Promise<CaCertificate | undefined> {
-  if (!origin.startsWith('https:')) return undefined
-  const found = await fetchCa(origin, ssh, { ca: systemCas() }).catch(() => undefined)
-  return found && { ...found, public_origin: origin }
-}
-
+/** Parses a PEM certificate. Throws ProblemError `invalid_request`, with `source` in its message. */
 export function readCa(pem: string, source: string): CaCertificate {
   let certificate: X509Certificate
   try {
     certificate = new X509Certificate(pem)
   } catch {
-    throw new UsageError(
-      `${source} does not contain a certificate.`,
-      "Provide the cluster's CA certificate in PEM format.",
-    )
+    throw new ProblemError('invalid_request', `${source} does not contain a certificate.`, {
+      hint: "Provide the cluster's CA certificate in PEM format.",
+    })
   }
   const sha256 = certificate.fingerprint256.replaceAll(':', '').toLowerCase()
   return { pem: certificate.toString(), sha256 }
 }
 
 /**
- * Fetches an agent's CA certificate over an unverified connection, without sending credentials. The caller must
- * confirm its fingerprint before trusting it.
+ * Fetches the cluster's CA certificate without sending credentials. Unless the result has a `public_origin`, the user must
+ * confirm its fingerprint. Throws as `fetchCa` does.
  */
-export const fetchUnverifiedCa = (origin: string, ssh?: string) =>
-  fetchCa(origin, ssh, { rejectUnauthorized: false })
+export const discoverCa = (origin: string, ssh?: string): Promise<CaCertificate> =>
+  origin.startsWith('https:')
+    ? fetchCa(origin, true, ssh).catch(() => fetchCa(origin, false, ssh))
+    : fetchCa(origin, false, ssh)
 
-async function fetchCa(origin: string, ssh: string | undefined, tls: object): Promise<CaCertificate> {
-  const dispatcher = new Agent({ connect: connectThrough(ssh, { ...tls, timeout: 5000 }) })
+/**
+ * Fetches the cluster's CA certificate. With `isPublic`, the system's CAs must verify the server. Otherwise nothing is
+ * verified. Throws ProblemError `node_unreachable` or `foreign_host`.
+ */
+export async function fetchCa(origin: string, isPublic: boolean, ssh?: string): Promise<CaCertificate> {
+  const pool = new ConnectionPool(() => (isPublic ? { ca: systemCas() } : { rejectUnauthorized: false }), ssh)
   try {
-    const response = await fetch(`${origin}/api/v2/ca.pem`, {
-      dispatcher,
-      redirect: 'error',
-      signal: AbortSignal.timeout(10_000),
-    })
+    const response = await pool.fetch(`${origin}/api/v2/ca.pem`, { signal: AbortSignal.timeout(10_000) })
     if (response.status === 421) throw new ProblemError('foreign_host')
     if (!response.ok) throw new Error(`HTTP ${response.status}`)
-    return readCa((await response.text()).slice(0, 64 * 1024), `${origin}/api/v2/ca.pem`)
+    const ca = readCa((await response.text()).slice(0, 64 * 1024), origin)
+    return isPublic ? { ...ca, public_origin: origin } : ca
+  } catch (cause) {
+    if (cause instanceof ProblemError && cause.code === 'foreign_host') throw cause
+    const [message, hint] = ssh
+      ? [
+          `Cannot connect to an agent at ${origin} (${reasonOf(cause)}).`,
+          'Check the address, and that the agent is running.',
+        ]
+      : explainFailure(origin, cause as NodeJS.ErrnoException)
+    throw new ProblemError('node_unreachable', message, { hint, cause })
   } finally {
-    await dispatcher.destroy()
+    pool.close()
   }
 }
 
-/** Parses a fingerprint such as `SHA256:AB:CD…` or `abcd…` into lower-case hex. Throws UsageError. */
+/** Returns the message and hint for a failed connection. */
+function explainFailure(origin: string, { code = '', name }: NodeJS.ErrnoException): [string, string] {
+  const { hostname, host, protocol } = new URL(origin)
+  const port = origin.split(':').at(-1)
+  if (['ENOTFOUND', 'EAI_AGAIN'].includes(code))
+    return [`Host ${hostname} not found.`, 'Check the spelling, or use the IP address, such as 10.0.0.5.']
+  if (code === 'ECONNREFUSED')
+    return [
+      `Connection refused: no agent is listening on ${hostname} port ${port}.`,
+      'Run `systemctl status submarine` on that host to check the agent. If it uses another port, enter HOST:PORT.',
+    ]
+  if (name === 'TimeoutError' || /TIMEDOUT|UNREACH/.test(code))
+    return [
+      `${hostname} is not responding.`,
+      `Check that the host is running and reachable from this computer, and that no firewall blocks port ${port}.`,
+    ]
+  const failed = `Cannot connect to an agent at ${origin}.`
+  if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(code))
+    return [failed, `That port serves plain HTTP. Try http://${host}.`]
+  if (protocol === 'http:' && /^(?:ECONNRESET|HPE_)/.test(code))
+    return [failed, `That port may serve only HTTPS. Try https://${host}.`]
+  return [
+    `The server at ${host} is not a Submarine agent.`,
+    `Check the address and port. The default port is ${defaultPort}.`,
+  ]
+}
+
+/**
+ * Returns the CA that replaced `saved` in a rotation, if any. `sha256` is the fingerprint that an agent reported, and
+ * `client` must be verified by the saved CA.
+ */
+export async function fetchRotatedCa(
+  client: Client,
+  saved: CaCertificate,
+  sha256: string,
+): Promise<CaCertificate | undefined> {
+  if (saved.sha256 === sha256) return undefined
+  const current = readCa(await (await client.raw('ca.get', {})).text(), 'ca.pem')
+  // An agent that lags behind may still report an older CA.
+  const isNewer =
+    new X509Certificate(current.pem).validFromDate > new X509Certificate(saved.pem).validFromDate
+  return current.sha256 === sha256 && isNewer ? current : undefined
+}
+
+/** Parses a fingerprint such as `SHA256:AB:CD…` or `abcd…` into lower-case hex. Throws ProblemError. */
 export function readFingerprint(text: string): string {
   const hex = text
     .trim()
@@ -65,20 +113,10 @@ export function readFingerprint(text: string): string {
     .replaceAll(/[:\s]/g, '')
     .toLowerCase()
   if (/^[0-9a-f]{64}$/.test(hex)) return hex
-  throw new UsageError(
-    'Invalid SHA-256 fingerprint.',
-    'A fingerprint has 64 hex digits. The agent prints it at startup.',
-  )
+  throw new ProblemError('invalid_request', 'Invalid SHA-256 fingerprint.', {
+    hint: 'A fingerprint has 64 hex digits. The agent prints it at startup.',
+  })
 }
 
 export const formatFingerprint = (sha256: string): string =>
   sha256.toUpperCase().match(/../g)?.join(':') ?? sha256
-
-/** Whether the server at `url` has a certificate that the system's CAs verify. */
-export async function isPubliclyTrusted(url: string): Promise<boolean> {
-  const dispatcher = new Agent({ connect: { ca: systemCas() } })
-  const init = { method: 'HEAD', dispatcher, signal: AbortSignal.timeout(3000) }
-  const response = await fetch(url, { ...init, redirect: 'manual' }).catch(() => undefined)
-  await dispatcher.destroy()
-  return !!response
-}

@@ -14,19 +14,31 @@ export interface Bundle {
   readonly sha256: string
 }
 
+/** Verified bundles by platform. */
+export type Bundles = ReadonlyMap<string, Bundle>
+
 const named = /^submarine-agent-(\d[^/]*)-(linux-(?:x64|arm64))\.tar\.gz$/
 
+/** Opens the bundles, and verifies each with the public key (PEM) that `keyOf` returns for it. Throws as `openBundle` does. */
+export async function openBundles(
+  files: Iterable<string>,
+  keyOf: (file: string) => Promise<string>,
+): Promise<Bundles> {
+  const bundles = await Promise.all([...files].map(async (file) => openBundle(file, await keyOf(file))))
+  return new Map(bundles.map((bundle) => [bundle.platform, bundle]))
+}
+
 /**
- * Opens `submarine-agent-VERSION-PLATFORM.tar.gz` and verifies its signature (`FILE.sig`) against these public keys (PEM).
+ * Opens `submarine-agent-VERSION-PLATFORM.tar.gz` and verifies its signature (`FILE.sig`) against a public key (PEM).
  * Throws HostError `bundle_unreadable` or `bundle_not_signed`.
  */
-export async function openBundle(file: string, keys: readonly string[]): Promise<Bundle> {
+async function openBundle(file: string, key: string): Promise<Bundle> {
   const [, version, platform] = named.exec(path.basename(file)) ?? []
   if (version === undefined || platform === undefined)
     throw new HostError('bundle_unreadable', message('bundle.badName', { file }))
   const [content, signature] = await Promise.all([read(file), read(`${file}.sig`)])
   const bytes = Buffer.from(signature.toString(), 'base64')
-  if (!keys.some((key) => verify(null, content, createPublicKey(key), bytes)))
+  if (!verify(null, content, createPublicKey(key), bytes))
     throw new HostError('bundle_not_signed', message('bundle.badSignature', { file }))
   const sha256 = createHash('sha256').update(content).digest('hex')
   return { file, version, platform, bytes: content.length, sha256 }

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/hosts.ts'
 import { factsOf } from '../checks/facts.ts'
+import { platformOn } from '../checks/preflight.ts'
 import { HostError, messageOf } from '../host-error.ts'
 import type { Host } from '../ssh/host.ts'
 import { waitForNode, nodeOn, pauseAfter } from './member.ts'
@@ -29,10 +30,20 @@ export async function install(
   installation: Installation,
   show: (event: Progress) => void = () => undefined,
 ): Promise<Installed> {
+  const platform = await platformOn(host)
+  const bundle = installation.bundles.get(platform)
+  if (!bundle) throw new HostError('bundle_unreadable', message('bundle.missing', { platform }))
   const advertise = installation.advertise ?? (await addressOf(host))
   const step = async <T>(id: StepId, job: (work: StepContext) => Promise<T>): Promise<T> => {
     let detail: Message | null = null
-    const work: StepContext = { ...installation, host, advertise, show, setDetail: (text) => (detail = text) }
+    const work: StepContext = {
+      ...installation,
+      host,
+      bundle,
+      advertise,
+      show,
+      setDetail: (text) => (detail = text),
+    }
     show({ type: 'step', step: id, state: 'running', detail })
     try {
       const value = await job(work)
@@ -45,7 +56,7 @@ export async function install(
   }
   if (await isDone(host, installation.mode)) return step('member', waitForNode)
   const uploadDirectory = await rootless(host, uploadDirectoryScript)
-  const file = path.posix.join(uploadDirectory, path.basename(installation.bundle.file))
+  const file = path.posix.join(uploadDirectory, path.basename(bundle.file))
   const sent = await step('upload', (work) => send(work, file))
   await step('verify', (work) => verify(work, file, sent))
   await step('install', (work) => unpack(work, file, sent))

@@ -1,10 +1,10 @@
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { Host } from '../ssh/host.ts'
-import type { Bundle } from './bundle.ts'
+import type { Bundle, Bundles } from './bundle.ts'
 import type { Progress, InstallMode } from './step.ts'
 
 export interface Installation {
-  readonly bundle: Bundle
+  readonly bundles: Bundles
   readonly mode: InstallMode
   /** The node's name. Default: the host name. */
   readonly name?: string
@@ -17,6 +17,8 @@ export interface Installation {
 /** The context that every installation step receives. */
 export interface StepContext extends Installation {
   readonly host: Host
+  /** The bundle for the host's platform. */
+  readonly bundle: Bundle
   readonly advertise: string
   readonly setDetail: (detail: Message) => void
   readonly show: (event: Progress) => void

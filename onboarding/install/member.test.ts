@@ -1,8 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { createClient } from '../../contract/api/client.ts'
+import { type ProblemCode, ProblemError } from '../../contract/api/problem.ts'
 import type { Host } from '../ssh/host.ts'
 import type { StepContext } from './installation.ts'
-import { waitForNode } from './member.ts'
+import { joinMode, waitForNode } from './member.ts'
 import { aliveScript } from './on-host.ts'
 
 test('spends less than half of the time polling a slow host', async () => {
@@ -18,7 +20,7 @@ test('spends less than half of the time polling a slow host', async () => {
   }
   const mode = { kind: 'join', cluster: 'c1', token: async () => '', ready: async () => true } as const
   const host = { run } as unknown as Host
-  const work: Omit<StepContext, 'bundle'> = {
+  const work: Omit<StepContext, 'bundle' | 'bundles'> = {
     host,
     mode,
     advertise: '10.0.0.2:7460',
@@ -27,4 +29,14 @@ test('spends less than half of the time polling a slow host', async () => {
   }
   expect(await waitForNode(work as StepContext)).toMatchObject({ node: 'node-2', name: 'gpu-2' })
   expect(busyMs).toBeLessThan((Date.now() - began) / 2)
+})
+
+test('keeps waiting for a node during an election, but not after the login has expired', async () => {
+  const readyAfter = (code: ProblemCode) => {
+    const client = createClient(() => Promise.reject(new ProblemError(code)))
+    return joinMode('c1', (job) => job(client)).ready('gpu-2')
+  }
+  expect(await readyAfter('not_found')).toBe(false)
+  expect(await readyAfter('no_leader')).toBe(false)
+  await expect(readyAfter('unauthenticated')).rejects.toMatchObject({ code: 'unauthenticated' })
 })

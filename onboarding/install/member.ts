@@ -1,5 +1,7 @@
 import https from 'node:https'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Client } from '../../contract/api/client.ts'
+import { failedWith } from '../../contract/api/problem.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import { message } from '../../contract/messages/hosts.ts'
 import { factsOf } from '../checks/facts.ts'
@@ -9,7 +11,7 @@ import type { Host } from '../ssh/host.ts'
 import { tlsThrough } from '../ssh/tunnel.ts'
 import type { StepContext } from './installation.ts'
 import { caScript, aliveScript, logCommand, logScript, stateScript } from './on-host.ts'
-import type { Installed } from './step.ts'
+import type { Installed, InstallMode } from './step.ts'
 
 /** Generous, because a running agent may be slowed by its disk or by image pulls. */
 const timeoutMs = 300_000
@@ -29,6 +31,30 @@ export async function nodeOn(host: Host): Promise<NodeOnHost | undefined> {
   if (!fact('cluster')) return undefined
   const cluster = { id: fact('cluster'), name: fact('cluster_name') }
   return { cluster, node: fact('node'), name: fact('name'), unfinished: fact('unfinished') !== '' }
+}
+
+/** Returns the mode that joins hosts to the cluster with this ID. `withClient` runs a job as an admin of that cluster. */
+export function joinMode(
+  cluster: string,
+  withClient: <T>(job: (client: Client) => Promise<T>) => Promise<T>,
+): InstallMode & { kind: 'join' } {
+  return {
+    kind: 'join',
+    cluster,
+    token: () => withClient(async (client) => (await client.call('joinTokens.create', {})).token),
+    ready: (node) => withClient((client) => isReady(client, node)),
+  }
+}
+
+async function isReady(client: Client, node: string): Promise<boolean> {
+  try {
+    return (await client.call('nodes.get', { params: { node } })).liveness === 'ready'
+  } catch (error) {
+    // A join can cause an election, and an agent that lags does not know the node yet.
+    if (failedWith(error, 'not_found') || failedWith(error, 'no_leader') || failedWith(error, 'busy'))
+      return false
+    throw error
+  }
 }
 
 /** After this time, the reason for the wait is reported. */

@@ -1,7 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import tls from 'node:tls'
-import { buildConnector } from 'undici'
 import { parseTarget, routeArguments } from './target.ts'
 
 /** Joins a program's stdin and stdout. If the program fails, the stream fails with the end of its stderr. */
@@ -55,22 +54,4 @@ export function tlsThrough(
     clearTimeout(timer)
     socket.destroy()
   })
-}
-
-/** Returns the `connect` option of an undici Agent. Without a route, the Agent connects directly. */
-export function connectThrough(
-  route: string | undefined,
-  options: tls.ConnectionOptions,
-): buildConnector.connector {
-  if (route === undefined) {
-    const connect = buildConnector(options)
-    const { servername } = options
-    // undici prefers the request's host name to that of the options.
-    return (address, done) => connect({ ...address, ...(servername && { servername }) }, done)
-  }
-  return (address, done) => {
-    const socket = tlsThrough(route, address, options).on('error', () => undefined)
-    const fail = (error: Error) => done(error, null)
-    socket.once('error', fail).once('secureConnect', () => done(null, socket.off('error', fail)))
-  }
 }

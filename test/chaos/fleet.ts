@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runCli } from '../../cli/testing/run-cli.ts'
-import { pinnedAgent } from '../../onboarding/connection/pool.ts'
+import { ConnectionPool, type HttpRequest, tlsOptions } from '../../onboarding/connection/pool.ts'
 import { type Client, type Cluster, createClient, type Node, ProblemError } from '../../contract/index.ts'
 import { endTasksIn, eventually, password } from '../cluster/lab.ts'
 import { type Lan, startLan } from '../docker/lan.ts'
@@ -16,7 +16,8 @@ export class Fleet {
   readonly folder: string
   readonly lan: Lan
   readonly agents: readonly ChaosAgent[]
-  #dispatcher: ReturnType<typeof pinnedAgent> | undefined
+  #ca: string | undefined
+  readonly #pool = new ConnectionPool((origin) => tlsOptions(origin, this.#ca, undefined))
   #token = ''
   /** Also runs on process exit, so that an interrupted run leaves no mounts behind. */
   readonly #removeDisks = () => {
@@ -51,7 +52,7 @@ export class Fleet {
     first.start(['--create', '--cluster-name', 'chaos'])
     const ca = join(first.data, 'tls', 'ca.pem')
     await eventually('the cluster has a certificate', () => readFile(ca).catch(() => false))
-    this.#dispatcher = pinnedAgent(await readFile(ca, 'utf8'))
+    this.#ca = await readFile(ca, 'utf8')
     await eventually('signed in', async () => {
       const body = { user: 'admin', password }
       this.#token = await this.client(first)
@@ -129,12 +130,7 @@ export class Fleet {
       ...(this.#token ? { authorization: `Bearer ${this.#token}` } : {}),
     }
     const signal = AbortSignal.timeout(ms)
-    const response = await fetch(url, {
-      ...init,
-      headers,
-      signal,
-      dispatcher: this.#dispatcher,
-    })
+    const response = await this.#pool.fetch(url, { ...(init as HttpRequest), headers, signal })
     // Read the body within the same timeout, because an agent may stop in the middle of a response.
     const body = response.status === 204 ? null : await response.arrayBuffer()
     return new Response(body, { status: response.status, headers: response.headers })
@@ -176,7 +172,7 @@ export class Fleet {
   async stop(): Promise<void> {
     await Promise.all(this.agents.map((agent) => agent.stop()))
     for (const agent of this.agents) await endTasksIn(agent.data)
-    await this.#dispatcher?.destroy()
+    this.#pool.close()
     process.removeListener('exit', this.#removeDisks)
     this.#removeDisks()
     await this.lan.stop()

@@ -9,8 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import type { Config } from '../../cli/connection/config.ts'
 import type { CreateResult } from '../../cli/hosts/host-batch.ts'
 import { startCli } from '../../cli/testing/run-cli.ts'
-import { clientOf } from '../../main/desktop/client.ts'
-import { Upstream } from '../../main/desktop/upstream.ts'
+import { clientOf, openTransport } from '../../main/desktop/client.ts'
 import { connect, type Login } from '../../onboarding/index.ts'
 import { pathWithSshConfig } from '../../onboarding/testing/ssh-config.ts'
 import { packageAgent } from '../../resources/agent-package/package.ts'
@@ -172,7 +171,7 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
     await submarine(login, password)
     const [context] = (JSON.parse(await readFile(at('config.json'), 'utf8')) as Config).contexts
     expect(context?.ssh).toBe('one')
-    const desktop = new Upstream({ addresses: [], ...context })
+    const desktop = openTransport({ addresses: [], ...context })
     onTestFinished(() => desktop.close())
     expect((await clientOf(desktop, context?.token).call('version.get', {})).cluster).toEqual(created.cluster)
   })

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { blocksInstall } from '../../../onboarding/index.ts'
 import type { HostsView, HostView } from '../../bridge/hosts.ts'
 
 /** A watch returns after this time even if nothing has changed. */
@@ -60,7 +61,7 @@ export class HostList {
   /** Returns whether every check has passed or is ignored. */
   passesChecks(target: string): boolean {
     const { checks = [], ignored = [] } = this.host(target) ?? {}
-    return !checks.some(({ id, state }) => state === 'failed' && !ignored.includes(id))
+    return !checks.some((check) => blocksInstall(check, ignored))
   }
 
   async watch(after: number): Promise<HostsView> {

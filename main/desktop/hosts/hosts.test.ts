@@ -103,15 +103,20 @@ const open = () =>
     knownHosts: '',
     engine: double.engine,
     unfinished: unfinishedIn(file()),
-    bundles: { platforms: async () => ['linux-x64'], for: async () => ({}) as never },
+    bundles: async () => new Map(),
     membership: {
       selected: () => shown,
       logIn: async (created) => {
         if (created.password !== password) throw new ProblemError('bad_credentials')
         shown = created.cluster
       },
-      token: async (cluster) => `token of ${cluster}`,
-      ready: async () => true,
+      joinMode: (cluster) => ({
+        kind: 'join',
+        cluster,
+        token: async () => `token of ${cluster}`,
+        ready: async () => true,
+      }),
+      saveAddress: async () => undefined,
     },
   })
 const phases = (hosts: Hosts) => hosts.list.view.hosts.map(({ phase }: HostView) => phase)

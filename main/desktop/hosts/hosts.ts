@@ -1,9 +1,8 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
 import * as onboarding from '../../../onboarding/index.ts'
-import type { CreatedCluster, Login, InstallMode } from '../../../onboarding/index.ts'
+import type { Bundles, CreatedCluster, Login, InstallMode } from '../../../onboarding/index.ts'
 import type { HostsView, HostView } from '../../bridge/hosts.ts'
 import { HostList, type HostChoices, newHost } from './host-list.ts'
-import type { Bundles } from './bundles.ts'
 import { HostChecks } from './checks.ts'
 import type { Membership } from './membership.ts'
 import { SshLogins } from './ssh-logins.ts'
@@ -14,7 +13,7 @@ import type { Unfinished } from './unfinished.ts'
 export interface HostsPorts {
   /** Where confirmed host keys are saved. */
   readonly knownHosts: string
-  readonly bundles: Bundles
+  readonly bundles: () => Promise<Bundles>
   readonly membership: Membership
   readonly unfinished: Unfinished
   readonly engine?: Pick<
@@ -175,7 +174,8 @@ export class Hosts {
 
   #wanted = async (target: string) => {
     const cluster = (this.list.host(target)?.cluster ?? this.#selected())?.id
-    return { platforms: await this.#ports.bundles.platforms(), ...(cluster === undefined ? {} : { cluster }) }
+    const platforms = [...(await this.#ports.bundles()).keys()]
+    return { platforms, ...(cluster === undefined ? {} : { cluster }) }
   }
 
   /** Cancels a host's installation, so that another host can create the cluster. */
@@ -225,13 +225,14 @@ export class Hosts {
     if (!host) return
     this.list.change(target, { phase: 'installing', failure: null, steps: [], sent: null })
     try {
-      const bundle = await this.#ports.bundles.for(host)
-      const { name } = await this.#engine.install(
+      const bundles = await this.#ports.bundles()
+      const installed = await this.#engine.install(
         host,
-        { bundle, mode: this.#mode(target) },
+        { bundles, mode: this.#mode(target) },
         showProgress(this.list, target),
       )
-      this.list.change(target, { phase: 'done', node: name })
+      await this.#ports.membership.saveAddress(installed)
+      this.list.change(target, { phase: 'done', node: installed.name })
       this.#chosen.delete(target)
       this.#logins.forget(target)
       this.#save()
@@ -243,13 +244,7 @@ export class Hosts {
   #mode(target: string): InstallMode {
     const { membership } = this.#ports
     const { id = '' } = this.list.host(target)?.cluster ?? {}
-    if (this.list.view.mode === 'join')
-      return {
-        kind: 'join',
-        cluster: id,
-        token: () => membership.token(id),
-        ready: (node) => membership.ready(id, node),
-      }
+    if (this.list.view.mode === 'join') return membership.joinMode(id)
     return {
       kind: 'create',
       clusterName: this.#clusterName,

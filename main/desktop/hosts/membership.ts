@@ -1,11 +1,11 @@
+import pLimit from 'p-limit'
 import type { Client } from '../../../contract/api/client.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
-import type { CreatedCluster } from '../../../onboarding/index.ts'
-import { clientOf } from '../client.ts'
+import { type CreatedCluster, type Installed, joinMode } from '../../../onboarding/index.ts'
+import { readCa } from '../../../onboarding/connection/trust.ts'
+import { withClient } from '../client.ts'
 import type { CurrentCluster } from '../current-cluster.ts'
 import type { ProfileStore } from '../profiles.ts'
-import { readCa } from '../trust.ts'
-import { Upstream } from '../upstream.ts'
 
 /**
  * The cluster operations needed to add hosts. They address the host's target cluster, which may no longer be the selected
@@ -16,13 +16,11 @@ export interface Membership {
   selected(): { readonly id: string; readonly name: string } | undefined
   /** Saves and selects a newly created cluster, and logs in as its first admin. */
   logIn(created: CreatedCluster): Promise<void>
-  /** Creates a single-use join token for this cluster. */
-  token(cluster: string): Promise<string>
-  ready(cluster: string, node: string): Promise<boolean>
+  /** Returns the mode that joins a host to the cluster with this ID. */
+  joinMode(cluster: string): ReturnType<typeof joinMode>
+  /** Saves a new node's address, so that the connection survives the loss of the first node. */
+  saveAddress(node: Pick<Installed, 'cluster' | 'address'>): Promise<void>
 }
-
-/** A newly created cluster may be slow to respond. */
-const timeoutMs = 60_000
 
 export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Membership {
   const ask = async <T>(id: string, question: (client: Client) => Promise<T>): Promise<T> => {
@@ -31,33 +29,27 @@ export function membershipOf(store: ProfileStore, cluster: CurrentCluster): Memb
       throw new ProblemError('not_found', 'The connection to this cluster has been removed from the app.', {
         hint: 'Add the connection again, then retry.',
       })
-    const upstream = new Upstream(profile)
-    try {
-      return await question(clientOf(upstream, cluster.tokenOf(id)))
-    } finally {
-      await upstream.close()
-    }
+    return withClient({ ...profile, token: cluster.tokenOf(id) }, question)
   }
+  // Hosts finish in parallel, and each save must see the previous one.
+  const inTurn = pLimit(1)
   return {
     selected: () => cluster.profile,
     logIn: async ({ cluster: { id, name }, origin, ca, ssh, user, password }) => {
-      const { fingerprint } = readCa(ca)
+      const fingerprint = readCa(ca, origin).sha256
       await store.put({ id, name, addresses: [origin], ca, ssh, fingerprint }, true)
-      await cluster.select(store.current)
-      const signal = AbortSignal.timeout(timeoutMs)
-      const { token } = await ask(id, (client) =>
-        client.call('login.create', { body: { user, password }, signal }),
-      )
+      cluster.select(store.current)
+      const { token } = await ask(id, (client) => client.call('login.create', { body: { user, password } }))
       cluster.loggedIn(token, id)
     },
-    token: (id) =>
-      ask(id, (client) => client.call('joinTokens.create', { signal: AbortSignal.timeout(timeoutMs) })).then(
-        ({ token }) => token,
-      ),
-    // The node can be missing for a moment, during an election or on an agent that lags.
-    ready: (id, node) =>
-      ask(id, (client) => client.call('nodes.get', { params: { node } }))
-        .then(({ liveness }) => liveness === 'ready')
-        .catch(() => false),
+    joinMode: (id) => joinMode(id, (job) => ask(id, job)),
+    saveAddress: ({ cluster: { id }, address }) =>
+      inTurn(async () => {
+        const origin = `https://${address}`
+        const profile = store.all.find((one) => one.id === id)
+        if (!profile || profile.addresses.includes(origin)) return
+        if (cluster.profile?.id === id) cluster.transport?.learn([origin])
+        await store.put({ ...profile, addresses: [...profile.addresses, origin] }, false)
+      }),
   }
 }

@@ -33,7 +33,7 @@ const total: string = (await client.call('runs.search', { body: {} })).total
 
 test("type-checks the client's README example, and rejects invalid calls", async () => {
   await writeFile(path.join(cwd, 'mistakes.ts'), mistakes)
-  await typeCheck(cwd, ['example.ts', 'mistakes.ts'], 'nodenext')
+  await typeCheck(cwd, ['example.ts', 'mistakes.ts'])
 }, 180_000)
 
 test("runs the client example over HTTPS only with the cluster's CA and a valid token", async () => {

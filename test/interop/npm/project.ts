@@ -18,12 +18,8 @@ export async function install(cwd: string, tarball: string): Promise<void> {
 }
 
 /** Checks files of the project strictly. Throws with the compiler's errors. */
-export async function typeCheck(
-  cwd: string,
-  files: readonly string[],
-  module: 'nodenext' | 'preserve',
-): Promise<void> {
-  const options = `--ignoreConfig --noEmit --strict --target es2024 --lib es2024 --types node --module ${module}`
+export async function typeCheck(cwd: string, files: readonly string[]): Promise<void> {
+  const options = `--ignoreConfig --noEmit --strict --target es2024 --lib es2024 --types node --module nodenext`
   const args = [path.join(modules, 'typescript/bin/tsc'), ...options.split(' '), ...files]
   await run(process.execPath, args, { cwd }).catch((error: { stdout: string }) => {
     throw new Error(`Type check failed:\n${error.stdout}`)
