@@ -2,8 +2,10 @@
 import { execFileSync } from 'node:child_process'
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { connect } from '../../cli/connection/open.ts'
 import { listDirectory } from '../../cli/pack/listing.ts'
+import { uploadDirectory } from '../../cli/pack/upload.ts'
 import type { Terminal } from '../../cli/terminal.ts'
 import { kinds } from '../../contract/kinds/index.ts'
 import { toolFolders } from '../../contract/workload/upload-rules.ts'
@@ -265,5 +267,49 @@ describe('the Python SDK', needs.python, () => {
       for file in submarine._code._select(root, Path.home()): print(file.relative_to(root))`)
     const { entries } = await listDirectory({ env: { HOME: lab.folder } } as unknown as Terminal, root)
     expect(stdout.trim().split('\n').toSorted()).toEqual(entries.map((entry) => entry.path).toSorted())
+  })
+
+  test('uploads the same tree as the CLI, and sends only changed files again', needs.git, async () => {
+    const env = { HOME: lab.folder, XDG_CACHE_HOME: path.join(lab.folder, 'cache') }
+    await python(String.raw`
+      import subprocess
+      Path("tree/empty").mkdir(parents=True)
+      os.chdir("tree")
+      files = {name: os.fsencode(name) for name in ["a/b", "a.b", "gone", "😀", "～", "é%0A\\", "\udcff/é", ".env", ".aws/config", "data/x"]}
+      files.update({f"packed/{n}": os.urandom(1024**2) for n in range(20)})
+      files.update({"big": os.urandom(33 * 1024**2), "medium": os.urandom(9 * 1024**2), "copy": b"a/b", "zero": b""})
+      files.update({"key": b"-----BEGIN PRIVATE KEY-----\n" + b"A" * 64, ".submarineignore": b"data/"})
+      for name, content in files.items():
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_bytes(content)
+      subprocess.run(check=True, shell=True, args="""ln -s a/b link && chmod 755 a.b && git init -q &&
+        git add a.b gone key .env .aws data && git -c user.name=a -c user.email=a@b commit -qm first &&
+        rm -r gone key .aws data && echo edited | tee a.b .env""")`)
+    const terminal = { env, cwd: lab.folder, err: () => undefined } as unknown as Terminal
+    const connection = connect(terminal, { addresses: [lab.agents[0]!.url], token: lab.token })
+    onTestFinished(() => connection.transport.close())
+    /** Uploads with both clients, and returns the size of each blob that the SDK has sent. */
+    async function uploadWithBoth(directory: string) {
+      const { stdout } = await python(
+        `
+        import json
+        client, sent = submarine.Client(), []
+        def call(operation, original=client.call, **fields):
+          if operation == "blobs.create": sent.append(len(fields["upload"]))
+          return original(operation, **fields)
+        client.call = call
+        print(json.dumps([submarine.upload_code("${directory}", client=client), sent]))`,
+        env,
+      )
+      const [code, sent] = JSON.parse(stdout) as [unknown, number[]]
+      const listing = await listDirectory(terminal, path.join(lab.folder, directory))
+      expect(code).toEqual(await uploadDirectory(terminal, connection, listing))
+      return sent
+    }
+    expect((await uploadWithBoth('tree')).length).toBeGreaterThan(3)
+    expect(await uploadWithBoth('tree')).toEqual([])
+    await writeFile(path.join(lab.folder, 'tree/a/b'), '12345')
+    expect(await uploadWithBoth('tree')).toEqual([5])
+    expect(await uploadWithBoth('tree/empty')).toEqual([])
   })
 })

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import os
 import re
-import tarfile
-import tempfile
 from functools import lru_cache
 from pathlib import Path
 from typing import Iterator
 
 from ._client import Client, Json, default_client
 from ._errors import SubmarineError, warn
-from ._git import Repository, Rule, git_directory, parse_rules, read_repository, run_git, text_of, verdict
+from ._git import Repository, Rule, git_bytes, git_directory, parse_rules, read_repository, run_git, text_of, verdict
+from ._trees import encode_name, entry_of, upload_tree
 
 _NEVER = ".git node_modules __pycache__ .submarine .venv .ipynb_checkpoints .mypy_cache .ssh .gnupg".split()
 _CREDENTIALS = """.env .env.* *.env .envrc !.env.example !.env.sample !.env.template .netrc .git-credentials .pypirc
@@ -25,6 +24,13 @@ _KEY = re.compile(
 _ENVIRONMENT_MARKERS = ["pyvenv.cfg", "conda-meta"]
 #: The entries that `python -m venv .` and pip add to a project's own directory.
 _ENVIRONMENT_PARTS = _ENVIRONMENT_MARKERS + "bin Scripts lib Lib lib64 include Include share".split()
+#: The user's configuration must not run a diff program, expand submodules or change the format.
+_DIFF = """diff --relative --no-renames --no-ext-diff --no-textconv --no-color --submodule=short
+    --src-prefix=a/ --dst-prefix=b/""".split()
+_DIFF_FAILED = b"# The changes were not recorded: `git diff` failed, timed out or was too large.\n"
+_MOST_DIFF_BYTES = 1024**2
+#: Windows limits a command line to 32,767 characters.
+_MOST_PATH_CHARACTERS = 24_000
 
 
 def upload_code(directory: str | os.PathLike[str], *, client: Client | None = None) -> Json:
@@ -34,17 +40,54 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
     """
     root = checked_root(directory)
     files = list(_select(root, Path.home().resolve()))
-    with tempfile.TemporaryDirectory() as temporary:
-        archive = Path(temporary, "code.tar.gz")
-        with tarfile.open(archive, "w:gz", compresslevel=1) as tar:
-            for file in files:
-                tar.add(file, file.relative_to(root).as_posix(), recursive=False)
-        code = {"upload": (client or default_client()).blobs.create(upload=archive)["sha256"]}
+    entries = [entry_of("/".join(map(encode_name, file.relative_to(root).parts)), file) for file in files]
+    code: Json = {}
     if commit := run_git(root, "rev-parse", "HEAD"):
         code["git"] = {"commit": commit, "dirty": bool(run_git(root, "status", "--porcelain", "--", "."))}
         if branch := run_git(root, "branch", "--show-current"):
             code["git"]["branch"] = branch[:256]
-    return code
+        if code["git"]["dirty"] and (diff := _read_diff(root, commit, set(files))):
+            parent = {"path": ".submarine", "type": "directory", "mode": 0o755, "mtime_us": 0, "bytes": 0}
+            entry = {**parent, "path": ".submarine/git.diff", "type": "file", "mode": 0o644, "content": diff}
+            entries += [parent, entry]
+    return {"upload": upload_tree(client or default_client(), entries, f"code {root}"), **code}
+
+
+def _read_diff(root: Path, commit: str, uploaded: set[Path]) -> bytes:
+    """Returns the uncommitted changes like `readGitDiff` in cli/pack/git.ts, without files that are left out or held a key."""
+    if (names := run_git(root, *_DIFF, "--name-only", "-z", commit, "--")) is None:
+        return _DIFF_FAILED
+    changed = names.split("\0")[:-1]
+    own, credentials = _own_rules(root)
+
+    def may_show(name: str) -> bool:
+        path = root / name
+        # Git also reports a file as deleted that is only untracked now, often because it was a secret.
+        if path in uploaded or os.path.lexists(path):
+            return path in uploaded
+        return not any(
+            one.name in _NEVER or verdict(one, own, one != path) or verdict(one, credentials, one != path)
+            for one in (path, *path.parents)[: name.count("/") + 1]
+        )
+
+    # A path also selects everything below it, which matters if a file has replaced a directory.
+    hidden = {one for name in changed if not may_show(name) for one in (Path(name), *Path(name).parents)}
+    shown, characters = [], 0
+    for name in changed:
+        if Path(name) not in hidden and characters + len(name) <= _MOST_PATH_CHARACTERS:
+            shown.append(name)
+            characters += len(name) + 3
+    if not shown:
+        return b""
+    if (patch := git_bytes(root, *_DIFF, commit, "--", *shown)) is None:
+        return _DIFF_FAILED
+    text, omitted = b"", len(changed) - len(shown)
+    for section in re.split(rb"(?m)^(?=diff --git )", patch):
+        if len(text) + len(section) > _MOST_DIFF_BYTES or _KEY.search(b"\n".join(re.findall(rb"(?m)^[- ](.*)", section))):
+            omitted += 1
+        else:
+            text += section
+    return (b"# Changed files left out (not uploaded, secret or too large): %d\n" % omitted if omitted else b"") + text
 
 
 def checked_root(directory: str | os.PathLike[str]) -> Path:
@@ -72,10 +115,15 @@ def _credential_rules(root: Path) -> list[Rule]:
     return parse_rules(root, "\n".join(_CREDENTIALS))
 
 
-def _select(root: Path, home: Path) -> Iterator[Path]:
+def _own_rules(root: Path) -> tuple[list[Rule], list[Rule]]:
+    """Returns the rules of .submarineignore, and the rules for credential files."""
     own = parse_rules(root, text_of(root / ".submarineignore"))
     # `!data/**` is meant for the data, so a credential file needs a pattern that names it.
-    credentials = _credential_rules(root) + [rule for rule in own if not rule.line.endswith("*")]
+    return own, _credential_rules(root) + [rule for rule in own if not rule.line.endswith("*")]
+
+
+def _select(root: Path, home: Path) -> Iterator[Path]:
+    own, credentials = _own_rules(root)
     # Unlike git, `!data/labels.csv` works although `data/` is ignored.
     opened = {one for rule in own if rule.line.startswith("!") for one in (root / rule.line.lstrip("!/")).parents}
 

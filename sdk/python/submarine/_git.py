@@ -32,11 +32,17 @@ class Repository(NamedTuple):
 
 
 def run_git(directory: Path, *args: str) -> str | None:
-    """Returns the output, or None if git fails or is not installed."""
+    """Returns the output without final newlines, or None if git fails or is not installed."""
+    output = git_bytes(directory, *args)
+    return None if output is None else os.fsdecode(output).rstrip("\n")
+
+
+def git_bytes(directory: Path, *args: str) -> bytes | None:
+    """Returns the output as it is, or None if git fails or is not installed."""
     try:
         # A downloaded repository must not run a program through its configuration.
-        command = ["git", "-C", str(directory), "-c", "core.fsmonitor=", *args]
-        return os.fsdecode(subprocess.run(command, capture_output=True, check=True, timeout=10).stdout).rstrip("\n")
+        command = ["git", "-C", str(directory), "-c", "core.fsmonitor=", "--literal-pathspecs", *args]
+        return subprocess.run(command, capture_output=True, check=True, timeout=10).stdout
     except (OSError, subprocess.SubprocessError):
         return None
 
@@ -89,11 +95,11 @@ def parse_rules(base: Path, text: str, ignore_case: bool = False) -> list[Rule]:
     return rules
 
 
-def verdict(path: Path, rules: list[Rule]) -> bool | None:
+def verdict(path: Path, rules: list[Rule], was_directory: bool = False) -> bool | None:
     """Returns True if the last rule that matches a path ignores it, False if it restores it, and None without a match."""
     for base, line, pattern in reversed(rules):
         if pattern.fullmatch("/".join(path.parts[len(base.parts) :])):
-            if not line.endswith("/") or (path.is_dir() and not path.is_symlink()):
+            if not line.endswith("/") or was_directory or (path.is_dir() and not path.is_symlink()):
                 return not line.startswith("!")
     return None
 
