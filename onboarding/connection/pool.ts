@@ -150,13 +150,13 @@ function writeBody(request: ClientRequest, body: HttpRequest['body'], onProgress
     .pipe(request)
 }
 
+const headersOf = (message: IncomingMessage) =>
+  Object.entries(message.headers).map(([name, value]): [string, string] => [name, String(value)])
+
 /** Converts a response without buffering it. Reading fails if no data arrives for `timeoutMs`. */
 export function toResponse(message: IncomingMessage, timeoutMs?: number): Response {
   const status = message.statusCode ?? 0
-  const headers = Object.entries(message.headers).map(([name, value]): [string, string] => [
-    name,
-    String(value),
-  ])
+  const headers = headersOf(message)
   if ([204, 205, 304].includes(status)) {
     message.resume()
     return new Response(null, { status, headers })
@@ -173,6 +173,38 @@ export function toResponse(message: IncomingMessage, timeoutMs?: number): Respon
     cancel: () => void message.destroy(),
   })
   return new Response(body, { status, headers })
+}
+
+/**
+ * Reads a whole JSON response. Rejects if no data arrives for `timeoutMs`.
+ *
+ * The first `new Response` loads Node's fetch library, which takes as long as Node's own start. Most callers use only
+ * `ok`, `status` and `json`, so the real Response is created when another member is used.
+ */
+export async function bufferJson(message: IncomingMessage, timeoutMs: number): Promise<Response> {
+  const status = message.statusCode ?? 0
+  const chunks: Buffer[] = []
+  const timer = startTimeout(timeoutMs, (error) => message.destroy(error))
+  try {
+    for await (const chunk of message) {
+      chunks.push(chunk as Buffer)
+      timer?.refresh()
+    }
+  } finally {
+    clearTimeout(timer)
+  }
+  const body = Buffer.concat(chunks)
+  const json = async (): Promise<unknown> => JSON.parse(body.toString())
+  let real: Response | undefined
+  return new Proxy({ ok: status >= 200 && status < 300, status, json } as Response, {
+    get(common, key): unknown {
+      // `await` reads `then`.
+      if (key in common || key === 'then') return Reflect.get(common, key)
+      real ??= new Response(body.length ? body : null, { status, headers: headersOf(message) })
+      const member: unknown = Reflect.get(real, key)
+      return typeof member === 'function' ? member.bind(real) : member
+    },
+  })
 }
 
 function startTimeout(ms: number | undefined, fail: (error: Error) => void): NodeJS.Timeout | undefined {

@@ -6,7 +6,7 @@ import type { Send } from '../../contract/api/client.ts'
 import { imagePartBytes } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { retryDelay } from '../../contract/api/retry-delay.ts'
-import { ConnectionPool, type HttpRequest, reasonOf, tlsOptions, toResponse } from './pool.ts'
+import { bufferJson, ConnectionPool, type HttpRequest, reasonOf, tlsOptions, toResponse } from './pool.ts'
 
 export interface TransportOptions {
   addresses: readonly string[]
@@ -190,8 +190,6 @@ export class Transport {
       const response = await this.#fetch(origin, path, init, timeoutMs)
       const why =
         response.status === 503 ? retryableCodes.exec(await response.clone().text())?.[1] : undefined
-      this.#noteAge(response.headers.get('submarine-age'))
-      this.#replacedBy = response.headers.get('submarine-ca') ?? this.#replacedBy
       if (why) failures.reasons.set(origin, retryReasons[why] ?? why)
       return { response, isRetryable: why !== undefined }
     } catch (error) {
@@ -212,15 +210,16 @@ export class Transport {
       message.destroy()
       throw new Error('unexpected redirect')
     }
+    this.#noteAge(message.headers['submarine-age']?.toString())
+    this.#replacedBy = message.headers['submarine-ca']?.toString() ?? this.#replacedBy
     const { 'content-type': type = '', 'content-disposition': download } = message.headers
     if (download || !/[/+]json\b/.test(type)) return toResponse(message, timeoutsMs.stream)
     // JSON is buffered here, where a connection lost halfway can still be retried. A download can have any size.
-    const response = toResponse(message, Math.min(timeoutMs, timeoutsMs.stream))
-    return new Response(response.body && (await response.arrayBuffer()), response)
+    return bufferJson(message, Math.min(timeoutMs, timeoutsMs.stream))
   }
 
-  #noteAge(header: string | null): void {
-    if (header === null || this.#copyAge === 'unknown') return
+  #noteAge(header: string | undefined): void {
+    if (header === undefined || this.#copyAge === 'unknown') return
     const age = Number(header)
     this.#copyAge = Number.isSafeInteger(age) ? Math.max(this.#copyAge ?? 0, age) : 'unknown'
   }
