@@ -1,18 +1,14 @@
-import prettier from 'eslint-config-prettier'
+// ESLint checks only Svelte and pure code, because oxlint lacks those rules. See .oxlintrc.json for all other code.
+import { defineConfig } from 'eslint/config'
 import globals from 'globals'
-import { importX } from 'eslint-plugin-import-x'
-import regexp from 'eslint-plugin-regexp'
 import svelte from 'eslint-plugin-svelte'
 import ts from 'typescript-eslint'
 
-// Import cycles, layers and retired terms are checked by test/lint/.
-
 /** Code that must give the same result on every agent and on every replay. */
 const pureCode = [
-  'raft/core/**',
-  'agent/state/**',
-  'agent/kinds/{*/state,index,table}.ts',
-  'agent/scheduler/**',
+  '{raft/core,agent/state,agent/scheduler,agent/kinds/*/rules}/**/*.ts',
+  'agent/kinds/{index,table}.ts',
+  'agent/kinds/*/{state,commands,rules}.ts',
 ]
 /** Tests, and the loop that drives the pure planner. */
 const notPure = ['**/*.test.ts', '**/testing/**', 'agent/scheduler/{planner,slices}.ts']
@@ -45,43 +41,15 @@ const impureImports = {
   paths: [{ name: 'node:crypto', allowImportNames: ['hash', 'createHash'], message }],
 }
 
-export default ts.config(
-  { ignores: ['**/node_modules/**', '**/dist/**', '**/out/**', 'coverage/**', 'docs/**'] },
-  ...ts.configs.recommendedTypeChecked,
-  ...svelte.configs.recommended,
-  prettier,
-  ...svelte.configs.prettier,
-  {
-    languageOptions: {
-      globals: globals.node,
-      parserOptions: {
-        projectService: {
-          allowDefaultProject: ['eslint.config.js', 'playwright.config.ts'],
-        },
-        tsconfigRootDir: import.meta.dirname,
-        extraFileExtensions: ['.svelte'],
-      },
-    },
-    plugins: { 'import-x': importX },
-    rules: {
-      'import-x/no-default-export': 'error',
-      'no-restricted-properties': [
-        'error',
-        { object: 'Math', property: 'random', message: 'Use node:crypto or a seeded generator.' },
-      ],
-      '@typescript-eslint/no-explicit-any': 'error',
-      '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
-      '@typescript-eslint/restrict-template-expressions': [
-        'error',
-        { allowNumber: true, allowBoolean: true },
-      ],
-      '@typescript-eslint/require-await': 'off',
-      '@typescript-eslint/consistent-type-imports': 'error',
-    },
-  },
+// With types, the linter rebuilds the API's types for each component, which takes seconds. Only .ci/full pays for that.
+const withTypes = Boolean(process.env.LINT_FULL)
+
+export default defineConfig(
+  { ignores: ['**/dist/**', '**/.svelte-check/**', '**/*.js'] },
   {
     files: pureCode,
     ignores: notPure,
+    languageOptions: { parser: ts.parser },
     rules: {
       'no-restricted-globals': ['error', ...impureGlobals],
       'no-restricted-syntax': ['error', ...impureSyntax],
@@ -89,34 +57,31 @@ export default ts.config(
     },
   },
   {
-    // The agent runs these patterns on the thread that also sends Raft's heartbeats.
-    files: ['{agent,contract,raft}/**'],
-    ignores: ['**/*.test.ts', '**/testing/**'],
-    plugins: { regexp },
-    rules: {
-      'regexp/no-super-linear-backtracking': ['error', { report: 'potential' }],
-      'regexp/no-super-linear-move': ['error', { ignorePartial: false }],
-    },
-  },
-  {
     // Raft counts ticks and needs no dates at all.
-    files: ['raft/core/**'],
+    files: ['raft/core/**/*.ts'],
     ignores: notPure,
     rules: { 'no-restricted-globals': ['error', ...impureGlobals, { name: 'Date', message }] },
   },
   {
     files: ['**/*.svelte', '**/*.svelte.ts'],
-    languageOptions: { globals: globals.browser, parserOptions: { parser: ts.parser } },
+    extends: [
+      withTypes ? ts.configs.recommendedTypeChecked : ts.configs.recommended,
+      svelte.configs.recommended,
+      svelte.configs.prettier,
+    ],
+    languageOptions: {
+      globals: globals.browser,
+      parserOptions: { parser: ts.parser, projectService: withTypes, extraFileExtensions: ['.svelte'] },
+    },
+    linterOptions: { reportUnusedDisableDirectives: withTypes },
     rules: {
-      'import-x/no-default-export': 'off',
+      'no-restricted-properties': ['error', { object: 'Math', property: 'random' }],
+      '@typescript-eslint/consistent-type-imports': 'error',
+      '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
+      '@typescript-eslint/require-await': 'off',
       // Server data is kept raw and replaced whole, so its Maps and Sets need no reactivity of their own.
       'svelte/prefer-svelte-reactivity': 'off',
-    },
-  },
-  {
-    files: ['**/*.svelte'],
-    // The linter sees the props of generic components as any; svelte-check knows their types and checks them.
-    rules: {
+      // The linter sees the props of generic components as any; svelte-check knows their types and checks them.
       '@typescript-eslint/no-redundant-type-constituents': 'off',
       '@typescript-eslint/no-unsafe-argument': 'off',
       '@typescript-eslint/no-unsafe-assignment': 'off',
@@ -125,26 +90,4 @@ export default ts.config(
       '@typescript-eslint/no-unsafe-return': 'off',
     },
   },
-  {
-    // Matchers such as expect.objectContaining are typed any by Vitest itself.
-    files: ['**/*.test.ts'],
-    rules: { '@typescript-eslint/no-unsafe-assignment': 'off' },
-  },
-  { files: ['renderer/**'], languageOptions: { globals: globals.browser } },
-  {
-    files: ['**/*.config.{ts,js}', '**/*.d.ts', 'agent/submitters/**/index.ts'],
-    rules: { 'import-x/no-default-export': 'off' },
-  },
-  {
-    files: ['**/*.js', '**/*.mjs', '**/*.cjs'],
-    ...ts.configs.disableTypeChecked,
-  },
-  // The linter rebuilds the API's types for each component, which takes seconds. Only .ci/full pays for that.
-  process.env.LINT_FULL
-    ? {}
-    : {
-        files: ['**/*.svelte'],
-        ...ts.configs.disableTypeChecked,
-        linterOptions: { reportUnusedDisableDirectives: 'off' },
-      },
 )

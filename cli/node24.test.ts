@@ -32,7 +32,7 @@ test('finds a Node binary of a supported version', () => {
 })
 
 test("finds a tool's script even if its package has a different name", () => {
-  expect(findScript('tsc')).toMatch(/typescript\/bin\/tsc$/)
+  expect(findScript('tsc')).toMatch(/native\/bin\/tsc$/)
   expect(findScript('vitest')).toMatch(/vitest\/vitest\.mjs$/)
   expect(() => findScript('no-such-tool')).toThrow(/no-such-tool is not installed. Run "npm ci"/)
 })

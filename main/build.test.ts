@@ -43,7 +43,7 @@ describe('the built app', () => {
       contextBridge: { exposeInMainWorld: (...args: (typeof exposed)[number]) => exposed.push(args) },
       ipcRenderer: { invoke: (...args: unknown[]) => invoked.push(args) },
     }
-    // eslint-disable-next-line @typescript-eslint/no-implied-eval -- the way a preload is loaded
+    // oxlint-disable-next-line typescript/no-implied-eval -- the way a preload is loaded
     ;(new Function('require', code) as (require: unknown) => void)((name: string) => {
       if (name === 'electron') return electron
       throw new Error(`the sandbox has no ${name}`)

@@ -79,7 +79,8 @@ function mountAll(
 ): void {
   for (const [id, route] of entries) {
     const handle = options.handlers[id as RouteId] as (call: Call<RouteId>) => unknown
-    const read = readerOf(id as RouteId, route)
+    // Building the schemas of all routes would slow down every start.
+    let read: ReturnType<typeof readerOf> | undefined
     app.route({
       method: route.method,
       url: route.path.replaceAll(/\{(\w+)\}/g, ':$1').replace(/\{\w+\*\}$/, '*'),
@@ -93,6 +94,7 @@ function mountAll(
         const abort = new AbortController()
         reply.raw.once('close', () => abort.abort())
         if (reply.raw.destroyed) abort.abort()
+        read ??= readerOf(id as RouteId, route)
         const input = read(request)
         reply.status(route.status)
         markLocal(services, reply, input.query)

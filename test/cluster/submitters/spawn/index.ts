@@ -52,5 +52,4 @@ const create: SubmitterFactory = ({ settings: { directory = '', full }, helper }
   }
 }
 
-// eslint-disable-next-line import-x/no-default-export
 export default create
