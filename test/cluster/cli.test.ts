@@ -2,15 +2,14 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findNode } from '../../cli/node24.js'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { needs } from '../setup/needs.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 import { type Agent, eventually, Lab, password } from './lab.ts'
 
-const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 describe('the submarine command on a real cluster', () => {
   let lab: Lab
@@ -33,7 +32,7 @@ describe('the submarine command on a real cluster', () => {
       XDG_CACHE_HOME: lab.folder,
       NO_COLOR: '1',
     }
-    return spawn(findNode(), [entry, ...args], { cwd: directory, env, stdio: ['pipe', 'pipe', 'pipe'] })
+    return spawn(findNode(), [cliEntry, ...args], { cwd: directory, env, stdio: ['pipe', 'pipe', 'pipe'] })
   }
 
   async function run(...args: string[]): Promise<{ code: number | null; out: string; err: string }> {

@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { isAlive } from '../../agent/node/process/proc.ts'
 import { findNode } from '../../cli/node24.js'
 import { type Experiment, ProblemError } from '../../contract/index.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 import { eventually, Lab } from './lab.ts'
 import { sharedLab } from './shared-lab.ts'
 
@@ -29,7 +30,7 @@ async function cli(
   token: string,
 ): Promise<{ stdout: string; stderr: string }> {
   const env = { ...process.env, SUBMARINE_ADDRESS: address, SUBMARINE_TOKEN: token, NO_COLOR: '1' }
-  return promisify(execFile)(findNode(), ['cli/index.ts', ...args], { env })
+  return promisify(execFile)(findNode(), [cliEntry, ...args], { env })
 }
 
 async function eventCodes(cluster: Lab, id: string): Promise<string[]> {
@@ -239,7 +240,7 @@ describe('address changes', () => {
     if (!one || !two || !three) throw new Error('expected three agents')
     const { execFileSync } = await import('node:child_process')
     const peers = [two, three].map((agent, at) => `${at ? agent.name : agent.node}=127.0.0.1:${agent.tls}`)
-    execFileSync(process.execPath, ['cli/index.ts', 'agent', 'set-peer', '--data', one.data, ...peers])
+    execFileSync(process.execPath, [cliEntry, 'agent', 'set-peer', '--data', one.data, ...peers])
     await Promise.all(testLab.agents.map((agent) => agent.start()))
     const nodes = await testLab.ready()
     expect((await testLab.get(id)).state).toBe('Succeeded')

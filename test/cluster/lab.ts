@@ -20,6 +20,7 @@ import {
 import { findNode } from '../../cli/node24.js'
 import { filesIn, type Running } from '../../agent/node/process/folder.ts'
 import { isAlive, signalGroup } from '../../agent/node/process/proc.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 export const password = 'correct horse battery staple'
@@ -85,7 +86,7 @@ export class Agent {
 
   spawn(how: readonly string[] = [], env: NodeJS.ProcessEnv = {}): ChildProcess {
     const args = [
-      'cli/index.ts',
+      cliEntry,
       'agent',
       'start',
       '--data',

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
 import { findNode } from '../../cli/node24.js'
 import { type Client, createClient, isFinal } from '../../contract/index.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 import { Agent, endTasksIn, eventually, Lab, password } from './lab.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -28,7 +29,7 @@ interface CliResult {
 function submarine(at: { url: string; token: string } | undefined, ...args: string[]): Promise<CliResult> {
   const env = at ? { ...process.env, SUBMARINE_ADDRESS: at.url, SUBMARINE_TOKEN: at.token } : process.env
   return new Promise((resolve) => {
-    execFile(findNode(), ['cli/index.ts', ...args], { cwd: root, env }, (error, out, err) =>
+    execFile(findNode(), [cliEntry, ...args], { cwd: root, env }, (error, out, err) =>
       resolve({ code: error ? Number(error.code) : 0, out, err }),
     )
   })

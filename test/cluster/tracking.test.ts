@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { packPoints } from '../../agent/tracking/points.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
 
 let lab: Lab
@@ -97,7 +98,7 @@ it('restores runs from a backup, and replicates them to a new node', async () =>
     await rm(agent.data, { recursive: true })
   }
   const node = ['--data', first.data, '--name', first.name, '--advertise', `127.0.0.1:${first.tls}`]
-  await promisify(execFile)(process.execPath, ['cli/index.ts', 'cluster', 'restore', ...files, ...node])
+  await promisify(execFile)(process.execPath, [cliEntry, 'cluster', 'restore', ...files, ...node])
   await first.start()
   await logBatches(1)
   first.node = (await lab.client().call('nodes.get', { params: { node: first.name } })).id

@@ -1,16 +1,15 @@
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 import { loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { findNode } from '../../cli/node24.js'
 import { eventually, Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 import { startEngine } from './engine.ts'
 import { submarine } from './secrets.ts'
 
-const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 it(
   'stops an interactive experiment when its client hangs, but not when it is idle',
@@ -33,7 +32,7 @@ it(
       const options = ['--no-upload', '--name', name, '--cpu', '0.1', '--memory', '64Mi', '-i']
       const child = spawn(
         findNode(),
-        [entry, 'run', ...options, '--', 'echo saved > /output/a; echo ready; cat'],
+        [cliEntry, 'run', ...options, '--', 'echo saved > /output/a; echo ready; cat'],
         {
           env: { ...process.env, SUBMARINE_CONFIG: config },
         },

@@ -4,7 +4,6 @@ import { once } from 'node:events'
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findNode } from '../../cli/node24.js'
 import { runCli } from '../../cli/testing/run-cli.ts'
@@ -12,11 +11,11 @@ import type { Experiment } from '../../contract/index.ts'
 import { loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { eventually, Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 import { type Engine, startEngine } from './engine.ts'
 import { submarine } from './secrets.ts'
 import { type Screen, startInTerminal } from './terminal.ts'
 
-const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 const ctrlC = '\u0003'
 
 describe('exec, interactive runs and cp', needs.engine, () => {
@@ -61,7 +60,7 @@ describe('exec, interactive runs and cp', needs.engine, () => {
   })
 
   const start = (command: readonly string[], name = 'train'): ChildProcessWithoutNullStreams =>
-    spawn(findNode(), [entry, 'experiment', 'exec', name, '--', ...command], { env: env() })
+    spawn(findNode(), [cliEntry, 'experiment', 'exec', name, '--', ...command], { env: env() })
   const run = async (command: readonly string[], input: string | Buffer = '', name?: string) => {
     const child = start(command, name)
     child.stdin.end(input)
@@ -75,7 +74,7 @@ describe('exec, interactive runs and cp', needs.engine, () => {
   const open = (name = 'train', user = 'admin', command: string[] = []): Promise<Screen> =>
     startInTerminal(
       root,
-      [findNode(), entry, 'experiment', 'exec', name, ...(command.length ? ['--', ...command] : [])],
+      [findNode(), cliEntry, 'experiment', 'exec', name, ...(command.length ? ['--', ...command] : [])],
       env(user),
     )
   const processes = async ({ tasks }: Experiment) => {
@@ -210,7 +209,7 @@ describe('exec, interactive runs and cp', needs.engine, () => {
 
   const cli = (...args: string[]) => runCli(args, { env: { SUBMARINE_CONFIG: config('admin') }, cwd: root })
   const runArgs = (name: string, ...rest: string[]) => [
-    entry,
+    cliEntry,
     'run',
     '--no-upload',
     '--name',

@@ -20,6 +20,7 @@ import { SlowLink } from '../cluster/slow-link.ts'
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
 import { quarantined } from '../setup/quarantine.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 
 const MB = 1_000_000
 
@@ -64,7 +65,7 @@ describe('images without a registry', needs.engine, () => {
       SUBMARINE_TOKEN: lab.token,
       NO_COLOR: '1',
     }
-    const child = spawn(findNode(), ['cli/index.ts', ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn(findNode(), [cliEntry, ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] })
     const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
     expect(child.exitCode, err).toBe(0)
     return { stdout: out, stderr: err }

@@ -3,16 +3,15 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { eventually, Lab, password } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 import { type Engine, startEngine } from './engine.ts'
 import { submarine } from './secrets.ts'
 import { startInTerminal } from './terminal.ts'
 
-const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 const waitFor = (file: string) => `until [ -e /output/${file} ]; do sleep 0.05; done`
 
 describe('the log of a container', needs.engine, () => {
@@ -50,7 +49,7 @@ describe('the log of a container', needs.engine, () => {
     const config = path.join(root, 'config.json')
     await submarine(config, ['login', agent.url, '--user', 'admin', '--password-stdin'], password)
     const env = { PATH: process.env['PATH'], SUBMARINE_CONFIG: config }
-    const screen = await startInTerminal(root, [process.execPath, entry, 'experiment', 'logs', '-f', id], env)
+    const screen = await startInTerminal(root, [process.execPath, cliEntry, 'experiment', 'logs', '-f', id], env)
     await screen.sees('\r\u001b[?7lstep 1/3')
     const logs = (...options: string[]) => submarine(config, ['experiment', 'logs', id, ...options])
     expect(await logs('--tail', '1')).toBe('Start\nstep 1/3\n')

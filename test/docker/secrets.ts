@@ -2,16 +2,15 @@
 import { execFile } from 'node:child_process'
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { findNode } from '../../cli/node24.js'
+import { cliEntry } from '../setup/cli-entry.ts'
 
-const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 /** Runs the CLI with `input` on stdin. Returns stdout followed by stderr. */
 export function submarine(config: string, args: readonly string[], input = ''): Promise<string> {
   return new Promise((resolve, reject) => {
     const env = { ...process.env, SUBMARINE_CONFIG: config, NO_COLOR: '1' }
-    const child = execFile(findNode(), [entry, ...args], { env }, (error, out, err) =>
+    const child = execFile(findNode(), [cliEntry, ...args], { env }, (error, out, err) =>
       error ? reject(new Error(`${args.join(' ')}: ${err}`, { cause: error })) : resolve(out + err),
     )
     child.stdin?.end(`${input}\n`)

@@ -2,14 +2,13 @@ import { execFile } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { needs } from '../setup/needs.ts'
 import { withMembers } from '../unit/isolation/members.ts'
+import { cliEntry } from '../setup/cli-entry.ts'
 
 const lab = withMembers()
-const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
 test.for([
   [
@@ -49,7 +48,7 @@ test.for([
       '-c',
       '"$0" "$1" team delete vision; echo "exit $?"; cat',
       process.execPath,
-      entry,
+      cliEntry,
     )
     await shows(['Delete team vision? [y/N]'])
     await tmux('send-keys', ...keys)

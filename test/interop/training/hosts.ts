@@ -13,8 +13,8 @@ import { eventually, password } from '../../cluster/lab.ts'
 import { type Engine, startEngine } from '../../docker/engine.ts'
 import { gpuHost } from '../../docker/gpu-host.ts'
 import { type Host, type Lan, startLan } from '../../docker/lan.ts'
+import { cliEntry } from '../../setup/cli-entry.ts'
 
-const entry = path.join(import.meta.dirname, '../../../cli/index.ts')
 
 interface Machine {
   readonly host: Host
@@ -154,7 +154,7 @@ export class Hosts {
     const env = { ...process.env, ...more, PATH, SUBMARINE_ADMIN_PASSWORD: password }
     const start = (...first: string[]) => {
       const [program = '', ...args] = host.command([
-        ...[findNode(), entry, 'agent', 'start', '--name', name, '--data', data],
+        ...[findNode(), cliEntry, 'agent', 'start', '--name', name, '--data', data],
         ...['--bind', '0.0.0.0:7460', '--advertise', address, '--share-cpu', cpu, '--share-memory', memory],
         ...['--docker-socket', engine.socket, '--default-image', baseImageTag, ...first],
       ])
