@@ -6,6 +6,7 @@
   import Button from './Button.svelte'
   import LogRow from './LogRow.svelte'
   import LogTools from './LogTools.svelte'
+  import type { BufferedLine } from './log-buffer.ts'
   import type { LogModel } from './log.svelte.ts'
 
   interface Props {
@@ -63,8 +64,8 @@
   <div class="paper" role="log" aria-live="off" aria-label={t.logLines} onwheel={wheeled}>
     {#if model.rows.length}
       <!-- Scrollable by keyboard. -->
-      <VList bind:this={list} data={model.rows} getKey={(row) => row.seq} onscroll={scrolled} tabindex={0}>
-        {#snippet children(row, at)}
+      <VList bind:this={list} data={model.rows} getKey={(row: BufferedLine) => row.seq} onscroll={scrolled} tabindex={0}>
+        {#snippet children(row: BufferedLine, at: number)}
           <LogRow {row} {wrap} {times} {showTask} search={model.search} current={at === model.current} />
         {/snippet}
       </VList>

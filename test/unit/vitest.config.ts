@@ -1,20 +1,27 @@
 // The `unit` project of the root configuration, which `npm test` runs.
+import { globSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import path from 'node:path'
 import { svelte, vitePreprocess } from '@sveltejs/vite-plugin-svelte'
-import { configDefaults, defineConfig } from 'vitest/config'
-
-/**
- * Tests of pure code share a worker process, which saves starting it and loading the modules for every file.
- * They must not mock modules, change globals or leave timers running.
- */
-const pure = [
-  '{raft/core,contract,agent/state,agent/scheduler}/**/*.test.ts',
-  'test/{simulate,history}/**/*.test.ts',
-]
+import { defineConfig } from 'vitest/config'
 
 const root = path.join(import.meta.dirname, '../..')
-const exclude = [...configDefaults.exclude, '**/*.system.test.ts']
+const files = globSync(
+  [
+    '{raft,contract,agent,onboarding,cli,main,renderer,resources,bench}/**/*.test.ts',
+    'test/{unit,sim,model,simulate,history}/**/*.test.ts',
+  ],
+  { cwd: root, exclude: ['**/*.system.test.ts'] },
+).map((file) => file.replaceAll(path.sep, '/'))
+
+/** Loading the modules takes longer than most tests, so files share a process unless they change its global state. */
+function groupOf(file: string): 'compiled' | 'isolated' | 'shared' {
+  const source = readFileSync(path.join(root, file), 'utf8')
+  if (file.startsWith('renderer/') || /\bvi\.(mock|doMock|resetModules)\(|\/renderer\//.test(source)) return 'compiled'
+  return /\bvi\.(stub|useFakeTimers)|process\.(chdir|umask)\(/.test(source) ? 'isolated' : 'shared'
+}
+
+const { compiled = [], isolated = [], shared = [] } = Object.groupBy(files, groupOf)
 const common = {
   root,
   // Vitest's default leaves one CPU free, which is half of a small machine.
@@ -22,25 +29,20 @@ const common = {
   testTimeout: 60_000,
   hookTimeout: 60_000,
 }
+/** Node loads the TypeScript itself, as it does outside tests. */
+const native = { ...common, experimental: { viteModuleRunner: false, nodeLoader: false } }
 
 export default defineConfig({
   test: {
     name: 'unit',
     projects: [
-      { root, test: { ...common, name: 'pure', include: pure, exclude, isolate: false } },
+      { root, test: { ...native, name: 'shared', include: shared, isolate: false } },
+      { root, test: { ...native, name: 'isolated', include: isolated } },
       {
         root,
-        // The console's state uses Svelte runes, which must be compiled.
+        // Svelte's runes and module mocks need Vite.
         plugins: [svelte({ configFile: false, preprocess: vitePreprocess() })],
-        test: {
-          ...common,
-          name: 'isolated',
-          include: [
-            '{raft,agent,onboarding,cli,main,renderer,resources,bench}/**/*.test.ts',
-            'test/{unit,sim,model}/**/*.test.ts',
-          ],
-          exclude: [...exclude, ...pure],
-        },
+        test: { ...common, name: 'compiled', include: compiled },
       },
     ],
   },

@@ -99,9 +99,9 @@ describe('main features', { ...programs, timeout: 600_000 }, () => {
     await lab.run('print("answer", 6 * 7)')
     await lab.output('answer 42')
     await lab.saveAs('study.ipynb')
-    const file = path.join(hosts.directory, 'study.ipynb')
     const stored = async () => {
-      await hosts.cli(['notebook', 'download', 'study', '--to', file])
+      const file = path.join(hosts.directory, `${crypto.randomUUID()}.ipynb`)
+      await hosts.cli(['notebook', 'export', 'study', '--to', file])
       return readFileSync(file, 'utf8')
     }
     await expect.poll(stored, { timeout: 60_000, interval: 500 }).toContain('answer 42')
