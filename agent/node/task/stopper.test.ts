@@ -35,9 +35,9 @@ async function cause(record: Partial<AttemptRecord>, limit: (stop: () => void) =
 test('does not stop a task at its old time limit after the limit is raised', async () => {
   let calls = 0
   const raised = (stop: () => void) => {
-    // The first limit expires almost immediately. Then a user raises it and stops the task.
+    // When the first limit expires, a user raises it and stops the task.
     if (++calls > 1) stop()
-    return calls > 1 ? 3600 : 0.02
+    return calls > 1 ? 3600 : 1
   }
   expect(await cause({}, raised)).toBe('requested')
 })
