@@ -22,7 +22,6 @@ const serial = {
   testTimeout: 180_000,
   hookTimeout: 180_000,
   fileParallelism: false,
-  globalSetup: 'test/setup/packaged-agent.ts',
   expect: { poll: { timeout: 20_000 } },
 }
 

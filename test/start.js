@@ -7,11 +7,12 @@
 //   npm run smoke:electron                      the console in Electron; without its binary, --required fails instead of skipping
 //
 // --setup (or CI=true) installs missing Debian packages, as root. All other arguments go to Vitest.
+import { execFileSync } from 'node:child_process'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildConsole } from '../cli/build-console.js'
 import { ensureInstalled } from '../cli/install.js'
-import { become, findScript, orFail } from '../cli/node24.js'
+import { become, findNode, findScript, orFail } from '../cli/node24.js'
 import { findElectron, howToGetElectron } from '../main/electron-binary.js'
 import { chooseSuites } from './interop/suites.js'
 import { installPackages, systemPackages, wantsSetup } from './setup/packages.js'
@@ -48,6 +49,12 @@ const tiers = {
   }),
 }
 
+/** Builds the agent as users install it, which starts much faster than the source. Returns the path of its CLI. */
+function packageAgent() {
+  process.stderr.write('Building the agent …\n')
+  return execFileSync(findNode(), ['test/setup/packaged-agent.ts'], { encoding: 'utf8' }).trim()
+}
+
 orFail(() => {
   const [name, ...args] = process.argv.slice(2)
   if (!Object.hasOwn(tiers, name))
@@ -65,5 +72,6 @@ orFail(() => {
     return
   }
   if (tier.console) buildConsole()
+  if (name === 'system' || name === 'interop') process.env.SUBMARINE_TEST_CLI ??= packageAgent()
   become(findScript('vitest'), ['run', ...tier.vitest])
 })

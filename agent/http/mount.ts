@@ -78,7 +78,6 @@ function mountAll(
   options: MountOptions,
 ): void {
   for (const [id, route] of entries) {
-    const handle = options.handlers[id as RouteId] as (call: Call<RouteId>) => unknown
     // Building the schemas of all routes would slow down every start.
     let read: ReturnType<typeof readerOf> | undefined
     app.route({
@@ -101,6 +100,7 @@ function mountAll(
         request.actor = actor
         const call = { ...input, actor, credential, encrypted, signal: abort.signal, request, reply }
         const origin = { address: request.ip, request: request.id }
+        const handle = options.handlers[id as RouteId] as (call: Call<RouteId>) => unknown
         const answer = await withOrigin(origin, () => handle(call as unknown as Call<RouteId>))
         if (route.stream === 'bytes') return sendFile(request, reply, answer as FileReply)
         if (route.stream !== 'events') return sendObject(request, reply, answer)

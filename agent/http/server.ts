@@ -94,8 +94,8 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
 
 function addHooks(app: FastifyInstance, deps: HttpDeps): void {
   const names = [hostname(), `${hostname()}.local`, ...deps.hosts]
-  const { cluster, publicAccess } = deps.services
   app.addHook('onRequest', async (request, reply) => {
+    const { cluster, publicAccess } = deps.services
     reply.headers({ ...securityHeaders, 'x-request-id': request.id })
     guard(request, { hosts: [...names, ...cluster.addresses()], publicUrls: publicAccess.urls() })
     checkAddress(request.url)

@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { createClient, limits, type Sharing, type WatchEvent } from '../../contract/index.ts'
 import { createOnly } from '../../contract/api/resource-client.ts'
 import { resourcesPerUser, versionsRetained } from '../../contract/kinds/define.ts'
@@ -24,12 +24,13 @@ import { tableOf } from './index.ts'
 type User = 'ana' | 'ben'
 let served: Served
 let tokens: Record<User, string>
-beforeEach(async () => {
+beforeAll(async () => {
   served = await serve({ nodes: 1 })
 })
+afterAll(() => served.close())
 afterEach(async () => {
   vi.restoreAllMocks()
-  await served.close()
+  await served.reset()
 })
 
 const clientOf = (user: User) =>

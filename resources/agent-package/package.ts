@@ -76,17 +76,17 @@ export async function packageAgent(
 }
 
 /** Writes the agent for this machine into `tree`, without using the network. It has no micromamba and no release key. */
-export async function stageAgent(tree: string): Promise<void> {
+export async function stageAgent(tree: string, addConsole = bundleConsole): Promise<void> {
   const architecture = architectures.find(({ name }) => name === process.arch)
   if (!architecture) throw new Error(`The agent does not run on ${process.arch}. Use x64 or arm64.`)
-  await stageCommon(tree, manifest.version)
+  await stageCommon(tree, manifest.version, undefined, addConsole)
   await stageTree(tree, architecture)
 }
 
 /** Stages the files that are the same on every architecture. */
-async function stageCommon(tree: string, version: string, releaseKey?: string): Promise<void> {
+async function stageCommon(tree: string, version: string, releaseKey?: string, addConsole = bundleConsole): Promise<void> {
   const lib = path.join(tree, 'lib')
-  const packages = (await bundleCode(lib, version)).union(await bundleConsole(path.join(tree, 'console')))
+  const packages = (await bundleCode(lib, version)).union(await addConsole(path.join(tree, 'console')))
   await writeFile(path.join(lib, 'package.json'), `${JSON.stringify({ type: 'module', version })}\n`)
   if (releaseKey) await writeFile(path.join(lib, 'release.pub'), releaseKey)
   await bundleStandaloneCli(path.join(lib, 'cli'), version)

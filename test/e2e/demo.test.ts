@@ -129,7 +129,7 @@ describe('the demo', () => {
       expect(await demo.ended(), demo.stderr).toBe(0)
       expect(outcomeOf(demo)).toEqual(expectedOutcome('process'))
       expect(demo.stderr).toMatch(
-        /^Building the console …\nDocker Engine is not running.*\n.*without isolation/,
+        /^(Building the console …\n)?Docker Engine is not running.*\n.*without isolation/,
       )
       expect(demo.stderr).not.toMatch(/warn/i)
       expect(demo.stderr.match(/Trial \d/g)).toHaveLength(6)

@@ -1,19 +1,14 @@
-// Vitest's global setup for the tiers with real processes.
-import { execFileSync } from 'node:child_process'
-import { rmSync } from 'node:fs'
+// Builds the agent that test/start.js gives to the tiers with real processes, and prints the path of its CLI.
+import { mkdir, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
 import { stageAgent } from '../../resources/agent-package/package.ts'
 
-const directory = path.join(import.meta.dirname, '../../node_modules/.cache/test-agent')
+const root = path.join(import.meta.dirname, '../..')
+const directory = path.join(root, 'node_modules/.cache/test-agent')
+// The console is linked, so that only the tiers that need it build it.
+const builtConsole = path.join(root, 'renderer/dist')
 
-/** Builds the agent as users install it, for `cliEntry`. It starts in a third of the time that the source needs. */
-export function setup(): void {
-  if (process.env['SUBMARINE_TEST_CLI']) return
-  rmSync(directory, { recursive: true, force: true })
-  // Vitest sets NODE_ENV, which would give a development build of the console.
-  const env = { ...process.env, NODE_ENV: 'production' }
-  execFileSync(process.execPath, [import.meta.filename], { env, stdio: 'inherit' })
-  process.env['SUBMARINE_TEST_CLI'] = path.join(directory, 'lib/submarine.js')
-}
-
-if (import.meta.main) await stageAgent(directory)
+await mkdir(builtConsole, { recursive: true })
+await rm(directory, { recursive: true, force: true })
+await stageAgent(directory, (target) => symlink(builtConsole, target).then(() => new Set()))
+console.log(path.join(directory, 'lib/submarine.js'))

@@ -19,6 +19,8 @@ export interface Served {
   readonly h2: string
   readonly logged: string[]
   fetch(path: string, init?: RequestInit): Promise<Response>
+  /** Puts a new, empty cluster behind /api/v2. That is several times faster than starting another server. */
+  reset(): Promise<void>
   close(): Promise<void>
 }
 
@@ -28,9 +30,17 @@ export interface ServeOptions {
   readonly services?: Partial<ServiceDeps>
 }
 
-export async function serve(options: ServeOptions = {}): Promise<Served> {
+async function createBackend(options: ServeOptions) {
   const world = await World.create(options.nodes)
   const services = createServices(world.deps(world.cluster, options.services))
+  const gateway = options.http?.gateway ?? closedGateway(world.cluster, services)
+  return { world, services, gateway, handlers: createHandlers(services, gateway) }
+}
+
+export async function serve(options: ServeOptions = {}): Promise<Served> {
+  let backend = await createBackend(options)
+  // The server holds these copies, so that `reset` can replace their content.
+  const [services, handlers] = [{ ...backend.services }, { ...backend.handlers }]
   const logged: string[] = []
   const lines = new Writable({
     write(chunk: Buffer, _encoding, done) {
@@ -38,11 +48,10 @@ export async function serve(options: ServeOptions = {}): Promise<Served> {
       done()
     },
   })
-  const gateway = options.http?.gateway ?? closedGateway(world.cluster, services)
   const http = await createHttp({
     services,
-    handlers: createHandlers(services, gateway),
-    gateway,
+    handlers,
+    gateway: backend.gateway,
     log: createLog('debug', lines),
     hosts: ['lab.example:7460'],
     consoleFolder: '/nonexistent',
@@ -53,13 +62,23 @@ export async function serve(options: ServeOptions = {}): Promise<Served> {
   const [port, port2] = await Promise.all([listen(server), listen(server2)])
   const origin = `http://127.0.0.1:${port}`
   return {
-    world,
+    get world() {
+      return backend.world
+    },
     services,
     origin,
     host: `127.0.0.1:${port}`,
     h2: `http://127.0.0.1:${port2}`,
     logged,
     fetch: (path, init) => fetch(`${origin}${path}`, init),
+    async reset() {
+      await services.close()
+      await backend.world.close()
+      backend = await createBackend(options)
+      Object.assign(services, backend.services)
+      Object.assign(handlers, backend.handlers)
+      logged.length = 0
+    },
     async close() {
       await services.close()
       server.closeAllConnections()
@@ -67,7 +86,7 @@ export async function serve(options: ServeOptions = {}): Promise<Served> {
         http.close(),
         new Promise((resolve) => server.close(resolve)),
         new Promise((resolve) => server2.close(resolve)),
-        world.close(),
+        backend.world.close(),
       ])
     },
   }

@@ -144,7 +144,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'releases.import': () => ({ bytes: releaseBundle() }),
   'releases.file': () => ({ params: { release: '9.0.0', file: 'agent-x64.tar.gz' } }),
   'upgrade.start': () => ({ body: { version: '9.0.0' } }),
-  watch: () => ({ query: { kinds: 'experiment' } }),
+  watch: () => ({ query: { kinds: 'experiment,usage' } }),
   'auth.can_i': () => ({ body: { action: 'experiment:read' } }),
 }
 

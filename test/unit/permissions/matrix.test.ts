@@ -18,17 +18,14 @@ import {
 } from './users.ts'
 
 let scene: Scene | undefined
+let isChanged = false
 afterAll(() => scene?.served.close())
 
 /** Returns a scene that no test has modified. */
 async function unchanged(): Promise<Scene> {
-  return (scene ??= await openScene())
-}
-
-async function changed(): Promise<void> {
-  const old = scene
-  scene = undefined
-  await old?.served.close()
+  if (!scene || isChanged) scene = await openScene(scene)
+  isChanged = false
+  return scene
 }
 
 function urlOf(name: RouteName, object: Object): string {
@@ -92,7 +89,7 @@ async function callRoute(
   const text = status < 300 ? await textOf(response, name) : await response.text()
   const isRefused = [401, 403, 404].includes(status) && !text.includes('"bad_credentials"')
   // A refusal or a read adds at most an audit record to the log.
-  if (!isRefused && routes[name].method !== 'GET' && here.served.world.log.index !== index) await changed()
+  if (!isRefused && routes[name].method !== 'GET' && here.served.world.log.index !== index) isChanged = true
   return { cell: isRefused ? String(status) : '+', text: isRefused ? '' : text }
 }
 
@@ -213,7 +210,7 @@ describe('permission matrix of lists', () => {
       expect(leakedMarkers(text, caller), `leaked to: ${caller}`).toEqual([])
       found[caller] = experimentsIn(text)
     }
-    await changed()
+    isChanged = true
     expect(found).toEqual(expectedLists['watch'])
   })
 })

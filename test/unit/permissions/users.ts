@@ -60,8 +60,9 @@ export interface Scene {
  * Creates a cluster in which ana (owner), mia (member), tess (team admin) and vic (viewer) are in the team bio, and
  * otto is in nlp. It has one experiment for each entry of `objects`.
  */
-export async function openScene(): Promise<Scene> {
-  const served = await serve({ nodes: 2 })
+export async function openScene(previous?: Scene): Promise<Scene> {
+  await previous?.served.reset()
+  const served = previous?.served ?? (await serve({ nodes: 2 }))
   const { world } = served
   for (const name of ['ana', 'mia', 'tess', 'otto']) world.addUser(name)
   world.addUser('vic', 'viewer')
