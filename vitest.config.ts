@@ -1,17 +1,16 @@
 import { defineConfig } from 'vitest/config'
 import { SkipReport } from './test/setup/skips.ts'
 
-/** Slow or peripheral system tests, which only `npm run test:system -- --full` runs. */
+/** Slow or peripheral system tests, which `npm run test:system` runs only with `--full` or a filter. */
 const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
-  'test/cluster/{certificates,gateway,members,recovery,remote,remote-faults,serve}.test.ts',
-  'test/docker/{abandoned,base-image,engine,ports,usual-images,volumes}.test.ts',
+  'test/cluster/{certificates,durability,gateway,members,recovery,refusal,remote,remote-faults,serve}.test.ts',
+  'test/docker/{abandoned,base-image,engine,images,logs,models,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
-  'test/docker/models.test.ts',
-  'test/e2e/retention.test.ts',
-  'test/e2e/{accessibility,computes,data,flows,images,members,serving}.test.ts',
-  'test/e2e/desktop/{accessibility,around,double,first-minutes}.test.ts',
-  'test/packaging/upgrade.test.ts',
+  'test/e2e/{accessibility,computes,data,flows,images,members,retention,serving}.test.ts',
+  'test/e2e/desktop/{accessibility,around,double,first-minutes,package}.test.ts',
+  'test/isolation/abuse.test.ts',
+  'test/packaging/{agent-bundle,mini,upgrade}.test.ts',
 ]
 
 /** Agents run their background checks four times as often (agent/time/time-scale.ts). */

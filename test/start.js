@@ -1,7 +1,7 @@
 // Installs what a test tier needs, then runs it. Plain JavaScript that Node 18 can run.
 //
 //   npm test [-- FILTER]                        unit and in-process tests
-//   npm run test:system [-- --full] [FILTER]    real agents, Docker Engines and a browser; --full adds the slow files
+//   npm run test:system [-- --full | FILTER]    real agents, Docker Engines and a browser; either argument adds the slow tests
 //   npm run test:interop [-- NAME… | --quick]   other projects' programs against ours; the default is every suite
 //   npm run test:proofs [-- FILTER]             long simulations and the model check
 //   npm run smoke:electron                      the console in Electron; without its binary, --required fails instead of skipping
@@ -23,15 +23,15 @@ const without = (args, flag) => args.filter((arg) => arg !== flag)
 /** For each tier: its Debian packages, whether it needs the built console, and Vitest's arguments. */
 const tiers = {
   unit: (args) => ({ packages: ['git'], vitest: ['--project', 'unit', ...args] }),
-  system: (args) => ({
-    packages: systemPackages,
-    console: true,
-    vitest: [
-      ...['--project', 'system'],
-      ...(args.includes('--full') ? ['--project', 'extended'] : []),
-      ...without(args, '--full'),
-    ],
-  }),
+  system: (args) => {
+    const isQuick = args.every((arg) => arg.startsWith('-') && arg !== '--full')
+    return {
+      packages: systemPackages,
+      console: true,
+      env: isQuick ? { SUBMARINE_TEST_QUICK: '1' } : {},
+      vitest: ['--project', 'system', ...(isQuick ? [] : ['--project', 'extended']), ...without(args, '--full')],
+    }
+  },
   interop: (args) => {
     const { suites, rest } = chooseSuites(args)
     return {
@@ -73,5 +73,6 @@ orFail(() => {
   }
   if (tier.console) buildConsole()
   if (name === 'system' || name === 'interop') process.env.SUBMARINE_TEST_CLI ??= packageAgent()
+  Object.assign(process.env, tier.env)
   become(findScript('vitest'), ['run', ...tier.vitest])
 })

@@ -119,7 +119,7 @@ describe('the demo', () => {
   })
 
   describe('a machine without Docker', () => {
-    it('runs the demo with --once without Docker or Python, and leaves no process behind', async () => {
+    it('runs the demo with --once without Docker or Python, and leaves no process behind', needs.fullRun, async () => {
       const bin = await mkdtemp('/tmp/no-python-')
       onTestFinished(() => rm(bin, { recursive: true }))
       await symlink('/bin/false', path.join(bin, 'python3'))
@@ -136,7 +136,7 @@ describe('the demo', () => {
       expect(await leftovers()).toEqual([])
     })
 
-    it('refuses to start a second demo, and stops even orphaned tasks on Ctrl-C', async () => {
+    it('refuses to start a second demo, and stops even orphaned tasks on Ctrl-C', needs.fullRun, async () => {
       const first = new Demo([], noEngine)
       const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
       const login = await first.says(/Login +(admin \/ \S+)/)
@@ -168,7 +168,7 @@ describe('the demo', () => {
       await expect(fetch(address)).rejects.toThrow()
     })
 
-    it('stops all demo processes on Ctrl-C during the experiment', async () => {
+    it('stops all demo processes on Ctrl-C during the experiment', needs.fullRun, async () => {
       const demo = new Demo(['--once'], noEngine)
       await demo.says(/(epoch)/)
       demo.interrupt()
@@ -205,7 +205,7 @@ describe('the demo', () => {
       expect(outcomeOf(demo)).toEqual(expectedOutcome('docker'))
     })
 
-    it('stops the demo container on Ctrl-C', async () => {
+    it('stops the demo container on Ctrl-C', needs.fullRun, async () => {
       const demo = new Demo([], `unix://${engine.socket}`)
       await demo.says(/(epoch)/)
       expect(await engine.docker.listContainers()).toHaveLength(1)

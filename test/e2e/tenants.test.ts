@@ -5,7 +5,7 @@ import { Lab } from '../cluster/lab.ts'
 import { needs } from '../setup/needs.ts'
 import { launch, Visit } from './browser.ts'
 
-describe('console isolation between users', needs.chromium, () => {
+describe('attack: console isolation between users', needs.chromium, () => {
   let lab: Lab
   let browser: Browser
   beforeAll(async () => {

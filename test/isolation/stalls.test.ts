@@ -9,6 +9,7 @@ import { SweepFields } from '../../contract/flows/sweep.ts'
 import { type Action, limits, permits, type Route, routes } from '../../contract/index.ts'
 import { kinds } from '../../contract/kinds/index.ts'
 import { type Agent, Lab, password } from '../cluster/lab.ts'
+import { needs } from '../setup/needs.ts'
 import { calls, type RouteName, usual } from '../unit/permissions/calls.ts'
 import { addMlflowObjects, compatClient, locate } from '../unit/permissions/compat-calls.ts'
 import { mlflowRows, type Row, submarineRows } from '../unit/permissions/compat-expected.ts'
@@ -200,19 +201,19 @@ it('stays responsive while expanding templates with many choices or long lists',
   }
 })
 
-it('stays responsive under hostile input to the MLflow API', { timeout: rounds * 120_000 }, async () => {
+it('stays responsive under hostile input to the MLflow API', { ...needs.fullRun, timeout: rounds * 120_000 }, async () => {
   await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
 })
 
 it(
   'stays responsive under hostile input to the Apache Submarine API',
-  { timeout: rounds * 120_000 },
+  { ...needs.fullRun, timeout: rounds * 120_000 },
   async () => {
     await attackAll(compatTargets(submarineRoutes, submarineRows, {}))
   },
 )
 
-it('stays responsive under hostile input to API v2', { timeout: rounds * 300_000 }, async () => {
+it('stays responsive under hostile input to API v2', { ...needs.fullRun, timeout: rounds * 300_000 }, async () => {
   const targets = Object.entries<Route>(routes).map(([name, route]): Target => {
     const call = calls[name as RouteName]?.('own') ?? {}
     // The valid requests must not drain a node, disable the attacker or start a command.

@@ -43,6 +43,12 @@ const namespaces = allOf(
 )
 
 export const needs = {
+  /** A slow test in a file whose other tests run for every change. */
+  fullRun: need(!process.env['SUBMARINE_TEST_QUICK'], {
+    what: 'a full run',
+    remedy: 'add --full, or name the file',
+    allowedInCi: true,
+  }),
   root,
   /** Network namespaces with links between them: several hosts on one machine. */
   namespaces,

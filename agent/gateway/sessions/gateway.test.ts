@@ -76,7 +76,7 @@ test('accepts a session link only once, and forwards no cookies in either direct
   expect(received).not.toHaveProperty('cookie')
 })
 
-test('rejects session requests from another origin or without a valid cookie', async () => {
+test('attack: rejects session requests from another origin or without a valid cookie', async () => {
   const { get, own, cookie } = await start()
   const socket = { cookie, connection: 'upgrade', upgrade: 'websocket' }
   const attempts = [
