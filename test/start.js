@@ -29,7 +29,12 @@ const tiers = {
       packages: systemPackages,
       console: true,
       env: isQuick ? { SUBMARINE_TEST_QUICK: '1' } : {},
-      vitest: ['--project', 'system', ...(isQuick ? [] : ['--project', 'extended']), ...without(args, '--full')],
+      vitest: [
+        '--project',
+        'system',
+        ...(isQuick ? [] : ['--project', 'extended']),
+        ...without(args, '--full'),
+      ],
     }
   },
   interop: (args) => {

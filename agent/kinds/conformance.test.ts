@@ -2,7 +2,17 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from 'vitest'
 import { createClient, limits, type Sharing, type WatchEvent } from '../../contract/index.ts'
 import { createOnly } from '../../contract/api/resource-client.ts'
 import { resourcesPerUser, versionsRetained } from '../../contract/kinds/define.ts'

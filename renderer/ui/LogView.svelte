@@ -64,7 +64,13 @@
   <div class="paper" role="log" aria-live="off" aria-label={t.logLines} onwheel={wheeled}>
     {#if model.rows.length}
       <!-- Scrollable by keyboard. -->
-      <VList bind:this={list} data={model.rows} getKey={(row: BufferedLine) => row.seq} onscroll={scrolled} tabindex={0}>
+      <VList
+        bind:this={list}
+        data={model.rows}
+        getKey={(row: BufferedLine) => row.seq}
+        onscroll={scrolled}
+        tabindex={0}
+      >
         {#snippet children(row: BufferedLine, at: number)}
           <LogRow {row} {wrap} {times} {showTask} search={model.search} current={at === model.current} />
         {/snippet}

@@ -84,7 +84,12 @@ export async function stageAgent(tree: string, addConsole = bundleConsole): Prom
 }
 
 /** Stages the files that are the same on every architecture. */
-async function stageCommon(tree: string, version: string, releaseKey?: string, addConsole = bundleConsole): Promise<void> {
+async function stageCommon(
+  tree: string,
+  version: string,
+  releaseKey?: string,
+  addConsole = bundleConsole,
+): Promise<void> {
   const lib = path.join(tree, 'lib')
   const packages = (await bundleCode(lib, version)).union(await addConsole(path.join(tree, 'console')))
   await writeFile(path.join(lib, 'package.json'), `${JSON.stringify({ type: 'module', version })}\n`)

@@ -10,7 +10,6 @@ import { needs } from '../setup/needs.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
 import { type Agent, eventually, Lab, password } from './lab.ts'
 
-
 describe('the submarine command on a real cluster', () => {
   let lab: Lab
   let directory: string

@@ -10,7 +10,6 @@ import { cliEntry } from '../setup/cli-entry.ts'
 import { startEngine } from './engine.ts'
 import { submarine } from './secrets.ts'
 
-
 it(
   'stops an interactive experiment when its client hangs, but not when it is idle',
   needs.engine,

@@ -49,7 +49,11 @@ describe('the log of a container', needs.engine, () => {
     const config = path.join(root, 'config.json')
     await submarine(config, ['login', agent.url, '--user', 'admin', '--password-stdin'], password)
     const env = { PATH: process.env['PATH'], SUBMARINE_CONFIG: config }
-    const screen = await startInTerminal(root, [process.execPath, cliEntry, 'experiment', 'logs', '-f', id], env)
+    const screen = await startInTerminal(
+      root,
+      [process.execPath, cliEntry, 'experiment', 'logs', '-f', id],
+      env,
+    )
     await screen.sees('\r\u001b[?7lstep 1/3')
     const logs = (...options: string[]) => submarine(config, ['experiment', 'logs', id, ...options])
     expect(await logs('--tail', '1')).toBe('Start\nstep 1/3\n')

@@ -5,7 +5,6 @@ import path from 'node:path'
 import { findNode } from '../../cli/node24.js'
 import { cliEntry } from '../setup/cli-entry.ts'
 
-
 /** Runs the CLI with `input` on stdin. Returns stdout followed by stderr. */
 export function submarine(config: string, args: readonly string[], input = ''): Promise<string> {
   return new Promise((resolve, reject) => {

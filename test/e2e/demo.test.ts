@@ -119,22 +119,26 @@ describe('the demo', () => {
   })
 
   describe('a machine without Docker', () => {
-    it('runs the demo with --once without Docker or Python, and leaves no process behind', needs.fullRun, async () => {
-      const bin = await mkdtemp('/tmp/no-python-')
-      onTestFinished(() => rm(bin, { recursive: true }))
-      await symlink('/bin/false', path.join(bin, 'python3'))
-      const demo = new Demo(['--once'], noEngine, `${bin}:${process.env.PATH}`)
-      await demo.says(/(sub-1, sub-2, sub-3)/)
-      expect((await leftovers()).length).toBeGreaterThanOrEqual(3)
-      expect(await demo.ended(), demo.stderr).toBe(0)
-      expect(outcomeOf(demo)).toEqual(expectedOutcome('process'))
-      expect(demo.stderr).toMatch(
-        /^(Building the console …\n)?Docker Engine is not running.*\n.*without isolation/,
-      )
-      expect(demo.stderr).not.toMatch(/warn/i)
-      expect(demo.stderr.match(/Trial \d/g)).toHaveLength(6)
-      expect(await leftovers()).toEqual([])
-    })
+    it(
+      'runs the demo with --once without Docker or Python, and leaves no process behind',
+      needs.fullRun,
+      async () => {
+        const bin = await mkdtemp('/tmp/no-python-')
+        onTestFinished(() => rm(bin, { recursive: true }))
+        await symlink('/bin/false', path.join(bin, 'python3'))
+        const demo = new Demo(['--once'], noEngine, `${bin}:${process.env.PATH}`)
+        await demo.says(/(sub-1, sub-2, sub-3)/)
+        expect((await leftovers()).length).toBeGreaterThanOrEqual(3)
+        expect(await demo.ended(), demo.stderr).toBe(0)
+        expect(outcomeOf(demo)).toEqual(expectedOutcome('process'))
+        expect(demo.stderr).toMatch(
+          /^(Building the console …\n)?Docker Engine is not running.*\n.*without isolation/,
+        )
+        expect(demo.stderr).not.toMatch(/warn/i)
+        expect(demo.stderr.match(/Trial \d/g)).toHaveLength(6)
+        expect(await leftovers()).toEqual([])
+      },
+    )
 
     it('refuses to start a second demo, and stops even orphaned tasks on Ctrl-C', needs.fullRun, async () => {
       const first = new Demo([], noEngine)

@@ -201,9 +201,13 @@ it('stays responsive while expanding templates with many choices or long lists',
   }
 })
 
-it('stays responsive under hostile input to the MLflow API', { ...needs.fullRun, timeout: rounds * 120_000 }, async () => {
-  await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
-})
+it(
+  'stays responsive under hostile input to the MLflow API',
+  { ...needs.fullRun, timeout: rounds * 120_000 },
+  async () => {
+    await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
+  },
+)
 
 it(
   'stays responsive under hostile input to the Apache Submarine API',
@@ -213,30 +217,34 @@ it(
   },
 )
 
-it('stays responsive under hostile input to API v2', { ...needs.fullRun, timeout: rounds * 300_000 }, async () => {
-  const targets = Object.entries<Route>(routes).map(([name, route]): Target => {
-    const call = calls[name as RouteName]?.('own') ?? {}
-    // The valid requests must not drain a node, disable the attacker or start a command.
-    const params = {
-      ...usual('own'),
-      ...call.params,
-      run: mlflowFields['run_id'],
-      node: 'none',
-      user: 'noor',
-    }
-    const body = name === 'experiments.create' ? spec : call.body
-    return { ...route, query: call.query, body, params, path: `/api/v2${route.path}`, schemas: route }
-  })
-  // The route's schema leaves these documents open, because they can hold placeholders.
-  const sweep = { parameters: { lr: [1, 2] }, minimize: 'loss', trials: 2 }
-  const documents: Target[] = [
-    {
-      ...submit,
-      body: { ...spec, command: 'true {{lr}}', sweep },
-      schemas: { body: z.looseObject({ sweep: SweepFields }) },
-    },
-    { ...submit, body: { name: 'flow', steps: [spec] }, schemas: { body: z.unknown() } },
-    { ...submit, body: { template: 'example', parameters: { lr: '1' } }, schemas: { body: z.unknown() } },
-  ]
-  await attackAll([...documents, ...targets])
-})
+it(
+  'stays responsive under hostile input to API v2',
+  { ...needs.fullRun, timeout: rounds * 300_000 },
+  async () => {
+    const targets = Object.entries<Route>(routes).map(([name, route]): Target => {
+      const call = calls[name as RouteName]?.('own') ?? {}
+      // The valid requests must not drain a node, disable the attacker or start a command.
+      const params = {
+        ...usual('own'),
+        ...call.params,
+        run: mlflowFields['run_id'],
+        node: 'none',
+        user: 'noor',
+      }
+      const body = name === 'experiments.create' ? spec : call.body
+      return { ...route, query: call.query, body, params, path: `/api/v2${route.path}`, schemas: route }
+    })
+    // The route's schema leaves these documents open, because they can hold placeholders.
+    const sweep = { parameters: { lr: [1, 2] }, minimize: 'loss', trials: 2 }
+    const documents: Target[] = [
+      {
+        ...submit,
+        body: { ...spec, command: 'true {{lr}}', sweep },
+        schemas: { body: z.looseObject({ sweep: SweepFields }) },
+      },
+      { ...submit, body: { name: 'flow', steps: [spec] }, schemas: { body: z.unknown() } },
+      { ...submit, body: { template: 'example', parameters: { lr: '1' } }, schemas: { body: z.unknown() } },
+    ]
+    await attackAll([...documents, ...targets])
+  },
+)

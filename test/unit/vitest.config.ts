@@ -17,7 +17,8 @@ const files = globSync(
 /** Loading the modules takes longer than most tests, so files share a process unless they change its global state. */
 function groupOf(file: string): 'compiled' | 'isolated' | 'shared' {
   const source = readFileSync(path.join(root, file), 'utf8')
-  if (file.startsWith('renderer/') || /\bvi\.(mock|doMock|resetModules)\(|\/renderer\//.test(source)) return 'compiled'
+  if (file.startsWith('renderer/') || /\bvi\.(mock|doMock|resetModules)\(|\/renderer\//.test(source))
+    return 'compiled'
   return /\bvi\.(stub|useFakeTimers)|process\.(chdir|umask)\(/.test(source) ? 'isolated' : 'shared'
 }
 

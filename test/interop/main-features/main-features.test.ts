@@ -36,7 +36,14 @@ describe('main features', { ...programs, timeout: 600_000 }, () => {
   afterAll(() => hosts?.stop())
 
   /** Returns the options of a task that uses the Python environment in `prefix`. */
-  const using = (prefix: string) => ['--image', pythonImage, '--memory', '2Gi', '--mount', `${prefix}:${prefix}`]
+  const using = (prefix: string) => [
+    '--image',
+    pythonImage,
+    '--memory',
+    '2Gi',
+    '--mount',
+    `${prefix}:${prefix}`,
+  ]
 
   /** Runs a Python script of a project as an experiment, and returns its log. */
   async function run(name: string, project: string, prefix: string, ...script: string[]): Promise<string> {
@@ -59,7 +66,11 @@ describe('main features', { ...programs, timeout: 600_000 }, () => {
     expect(await run('circle', project, pytorch, 'train.py', '--epochs', '8')).toContain('epoch 8: 100%')
     const checkpoints = path.join(await downloadOutputs('circle'), 'checkpoints')
     expect(await readdir(checkpoints)).toHaveLength(9)
-    const { stdout } = await exec(`${pytorch}/bin/python`, ['-B', `${project}/evaluate.py`, `${checkpoints}/model.pt`])
+    const { stdout } = await exec(`${pytorch}/bin/python`, [
+      '-B',
+      `${project}/evaluate.py`,
+      `${checkpoints}/model.pt`,
+    ])
     expect(Number(/accuracy: ([\d.]+)/.exec(stdout)?.[1])).toBeGreaterThan(0.85)
   })
 

@@ -15,7 +15,6 @@ import { gpuHost } from '../../docker/gpu-host.ts'
 import { type Host, type Lan, startLan } from '../../docker/lan.ts'
 import { cliEntry } from '../../setup/cli-entry.ts'
 
-
 interface Machine {
   readonly host: Host
   readonly engine: Engine
