@@ -396,6 +396,8 @@ describe('containers on a real engine', needs.engine, () => {
 s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.sleep(600)`
     const before = await runtime.start(launch('', { command: ['python3', '-c', listen] }))
     await untilLine(runtime, before, 'listens')
+    // The next task gets the network that was freed last, so the pool must finish refilling first.
+    await runtime.prepare()
     await runtime.stop(before, 0)
     await runtime.wait(before, never)
     const after = await runtime.start(launch(seen, { attempt: 2 }))

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import type { Browser, Page } from 'playwright'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { signalGroup } from '../../agent/node/process/proc.ts'
 import { verifyBackup } from '../../agent/recovery/verify.ts'
 import { releaseBundle } from '../../agent/api/testing/releases.ts'
 import { gitDiffPath } from '../../contract/trees/entry.ts'
@@ -224,16 +225,25 @@ describe('the console', needs.chromium, () => {
     const experiment = new ExperimentPage(page)
     await experiment.toasts.getByText('Submitted penguins').waitFor()
     await experiment.settled('penguins')
+    // The task is paused while a tab loads, so that it cannot finish first on a slow machine.
+    const signalTasks = async (signal: NodeJS.Signals) => {
+      for (const agent of lab.agents) for (const { pid } of await agent.processes()) signalGroup(pid, signal)
+    }
 
+    await signalTasks('SIGSTOP')
     await experiment.tab('Log')
+    await signalTasks('SIGCONT')
     await expect.poll(() => experiment.lines(), soon).toBeGreaterThan(2)
     const lines = await experiment.lines()
     await expect.poll(() => experiment.lines(), soon).toBeGreaterThan(lines)
     expect(await experiment.state()).toBe('Running')
 
+    await expect.poll(() => experiment.lines(), soon).toBeGreaterThan(5)
+    await signalTasks('SIGSTOP')
     await experiment.tab('Overview')
     await expect.poll(() => experiment.charts.count(), soon).toBe(2)
     const before = await experiment.chart('loss')
+    await signalTasks('SIGCONT')
     await expect.poll(async () => (await experiment.chart('loss')).last, soon).toBeLessThan(before.last)
     await expect.poll(async () => (await experiment.chart('loss')).drawn).not.toBe(before.drawn)
     expect(await experiment.state()).toBe('Running')
