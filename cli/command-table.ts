@@ -7,7 +7,7 @@ type AddCommand = (parent: Command, tool: Tool) => unknown
 
 async function kind<K extends KindName>(name: K, command: KindCommand<K>): Promise<AddCommand> {
   const { resourceVerbs } = await import('./verbs/resources.ts')
-  return (parent, tool) => resourceVerbs(parent, tool, name, command as unknown as KindCommand<KindName>)
+  return (parent, tool) => resourceVerbs(parent, tool, name, command)
 }
 
 /** The loader of each command, by section of the help. `image registry` is added below `image`, and must follow it. */

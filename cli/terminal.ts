@@ -28,7 +28,9 @@ export function processTerminal(): Terminal {
     env,
     cwd: process.cwd(),
     // Node creates the stream on first use, and most commands never read it.
- get stdin() { return process.stdin },
+    get stdin() {
+      return process.stdin
+    },
     interactive: Boolean(stderr.isTTY && process.stdin.isTTY),
     out: area.above(writerTo(stdout)),
     err: area.above(writerTo(stderr)),

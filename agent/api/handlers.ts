@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { Readable } from 'node:stream'
+import type { Readable } from 'node:stream'
 import type { z } from 'zod'
 import type { Actor, RouteId, Routes } from '../../contract/index.ts'
 import type { Download } from './tree-files.ts'

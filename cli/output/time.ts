@@ -13,4 +13,3 @@ export function localTime(time: string | number): string {
 /** Formats how long ago an ISO time was. */
 export const ago = (time: string | null): string =>
   time === null ? '-' : formatDuration(Math.max(0, (Date.now() - Date.parse(time)) / 1000))
-

@@ -70,8 +70,6 @@ export async function awaitRollout(
   throw new Exit(exitCode.failure, failureText(endpoint))
 }
 
-
-
 function failureText({ id, revision, revisions, stable_revision: stable }: Endpoint): string {
   const reason = plain(revisions.find((one) => one.revision === revision)?.failure?.message ?? '')
   const next =

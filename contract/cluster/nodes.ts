@@ -91,7 +91,6 @@ export type GpuProcess = z.infer<typeof GpuProcess>
 export const RuntimeName = z.enum(['docker', 'process', 'remote']).meta({ id: 'RuntimeName' })
 export type RuntimeName = z.infer<typeof RuntimeName>
 
-
 export const Architecture = z.enum(['x64', 'arm64'])
 export type Architecture = z.infer<typeof Architecture>
 

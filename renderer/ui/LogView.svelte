@@ -26,7 +26,9 @@
   }
   const { model, name, waiting, showTask, withTimes = false, whole, earlier, newest }: Props = $props()
 
-  let list = $state<VListHandle>()
+  // TypeScript 7 cannot read the types of virtua's components, which ship without declarations.
+  let listComponent = $state<unknown>()
+  const list = $derived(listComponent as VListHandle | undefined)
   let wrap = $state(true)
   let times = $state(untrack(() => withTimes))
   let lastOffset = 0
@@ -65,7 +67,7 @@
     {#if model.rows.length}
       <!-- Scrollable by keyboard. -->
       <VList
-        bind:this={list}
+        bind:this={listComponent}
         data={model.rows}
         getKey={(row: BufferedLine) => row.seq}
         onscroll={scrolled}

@@ -84,7 +84,8 @@ it(
     onTestFinished(() => void receiver.close())
     await cli(`account notification settings --allow-host 127.0.0.1:${port}`)
     const [key = ''] =
-      /whsec_\S+/.exec(await cli(`account notification set chat --webhook http://127.0.0.1:${port}/hook`)) ?? []
+      /whsec_\S+/.exec(await cli(`account notification set chat --webhook http://127.0.0.1:${port}/hook`)) ??
+      []
     await mkdir(`${lab.folder}/code`)
     await writeFile(`${lab.folder}/code/run.sh`, 'true')
     const spec = 'name: tick\ncommand: sh run.sh\nresources: cpu=0.1, memory=64Mi'

@@ -30,7 +30,7 @@ test('fails the run for an unapproved skip only in CI', () => {
   expect(inCi.lines.slice(-5)).toEqual([
     'These tests must not be skipped in CI:',
     '  forbidden.test.ts > is skipped for no reason',
-    '  forbidden.test.ts > says why it cannot run',
+    '  forbidden.test.ts > is skipped with its own reason',
     '',
     '0 passed, 0 failed, 2 skipped',
   ])

@@ -73,7 +73,16 @@ describe('user, team and token commands', () => {
 
   it('creates and revokes an API token that is limited to its scopes', async () => {
     const otto = as('otto')
-    const created = await otto('account', 'token', 'create', 'dashboard', '--scope', 'node:read', '--days', '7')
+    const created = await otto(
+      'account',
+      'token',
+      'create',
+      'dashboard',
+      '--scope',
+      'node:read',
+      '--days',
+      '7',
+    )
     expect(created).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('will not be shown again') as string,
