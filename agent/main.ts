@@ -98,8 +98,8 @@ function fail(log: Logger, error: unknown): void {
 
 /** `restartWanted` resolves, with the reason, when the agent must be stopped and run again in this process. */
 async function run(options: AgentOptions, root: Logger, recent: RecentLog) {
-  const folder = await openFolder(options.data)
-  const log = root.child({ agent: folder.identity.node })
+  const directory = await openFolder(options.data)
+  const log = root.child({ agent: directory.identity.node })
   const restart = Promise.withResolvers<string>()
   let wasFull = false
   const onFatal = (error: Error) => {
@@ -108,14 +108,14 @@ async function run(options: AgentOptions, root: Logger, recent: RecentLog) {
     if (wasFull) restart.resolve('because its disk is full')
     else fail(log, error)
   }
-  const agent = await compose(folder, options, { log, recent }, onFatal).catch((error: unknown) => {
-    throw refusal(error, options.data, folder.identity.name)
+  const agent = await compose(directory, options, { log, recent }, onFatal).catch((error: unknown) => {
+    throw refusal(error, options.data, directory.identity.name)
   })
   void agent.outdated.then(() => restart.resolve('to rebuild its state'))
   void agent.removed.then(() => leave(agent, options.data, log))
   void agent.replaced.then(() => exitForUpgrade(agent, log))
   log.info(
-    { name: folder.identity.name, node: folder.identity.node, address: agent.advertise },
+    { name: directory.identity.name, node: directory.identity.node, address: agent.advertise },
     'agent is up',
   )
   return { agent, restartWanted: restart.promise }
@@ -188,13 +188,13 @@ export async function setPeers(
 
 /** Reads the nodes from the state on disk. Returns undefined if a running agent has locked it. */
 async function nodesIn(data: string): Promise<readonly NodeRow[] | undefined> {
-  const folder = await openFolder(data).catch((error: unknown) => {
+  const directory = await openFolder(data).catch((error: unknown) => {
     if (error instanceof FolderInUse) return undefined
     throw error
   })
-  if (!folder) return undefined
+  if (!directory) return undefined
   try {
-    const db = await StateDb.open(folder.folders.state)
+    const db = await StateDb.open(directory.folders.state)
     const { state } = await db.load().finally(() => db.close())
     return [...state.nodes.values()]
   } catch (error) {
@@ -202,7 +202,7 @@ async function nodesIn(data: string): Promise<readonly NodeRow[] | undefined> {
     if (error instanceof StateDamaged) return undefined
     throw error
   } finally {
-    await folder.close()
+    await directory.close()
   }
 }
 

@@ -46,8 +46,8 @@ export class Child {
   ask<T>(question: string, with_?: unknown): Promise<T> {
     if (!this.running) return Promise.reject(new Error(`nobody to ask for ${question}: the process ended`))
     const id = this.#nextId++
-    const asked: Question = { id, ask: question, with: with_ }
-    this.process.send(asked)
+    const message: Question = { id, ask: question, with: with_ }
+    this.process.send(message)
     return new Promise<T>((resolve, reject) =>
       this.#waiting.set(id, { resolve: resolve as (value: unknown) => void, reject }),
     )

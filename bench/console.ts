@@ -29,7 +29,7 @@ export async function consoleSpeed({ quick }: { quick: boolean }): Promise<Row[]
   try {
     const paints = await firstPaints(browser, cookie, quick ? 2 : 5)
     grow(world)
-    const page = await signedIn(browser, cookie)
+    const page = await loggedInPage(browser, cookie)
     const busy = await shareOfMainThread(page, origin, quick ? 5 : 20)
     const longest = await longestWhileScrolling(page, origin)
     const lost = await linesLost(page, world, origin, quick ? 4 : 10)
@@ -49,7 +49,7 @@ export async function consoleSpeed({ quick }: { quick: boolean }): Promise<Row[]
 
 type Cookie = Record<'name' | 'value' | 'url', string>
 
-async function signedIn(browser: Browser, cookie: Cookie): Promise<Page> {
+async function loggedInPage(browser: Browser, cookie: Cookie): Promise<Page> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: 'en-GB' })
   context.setDefaultTimeout(120_000)
   await context.addCookies([cookie])

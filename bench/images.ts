@@ -49,8 +49,8 @@ export async function images({ megabytes, rate, nodes }: ImagesOptions): Promise
     })
     stops.unshift(() => lab.stop())
     stops.unshift(() => links.forEach((link) => link.close()))
-    const one = await bring({ root, lab, links, megabytes, rate, most: 1, name: 'one:v1' })
-    const all = await bring({ root, lab, links, megabytes, rate, most: nodes, name: 'all:v1' })
+    const one = await distribute({ root, lab, links, megabytes, rate, most: 1, name: 'one:v1' })
+    const all = await distribute({ root, lab, links, megabytes, rate, most: nodes, name: 'all:v1' })
     return [
       row('one transfer at the rate of the link', 's', [megabytes / rate], []),
       row('image to 1 further node', 's', [one.seconds], []),
@@ -64,7 +64,7 @@ export async function images({ megabytes, rate, nodes }: ImagesOptions): Promise
   }
 }
 
-interface Bring extends Omit<ImagesOptions, 'nodes'> {
+interface DistributeOptions extends Omit<ImagesOptions, 'nodes'> {
   readonly root: string
   readonly lab: Lab
   readonly links: readonly SlowLink[]
@@ -73,15 +73,15 @@ interface Bring extends Omit<ImagesOptions, 'nodes'> {
 }
 
 /** From the request until every node's engine has it. */
-async function bring({ root, lab, links, megabytes, rate, most, name }: Bring) {
-  const made = await importNew(path.join(root, 'image.tar'), lab, megabytes, name)
-  const further = made.nodes.flatMap((node, at) => (node.layers ? [] : [at])).slice(0, most)
-  const keepers = made.nodes.flatMap((node, at) => (node.layers ? [at] : []))
-  const given = () => keepers.reduce((sum, at) => sum + (links[at]?.sent ?? 0), 0)
+async function distribute({ root, lab, links, megabytes, rate, most, name }: DistributeOptions) {
+  const imported = await importNew(path.join(root, 'image.tar'), lab, megabytes, name)
+  const further = imported.nodes.flatMap((node, at) => (node.layers ? [] : [at])).slice(0, most)
+  const replicas = imported.nodes.flatMap((node, at) => (node.layers ? [at] : []))
+  const given = () => replicas.reduce((sum, at) => sum + (links[at]?.sent ?? 0), 0)
   for (const link of links) link.rate = rate * MB
   const [before, begun] = [given(), performance.now()]
-  const asked = further.map((at) => lab.agents[at]?.name ?? '')
-  await lab.client().call('images.pull', { body: { image: name, nodes: asked } })
+  const targetNodes = further.map((at) => lab.agents[at]?.name ?? '')
+  await lab.client().call('images.pull', { body: { image: name, nodes: targetNodes } })
   await eventually(
     `${name} is there`,
     async () => {
@@ -100,10 +100,10 @@ async function bring({ root, lab, links, megabytes, rate, most, name }: Bring) {
 /** Of random bytes: nothing is saved by compressing, and no layer is there already. */
 async function importNew(file: string, lab: Lab, megabytes: number, name: string): Promise<Image> {
   const size = Math.round((megabytes * MB) / layers)
-  const made = Array.from({ length: layers }, () => layerOf(randomBytes(size)))
+  const randomLayers = Array.from({ length: layers }, () => layerOf(randomBytes(size)))
   const handle = await open(file, 'w')
   try {
-    for (const part of savedParts([{ layers: made, names: [name] }])) await handle.writeFile(part)
+    for (const part of savedParts([{ layers: randomLayers, names: [name] }])) await handle.writeFile(part)
   } finally {
     await handle.close()
   }

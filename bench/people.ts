@@ -23,12 +23,12 @@ export const usualPeople: PeopleOptions = {
 
 /** How long people wait for their sign-in, and what each request pays for knowing who asks and whether they may. */
 export const people = async (options: PeopleOptions): Promise<Row[]> => [
-  ...(await signInRows(options)),
+  ...(await loginRows(options)),
   ...(await checkRows(options)),
 ]
 
 /** At three whole agents: argon2id, and the token's way through the log. */
-async function signInRows({ signIns }: PeopleOptions): Promise<Row[]> {
+async function loginRows({ signIns }: PeopleOptions): Promise<Row[]> {
   const lab = await Lab.start()
   try {
     const client = lab.client()
@@ -79,8 +79,8 @@ export async function checkRows({ people, teams, experiments, checks }: PeopleOp
     )
     const check = (at: number) => {
       const actor = reader.read(state, tokens[at % tokens.length] ?? '')
-      const asked = rows[(at * 31) % rows.length]
-      return actor && asked ? permits(actor, 'experiment:stop', workloadTarget(asked)) : false
+      const workload = rows[(at * 31) % rows.length]
+      return actor && workload ? permits(actor, 'experiment:stop', workloadTarget(workload)) : false
     }
     for (let at = 0; at < 10_000; at++) check(at)
     // Of the processor's time, which other work on the machine does not change.

@@ -142,7 +142,7 @@ async function timed(count: number, work: () => Promise<unknown>): Promise<numbe
 }
 
 /** Tasks that were asked to leave, and whose time to do so is over. */
-const leavers = ({ state, now }: Lab): string[] =>
+const victims = ({ state, now }: Lab): string[] =>
   [...allocationsOf(state).leaving.values()]
     .filter(({ evict }) => evict && Date.parse(evict.at) + evict.grace_seconds * 1000 <= now)
     .map(({ id }) => id)
@@ -176,7 +176,7 @@ async function incremental(
     const isEnd = at % 2 === 0
     const job = more[at]
     const changed = lab.quietly(() => {
-      for (const task of leavers(lab)) lab.end(task, 'Stopped')
+      for (const task of victims(lab)) lab.end(task, 'Stopped')
       if (isEnd) {
         for (const task of overdue?.workload.tasks ?? running.splice(rng.int(running.length), 1))
           if (holdsResources(lab.state.tasks.get(task)?.state ?? 'Stopped')) lab.end(task)

@@ -49,7 +49,7 @@ interface Following {
   readonly waitTimeout?: number
   readonly follow?: boolean
 }
-const followPatienceMs = 5 * 60_000
+const followTimeoutMs = 5 * 60_000
 
 /** Runs a job with a connection to the cluster, and closes the connection afterwards. */
 export async function connected<T>(
@@ -61,7 +61,7 @@ export async function connected<T>(
   const connection = await openConnection(
     tool.terminal,
     options.context,
-    follows ? followPatienceMs : undefined,
+    follows ? followTimeoutMs : undefined,
   )
   try {
     const done = await job(connection)

@@ -22,7 +22,7 @@ const Manifest = z.object({
   licenses: z.array(z.object({ type: z.string() })).optional(),
 })
 
-const folder = 'node_modules/'
+const directory = 'node_modules/'
 
 /**
  * Returns the lockfile key of the package that contains `file`, or undefined if the file is not in
@@ -43,10 +43,10 @@ export function dependenciesOf(root: string, bundled: ReadonlySet<string> = new 
   const text = readFileSync(path.join(root, 'package-lock.json'), 'utf8')
   const { packages } = Lockfile.parse(JSON.parse(text))
   const shipped = Object.entries(packages).filter(
-    ([at, { dev, link }]) => at.startsWith(folder) && !link && (!dev || bundled.has(at)),
+    ([at, { dev, link }]) => at.startsWith(directory) && !link && (!dev || bundled.has(at)),
   )
   const found = shipped.map(([at, { version = '', license }]) => ({
-    name: at.slice(at.lastIndexOf(folder) + folder.length),
+    name: at.slice(at.lastIndexOf(directory) + directory.length),
     version,
     licence: license ?? licenceIn(path.join(root, at)) ?? 'not stated',
   }))

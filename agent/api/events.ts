@@ -14,7 +14,7 @@ import { eventView } from './views.ts'
 type Query = PageQuery & ReadQuery
 type SearchQuery = Query & { readonly search?: string | undefined }
 
-const mostLooks = 50
+const maxScans = 50
 const Position = z.strictObject({ version: z.int().min(0), after: z.string().max(100) })
 
 export function createEvents({ cluster }: ServiceDeps) {
@@ -26,7 +26,7 @@ export function createEvents({ cluster }: ServiceDeps) {
     const isSought = eventSearch(query.search ?? '')
     const items: Event[] = []
     let found: Page<Event> | undefined
-    for (let look = 0; look < mostLooks && items.length < query.page_size; look++) {
+    for (let scan = 0; scan < maxScans && items.length < query.page_size; scan++) {
       const page_token: string | null | undefined = found ? found.next_page_token : query.page_token
       if (page_token === null) break
       const page_size = query.page_size - items.length

@@ -56,10 +56,10 @@ export function taskView(state: State, row: TaskRow): Task {
     finished_at: row.finished_at,
     artifacts: artifacts && {
       files: artifacts.files,
-      ...keptView(state, artifacts),
+      ...storedOutputView(state, artifacts),
       ...(artifacts.as_of && { saved_at: artifacts.as_of }),
     },
-    log: row.log && keptView(state, row.log),
+    log: row.log && storedOutputView(state, row.log),
     ...(row.results && isFinal(row.state) ? { results: { ...row.results } } : {}),
     ...(row.rank === undefined ? {} : { rank: row.rank }),
     ...(row.array_index === undefined ? {} : { array_index: row.array_index }),
@@ -81,7 +81,7 @@ export function taskView(state: State, row: TaskRow): Task {
   }
 }
 
-const keptView = (state: State, output: StoredOutput) => ({
+const storedOutputView = (state: State, output: StoredOutput) => ({
   bytes: output.bytes,
   copies: replicaCount(state, output),
   ...(isOnStorage(output) && { on_storage: true }),
@@ -115,7 +115,7 @@ export function experimentView(state: State, row: WorkloadRow): Experiment {
   }
 }
 
-const silent: NodeLiveness = { liveness: 'unknown', silent_ms: null, usage: null }
+const unknownLiveness: NodeLiveness = { liveness: 'unknown', silent_ms: null, usage: null }
 
 export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
   const holders = occupantsOf(state, row.id)
@@ -169,7 +169,7 @@ export function livenessOf(
   node: string,
   state: Pick<State, 'nodes'> = cluster.state(),
 ): { liveness: Liveness; silent_ms: number | null; usage: Usage | null } {
-  const { liveness, silent_ms, usage } = cluster.peers.liveness().get(node) ?? silent
+  const { liveness, silent_ms, usage } = cluster.peers.liveness().get(node) ?? unknownLiveness
   const lost = (state.nodes.get(node)?.unreachable_since ?? null) !== null
   return { liveness: lost ? 'unreachable' : liveness, silent_ms, usage }
 }

@@ -40,7 +40,7 @@ export interface WatchQuery {
 }
 
 /** About this many changes are retained for resuming. Each retains its state, so 10,000 would take 25 MiB. */
-const mostKept = 2_000
+const maxRetained = 2_000
 const bytesPerChange = 32 * 1024
 const mostWaiting = 2000
 /** A reader that takes nothing for this long has stopped reading. */
@@ -49,7 +49,7 @@ const bookmarkMs = 5000
 const usageMs = 1000
 
 /** An applied entry. Its changes are computed only when a watcher needs them. */
-interface Kept {
+interface HistoryEntry {
   readonly applied: Applied
   readonly before: State
   readonly after: State
@@ -66,7 +66,7 @@ export class Watch {
   #before: State
   /** Changes after this version are in the ring, up to the newest. */
   #from: number
-  #ring: Kept[] = []
+  #ring: HistoryEntry[] = []
   /** Changes in the ring. */
   #count = 0
   /** For each user, the version at which their permissions last changed. */
@@ -77,7 +77,7 @@ export class Watch {
   constructor(deps: WatchDeps, limits: { readonly kept?: number; readonly waiting?: number } = {}) {
     const { cluster } = deps
     this.#deps = deps
-    this.#limits = { kept: limits.kept ?? mostKept, waiting: limits.waiting ?? mostWaiting }
+    this.#limits = { kept: limits.kept ?? maxRetained, waiting: limits.waiting ?? mostWaiting }
     this.#before = watched(cluster.state())
     this.#from = cluster.status().applied
     let leader = cluster.status().leader
@@ -118,7 +118,7 @@ export class Watch {
     const usage = wanted.has('usage') && permits(actor, 'node:read')
     const missed = this.#ring
       .filter(({ applied }) => applied.index > after)
-      .flatMap((kept) => changesOf(kept.applied, kept.before, kept.after))
+      .flatMap((entry) => changesOf(entry.applied, entry.before, entry.after))
       .flatMap((change) => sees(change) ?? [])
     const subscription = new Subscription(this.#deps, {
       sees,
@@ -155,13 +155,13 @@ export class Watch {
     this.#subscriptions.delete(subscription)
   }
 
-  #keep(kept: Kept): void {
-    if (!kept.count) return
+  #keep(entry: HistoryEntry): void {
+    if (!entry.count) return
     if (this.#subscriptions.size)
-      for (const change of changesOf(kept.applied, kept.before, kept.after))
+      for (const change of changesOf(entry.applied, entry.before, entry.after))
         for (const each of this.#subscriptions) each.push(change)
-    this.#ring.push(kept)
-    this.#count += kept.count
+    this.#ring.push(entry)
+    this.#count += entry.count
     if (this.#count <= this.#limits.kept * 1.1) return
     let cut = 0
     while (this.#count > this.#limits.kept) {
@@ -269,9 +269,9 @@ class Subscription {
     this.#missed = missed.toReversed()
   }
 
-  push(made: Change): void {
+  push(original: Change): void {
     if (this.#ended) return
-    const change = this.#sees(made)
+    const change = this.#sees(original)
     if (!change) return
     const key = keyOf(change)
     const older = this.#waiting.get(key)
@@ -338,8 +338,8 @@ class Subscription {
 
   /** Only the last change of a version has it as its ID, so a client that resumes in between misses nothing. */
   #item(change: Change, next: Change | undefined): WatchItem {
-    const told = next?.index === change.index ? change.index - 1 : change.index
-    this.#reached = Math.max(this.#reached, told)
+    const resumeIndex = next?.index === change.index ? change.index - 1 : change.index
+    this.#reached = Math.max(this.#reached, resumeIndex)
     return { id: String(this.#reached), data: eventOf(this.#deps, this.#actor, change) }
   }
 }

@@ -9,7 +9,7 @@ export class Freshness {
   readonly #applied: () => number
   #asOf: number | undefined
   /** A confirmation from the leader whose index has not been applied locally yet. */
-  #told: { readonly asOf: number; readonly index: number } | undefined
+  #reported: { readonly asOf: number; readonly index: number } | undefined
 
   /** `clock` returns monotonic milliseconds, and `applied` the last applied index. */
   constructor(clock: () => number, applied: () => number) {
@@ -20,14 +20,14 @@ export class Freshness {
   /** Records that a majority confirmed the leader `ageMs` ago, when it had applied `index`. */
   told(ageMs: number, index: number): void {
     this.#settle()
-    this.#told = { asOf: this.#clock() - ageMs, index }
+    this.#reported = { asOf: this.#clock() - ageMs, index }
   }
 
   /** Runs a linearizable read. If it succeeds, the state is up to date as of the start of the read. */
   async confirm(read: () => Promise<unknown>): Promise<void> {
-    const asked = this.#clock()
+    const requestedAt = this.#clock()
     await read()
-    this.#asOf = Math.max(this.#asOf ?? asked, asked)
+    this.#asOf = Math.max(this.#asOf ?? requestedAt, requestedAt)
   }
 
   /** Returns the age in ms, or null if no leader has confirmed a read since the agent started. */
@@ -37,9 +37,9 @@ export class Freshness {
   }
 
   #settle(): void {
-    if (!this.#told || this.#told.index > this.#applied()) return
-    this.#asOf = Math.max(this.#asOf ?? this.#told.asOf, this.#told.asOf)
-    this.#told = undefined
+    if (!this.#reported || this.#reported.index > this.#applied()) return
+    this.#asOf = Math.max(this.#asOf ?? this.#reported.asOf, this.#reported.asOf)
+    this.#reported = undefined
   }
 }
 

@@ -7,8 +7,8 @@ import type { NodeId } from '../../raft/index.ts'
 export class LastContact {
   readonly #clock: () => number
   readonly #limits: { readonly lostMs: number; readonly lookEveryMs: number }
-  readonly #silent = new Map<NodeId, number>()
-  #lookedAt: number | undefined
+  readonly #msSinceContact = new Map<NodeId, number>()
+  #checkedAt: number | undefined
 
   constructor(clock: () => number, limits: { readonly lostMs: number; readonly lookEveryMs: number }) {
     this.#clock = clock
@@ -17,19 +17,19 @@ export class LastContact {
 
   look(progress: ReadonlyMap<NodeId, { readonly recentActive: boolean }>): void {
     const now = this.#clock()
-    const passed = Math.min(now - (this.#lookedAt ?? now), 2 * this.#limits.lookEveryMs)
-    this.#lookedAt = now
+    const passed = Math.min(now - (this.#checkedAt ?? now), 2 * this.#limits.lookEveryMs)
+    this.#checkedAt = now
     for (const [member, { recentActive }] of progress)
-      this.#silent.set(member, recentActive ? 0 : (this.#silent.get(member) ?? 0) + passed)
+      this.#msSinceContact.set(member, recentActive ? 0 : (this.#msSinceContact.get(member) ?? 0) + passed)
   }
 
   isLost(member: NodeId): boolean {
-    return (this.#silent.get(member) ?? 0) >= this.#limits.lostMs
+    return (this.#msSinceContact.get(member) ?? 0) >= this.#limits.lostMs
   }
 
   /** Resets the counters when this agent stops being the leader. */
   forget(): void {
-    this.#silent.clear()
-    this.#lookedAt = undefined
+    this.#msSinceContact.clear()
+    this.#checkedAt = undefined
   }
 }

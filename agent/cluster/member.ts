@@ -43,10 +43,10 @@ export class Member implements Cluster {
     this.peers = peers
     this.#clock = clock
     this.#freshness = new Freshness(clock, () => raft.status().applied)
-    const look = ({ leader }: Status) =>
+    const check = ({ leader }: Status) =>
       (this.#leaderless = leader === NONE ? (this.#leaderless ?? clock()) : undefined)
-    look(raft.status())
-    raft.onChange(look)
+    check(raft.status())
+    raft.onChange(check)
   }
 
   state(): State {
@@ -62,7 +62,7 @@ export class Member implements Cluster {
     actor: Actor,
     options: { timeoutMs?: number } = {},
   ): Promise<ResultOf<C>> {
-    const timeoutMs = options.timeoutMs ?? this.#patience(proposeTimeoutMs, proposeWithoutLeaderMs)
+    const timeoutMs = options.timeoutMs ?? this.#timeoutMs(proposeTimeoutMs, proposeWithoutLeaderMs)
     const origin = originOf(command, actor)
     const at = new Date().toISOString()
     const entry = encodeEntry({ v: 1, at, actor: actorInLog(actor), command, ...(origin ? { origin } : {}) })
@@ -71,7 +71,7 @@ export class Member implements Cluster {
   }
 
   async barrier(): Promise<void> {
-    const timeoutMs = this.#patience(barrierTimeoutMs, electionMs, staleReadHint)
+    const timeoutMs = this.#timeoutMs(barrierTimeoutMs, electionMs, staleReadHint)
     const read = () => this.#raft.barrier({ timeoutMs })
     await this.#freshness.confirm(read).catch((error: unknown) => {
       // A read changes nothing, so its error is never `outcome_unknown`.
@@ -118,10 +118,10 @@ export class Member implements Cluster {
   }
 
   /** Returns the request timeout in ms. Throws ProblemError `no_leader` if there has been no leader for too long. */
-  #patience(usual: number, withoutLeader: number, hint?: string): number {
+  #timeoutMs(usual: number, withoutLeader: number, hint?: string): number {
     if (this.#leaderless === undefined) return usual
-    const silent = this.#clock() - this.#leaderless
-    if (silent < electionMs) return withoutLeader
+    const leaderlessMs = this.#clock() - this.#leaderless
+    if (leaderlessMs < electionMs) return withoutLeader
     const voters = this.#raft.status().conf.voters.length
     if (!voters)
       throw new ProblemError('no_leader', 'This agent has had no contact with the cluster since it joined.', {
@@ -129,7 +129,7 @@ export class Member implements Cluster {
       })
     throw new ProblemError(
       'no_leader',
-      `The cluster has had no leader for ${formatDuration(silent / 1000)}: ${Math.floor(voters / 2) + 1} of the ${voters} voters must be able to reach each other.`,
+      `The cluster has had no leader for ${formatDuration(leaderlessMs / 1000)}: ${Math.floor(voters / 2) + 1} of the ${voters} voters must be able to reach each other.`,
       hint === undefined ? {} : { hint },
     )
   }

@@ -39,16 +39,16 @@ export class Membership {
     this.#options = options
     const { replaceAfterMs = 10 * 60_000, clock = () => performance.now() } = options
     this.#silence = new LastContact(clock, { lostMs: replaceAfterMs, lookEveryMs })
-    this.#unsubscribe = options.cluster.onStatus(({ isLeader }) => this.#lookWhile(isLeader))
-    this.#lookWhile(options.cluster.status().isLeader)
+    this.#unsubscribe = options.cluster.onStatus(({ isLeader }) => this.#reconcileWhile(isLeader))
+    this.#reconcileWhile(options.cluster.status().isLeader)
   }
 
   stop(): void {
     this.#unsubscribe()
-    this.#lookWhile(false)
+    this.#reconcileWhile(false)
   }
 
-  #lookWhile(leads: boolean): void {
+  #reconcileWhile(leads: boolean): void {
     if (leads) {
       this.#stopTimer ??= every(lookEveryMs, () => void this.#reconcile())
       return

@@ -11,7 +11,7 @@ import type { Cluster } from './cluster.ts'
 import { period } from '../time/time-scale.ts'
 import { type Chore, startChore } from './leader-chore.ts'
 
-const Asked = z.object({ index: z.int().min(0) })
+const DigestRequest = z.object({ index: z.int().min(0) })
 const Answer = z.object({ digest: z.number().nullable() })
 const Order = z.object({ right: z.array(z.string()).min(1).max(1000) })
 const waitMs = 2_000
@@ -92,9 +92,9 @@ export class ReplicaCheck {
     const body = JSON.stringify({ index })
     await Promise.all(
       others.map(async (node) => {
-        const asked = cluster.peers.request(node, { method: 'POST', path: '/state-digest', body })
+        const response = cluster.peers.request(node, { method: 'POST', path: '/state-digest', body })
         // Unreachable nodes are checked in the next round.
-        const answer = await asked
+        const answer = await response
           .then(async (it) => Answer.parse(await json(it.body)))
           .catch(() => undefined)
         if (answer && answer.digest !== null) digests.set(node, answer.digest)
@@ -141,7 +141,7 @@ export class ReplicaCheck {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { cluster, digestAt } = this.#options
-    const { index } = Asked.parse(await json(request))
+    const { index } = DigestRequest.parse(await json(request))
     for (const until = performance.now() + waitMs; cluster.status().applied < index; await delay(20))
       if (performance.now() > until) throw new ProblemError('busy', 'This replica has not caught up yet.')
     response.setHeader('content-type', 'application/json')

@@ -73,15 +73,15 @@ function changesOf(
   const fit = (each: Candidate) =>
     each.member === self ? 3 : each.ready && !each.leaving ? 2 : each.lost || each.leaving ? 0 : 1
   const ranked = voters.toSorted((a, b) => fit(b) - fit(a) || a.member - b.member)
-  const kept = ranked.slice(0, wanted)
-  const missing = wanted - kept.length
+  const retained = ranked.slice(0, wanted)
+  const missing = wanted - retained.length
   const seats = missing <= spare.length ? missing : 0
-  const replaced = kept
+  const replaced = retained
     .filter(({ lost, leaving, member }) => (lost || leaving) && member !== self)
     .slice(0, spare.length - seats)
   const promoted = spare.slice(0, seats + replaced.length)
   const demoted = [...ranked.slice(wanted), ...replaced]
-  const after = [...kept.filter((each) => !replaced.includes(each)), ...promoted]
+  const after = [...retained.filter((each) => !replaced.includes(each)), ...promoted]
   const answering = after.filter(({ ready, member }) => ready || member === self)
   // Never enter a configuration without a reachable quorum, because it could not be changed again.
   if (answering.length <= after.length / 2) return []

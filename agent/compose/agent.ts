@@ -46,12 +46,12 @@ export async function compose(
     const stores = await openStores(context)
     const wire = await openPeers(context, stores)
     const core = await openCluster(context, stores, wire)
-    const kept = await openBlobStores(context, stores, wire, core)
-    const host = await openHost(context, stores, wire, core, kept)
+    const blobStores = await openBlobStores(context, stores, wire, core)
+    const host = await openHost(context, stores, wire, core, blobStores)
     const meter = started.add(new UsageMeter(core.cluster), (it) => it.close())
-    const monitor = openMonitor(context, wire, core, kept, host, meter)
-    const api = await openApi(context, stores, wire, core, kept, host, monitor, meter)
-    const begun = await start(context, stores, wire, core, kept, host, monitor, api)
+    const monitor = openMonitor(context, wire, core, blobStores, host, meter)
+    const api = await openApi(context, stores, wire, core, blobStores, host, monitor, meter)
+    const begun = await start(context, stores, wire, core, blobStores, host, monitor, api)
     const outdated = watchReplicas(context, stores, core)
     return {
       folder,

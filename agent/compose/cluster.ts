@@ -137,8 +137,8 @@ async function keepCertified(
   cluster.onApplied(({ changed, restored }) => {
     if (restored || changed.has('cluster') || changed.get('nodes')?.has(node)) void certificates.look()
   })
-  const looked = certificates.look()
-  if (folder.clusterKeys.length > 0) await looked
+  const reconciled = certificates.look()
+  if (folder.clusterKeys.length > 0) await reconciled
   started.add(certificates, (it) => it.stop()).start()
 }
 

@@ -49,7 +49,7 @@ const mostResultBytes = 2 ** 20
 
 /** Sets up the node's inventory, usage measurement and task runtimes. */
 export async function openHost(
-  { folder, options, log, started, address, host: brought, versions }: AgentContext,
+  { folder, options, log, started, address, host: providedHost, versions }: AgentContext,
   { space, nodes }: Stores,
   { peers, addresses, self, gate }: Wire,
   { cluster, sealer, submitters, tracking }: Core,
@@ -123,17 +123,18 @@ export async function openHost(
   })
   const renewals = started.add(new Renewals({ cluster, clock: sinceBoot }), (it) => it.stop())
   const renew = async () => {
-    const asked = leases.hasLeases() ? await renewals.ask() : undefined
-    if (asked !== undefined) leases.heard(asked)
+    const renewedAt = leases.hasLeases() ? await renewals.ask() : undefined
+    if (renewedAt !== undefined) leases.heard(renewedAt)
   }
   let confirmed: { readonly at: number; readonly index: number } | undefined
   const confirm = async () => {
     const { isLeader } = cluster.status()
     // Heartbeat responses confirm a follower's state, so it needs a barrier only when they stop.
     if (!isLeader && (cluster.staleMs() ?? Infinity) < heartbeatSilenceMs) return
-    const asked = sinceBoot()
+    const requestedAt = sinceBoot()
     await cluster.barrier()
-    if (isLeader && cluster.status().isLeader) confirmed = { at: asked, index: cluster.status().applied }
+    if (isLeader && cluster.status().isLeader)
+      confirmed = { at: requestedAt, index: cluster.status().applied }
   }
   const heartbeat = new Heartbeat({
     peers,
@@ -190,7 +191,7 @@ export async function openHost(
       space,
     })
   }
-  if (brought.runtimes) runtimes.push(...brought.runtimes)
+  if (providedHost.runtimes) runtimes.push(...providedHost.runtimes)
   else if (processRuntime)
     runtimes.push(new ProcessRuntime({ folder: join(dataDir, 'processes'), gpu: (uuid) => gpus.gpu(uuid) }))
   const folders = new AttemptFolders(dataDir)

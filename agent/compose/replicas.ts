@@ -17,7 +17,7 @@ export function watchReplicas(
 ): Promise<void> {
   const digestAt = (index: number) => machine.digestAt(index)
   serveImage(cluster, raft, digestAt)
-  if (damage) void tellOfDamage(cluster, damage, log)
+  if (damage) void reportDamage(cluster, damage, log)
   return new Promise((outdated) => {
     const check = new ReplicaCheck({
       cluster,
@@ -40,7 +40,7 @@ async function giveLeadership(raft: RaftDriver, nodes: readonly string[]): Promi
   return to !== undefined
 }
 
-async function tellOfDamage(cluster: Member, damage: string, log: Logger): Promise<void> {
+async function reportDamage(cluster: Member, damage: string, log: Logger): Promise<void> {
   const text = message('replica.repaired', { cause: damage })
   const { node } = cluster.self
   await cluster

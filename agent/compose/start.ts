@@ -50,7 +50,7 @@ export async function start(
   { space }: Stores,
   { peers }: Wire,
   core: Core,
-  kept: BlobStores,
+  blobStores: BlobStores,
   host: Host,
   monitor: Monitor,
   { services, loopback }: { services: Services; loopback: string | undefined },
@@ -97,17 +97,17 @@ export async function start(
   started.add(startNodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
   const surroundings = () => surroundingsOf(cluster, Date.now)
   started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
-  started.add(new RepairAndGc({ cluster, ...kept, tracking, log }), (it) => it.stop()).start()
-  const scrubber = new Scrubber({ cluster, ...kept, tracking, log })
+  started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
+  const scrubber = new Scrubber({ cluster, ...blobStores, tracking, log })
   started.add(new Replicator({ cluster, tracking, scrubber, log }), (it) => it.stop()).start()
   started.add(scrubber, (it) => it.stop()).start()
-  started.add(new OutputMover({ cluster, ...kept, log }), (it) => it.stop())
+  started.add(new OutputMover({ cluster, ...blobStores, log }), (it) => it.stop())
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())
   if (images) started.add(images, (it) => it.stop()).start()
   const reconciler = new NodeReconciler({
     cluster,
-    ...kept,
+    ...blobStores,
     ...host,
     space,
     diskFloor: options.diskFloor,
@@ -120,7 +120,7 @@ export async function start(
       rewind: (...args) => services.runs.rewindForTask(...args),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
     },
-    secretFor: (asked) => sealer.forTask(asked),
+    secretFor: (request) => sealer.forTask(request),
     resultsOf: (task) => tracking.resultsOf(task),
     log,
   })
@@ -128,7 +128,7 @@ export async function start(
   started.add(reconciler, (it) => it.flush().then(() => it.stop()))
   started.add(leases, (it) => it.stop()).start()
   await reconciler.start()
-  const { replaced } = await openUpgrade(context, core, kept)
+  const { replaced } = await openUpgrade(context, core, blobStores)
   started.add(cluster, (it) => handOver(it, log))
   started.add(heartbeat, (it) => it.announceRestart())
   const removed = departure({ folder, roster, peers, endTasks: () => reconciler.endAll(), log })
@@ -168,11 +168,11 @@ function apiFor(
 }
 
 /** Commits the command that creates the cluster. After a crash, the next start retries it. */
-async function found(folder: DataFolder, cluster: Member): Promise<string | undefined> {
-  const founding = await readFounding(folder.path)
+async function found(dataDirectory: DataFolder, cluster: Member): Promise<string | undefined> {
+  const founding = await readFounding(dataDirectory.path)
   if (!founding) return undefined
   if (!cluster.state().cluster.has(theCluster))
     await cluster.propose(founding.command, { kind: 'system' }, { timeoutMs: 60_000 })
-  await forgetFounding(folder.path)
+  await forgetFounding(dataDirectory.path)
   return founding.password
 }

@@ -26,17 +26,17 @@ export async function openStores({ folder, options, log, started }: AgentContext
 
 /** Opens the state machine. A corrupt state is moved aside and rebuilt from the Raft log. */
 async function openMachine(
-  folder: string,
+  directory: string,
   log: Logger,
 ): Promise<{ machine: ClusterStateMachine; damage?: string }> {
-  const open = async () => ClusterStateMachine.open(await StateDb.open(folder))
+  const open = async () => ClusterStateMachine.open(await StateDb.open(directory))
   try {
     return { machine: await open() }
   } catch (error) {
     if (!(error instanceof StateDamaged) || isDiskFull(error)) throw error
     log.error({ err: error }, 'the state on disk is corrupt; rebuilding it from the Raft log')
-    await rm(`${folder}.damaged`, { recursive: true, force: true })
-    await rename(folder, `${folder}.damaged`)
+    await rm(`${directory}.damaged`, { recursive: true, force: true })
+    await rename(directory, `${directory}.damaged`)
     return { machine: await open(), damage: error.message }
   }
 }

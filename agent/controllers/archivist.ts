@@ -26,7 +26,7 @@ const mostUploads = 1000
 /** Larger workloads are not archived, because restoring one takes a single command, whose size is limited. */
 const mostTasks = 2000
 /** Uploads that nothing refers to are deleted after this time. */
-const uploadsKeptMs = 24 * 3600_000
+const uploadRetentionMs = 24 * 3600_000
 const uploadsEveryMs = 3600_000
 
 /**
@@ -59,7 +59,7 @@ export function startArchivist({
  * missed. `apply` checks again for workloads that were restored or submitted since.
  */
 async function forgetUploads(cluster: Cluster, now: number): Promise<void> {
-  const unused_since = new Date(now - uploadsKeptMs).toISOString()
+  const unused_since = new Date(now - uploadRetentionMs).toISOString()
   const sha256s: string[] = []
   for (const sha256 of unusedUploads(cluster.state(), unused_since))
     if (!(await cluster.archive().find('code', sha256, 1)).length) sha256s.push(sha256)

@@ -14,7 +14,7 @@ import { TokenCounter } from './token-counter.ts'
 const flushMs = 15_000
 const shareMs = 1000
 /** How long a reader, or the shutdown, waits for another agent. */
-const patienceMs = 2000
+const flushTimeoutMs = 2000
 
 const speaksOpenAi = (row: EndpointRow) =>
   [row.status.stable, row.status.target].some((number) =>
@@ -104,7 +104,7 @@ export class UsageMeter implements Meter {
   }
 
   #flush(): Promise<void> {
-    return Promise.race([this.#calls.flush(), sleep(patienceMs, undefined, { ref: false })])
+    return Promise.race([this.#calls.flush(), sleep(flushTimeoutMs, undefined, { ref: false })])
   }
 
   #recent(endpoint: string): RecentTraffic {
@@ -129,7 +129,7 @@ export class UsageMeter implements Meter {
     const ask = async (node: string) =>
       peers.liveness().get(node)?.liveness === 'unreachable'
         ? undefined
-        : json((await peers.request(node, { ...request, signal: AbortSignal.timeout(patienceMs) })).body)
+        : json((await peers.request(node, { ...request, signal: AbortSignal.timeout(flushTimeoutMs) })).body)
     const others = [...this.#cluster.state().nodes.values()].filter(({ id }) => id !== self.node)
     const replies = await Promise.all(others.map(({ id }) => ask(id).catch(() => undefined)))
     return {

@@ -1,6 +1,6 @@
 import { ProblemError } from '../../contract/index.ts'
 
-const telling = new Set([
+const secretParameters = new Set([
   'token',
   'access_token',
   'id_token',
@@ -31,6 +31,6 @@ function carriesSecret(url: string): boolean {
   const at = url.indexOf('?')
   if (at < 0 || browserLogin.test(url)) return false
   for (const [name, value] of new URLSearchParams(url.slice(at)))
-    if (telling.has(name.toLowerCase()) || value.search(ours) >= 0) return true
+    if (secretParameters.has(name.toLowerCase()) || value.search(ours) >= 0) return true
   return false
 }

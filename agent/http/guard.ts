@@ -49,14 +49,14 @@ export function entryOf(
   const [scheme, { headers }] = [schemeOf(request), request]
   const { localPort, servername } = request.raw.socket as TLSSocket
   const publicUrl = publicUrlOf(request, publicAccess.urls())
-  const asked = split(publicUrl ? new URL(publicUrl).host : hostOf(request), scheme)
-  if (!asked) throw new ProblemError('foreign_host')
-  const address = formatAddress(asked.name, asked.port)
-  const isProxied = !!publicUrl && (servername !== asked.name || 'x-forwarded-for' in headers)
+  const requestHost = split(publicUrl ? new URL(publicUrl).host : hostOf(request), scheme)
+  if (!requestHost) throw new ProblemError('foreign_host')
+  const address = formatAddress(requestHost.name, requestHost.port)
+  const isProxied = !!publicUrl && (servername !== requestHost.name || 'x-forwarded-for' in headers)
   return {
     origin: `${scheme}://${address}`,
-    isForwarded: asked.port !== localPort && !cluster.addresses().includes(address),
-    needsCa: scheme === 'https' && !isProxied && !publicAccess.hasCertificate(asked.name),
+    isForwarded: requestHost.port !== localPort && !cluster.addresses().includes(address),
+    needsCa: scheme === 'https' && !isProxied && !publicAccess.hasCertificate(requestHost.name),
   }
 }
 

@@ -23,7 +23,7 @@ export interface Patience {
   /** The interval between checks of HTTP/1.1 connections. */
   readonly check: number
 }
-const patience: Patience = { head: 20_000, idle: 120_000, check: 5_000 }
+const timeouts: Patience = { head: 20_000, idle: 120_000, check: 5_000 }
 
 /** Whether a request comes from the helper of a remote task. */
 export const isFromHelper = ({ url, headers }: IncomingMessage): boolean =>
@@ -32,7 +32,7 @@ export const isFromHelper = ({ url, headers }: IncomingMessage): boolean =>
 const shouldUpgradeCallback = (request: IncomingMessage) => isForGateway(request) && isUpgrade(request)
 
 /** Creates the HTTP/1.1 and HTTP/2 servers. The handler is attached later, before the port opens. */
-export function httpServers({ head, idle, check }: Patience = patience): {
+export function httpServers({ head, idle, check }: Patience = timeouts): {
   http1: Server
   http2: ReturnType<typeof createHttp2>
   readonly handle: (handler: Handler) => void
@@ -69,13 +69,13 @@ export function httpServers({ head, idle, check }: Patience = patience): {
 }
 
 function endIdle(session: ServerHttp2Session, ms: number): void {
-  let asked = 0
+  let openStreams = 0
   session.on('stream', (stream) => {
-    asked++
-    stream.once('close', () => asked--)
+    openStreams++
+    stream.once('close', () => openStreams--)
   })
   session.setTimeout(ms, () => {
-    if (asked === 0) session.destroy()
+    if (openStreams === 0) session.destroy()
   })
 }
 

@@ -4,13 +4,13 @@ import type { AgentLogLine } from '../../contract/index.ts'
 export function lineParts(line: string): AgentLogLine {
   const { time, level, msg, agent: _agent, err, ...fields } = JSON.parse(line) as Record<string, unknown>
   const failure = err as { message?: string; stack?: string } | undefined
-  const said = typeof msg === 'string' ? msg : ''
-  const why = failure?.message === undefined || failure.message === said ? '' : `: ${failure.message}`
+  const text = typeof msg === 'string' ? msg : ''
+  const why = failure?.message === undefined || failure.message === text ? '' : `: ${failure.message}`
   const about = Object.entries(fields).map(([name, value]) => `${name}=${valueText(value)}`)
   return {
     time: String(time),
     level: level as AgentLogLine['level'],
-    message: said + why,
+    message: text + why,
     about: about.join(' '),
     ...(failure?.stack ? { stack: failure.stack } : {}),
   }

@@ -22,7 +22,7 @@ export function serveMetrics(app: FastifyInstance, { account, monitoring }: Core
 
 /** Reports each finished request by route pattern, because URLs contain IDs and have unbounded cardinality. */
 export function meterRequests(app: FastifyInstance, answered: (request: Answered) => void): void {
-  const tell = (request: FastifyRequest, reply: FastifyReply, isStream: boolean) =>
+  const record = (request: FastifyRequest, reply: FastifyReply, isStream: boolean) =>
     answered({
       method: request.method,
       route: request.routeOptions.url ?? 'other',
@@ -33,9 +33,9 @@ export function meterRequests(app: FastifyInstance, answered: (request: Answered
   const isStream = ({ routeOptions }: FastifyRequest) => routeOptions.config.isStream ?? false
   // Most streams end with a client disconnect, which does not trigger `onResponse`.
   app.addHook('onRequest', async (request, reply) => {
-    if (isStream(request)) reply.raw.once('close', () => tell(request, reply, true))
+    if (isStream(request)) reply.raw.once('close', () => record(request, reply, true))
   })
   app.addHook('onResponse', async (request, reply) => {
-    if (!isStream(request)) tell(request, reply, false)
+    if (!isStream(request)) record(request, reply, false)
   })
 }

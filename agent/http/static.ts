@@ -47,14 +47,16 @@ export async function serveConsole(app: FastifyInstance, deps: ConsoleDeps): Pro
 }
 
 /** Files under /assets/ have hashed names and are immutable. All others must be revalidated. */
-async function sendPage(reply: FastifyReply, folder: string, path: string): Promise<unknown> {
+async function sendPage(reply: FastifyReply, directory: string, path: string): Promise<unknown> {
   const file = safePath(path)
   const isAsset = file.startsWith('assets/')
-  if (file !== '' && (await exists(join(folder, file))))
-    return reply.sendFile(file, folder, isAsset ? { immutable: true, maxAge: '365d' } : { maxAge: 0 })
+  if (file !== '' && (await exists(join(directory, file))))
+    return reply.sendFile(file, directory, isAsset ? { immutable: true, maxAge: '365d' } : { maxAge: 0 })
   if (isAsset || /\.\w{1,5}$/.test(file)) throw new ProblemError('not_found', `File ${clip(path)} not found.`)
-  if (await exists(join(folder, 'index.html')))
-    return reply.header('cache-control', 'no-cache').sendFile('index.html', folder, { cacheControl: false })
+  if (await exists(join(directory, 'index.html')))
+    return reply
+      .header('cache-control', 'no-cache')
+      .sendFile('index.html', directory, { cacheControl: false })
   return reply.type('text/html; charset=utf-8').send(notBuilt)
 }
 

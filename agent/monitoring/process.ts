@@ -5,7 +5,7 @@ import { every } from '../time/every.ts'
 
 const lagBounds = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
 /** This matches the interval of other jobs, so that it adds no wake-ups to an idle agent. */
-const lookEveryMs = 1000
+const checkIntervalMs = 1000
 
 /** Measures event loop lag as the delay of a timer. */
 export function watchLoop(): { lag: Histogram; stop(): void } {
@@ -14,11 +14,11 @@ export function watchLoop(): { lag: Histogram; stop(): void } {
     'Event loop lag, measured as the delay of a timer.',
     lagBounds,
   )
-  let due = performance.now() + lookEveryMs
-  const stop = every(lookEveryMs, () => {
+  let due = performance.now() + checkIntervalMs
+  const stop = every(checkIntervalMs, () => {
     const now = performance.now()
     lag.observe(Math.max(0, now - due) / 1000)
-    due = now + lookEveryMs
+    due = now + checkIntervalMs
   })
   return { lag, stop }
 }

@@ -71,7 +71,7 @@ interface Desired {
 export class NodeReconciler {
   readonly #options: ReconcilerOptions
   readonly #records: AttemptRecords
-  readonly #folders: AttemptFolders
+  readonly #directories: AttemptFolders
   readonly #reports: Reports
   readonly #sweeper: Sweeper
   readonly #trees: TreeCache
@@ -84,7 +84,7 @@ export class NodeReconciler {
   /** Ids of the tasks placed here. */
   readonly #mine = new Set<string>()
   /** The last error of each runtime that is not responding. */
-  readonly #silent = new Map<RuntimeName, string>()
+  readonly #unresponsive = new Map<RuntimeName, string>()
   #unsubscribe: () => void = () => undefined
   #timer: NodeJS.Timeout | undefined
   #passing: Promise<void> | undefined
@@ -100,15 +100,15 @@ export class NodeReconciler {
     const { cluster, dataDir, log } = options
     this.#options = options
     this.#records = new AttemptRecords(path.join(dataDir, 'node'))
-    this.#folders = new AttemptFolders(dataDir)
+    this.#directories = new AttemptFolders(dataDir)
     this.#trees = new TreeCache(dataDir, this.#records, options.space)
     this.#reports = new Reports(cluster, log)
-    const levels = () => readLevels(this.#folders.root, this.#layers, options.diskFloor)
+    const levels = () => readLevels(this.#directories.root, this.#layers, options.diskFloor)
     this.#diskGuard = new DiskGuard(options.diskLevels ?? levels, this.#timing.room, () =>
       this.#caches.reclaim(),
     )
     this.#caches = new Caches({
-      tasks: this.#folders.root,
+      tasks: this.#directories.root,
       diskGuard: this.#diskGuard,
       hasTasks: (user) => [...this.#desired().values()].some(({ workload }) => workload.owner === user),
       isDeleted: (user) => cluster.state().formerNames.has(`user:${user}`),
@@ -116,7 +116,7 @@ export class NodeReconciler {
     })
     this.#paths = new PathResolver(dataDir)
     this.#pathReporter = new PathReporter({ cluster, resolver: this.#paths, log })
-    const [records, folders] = [this.#records, this.#folders]
+    const [records, folders] = [this.#records, this.#directories]
     const host = { node: options.nodeId, tasks: folders.root, scratch: this.#scratch, timing: this.#timing }
     this.#volumes = new Volumes({ ...options, ...host, records, diskGuard: this.#diskGuard })
     const onEnded = () => void this.#wake()
@@ -127,15 +127,15 @@ export class NodeReconciler {
   async start(): Promise<void> {
     const { cluster, periodMs = 10_000 } = this.#options
     await this.#records.open()
-    await this.#folders.open()
+    await this.#directories.open()
     await removeTree(this.#scratch)
     await mkdir(this.#scratch, { recursive: true, mode: 0o700 })
     await this.#caches.load()
     this.#pathReporter.start()
-    this.#lookAtAll()
+    this.#reconcileAll()
     this.#unsubscribe = cluster.onApplied((applied) => this.#onApplied(applied))
     this.#timer = setInterval(() => {
-      this.#lookAtAll()
+      this.#reconcileAll()
       this.#sweepDue = true
       void this.#wake()
       void this.#caches.tidy()
@@ -169,7 +169,7 @@ export class NodeReconciler {
       ({ status }) => status.node === nodeId && isDirty(status),
     )
     if (this.#mine.size || isUnsynced)
-      await new Flushes(this.#folders.root)
+      await new Flushes(this.#directories.root)
         .record()
         .catch((err: unknown) => log.warn({ err }, 'failed to write the files of tasks to disk'))
   }
@@ -189,8 +189,8 @@ export class NodeReconciler {
           await runtime.stop(found, 10).catch((error: unknown) => {
             this.#options.log.warn({ err: error, task: found.task }, 'failed to stop a task')
           })
-    for (const { task, attempt } of await this.#folders.all())
-      await unpin(this.#folders.of(task, attempt).pins).catch(() => undefined)
+    for (const { task, attempt } of await this.#directories.all())
+      await unpin(this.#directories.of(task, attempt).pins).catch(() => undefined)
   }
 
   /** The reconciler's uptime, in ms. */
@@ -213,7 +213,7 @@ export class NodeReconciler {
     let ours = false
     for (const id of tasksChanged) {
       ours ||= this.#mine.has(id)
-      this.#look(id, tasks.get(id))
+      this.#reconcileTask(id, tasks.get(id))
       ours ||= this.#mine.has(id)
     }
     for (const id of applied.changed.get('workloads') ?? [])
@@ -222,12 +222,12 @@ export class NodeReconciler {
     if (applied.changed.has('resources')) this.#volumes.reconcile()
   }
 
-  #lookAtAll(): void {
+  #reconcileAll(): void {
     this.#mine.clear()
     for (const { id } of tasksOn(this.#options.cluster.state(), this.#options.nodeId)) this.#mine.add(id)
   }
 
-  #look(id: string, row: TaskRow | undefined): void {
+  #reconcileTask(id: string, row: TaskRow | undefined): void {
     if (row && row.node === this.#options.nodeId && holdsResources(row.state)) this.#mine.add(id)
     else this.#mine.delete(id)
   }
@@ -288,7 +288,7 @@ export class NodeReconciler {
   /** Returns the attempts that certainly never started: no node has announced them, and this one has no record of them. */
   async #unseen(missing: readonly (readonly [string, Desired])[], wanted: (key: string) => boolean) {
     const first = missing.filter(
-      ([, { task }]) => neverStarted(task) && !this.#silent.has(task.runtime ?? 'docker'),
+      ([, { task }]) => neverStarted(task) && !this.#unresponsive.has(task.runtime ?? 'docker'),
     )
     const known = await Promise.all(
       first.map(
@@ -304,17 +304,17 @@ export class NodeReconciler {
     for (const runtime of this.#options.runtimes)
       try {
         observed.set(runtime.name, await within(30_000, runtime.list(), `the ${runtime.name} runtime`))
-        this.#silent.delete(runtime.name)
+        this.#unresponsive.delete(runtime.name)
       } catch (error) {
-        this.#tellSilent(runtime.name, error instanceof Error ? error.message : String(error))
+        this.#reportUnresponsive(runtime.name, error instanceof Error ? error.message : String(error))
       }
     return observed
   }
 
   /** Logs only when the cause changes, because a missing engine is polled every few seconds. */
-  #tellSilent(runtime: RuntimeName, why: string): void {
-    if (this.#silent.get(runtime) === why) return
-    this.#silent.set(runtime, why)
+  #reportUnresponsive(runtime: RuntimeName, why: string): void {
+    if (this.#unresponsive.get(runtime) === why) return
+    this.#unresponsive.set(runtime, why)
     this.#options.log.warn({ runtime, why }, 'a runtime is not responding')
   }
 
@@ -361,14 +361,14 @@ export class NodeReconciler {
 
   #run(key: string, runtime: Runtime, taken: Taken): void {
     const { api, nodeId } = this.#options
-    if (!this.#layers) void layersFolder([runtime]).then((folder) => (this.#layers ??= folder))
+    if (!this.#layers) void layersFolder([runtime]).then((directory) => (this.#layers ??= directory))
     const runner = new TaskRunner(
       {
         ...this.#options,
         runtime,
         api: { url: api.url(runtime.name), caFile: api.caFile },
         records: this.#records,
-        folders: this.#folders,
+        folders: this.#directories,
         reports: this.#reports,
         trees: this.#trees,
         diskGuard: this.#diskGuard,
@@ -401,7 +401,7 @@ export class NodeReconciler {
       return
     }
     this.#sweepDue = false
-    this.#lookAtAll()
+    this.#reconcileAll()
     const desired = this.#desired()
     await this.#sweeper.sweep(observed, (key) => desired.has(key) || this.#runners.has(key))
     this.#freeing ??= this.#freeDisk()
@@ -415,7 +415,7 @@ export class NodeReconciler {
     const [node, datasets] = [cluster.self.node, (await this.#trees.datasets()).slice(0, 1000)]
     if (datasets.join() !== (cluster.state().nodes.get(node)?.datasets ?? []).join())
       await cluster.propose({ type: 'node.datasets', node, datasets }, { kind: 'node', node })
-    await this.#folders.freeRescued(
+    await this.#directories.freeRescued(
       async (task) =>
         cluster.state().tasks.has(task) ||
         (!!cluster.archive && !!(await archivedTask(cluster.archive(), task))),

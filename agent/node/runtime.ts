@@ -48,7 +48,7 @@ export interface Runtime {
    */
   log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch>
   /** Runs another command in an attempt, as its user and within its limits. Absent if the runtime has no isolation. */
-  exec?(found: Found, asked: ExecRequest): Promise<Execution>
+  exec?(found: Found, request: ExecRequest): Promise<Execution>
 }
 
 export type TaskSocket = Duplex & { readonly bytesRead: number }

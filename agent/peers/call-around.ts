@@ -41,8 +41,10 @@ export class CallAround {
   ask(): void {
     if (this.#calling) return
     this.#calling = true
-    const asked = this.#next().map(async (node) => this.#answers.set(node, await this.#options.isThere(node)))
-    void Promise.all(asked).then(() => (this.#calling = false))
+    const probes = this.#next().map(async (node) =>
+      this.#answers.set(node, await this.#options.isThere(node)),
+    )
+    void Promise.all(probes).then(() => (this.#calling = false))
   }
 
   #next(): string[] {

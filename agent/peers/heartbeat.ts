@@ -138,7 +138,7 @@ export class Heartbeat {
     // A later heartbeat would cancel the announcement.
     this.stop()
     const others = this.#options.nodes().filter((node) => node !== this.#options.self)
-    await Promise.allSettled(others.map((node) => this.#tell(node, true)))
+    await Promise.allSettled(others.map((node) => this.#sendTo(node, true)))
   }
 
   /** Creates or drops the ledger when leadership changes, and detects pauses of this process. */
@@ -170,7 +170,7 @@ export class Heartbeat {
     const { lease } = this.#options
     const sentAt = lease?.sinceBoot() ?? 0
     try {
-      const body = await this.#tell(leader, false, this.#asking.signal)
+      const body = await this.#sendTo(leader, false, this.#asking.signal)
       const { nodes, addresses, office_ms, office_index } = Table.parse(JSON.parse(body))
       this.#hear(addresses)
       this.#taken(sentAt, office_ms)
@@ -185,7 +185,7 @@ export class Heartbeat {
     }
   }
 
-  async #tell(node: string, restarting: boolean, until?: AbortSignal): Promise<string> {
+  async #sendTo(node: string, restarting: boolean, until?: AbortSignal): Promise<string> {
     const timeoutMs = 2 * intervalMs
     const { body } = await this.#options.peers.request(node, {
       method: 'POST',
@@ -253,7 +253,7 @@ export class Heartbeat {
   /** Probes a node. An error response, such as that it is not the leader, also shows that it is reachable. */
   async #isThere(node: string): Promise<boolean> {
     try {
-      await this.#tell(node, false)
+      await this.#sendTo(node, false)
       return true
     } catch (error) {
       return error instanceof ProblemError && error.code !== 'node_unreachable'

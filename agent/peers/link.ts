@@ -49,7 +49,7 @@ export class Link {
   #retry: NodeJS.Timeout | undefined
   #stopWatch: (() => void) | undefined
   #failures = 0
-  #silentSeconds = 0
+  #idleSeconds = 0
   #closed = false
 
   constructor(options: LinkOptions) {
@@ -85,7 +85,7 @@ export class Link {
   hurry(): void {
     if (this.#closed) return
     this.#failures = 0
-    if (this.#stream) this.#silentSeconds = this.#limits.maxSilentSeconds - 1
+    if (this.#stream) this.#idleSeconds = this.#limits.maxSilentSeconds - 1
     else if (!this.#dialling) {
       clearTimeout(this.#retry)
       this.#retry = undefined
@@ -119,11 +119,11 @@ export class Link {
     this.#failures = 0
     this.#socket = socket
     this.#stream = stream
-    this.#silentSeconds = 0
-    stream.onMessage(() => (this.#silentSeconds = 0))
+    this.#idleSeconds = 0
+    stream.onMessage(() => (this.#idleSeconds = 0))
     // Count ticks instead of reading a clock, so that a pause of this process does not look like a peer timeout.
     this.#stopWatch = every(1000, () => {
-      if (++this.#silentSeconds > this.#limits.maxSilentSeconds)
+      if (++this.#idleSeconds > this.#limits.maxSilentSeconds)
         socket.destroy(new Error('the peer stopped responding'))
     })
     stream.onClose((error) => {

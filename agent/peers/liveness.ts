@@ -17,10 +17,15 @@ const manyNodes = 3
  * Returns a node's liveness. A restarting node is suspect at once, so that it gets no new tasks, and is not unreachable
  * until its grace period ends.
  */
-export function judge(silentMs: number, restarting: boolean, together = false): NodeLiveness['liveness'] {
+export function judge(
+  msSinceContact: number,
+  restarting: boolean,
+  together = false,
+): NodeLiveness['liveness'] {
   if (restarting) return 'suspect'
-  if (silentMs >= (together ? judgement.unreachableTogetherMs : judgement.unreachableMs)) return 'unreachable'
-  return silentMs >= judgement.suspectMs ? 'suspect' : 'ready'
+  if (msSinceContact >= (together ? judgement.unreachableTogetherMs : judgement.unreachableMs))
+    return 'unreachable'
+  return msSinceContact >= judgement.suspectMs ? 'suspect' : 'ready'
 }
 
 /** The leader's record of heartbeats since its election. All times use its monotonic clock. */

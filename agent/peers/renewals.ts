@@ -42,7 +42,7 @@ export class Told {
   }
 }
 
-const Asked = z.object({ node: z.string().max(100) })
+const RenewalRequest = z.object({ node: z.string().max(100) })
 const Confirmed = z.object({
   leaderless: z.boolean(),
   confs: z.array(z.array(z.int().positive()).max(100)).max(2),
@@ -87,7 +87,7 @@ export class Renewals {
       response.end(JSON.stringify(this.#confirm(from)))
     })
     cluster.peers.serve('/lease/told', async (_, request, response) => {
-      const { node } = Asked.parse(await json(request))
+      const { node } = RenewalRequest.parse(await json(request))
       response.end(JSON.stringify({ age_ms: this.#told.age(node, clock()) } satisfies z.input<typeof Age>))
     })
   }
@@ -99,14 +99,14 @@ export class Renewals {
   /** Asks the voters, and returns the time of the request if a majority has no leader. Returns undefined otherwise. */
   async ask(): Promise<number | undefined> {
     const { cluster, clock } = this.#options
-    const asked = clock()
+    const requestedAt = clock()
     const answers = await this.#ofVoters('/lease/leaderless', '{}', Confirmed, () =>
       this.#confirm(cluster.self.node),
     )
     const without = [...answers].filter(([, { leaderless }]) => leaderless)
     const confs = [...confsOf(cluster.status()), ...without.flatMap(([, answer]) => answer.confs)]
     const isSo = isMajority(confs, new Set(without.map(([member]) => member)))
-    return isSo && clock() - asked < roundMs ? asked : undefined
+    return isSo && clock() - requestedAt < roundMs ? requestedAt : undefined
   }
 
   /** Returns the milliseconds for which a majority of the voters has certainly not renewed this node's leases. */

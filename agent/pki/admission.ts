@@ -36,8 +36,8 @@ export class Admission {
     this.#signer = signer
     cluster.peers.serve('/admit', async (_from, request, response) => {
       const origin = Origin.safeParse(JSON.parse(String(request.headers[originHeader] ?? '{}')))
-      const asked = JoinRequest.parse(JSON.parse(await text(request)))
-      const reply = await withOrigin(origin.data ?? {}, () => this.#admitHere(asked))
+      const joinRequest = JoinRequest.parse(JSON.parse(await text(request)))
+      const reply = await withOrigin(origin.data ?? {}, () => this.#admitHere(joinRequest))
       response.setHeader('content-type', 'application/json')
       response.end(JSON.stringify(reply))
     })

@@ -46,8 +46,8 @@ export class CaRotation {
     const { leader, isLeader } = cluster.status()
     if (isLeader) return this.#prepare()
     if (!leader) throw new ProblemError('no_leader')
-    const asked = { method: 'POST', path: '/ca-rotation', timeoutMs: 10_000 } as const
-    return JSON.parse(await textOf((await cluster.peers.request(leader, asked)).body)) as Rotate
+    const request = { method: 'POST', path: '/ca-rotation', timeoutMs: 10_000 } as const
+    return JSON.parse(await textOf((await cluster.peers.request(leader, request)).body)) as Rotate
   }
 
   async #prepare(): Promise<Rotate> {

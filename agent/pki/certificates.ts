@@ -66,9 +66,9 @@ export class Certificates {
   #onDisk: Credentials
   /** Whether a peer has a certificate from a CA that is missing from this node's state. */
   #outdated = false
-  #telling = false
+  #reporting = false
   #timer: NodeJS.Timeout | undefined
-  #looking: Promise<void> | undefined
+  #reconciling: Promise<void> | undefined
   #again = false
   #inOrder: { readonly seen: readonly unknown[]; readonly until: number } | undefined
   #failure = ''
@@ -108,12 +108,12 @@ export class Certificates {
   /** Renews the certificate if that is due. Never throws, and failures are retried later. */
   look(): Promise<void> {
     // A change during a running check causes another check.
-    if (this.#looking) this.#again = true
-    this.#looking ??= this.#lookUntilDone().finally(() => (this.#looking = undefined))
-    return this.#looking
+    if (this.#reconciling) this.#again = true
+    this.#reconciling ??= this.#reconcileUntilDone().finally(() => (this.#reconciling = undefined))
+    return this.#reconciling
   }
 
-  async #lookUntilDone(): Promise<void> {
+  async #reconcileUntilDone(): Promise<void> {
     do {
       this.#again = false
       await this.#reconcile()
@@ -124,13 +124,13 @@ export class Certificates {
     if (this.#isInOrder()) return
     // Changes after this point are handled by the next check.
     const seen = this.#seen()
-    this.#trustAsTold()
+    this.#updateTrust()
     const { log } = this.#options
     try {
       if (this.#isDue()) await this.#renew()
       // The old CA can be removed from disk once the certificate has been replaced.
       if (this.#forDisk(this.#credentials).ca !== this.#onDisk.ca) await this.#save(this.#credentials)
-      if (this.#tell()) this.#inOrder = { seen, until: dueAt(this.#credentials.cert) }
+      if (this.#reportIssuer()) this.#inOrder = { seen, until: dueAt(this.#credentials.cert) }
       this.#failure = ''
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
@@ -156,7 +156,7 @@ export class Certificates {
   }
 
   /** The state lists the trusted CAs, but a node that was offline may have learned of a newer one during a renewal. */
-  #trustAsTold(): void {
+  #updateTrust(): void {
     const row = this.#options.state().cluster.get(theCluster)
     const [newest] = certificatesIn(this.#credentials.ca)
     if (!row || newest === undefined || isNewer(newest, row.ca)) return
@@ -185,11 +185,11 @@ export class Certificates {
   }
 
   /** Adds a peer's CAs if they are newer than ours. */
-  #withNewer(told: string): string {
+  #withNewer(received: string): string {
     const [held = ''] = certificatesIn(this.#credentials.ca)
-    const [newest] = certificatesIn(told)
+    const [newest] = certificatesIn(received)
     return newest !== undefined && isNewer(newest, held)
-      ? bundle(told, this.#credentials.ca)
+      ? bundle(received, this.#credentials.ca)
       : this.#credentials.ca
   }
 
@@ -207,25 +207,25 @@ export class Certificates {
   }
 
   async #save(next: Credentials): Promise<void> {
-    const kept = this.#forDisk(next)
-    await this.#options.keep(kept)
-    this.#onDisk = kept
+    const saved = this.#forDisk(next)
+    await this.#options.keep(saved)
+    this.#onDisk = saved
   }
 
   /** Reports the certificate, which a CA rotation waits for. Returns whether it is already reported. */
-  #tell(): boolean {
+  #reportIssuer(): boolean {
     const { state, self, report, log } = this.#options
     const { ca, cert } = this.#credentials
     const issuer = issuerOf(cert, certificatesIn(ca))
     const row = state().nodes.get(nodeIdOf(self.member))
     if (!report) return true
-    if (this.#telling || !row || issuer === undefined) return false
+    if (this.#reporting || !row || issuer === undefined) return false
     const held = { key: keyFingerprint(cert), ca: fingerprint(issuer) }
     if (row.certificate?.key === held.key && row.certificate.ca === held.ca) return true
-    this.#telling = true
+    this.#reporting = true
     report(held)
       .catch((error: unknown) => log.debug({ error: String(error) }, 'failed to report the node certificate'))
-      .finally(() => (this.#telling = false))
+      .finally(() => (this.#reporting = false))
     return false
   }
 

@@ -60,8 +60,8 @@ export class KeyRotation {
     const { leader, isLeader } = cluster.status()
     if (isLeader) return this.#prepare()
     if (!leader) throw new ProblemError('no_leader')
-    const asked = { method: 'POST', path: '/key-rotation', timeoutMs: prepareMs } as const
-    return JSON.parse(await textOf((await cluster.peers.request(leader, asked)).body)) as Rotate
+    const request = { method: 'POST', path: '/key-rotation', timeoutMs: prepareMs } as const
+    return JSON.parse(await textOf((await cluster.peers.request(leader, request)).body)) as Rotate
   }
 
   /** On the leader, distributes a new key to all voters and returns the command that activates it. */

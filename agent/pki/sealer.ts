@@ -13,13 +13,13 @@ export { credentialsContext, providerContext } from '../state/sealed.ts'
 export const loginContext = (provider: string, kind: 'browser' | 'device'): string =>
   `login:${kind}:${provider}`
 
-const Asked = z.object({
+const SealerRequest = z.object({
   text: z.string().max(100_000),
   context: z.string().regex(/^(backup|registry|identity-provider|login|smtp|tls|resource):/),
   token: z.string().optional(),
 })
 
-const AskedForTask = z.object({ task: z.string(), attempt: z.int(), id: z.string() })
+const TaskSecretRequest = z.object({ task: z.string(), attempt: z.int(), id: z.string() })
 
 /** Login state is small and short-lived, so it needs no data key of its own. */
 const seal = (key: Uint8Array, text: string, context: string) =>
@@ -40,18 +40,18 @@ export class Sealer {
     this.#cluster = cluster
     this.#keys = keys
     cluster.peers.serve('/secrets/task', async (from, request, response) => {
-      const asked = AskedForTask.safeParse(JSON.parse(await textOf(request)))
-      if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
+      const parsed = TaskSecretRequest.safeParse(JSON.parse(await textOf(request)))
+      if (!parsed.success) throw new ProblemError('invalid_request', z.prettifyError(parsed.error))
       if (!keys.current()) throw new ProblemError('no_leader', 'This agent has no cluster key.')
-      response.end(openForTask(cluster.state(), from, asked.data, keys))
+      response.end(openForTask(cluster.state(), from, parsed.data, keys))
     })
     for (const what of ['seal', 'open'] as const)
       cluster.peers.serve(`/secrets/${what}`, async (from, request, response) => {
-        const asked = Asked.safeParse(JSON.parse(await textOf(request)))
+        const parsed = SealerRequest.safeParse(JSON.parse(await textOf(request)))
         const mine = keys.current()
-        if (!asked.success) throw new ProblemError('invalid_request', z.prettifyError(asked.error))
+        if (!parsed.success) throw new ProblemError('invalid_request', z.prettifyError(parsed.error))
         if (!mine) throw new ProblemError('no_leader', 'This agent has no cluster key.')
-        const { text, context, token } = asked.data
+        const { text, context, token } = parsed.data
         const isUserSecret = what === 'open' && /^(resource|backup):/.test(context)
         if (isUserSecret && !mayOpenForPeer(cluster.state(), from, context, token, Date.now()))
           throw new ProblemError('forbidden')
@@ -75,20 +75,20 @@ export class Sealer {
   }
 
   /** Returns the decrypted secret of a task on this node, in base64. */
-  async forTask(asked: TaskSecret): Promise<string> {
+  async forTask(request: TaskSecret): Promise<string> {
     if (this.#keys.current())
-      return openForTask(this.#cluster.state(), this.#cluster.self.node, asked, this.#keys)
-    return this.#byVoter('/secrets/task', asked)
+      return openForTask(this.#cluster.state(), this.#cluster.self.node, request, this.#keys)
+    return this.#byVoter('/secrets/task', request)
   }
 
-  async #byVoter(path: string, asked: object): Promise<string> {
+  async #byVoter(path: string, request: object): Promise<string> {
     let last: unknown
     for (const node of this.#voters()) {
       try {
         const answer = await this.#cluster.peers.request(node, {
           method: 'POST',
           path,
-          body: JSON.stringify(asked),
+          body: JSON.stringify(request),
         })
         return await textOf(answer.body)
       } catch (error) {

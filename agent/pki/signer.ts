@@ -26,10 +26,10 @@ export class ClusterSigner implements Signer {
 
   /** Returns a signed certificate, followed by the cross-certificates for clients that trust an older CA. */
   async sign(request: string, of: { member: number; name: string; address: string }): Promise<string> {
-    const authority = this.#authority()
-    if (!authority)
+    const signingCa = this.#signingCa()
+    if (!signingCa)
       throw new ProblemError('no_leader', 'This agent has no cluster key and cannot sign certificates.')
-    const { links, ...by } = authority
+    const { links, ...by } = signingCa
     const names = { member: of.member, name: of.name, hosts: hostsOf(of.address) }
     return bundle(await signNode({ ...by, request, ...names }), ...links)
   }
@@ -39,14 +39,14 @@ export class ClusterSigner implements Signer {
     cert: string,
     of: { member: number; name: string; address: string },
   ): Promise<string | undefined> {
-    const authority = this.#authority()
-    if (!authority) return undefined
-    const { links, ...by } = authority
+    const signingCa = this.#signingCa()
+    if (!signingCa) return undefined
+    const { links, ...by } = signingCa
     const names = { member: of.member, name: of.name, hosts: hostsOf(of.address) }
     return bundle(await renewNode(cert, { ...by, ...names }), ...links)
   }
 
-  #authority(): { ca: Pair; cluster: string; links: readonly string[] } | undefined {
+  #signingCa(): { ca: Pair; cluster: string; links: readonly string[] } | undefined {
     const row = this.#state().cluster.get(theCluster)
     const key = this.#clusterKey()
     if (!row || !key) return undefined

@@ -48,13 +48,13 @@ export async function credentialsOf(
 
 /** Writes a single-member Raft log that starts with the given state. */
 export async function writeLog(
-  folder: string,
+  directory: string,
   of: { cluster: string; index: number; term: number },
   { state, events, member, archived }: Regrouped,
   before: () => AsyncIterable<History>,
 ): Promise<void> {
   const identity = { id: member, clusterId: of.cluster }
-  const store = await DiskStore.create(levelDisk(folder), { ...identity, conf: EMPTY_CONF })
+  const store = await DiskStore.create(levelDisk(directory), { ...identity, conf: EMPTY_CONF })
   try {
     const at = { index: of.index, term: of.term, conf: { ...EMPTY_CONF, voters: [member] } }
     await beginWith(store, at, () => imageLines(state, both(before(), events, archived)))

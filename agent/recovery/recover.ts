@@ -63,13 +63,13 @@ interface Survivor {
 export async function openRecovery(data: string): Promise<Recovery | { readonly finished: string }> {
   const finished = await resumeSwap(data)
   if (finished) return { finished }
-  const folder = await openFolder(data)
+  const directory = await openFolder(data)
   try {
-    const survivor = await openSurvivor(folder)
+    const survivor = await openSurvivor(directory)
     const plan = planOf(survivor)
     const close = async () => {
       await survivor.machine.close()
-      await folder.close()
+      await directory.close()
     }
     if (isAlone(plan)) {
       await survivor.machine.close()
@@ -77,7 +77,7 @@ export async function openRecovery(data: string): Promise<Recovery | { readonly 
     }
     return { plan, carryOut: () => carryOut(survivor, plan), close }
   } catch (error) {
-    await folder.close()
+    await directory.close()
     throw error
   }
 }
@@ -90,8 +90,8 @@ const alone = ({ name, cluster }: RecoveryPlan) =>
     hint: 'Run `submarine agent start` with this data directory.',
   })
 
-async function openSurvivor(folder: DataFolder): Promise<Survivor> {
-  const { folders, identity } = folder
+async function openSurvivor(dataDirectory: DataFolder): Promise<Survivor> {
+  const { folders, identity } = dataDirectory
   const lastWritten = await newest(join(folders.log, 'log'))
   const who = { id: identity.member, clusterId: identity.cluster }
   const store = await DiskStore.open(levelDisk(folders.log), who).catch(throwDamaged)
@@ -100,8 +100,8 @@ async function openSurvivor(folder: DataFolder): Promise<Survivor> {
     try {
       const end = await replayAll({ store, stateMachine: machine })
       const row = machine.state.cluster.get(theCluster)
-      if (!row) throw noState(folder.path)
-      return { folder, machine, end, row, lastWritten }
+      if (!row) throw noState(dataDirectory.path)
+      return { folder: dataDirectory, machine, end, row, lastWritten }
     } catch (error) {
       await machine.close()
       throw error
@@ -171,7 +171,7 @@ async function carryOut({ folder, machine, end, row }: Survivor, plan: RecoveryP
   const { path: data, identity } = folder
   const now = new Date().toISOString()
   const cluster = { id: newClusterId(), name: row.name }
-  const authority = await authorityOf(folder, row)
+  const authority = await caOf(folder, row)
   const at = { cluster: cluster.id, index: end.index + indexGap, term: end.term + 1 }
   const { name } = identity
   const { address } = plan
@@ -183,12 +183,15 @@ async function carryOut({ folder, machine, end, row }: Survivor, plan: RecoveryP
     event: { code: 'cluster.recovered', text: message('cluster.recovered', { name, index: end.index }) },
   })
   const { member, node } = group
-  const made = await beginSwap(data)
-  await writeLog(join(made, 'log'), at, group, () => historyOf(machine))
-  await writeCredentials(made, await credentialsOf(authority, { cluster: cluster.id, member, name, address }))
-  await writeClusterKeys(made, [authority.clusterKey])
+  const staging = await beginSwap(data)
+  await writeLog(join(staging, 'log'), at, group, () => historyOf(machine))
+  await writeCredentials(
+    staging,
+    await credentialsOf(authority, { cluster: cluster.id, member, name, address }),
+  )
+  await writeClusterKeys(staging, [authority.clusterKey])
   const formerly = [...(identity.formerly ?? []), { cluster: identity.cluster, node: identity.node }]
-  await writeIdentity(made, {
+  await writeIdentity(staging, {
     cluster: cluster.id,
     cluster_name: cluster.name,
     member,
@@ -204,8 +207,8 @@ async function carryOut({ folder, machine, end, row }: Survivor, plan: RecoveryP
 }
 
 /** Returns the existing CA if this member has the cluster key, or else a new one. */
-async function authorityOf(folder: DataFolder, row: ClusterRow): Promise<Authority> {
-  const clusterKey = keyInUse(folder, row)
+async function caOf(dataDirectory: DataFolder, row: ClusterRow): Promise<Authority> {
+  const clusterKey = keyInUse(dataDirectory, row)
   if (!clusterKey) return newAuthority(row.name)
   const key = openEnvelope(clusterKey, row.sealed_ca_key, caKeyContext(row.id))
   return { ca: { cert: row.ca, key }, clusterKey }
@@ -218,9 +221,9 @@ async function* historyOf(machine: ClusterStateMachine): AsyncGenerator<History>
   for await (const line of readImage(machine.snapshot().data)) if (isHistory(line)) yield line
 }
 
-async function newest(folder: string): Promise<string> {
-  const times = (await readdir(folder).catch(() => [])).map(
-    async (name) => (await stat(join(folder, name))).mtimeMs,
+async function newest(directory: string): Promise<string> {
+  const times = (await readdir(directory).catch(() => [])).map(
+    async (name) => (await stat(join(directory, name))).mtimeMs,
   )
   return new Date(Math.max(0, ...(await Promise.all(times)))).toISOString()
 }

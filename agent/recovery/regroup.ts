@@ -56,13 +56,13 @@ export function regroup(state: State, index: number, at: string, group: NewGroup
   const row = tx.getOrThrow('cluster', theCluster, 'cluster')
   const member = row.next_member
   const node = nodeIdOf(member)
-  const { former_ca: _, ca_links, retention, ...kept } = row
+  const { former_ca: _, ca_links, retention, ...retained } = row
   // Retain the cross-certificates for clients that trust an older CA, unless the CA was replaced.
   const links = ca_links && row.ca === group.cluster.ca ? { ca_links } : {}
   // The original cluster may still be running, and its newer outputs must not be deleted as unused.
   const output_targets = row.output_targets?.map((one) => ({ ...one, state: 'frozen' as const }))
   tx.put('cluster', theCluster, {
-    ...kept,
+    ...retained,
     ...links,
     // A backup has older data and lacks newer pins, so its rules would delete data right after the restore.
     ...(retention && !group.restored && { retention }),
@@ -122,11 +122,11 @@ function copiesHere({ survivor, restored }: NewGroup, node: string): SurvivingCo
     survivor !== undefined && were.includes(survivor) ? [node] : were.filter(isStorageHolder)
   const holdersOf = (item: Pick<StoredOutput, 'sha256' | 'holders'>) =>
     restored?.digests.has(item.sha256) && !isOnStorage(item) ? [node] : holders(item.holders)
-  const keep = (kept: StoredOutput | null): StoredOutput | null =>
-    kept && {
-      ...kept,
-      holders: holdersOf(kept),
-      ...(kept.previous && { previous: { ...kept.previous, holders: holdersOf(kept.previous) } }),
+  const keep = (stored: StoredOutput | null): StoredOutput | null =>
+    stored && {
+      ...stored,
+      holders: holdersOf(stored),
+      ...(stored.previous && { previous: { ...stored.previous, holders: holdersOf(stored.previous) } }),
     }
   const attempt = <T extends TaskRow | PastAttempt>(row: T): T => ({
     ...row,
@@ -186,8 +186,8 @@ function keepArchive(
     const [was = '', id] = key.split('/')
     return here.holders([was]).map((now) => [`${now}/${id}`, at] as const)
   })
-  const kept = { holders: Object.fromEntries(holders), images: Object.fromEntries(images) }
-  tx.put('archive', theArchive, { ...archive, ...kept })
+  const retained = { holders: Object.fromEntries(holders), images: Object.fromEntries(images) }
+  tx.put('archive', theArchive, { ...archive, ...retained })
 }
 
 /** Fails the tasks that ran on a lost host or need code that was stored only there. They would never end otherwise. */

@@ -64,7 +64,7 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
     },
     credentials: await credentialsOf(authority, { cluster: cluster.id, member, name, address }),
     clusterKey: authority.clusterKey,
-    prepare: async (folders) => {
+    prepare: async (directories) => {
       const digests = (await backup.readFiles?.(await saverFor(data)))?.intact ?? new Set<string>()
       let archived = 0
       for await (const item of itemsIn(backup))
@@ -78,7 +78,7 @@ export async function restoreBackup(options: Restore): Promise<Restored> {
         keepTokens: !newCluster,
         event: { code: 'cluster.restored', text: message('cluster.restored', { at: header.taken_at }) },
       })
-      await writeLog(folders.log, { cluster: cluster.id, index, term: 1 }, group, backup.history)
+      await writeLog(directories.log, { cluster: cluster.id, index, term: 1 }, group, backup.history)
       if (!state.tracking.size) return
       const runs = await DiskDatabase.open(data)
       await runs.replace(backup.runs())

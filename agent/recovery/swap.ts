@@ -13,30 +13,30 @@ const replaced = ['log', 'tls', 'cluster.key', 'identity.json']
 
 /** Creates an empty staging directory for a recovery and returns its path. */
 export async function beginSwap(data: string): Promise<string> {
-  const made = join(data, recoveryFolder)
-  await rm(made, { recursive: true, force: true })
-  await mkdir(join(made, 'log'), { recursive: true, mode: 0o700 })
-  await mkdir(join(made, 'tls'), { mode: 0o700 })
-  return made
+  const staging = join(data, recoveryFolder)
+  await rm(staging, { recursive: true, force: true })
+  await mkdir(join(staging, 'log'), { recursive: true, mode: 0o700 })
+  await mkdir(join(staging, 'tls'), { mode: 0o700 })
+  return staging
 }
 
 /** Moves the staged files into place. Returns the directory that the old files were moved to. */
 export async function commitSwap(data: string, name: string): Promise<string> {
-  const made = join(data, recoveryFolder)
-  await syncFolder(made)
-  await writeFileDurably(join(made, readyFile), name)
+  const staging = join(data, recoveryFolder)
+  await syncFolder(staging)
+  await writeFileDurably(join(staging, readyFile), name)
   return putInPlace(data, name)
 }
 
 /** Completes an interrupted recovery if it was committed, and discards it otherwise. */
 export async function resumeSwap(data: string): Promise<string | undefined> {
-  const made = join(data, recoveryFolder)
-  if (!existsSync(made)) return undefined
+  const staging = join(data, recoveryFolder)
+  if (!existsSync(staging)) return undefined
   const unlock = await lockData(data)
   try {
-    if (existsSync(join(made, readyFile)))
-      return await putInPlace(data, await readFile(join(made, readyFile), 'utf8'))
-    await rm(made, { recursive: true, force: true })
+    if (existsSync(join(staging, readyFile)))
+      return await putInPlace(data, await readFile(join(staging, readyFile), 'utf8'))
+    await rm(staging, { recursive: true, force: true })
     return undefined
   } finally {
     await unlock()
@@ -45,20 +45,20 @@ export async function resumeSwap(data: string): Promise<string | undefined> {
 
 /** Every step is idempotent, because an interrupted run may have completed it. */
 async function putInPlace(data: string, name: string): Promise<string> {
-  const made = join(data, recoveryFolder)
+  const staging = join(data, recoveryFolder)
   const aside = join(data, name)
   await mkdir(aside, { recursive: true, mode: 0o700 })
   for (const part of dropped) await move(join(data, part), join(aside, part))
   for (const part of replaced) {
     // A part that is no longer staged has been moved into place already.
-    if (!existsSync(join(made, part))) continue
+    if (!existsSync(join(staging, part))) continue
     if (!existsSync(join(aside, part))) await move(join(data, part), join(aside, part))
-    await rename(join(made, part), join(data, part))
+    await rename(join(staging, part), join(data, part))
   }
   await syncFolder(aside)
   await syncFolder(data)
   // Rename atomically, because a partly deleted staging directory would look like an uncommitted recovery.
-  await rename(made, join(aside, recoveryFolder))
+  await rename(staging, join(aside, recoveryFolder))
   await syncFolder(data)
   return aside
 }

@@ -43,7 +43,7 @@ export function* holdFor(
   const { view } = index
   const mark = view.mark()
   const ended: Ending[] = []
-  const found = yield* firstRoom(context, index, gang, slot, now, ended)
+  const found = yield* firstFit(context, index, gang, slot, now, ended)
   yield
   const hold = found && holdOf(gang, found)
   for (const take of found?.takes.toReversed() ?? []) view.giveBack(take)
@@ -70,7 +70,7 @@ interface Found extends When {
 }
 
 /** The maximum number of exact per-node reservation checks, which are slow. */
-const mostAsked = 16
+const maxChecks = 16
 
 /** Defers the endings on a node until they free enough GPUs for one task of the gang. */
 class Aside {
@@ -97,7 +97,7 @@ class Aside {
 }
 
 /** Simulates the end of one task after another until the gang fits. */
-function* firstRoom(
+function* firstFit(
   context: PlaceContext,
   { view, releases, lanes }: ClusterIndex,
   gang: Gang,
@@ -106,13 +106,13 @@ function* firstRoom(
   ended: Ending[],
 ): Generator<void, Found | undefined, void> {
   const { workload } = gang
-  const room = new CapacityWatch(view, gang, bounds)
-  let asked = 0
+  const capacity = new CapacityWatch(view, gang, bounds)
+  let checks = 0
   const attempt = (at: number): Take[] | undefined => {
-    if (!room.hasRoom()) return undefined
+    if (!capacity.hasRoom()) return undefined
     const away = calendar.awayFrom(workload, at)
     const takes = placeGang(context, gang, within(bounds, away))
-    if (takes || !away.size || asked++ >= mostAsked) return takes
+    if (takes || !away.size || checks++ >= maxChecks) return takes
     const gone = new Set(ended.flatMap(({ task }) => task?.id ?? []))
     return placeGang(context, gang, within(bounds, calendar.boundsAt(workload, at, gone)))
   }
@@ -129,7 +129,7 @@ function* firstRoom(
   ]
   const waited = now - (lanes.entry(workload.id)?.waitingSince ?? now)
   const aside = new Aside(view, gang)
-  let looked = 0
+  let scanned = 0
   for (const ending of withEstimates(endings(releases.from(now), others), now, waited)) {
     // Apply all simultaneous endings before trying a placement.
     if (last && ending.at > last.at) {
@@ -143,11 +143,11 @@ function* firstRoom(
         if (take) view.giveBack(take)
       }
       ended.push(...due.endings)
-      room.changed(due.nodeCap)
+      capacity.changed(due.nodeCap)
     }
     last = ending
     from = Math.max(from, ending.certain ? ending.at : now + unlimitedMs)
-    if (looked++ % endingsAtOnce === 0) yield
+    if (scanned++ % endingsAtOnce === 0) yield
   }
   const takes = last && attempt(last.at)
   return takes && found(takes)

@@ -165,12 +165,12 @@ export class CapacityView {
 
   /** Returns how many tasks of the shape fit on one node within a bound. */
   capacityWithin(shape: Shape, nodeCap: NodeCapacity, bound: Bound): number {
-    return (this.capacity(shape).of[nodeCap.index] ?? 0) === 0 ? 0 : this.#room(shape, nodeCap, bound)
+    return (this.capacity(shape).of[nodeCap.index] ?? 0) === 0 ? 0 : this.#taskCapacity(shape, nodeCap, bound)
   }
 
   /** Tentatively allocates a task's resources. Returns undefined if it does not fit. */
   take(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): Take | undefined {
-    if (this.#room(shape, nodeCap, bound) < 1) return undefined
+    if (this.#taskCapacity(shape, nodeCap, bound) < 1) return undefined
     const gpus = this.#devices(shape, nodeCap, bound)
     const before = nodeCap.gpu
     occupy(nodeCap, { resources: shape.resources, ...(shape.need && { gpu: shape.need }) }, gpus, 1)
@@ -255,13 +255,13 @@ export class CapacityView {
     if (!nodeCap) return
     const judged = known.able[index]
     if (judged?.row !== nodeCap.row) known.able[index] = { row: nodeCap.row, able: this.able(shape, nodeCap) }
-    const room = known.able[index]?.able ? this.#room(shape, nodeCap) : 0
-    known.total += room - (known.of[index] ?? 0)
-    known.of[index] = room
+    const fitCount = known.able[index]?.able ? this.#taskCapacity(shape, nodeCap) : 0
+    known.total += fitCount - (known.of[index] ?? 0)
+    known.of[index] = fitCount
     known.suits[index] = undefined
   }
 
-  #room(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
+  #taskCapacity(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
     return nodeCap.closed ? 0 : this.roomIfOpen(shape, nodeCap, bound)
   }
 
@@ -269,15 +269,16 @@ export class CapacityView {
   roomIfOpen(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
     const cpu = bound ? Math.min(bound.cpu, nodeCap.cpu) : nodeCap.cpu
     const memory = bound ? Math.min(bound.memory, nodeCap.memory) : nodeCap.memory
-    let room = Math.min(mostOfOne, Math.floor(cpu / shape.cpu), Math.floor(memory / shape.memory))
+    let fitCount = Math.min(mostOfOne, Math.floor(cpu / shape.cpu), Math.floor(memory / shape.memory))
     const disk = bound ? Math.min(bound.disk, nodeCap.disk) : nodeCap.disk
-    if (shape.disk > 0) room = Math.min(room, Math.floor(disk / shape.disk))
-    if (room <= 0) return 0
-    if (shape.gpu > 0 || shape.need?.share) room = Math.min(room, this.#gpuRoom(shape, nodeCap, bound))
-    return Math.max(0, room)
+    if (shape.disk > 0) fitCount = Math.min(fitCount, Math.floor(disk / shape.disk))
+    if (fitCount <= 0) return 0
+    if (shape.gpu > 0 || shape.need?.share)
+      fitCount = Math.min(fitCount, this.#gpuCapacity(shape, nodeCap, bound))
+    return Math.max(0, fitCount)
   }
 
-  #gpuRoom(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
+  #gpuCapacity(shape: Shape, nodeCap: NodeCapacity, bound?: Bound): number {
     const share = shape.need?.share
     let count = 0
     let idle = bound?.gpu ?? Infinity

@@ -17,10 +17,10 @@ export class CapacityWatch {
     this.#gang = gang
     this.#bounds = bounds
     this.#sums = gang.parts.map(() => 0)
-    const rooms = gang.parts.map(({ shape }) => view.capacity(shape).of)
+    const capacities = gang.parts.map(({ shape }) => view.capacity(shape).of)
     bounds.forEach((_, index) => {
       // A bound has no effect on a full node.
-      const nodeCap = rooms.some((of) => of[index]) ? view.nodeCaps[index] : undefined
+      const nodeCap = capacities.some((of) => of[index]) ? view.nodeCaps[index] : undefined
       if (nodeCap) this.changed(nodeCap)
     })
   }

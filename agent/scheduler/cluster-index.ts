@@ -107,9 +107,9 @@ export class ClusterIndex {
   ): void {
     const before = this.live.get(id)
     if (before && isSame(before, workload, tasks, preempted)) return
-    const kept = new Set(tasks.map((task) => task.id))
+    const taskIds = new Set(tasks.map((task) => task.id))
     for (const task of before?.tasks ?? []) {
-      if (kept.has(task.id)) continue
+      if (taskIds.has(task.id)) continue
       this.view.setTask(task.id, undefined)
       this.releases.delete(task.id)
     }

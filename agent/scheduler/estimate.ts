@@ -12,7 +12,7 @@ import type { Plan } from './pass.ts'
 import { Calendar } from './reservations.ts'
 import type { Surroundings } from './surroundings.ts'
 
-interface Asked {
+interface EstimateInput {
   readonly state: State
   readonly plan: Plan
   readonly surroundings: Surroundings
@@ -27,7 +27,7 @@ const ofQuotas = new Set(['over_quota', 'quota_kept', 'budget_used'])
 const mostBefore = 500
 const mostTries = 3_000
 /** The maximum number of exact per-node reservation checks. */
-const mostAsked = 16
+const maxChecks = 16
 
 /**
  * Estimates when a workload starts, from its hold or by simulating the queue ahead of it. Returns null if something
@@ -35,7 +35,7 @@ const mostAsked = 16
  */
 export function* estimate(
   index: ClusterIndex,
-  { state, plan, surroundings, entry, before, rules }: Asked,
+  { state, plan, surroundings, entry, before, rules }: EstimateInput,
 ): Generator<void, Explanation['expected_start'], void> {
   const { id } = entry.workload
   const hold = plan.holds.find(({ owner, kind }) => owner.id === id && kind === 'ahead')
@@ -90,13 +90,13 @@ function* playOut(
   }))
   for (const at of last ? calendar.endsAgainst(last.workload) : [])
     insert(endings, { at, certain: true, free: () => undefined })
-  let asked = 0
+  let checks = 0
   const place = (gang: Gang, at: number) => {
     const away = calendar.awayFrom(gang.workload, at)
     const ahead = holds.filter((hold) => hold.kind === 'ahead' && hold.at > at)
     const beside = boundsFor(ahead, gang.workload, endOf(gang.workload, at), leaving)
     const takes = placeGang(context, gang, within(beside, away))
-    if (takes || !away.size || gang !== last || asked++ >= mostAsked) return takes
+    if (takes || !away.size || gang !== last || checks++ >= maxChecks) return takes
     return placeGang(context, gang, within(beside, calendar.boundsAt(gang.workload, at, ended)))
   }
   const put = (gang: Gang, takes: readonly Take[], at: number) => {

@@ -206,7 +206,7 @@ class ExplainTrace implements Trace {
       return
     }
     if (!verdict) this.#placed(gang, takes)
-    else if (!this.rules.length) this.#look(gang, verdict, held)
+    else if (!this.rules.length) this.#inspect(gang, verdict, held)
   }
 
   #placed(gang: Gang, takes: readonly Take[]): void {
@@ -216,7 +216,7 @@ class ExplainTrace implements Trace {
       this.nodes.push({ node: row.id, name: row.name, fits: true, reasons: [], holders: [] })
   }
 
-  #look(gang: Gang, verdict: Verdict, held: HeldCapacity): void {
+  #inspect(gang: Gang, verdict: Verdict, held: HeldCapacity): void {
     const first = verdict.reason(gang.workload)
     this.rules = [first, ...this.#others(gang).filter(({ code }) => code !== first.code)]
     const { view } = this.#index
@@ -225,14 +225,14 @@ class ExplainTrace implements Trace {
     if (!part) return
     this.nodes = view.nodeCaps.map((nodeCap) => {
       const reasons = reasonsOn(view, part.shape, nodeCap)
-      const room = view.capacity(part.shape).of[nodeCap.index] ?? 0
+      const fitCount = view.capacity(part.shape).of[nodeCap.index] ?? 0
       // If only GPUs are insufficient, tasks without GPUs are not listed.
-      const lacksGpus = gang.gpus > 0 && hasOther(nodeCap, part.shape, room + 1)
+      const lacksGpus = gang.gpus > 0 && hasOther(nodeCap, part.shape, fitCount + 1)
       // List no tasks for a node that could not run the workload even when empty.
       const isOut = !view.able(part.shape, nodeCap) || reasons.some(({ code }) => code === 'node_cordoned')
       // A node that fits only some of the tasks can still be what blocks the gang.
       const holders =
-        !isOut && (reasons.length || room < part.tasks.length)
+        !isOut && (reasons.length || fitCount < part.tasks.length)
           ? [...nodeCap.occupants.values(), ...(this.#goes.get(nodeCap) ?? [])]
               .filter((task) => !lacksGpus || task.gpus.length)
               .toSorted((a, b) => b.gpus.length - a.gpus.length)

@@ -45,14 +45,14 @@ export function checkFeasible(state: State, spec: WorkloadSpec, owner: string, n
   const index = emptyNodes(state)
   if (!index) return
   // A host path can appear later, so a missing one is a pending reason and not an error.
-  const asked = withSubmission({ ...state, ...nothingRuns }, 'asked', { ...spec, mounts: [] }, owner, now)
-  const pinned = workloadOf(asked, 'asked')
+  const withJob = withSubmission({ ...state, ...nothingRuns }, 'asked', { ...spec, mounts: [] }, owner, now)
+  const pinned = workloadOf(withJob, 'asked')
   // A volume can move later.
   const workload = pinned && {
     ...pinned,
     constraints: pinned.constraints.filter((one) => !isVolumeConstraint(one)),
   }
-  const gang = workload && waitingGangs(workload, [...asked.tasks.values()], index.shapes)[0]
+  const gang = workload && waitingGangs(workload, [...withJob.tasks.values()], index.shapes)[0]
   if (!gang) return
   checkWithinQuota(state, gang.workload, gang.tasks)
   const { constraints } = queueOf(state, gang.workload.queue)
@@ -217,13 +217,13 @@ function closestNode(
   shape: Shape,
   nodeCaps: readonly NodeCapacity[],
 ): NodeCapacity | undefined {
-  const asked = { ...shape.resources, gpu: gpusOf(shape) }
+  const requested = { ...shape.resources, gpu: gpusOf(shape) }
   const lack = (nodeCap: NodeCapacity) => {
     const most = mostOn(index, shape, nodeCap)
     const unmet = shape.constraints.filter((one) => !meets(nodeCap.row, one)).length
-    return lacking(asked, most).reduce((sum, kind) => sum + 1 - most[kind] / asked[kind], 100 * unmet)
+    return lacking(requested, most).reduce((sum, kind) => sum + 1 - most[kind] / requested[kind], 100 * unmet)
   }
-  const gpusOn = (nodeCap: NodeCapacity) => (asked.gpu ? nodeCap.devices.length : 0)
+  const gpusOn = (nodeCap: NodeCapacity) => (requested.gpu ? nodeCap.devices.length : 0)
   return nodeCaps
     .map((nodeCap) => ({ nodeCap, lack: lack(nodeCap) }))
     .toSorted(
@@ -278,16 +278,17 @@ function gpusThere({ view }: ClusterIndex, { need }: Shape): string {
 /** Returns the error for a gang whose tasks do not all fit at once, even on empty nodes. */
 function tooMany(index: ClusterIndex, gang: Gang): ProblemError {
   const have = index.view.nodeCaps.reduce((sum, { row }) => add(sum, row.allocatable ?? nothing), nothing)
-  const asked = gang.tasks.reduce((sum, task) => add(sum, task.resources), nothing)
-  const parts = lacking(asked, have).map(
-    (kind) => `${amount(kind, asked[kind])} requested, ${amount(kind, have[kind])} allocatable`,
+  const requested = gang.tasks.reduce((sum, task) => add(sum, task.resources), nothing)
+  const parts = lacking(requested, have).map(
+    (kind) => `${amount(kind, requested[kind])} requested, ${amount(kind, have[kind])} allocatable`,
   )
   const why = parts.length
     ? `the cluster is too small (${parts.join('; ')})`
     : `they do not all fit on ${gang.workload.volumes ? 'one node, as tasks that share a volume must' : 'the current nodes'}`
-  let room = gang.tasks.length - 1
-  while (room > 0 && !fits(index, gangOf(gang.workload, gang.tasks.slice(0, room), index.shapes))) room--
-  const hint = room > 0 ? { hint: `At most ${room} of them fit at once.` } : {}
+  let fitCount = gang.tasks.length - 1
+  while (fitCount > 0 && !fits(index, gangOf(gang.workload, gang.tasks.slice(0, fitCount), index.shapes)))
+    fitCount--
+  const hint = fitCount > 0 ? { hint: `At most ${fitCount} of them fit at once.` } : {}
   return new ProblemError(
     'never_fits',
     `Unschedulable: the ${gang.tasks.length} tasks must start together, but ${why}.`,

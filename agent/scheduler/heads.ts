@@ -73,8 +73,8 @@ export class Heads {
     const reserved = held.reserved(workload)
     const { beyond, bounds, boundNow } = lastingBounds(held.holds, workload, leaving, reserved)
     yield
-    const asked = { context, index, state, gang, bounds, boundNow, leaving, now }
-    const victims = yield* findVictims({ ...asked, victimIndex: this.#victimIndex, useOf: quotas.useOf })
+    const request = { context, index, state, gang, bounds, boundNow, leaving, now }
+    const victims = yield* findVictims({ ...request, victimIndex: this.#victimIndex, useOf: quotas.useOf })
     if (victims) {
       this.preempt.push(victims.preemption)
       commands.push({ type: 'workload.preempt', ...victims.preemption })

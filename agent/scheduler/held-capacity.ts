@@ -66,9 +66,9 @@ export class HeldCapacity {
   why({ workload, parts }: Gang, now: number): Verdict & { readonly from: number } {
     const holds = applyingTo(this.holds, workload, endOf(workload, now))
     const all = { holds, reservations: this.#calendar.against(workload) }
-    const rooms = parts.map(({ shape }) => this.#view.capacity(shape).of)
+    const capacities = parts.map(({ shape }) => this.#view.capacity(shape).of)
     // Holds on nodes that are full anyway are not the cause.
-    const inWay = this.#where(all, (index) => rooms.some((of) => of[index]))
+    const inWay = this.#where(all, (index) => capacities.some((of) => of[index]))
     const named = inWay.holds.length || inWay.reservations.length ? inWay : all
     return { ...verdicts.held(named, now), from: Math.max(...beginsOf(all)) - now }
   }

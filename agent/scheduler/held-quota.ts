@@ -112,11 +112,11 @@ function givenBack(task: TaskRow): Use {
 /** Whether the tasks would fit on the schedulable nodes if those were empty. */
 function hasNodes(view: CapacityView, { shape, tasks }: Part): boolean {
   const kinds = (['gpu', 'cpu', 'memory', 'disk'] as const).filter((kind) => shape.resources[kind] > 0)
-  let room = 0
+  let fitCount = 0
   return view.nodeCaps.some((nodeCap) => {
     const { allocatable } = nodeCap.row
     if (allocatable && !nodeCap.closed && view.able(shape, nodeCap))
-      room += Math.floor(Math.min(...kinds.map((kind) => allocatable[kind] / shape.resources[kind])))
-    return room >= tasks.length
+      fitCount += Math.floor(Math.min(...kinds.map((kind) => allocatable[kind] / shape.resources[kind])))
+    return fitCount >= tasks.length
   })
 }

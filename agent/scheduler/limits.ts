@@ -13,7 +13,7 @@ export class QuotaCheck {
   readonly #now: number
   readonly #used = new Map<string, Use>()
   /** Cached, because every lane needs it in every pass. */
-  readonly #room = new ByOwner((workload) => remainingQuota(this.#state, workload, this.useOf))
+  readonly #remainingQuota = new ByOwner((workload) => remainingQuota(this.#state, workload, this.useOf))
   /** Cached, because a monthly budget check reads all running tasks. */
   readonly #budget = new ByOwner((workload) => overBudget(this.#state, workload, this.#now))
   readonly #hasBudgets: boolean
@@ -37,7 +37,7 @@ export class QuotaCheck {
   over(gang: Gang, first: boolean): StoredReason | null {
     if (!this.#state.quotas.size) return null
     const { workload, parts } = gang
-    if (!isWithin(this.#room.of(workload), parts, first))
+    if (!isWithin(this.#remainingQuota.of(workload), parts, first))
       for (const subject of this.#subjects.of(workload)) {
         const over = this.#overOf(subject, gang, first)
         if (over) return over
@@ -66,18 +66,18 @@ export class QuotaCheck {
       this.#used.set(subject, plus(this.useOf(subject), ask))
       this.#verdicts.delete(subject)
     }
-    this.#room.forget()
+    this.#remainingQuota.forget()
   }
 }
 
 /** A fast check. False is not final, because a gang may not request the resource whose limit is exceeded. */
-function isWithin(room: Use, parts: Gang['parts'], first: boolean): boolean {
-  let { gpu, cpu, memory, disk } = room
+function isWithin(remaining: Use, parts: Gang['parts'], first: boolean): boolean {
+  let { gpu, cpu, memory, disk } = remaining
   for (const { shape, tasks } of parts) {
     gpu -= tasks.length * shape.gpu
     cpu -= tasks.length * shape.cpu
     memory -= tasks.length * shape.memory
     disk -= tasks.length * shape.disk
   }
-  return gpu >= 0 && cpu >= 0 && memory >= 0 && disk >= 0 && room.running >= (first ? 1 : 0)
+  return gpu >= 0 && cpu >= 0 && memory >= 0 && disk >= 0 && remaining.running >= (first ? 1 : 0)
 }

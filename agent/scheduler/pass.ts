@@ -72,7 +72,7 @@ export class Pass {
   readonly #calendar: Calendar
   readonly #quotas: QuotaCheck
   readonly #reasonUpdates: ReasonUpdates
-  readonly #noRoom = new Map<string, Verdict>()
+  readonly #noCapacity = new Map<string, Verdict>()
   /** The IDs of the volumes that got a node in this pass. */
   readonly #attached = new Set<string>()
   readonly #leaving: Leaving
@@ -157,13 +157,13 @@ export class Pass {
     let served = 0
     for (let turn = turns.next(); turn; turn = turns.next()) {
       if (served < firstTurns) yield* this.#prepare(turn.head)
-      const before = this.#made
+      const before = this.#workDone
       const blocked = this.#serve(turns, turn)
       if (blocked) {
         this.#refuse(turns, turn, blocked.gang, yield* this.#head(turns, turn, blocked))
         if (!this.#heads.mayBe(blocked.gang)) this.#endHopeless(turns)
       }
-      if (++served < firstTurns || served % turnsAtOnce === 0 || this.#made > before) yield
+      if (++served < firstTurns || served % turnsAtOnce === 0 || this.#workDone > before) yield
     }
     // Holds for GPU workloads must not delay workloads without GPUs.
     if (pool === 'gpu') this.#held.openToOthers(holdsBefore)
@@ -187,7 +187,7 @@ export class Pass {
   }
 
   /** Increases with each turn that places a task or builds a pending reason. */
-  get #made(): number {
+  get #workDone(): number {
     return this.#takes.length + this.#reasonUpdates.sentences
   }
 
@@ -282,7 +282,7 @@ export class Pass {
     const { now } = this.#surroundings
     const quota = this.quotaAgainst(gang, first)
     if (quota) return quota
-    if (!hasRoom(this.#view, gang)) return this.#noRoomFor(gang)
+    if (!hasRoom(this.#view, gang)) return this.#noCapacityFor(gang)
     const early = verdicts.tooEarlyToSpread(this.#view, gang)
     if (early) return early
     const end = endOf(workload, now)
@@ -292,7 +292,7 @@ export class Pass {
     if (takes) return this.#take(gang, takes, end, first)
     // A gang that only holds block is behind their owners. One that a reservation blocks may get its own hold.
     const behind = this.#fits(gang, this.#held.reserved(workload))
-    if (!behind && !this.#fits(gang, noBounds)) return this.#noRoomFor(gang)
+    if (!behind && !this.#fits(gang, noBounds)) return this.#noCapacityFor(gang)
     const held = this.#held.why(gang, now)
     // Other gangs of this family that overlap all of these holds cannot fit either.
     this.#heldOut.set(this.#held.signature(gang), { from: held.from, why: held })
@@ -347,9 +347,9 @@ export class Pass {
   }
 
   /** Returns the verdict for insufficient capacity, cached per family. */
-  #noRoomFor(gang: Gang): Verdict {
-    let known = this.#noRoom.get(gang.family)
-    if (!known) this.#noRoom.set(gang.family, (known = verdicts.noRoom(this.#view, gang)))
+  #noCapacityFor(gang: Gang): Verdict {
+    let known = this.#noCapacity.get(gang.family)
+    if (!known) this.#noCapacity.set(gang.family, (known = verdicts.noRoom(this.#view, gang)))
     return known
   }
 }

@@ -42,17 +42,17 @@ export const lacksRoom = ({ first, from }: Verdict): boolean => first || from !=
 const mostNodes = 6
 
 function lazily(code: string, forAll: boolean, text: () => Message): Verdict {
-  let made: StoredReason | undefined
-  return { code, forAll, first: false, reason: () => (made ??= { code, text: text() }) }
+  let cached: StoredReason | undefined
+  return { code, forAll, first: false, reason: () => (cached ??= { code, text: text() }) }
 }
 
 /** One verdict serves many workloads. Its sentence depends only on whether the reader has a time limit. */
 function byReader(code: string, text: (reader: Workload) => Message): Verdict {
-  let made: Map<boolean, StoredReason> | undefined
+  let cache: Map<boolean, StoredReason> | undefined
   const reason = (reader: Workload) => {
     const kind = reader.limit_seconds === null
-    let known = (made ??= new Map<boolean, StoredReason>()).get(kind)
-    if (!known) made.set(kind, (known = { code, text: text(reader) }))
+    let known = (cache ??= new Map<boolean, StoredReason>()).get(kind)
+    if (!known) cache.set(kind, (known = { code, text: text(reader) }))
     return known
   }
   return { code, forAll: false, first: false, reason }
@@ -63,7 +63,7 @@ export const verdicts = {
     // A code of its own makes the planner replace this reason as soon as the nodes have reported.
     const verdict = awaitsPaths(view, gang)
       ? lazily('checking_paths', true, () => message('pending.checking_paths'))
-      : lazily('no_room', true, () => noRoomText(view, gang))
+      : lazily('no_room', true, () => noCapacityText(view, gang))
     return { ...verdict, first: true }
   },
   /** Tasks that are to be spread would all land on the first node that reports their host paths. */
@@ -136,7 +136,7 @@ const awaitsPaths = ({ nodeCaps }: CapacityView, { workload }: Gang): boolean =>
       nodeCaps.some(({ row, closed }) => !closed && pathStatusOn(row, one) === 'unchecked'),
   )
 
-function noRoomText(view: CapacityView, gang: Gang): Message {
+function noCapacityText(view: CapacityView, gang: Gang): Message {
   if (!view.nodeCaps.length) return message('pending.no_nodes')
   const part =
     gang.parts.find(({ shape, tasks }) => view.capacity(shape).total < tasks.length) ?? gang.parts[0]

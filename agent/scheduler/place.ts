@@ -43,10 +43,12 @@ export function placeGang(context: PlaceContext, gang: Gang, bounds: Bounds = no
 /** Returns the nodes that can take the first part of a gang. */
 function bestFirst(wishes: Wishes, bounds: Bounds): NodeCapacity[] {
   const [part] = wishes.gang.parts
-  const rooms: Room[] = []
+  const candidates: Candidate[] = []
   if (part)
-    eachRoom(wishes, part.shape, bounds, (nodeCap, count, score) => rooms.push({ nodeCap, count, score }))
-  const enough = rooms.filter(({ count }) => count >= (part?.tasks.length ?? 0))
+    eachCandidate(wishes, part.shape, bounds, (nodeCap, count, score) =>
+      candidates.push({ nodeCap, count, score }),
+    )
+  const enough = candidates.filter(({ count }) => count >= (part?.tasks.length ?? 0))
   return enough.toSorted((a, b) => b.score - a.score).map(({ nodeCap }) => nodeCap)
 }
 
@@ -101,7 +103,7 @@ function placeOne(wishes: Wishes, bounds: Bounds): Take[] | undefined {
   const wide = gang.workload.placement === 'spread'
   const siblings = gang.workload.kind === 'replica' ? wishes.siblings?.(gang.workload.id) : undefined
   let best: { nodeCap: NodeCapacity; value: number; failed: boolean } | undefined
-  eachRoom(wishes, shape, bounds, (nodeCap, count, score) => {
+  eachCandidate(wishes, shape, bounds, (nodeCap, count, score) => {
     // The loss of one node must not take all replicas of an endpoint, which outweighs every other preference.
     const value = (wide ? count : score) - 1e9 * (siblings?.filter((id) => id === nodeCap.node).length ?? 0)
     const avoid = failed.size > 0 && failed.has(nodeCap.row.id)
@@ -163,8 +165,8 @@ export const less = (bound: Bound, { shape, opened }: Take): Bound => ({
 
 /** Yields distributions of a part: the best one, then those without one of its nodes, then single nodes. */
 function* spreads(search: Search, part: Part): Generator<Spread> {
-  const rooms = roomsFor(search, part.shape)
-  const best = spreadOver(search, part, rooms)
+  const candidates = candidatesFor(search, part.shape)
+  const best = spreadOver(search, part, candidates)
   if (!best) return
   yield best
   // A gang with one part needs no backtracking.
@@ -173,29 +175,31 @@ function* spreads(search: Search, part: Part): Generator<Spread> {
     const other = spreadOver(
       search,
       part,
-      rooms.filter((room) => room.nodeCap !== nodeCap),
+      candidates.filter((candidate) => candidate.nodeCap !== nodeCap),
     )
     if (other) yield other
   }
-  for (const room of rooms) {
-    if (room.count >= part.tasks.length) yield [{ nodeCap: room.nodeCap, count: part.tasks.length }]
+  for (const candidate of candidates) {
+    if (candidate.count >= part.tasks.length) yield [{ nodeCap: candidate.nodeCap, count: part.tasks.length }]
   }
 }
 
-interface Room {
+interface Candidate {
   readonly nodeCap: NodeCapacity
   readonly count: number
   readonly score: number
 }
 
-function roomsFor(search: Search, shape: Shape): Room[] {
-  const rooms: Room[] = []
-  eachRoom(search, shape, search.bounds, (nodeCap, count, score) => rooms.push({ nodeCap, count, score }))
-  return rooms
+function candidatesFor(search: Search, shape: Shape): Candidate[] {
+  const candidates: Candidate[] = []
+  eachCandidate(search, shape, search.bounds, (nodeCap, count, score) =>
+    candidates.push({ nodeCap, count, score }),
+  )
+  return candidates
 }
 
 /** Calls `found` for each node that fits the shape, with the number of tasks that fit and the node's score. */
-function eachRoom(
+function eachCandidate(
   wishes: Wishes,
   shape: Shape,
   bounds: Bounds,
@@ -217,54 +221,57 @@ function eachRoom(
 }
 
 /** Distributes a part. Nodes on which the gang has failed are used only if the others are insufficient. */
-function spreadOver(search: Search, part: Part, rooms: readonly Room[]): Spread | undefined {
+function spreadOver(search: Search, part: Part, candidates: readonly Candidate[]): Spread | undefined {
   const { gang, failed } = search
-  const others = failed.size ? rooms.filter(({ nodeCap }) => !failed.has(nodeCap.row.id)) : rooms
-  return spreadAmong(gang, part, others) ?? (others === rooms ? undefined : spreadAmong(gang, part, rooms))
+  const others = failed.size ? candidates.filter(({ nodeCap }) => !failed.has(nodeCap.row.id)) : candidates
+  return (
+    spreadAmong(gang, part, others) ??
+    (others === candidates ? undefined : spreadAmong(gang, part, candidates))
+  )
 }
 
-function spreadAmong(gang: Gang, part: Part, rooms: readonly Room[]): Spread | undefined {
-  const total = rooms.reduce((sum, { count }) => sum + count, 0)
+function spreadAmong(gang: Gang, part: Part, candidates: readonly Candidate[]): Spread | undefined {
+  const total = candidates.reduce((sum, { count }) => sum + count, 0)
   const count = part.tasks.length
   if (total < count) return undefined
   const { placement, even } = gang.workload
   if (count === 1)
-    return [{ nodeCap: (placement === 'spread' ? emptiest(rooms) : bestOf(rooms)).nodeCap, count }]
-  if (even) return evenly(rooms, count, placement === 'spread')
-  return placement === 'spread' ? widely(rooms, count) : tightly(rooms, count)
+    return [{ nodeCap: (placement === 'spread' ? emptiest(candidates) : bestOf(candidates)).nodeCap, count }]
+  if (even) return evenly(candidates, count, placement === 'spread')
+  return placement === 'spread' ? widely(candidates, count) : tightly(candidates, count)
 }
 
 /** Packs the tasks onto the fewest nodes, with the tightest fit for the last node. */
-function tightly(rooms: readonly Room[], count: number): Spread | undefined {
-  const whole = rooms.filter((room) => room.count >= count)
+function tightly(candidates: readonly Candidate[], count: number): Spread | undefined {
+  const whole = candidates.filter((candidate) => candidate.count >= count)
   if (whole.length) return [{ nodeCap: bestOf(whole).nodeCap, count }]
-  const byRoom = rooms.toSorted((a, b) => b.count - a.count || b.score - a.score)
+  const byCapacity = candidates.toSorted((a, b) => b.count - a.count || b.score - a.score)
   const spread: { nodeCap: NodeCapacity; count: number }[] = []
   let left = count
   let at = 0
-  for (; at < byRoom.length && left > 0; at++) {
-    const rest = byRoom.slice(at)
-    const last = rest.filter((room) => room.count >= left)
-    const room = last.length ? tightest(last, left) : rest[0]
-    if (!room) return undefined
-    const part = Math.min(room.count, left)
-    spread.push({ nodeCap: room.nodeCap, count: part })
+  for (; at < byCapacity.length && left > 0; at++) {
+    const rest = byCapacity.slice(at)
+    const last = rest.filter((candidate) => candidate.count >= left)
+    const chosen = last.length ? tightest(last, left) : rest[0]
+    if (!chosen) return undefined
+    const part = Math.min(chosen.count, left)
+    spread.push({ nodeCap: chosen.nodeCap, count: part })
     left -= part
   }
   return left > 0 ? undefined : inOrder(spread)
 }
 
-function tightest(rooms: readonly Room[], count: number): Room | undefined {
-  return rooms.toSorted((a, b) => a.count - count - (b.count - count) || b.score - a.score)[0]
+function tightest(candidates: readonly Candidate[], count: number): Candidate | undefined {
+  return candidates.toSorted((a, b) => a.count - count - (b.count - count) || b.score - a.score)[0]
 }
 
 /** Puts the same number of tasks on each chosen node. It uses the fewest nodes or, with `wide`, the most. */
-function evenly(rooms: readonly Room[], count: number, wide: boolean): Spread | undefined {
-  const numbers = Array.from({ length: Math.min(count, rooms.length) }, (_, at) => at + 1)
+function evenly(candidates: readonly Candidate[], count: number, wide: boolean): Spread | undefined {
+  const numbers = Array.from({ length: Math.min(count, candidates.length) }, (_, at) => at + 1)
   for (const nodes of wide ? numbers.toReversed() : numbers) {
     if (count % nodes !== 0) continue
     const each = count / nodes
-    const able = rooms.filter((room) => room.count >= each)
+    const able = candidates.filter((candidate) => candidate.count >= each)
     if (able.length < nodes) continue
     const chosen = able.toSorted((a, b) => (wide ? b.count - a.count : 0) || b.score - a.score)
     return inOrder(chosen.slice(0, nodes).map(({ nodeCap }) => ({ nodeCap, count: each })))
@@ -273,8 +280,8 @@ function evenly(rooms: readonly Room[], count: number, wide: boolean): Spread | 
 }
 
 /** Distributes the tasks round-robin, starting with the node that has the most free capacity. */
-function widely(rooms: readonly Room[], count: number): Spread {
-  const order = rooms.toSorted((a, b) => b.count - a.count || b.score - a.score)
+function widely(candidates: readonly Candidate[], count: number): Spread {
+  const order = candidates.toSorted((a, b) => b.count - a.count || b.score - a.score)
   const spread = order.map(({ nodeCap }) => ({ nodeCap, count: 0 }))
   for (let left = count; left > 0;)
     for (const [at, place] of spread.entries()) {
@@ -289,12 +296,12 @@ function widely(rooms: readonly Room[], count: number): Spread {
 const inOrder = (spread: { nodeCap: NodeCapacity; count: number }[]): Spread =>
   spread.toSorted((a, b) => b.count - a.count || a.nodeCap.index - b.nodeCap.index)
 
-function bestOf(rooms: readonly Room[]): Room {
-  return rooms.reduce((best, room) => (room.score > best.score ? room : best))
+function bestOf(candidates: readonly Candidate[]): Candidate {
+  return candidates.reduce((best, candidate) => (candidate.score > best.score ? candidate : best))
 }
 
-function emptiest(rooms: readonly Room[]): Room {
-  return rooms.reduce((best, room) => (room.count > best.count ? room : best))
+function emptiest(candidates: readonly Candidate[]): Candidate {
+  return candidates.reduce((best, candidate) => (candidate.count > best.count ? candidate : best))
 }
 
 /** Returns a locality bonus for the image and data that are already on the node. */
@@ -336,10 +343,10 @@ const bytesPerPoint = 100 * 1024 ** 2
 function dataOf({ workload, tasks }: Gang, upload: Surroundings['upload']): ReadonlyMap<string, number> {
   const data = new Map<string, number>()
   const code = workload.code === null ? undefined : upload(workload.code)
-  for (const kept of [
+  for (const stored of [
     code && { ...code, bytes: code.tree?.bytes ?? code.bytes },
     ...tasks.map(({ past }) => continuedFrom(past)?.artifacts),
   ])
-    for (const node of kept?.holders ?? []) data.set(node, (data.get(node) ?? 0) + (kept?.bytes ?? 0))
+    for (const node of stored?.holders ?? []) data.set(node, (data.get(node) ?? 0) + (stored?.bytes ?? 0))
   return data
 }

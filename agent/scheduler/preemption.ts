@@ -51,9 +51,9 @@ const mostTried = 400
  * Chooses gangs to preempt: those of lower priority, or those that borrowed guaranteed GPUs. It takes the lowest
  * priority and the least lost work first, then spares unnecessary victims, the most costly first.
  */
-export function* findVictims(asked: PreemptionRequest): Generator<void, Victims | undefined, void> {
-  const bounds = new Map(asked.bounds)
-  const request = { ...asked, bounds }
+export function* findVictims(input: PreemptionRequest): Generator<void, Victims | undefined, void> {
+  const bounds = new Map(input.bounds)
+  const request = { ...input, bounds }
   const candidates = yield* candidatesFor(request)
   yield
   const { view } = request.index
@@ -63,7 +63,7 @@ export function* findVictims(asked: PreemptionRequest): Generator<void, Victims 
   const mark = view.mark()
   const gone = new Set<Candidate>()
   const loans = new Loans(request)
-  const room = new CapacityWatch(view, request.gang, bounds)
+  const capacity = new CapacityWatch(view, request.gang, bounds)
   const pretend = (candidate: Candidate, ended: 1 | -1) => {
     loans.lose(candidate, ended)
     for (const task of candidate.tasks) {
@@ -72,7 +72,7 @@ export function* findVictims(asked: PreemptionRequest): Generator<void, Victims 
       if (!nodeCap) continue
       const bound = bounds.has(nodeCap.index) ? request.boundNow(nodeCap) : undefined
       if (bound) bounds.set(nodeCap.index, bound)
-      room.changed(nodeCap)
+      capacity.changed(nodeCap)
     }
   }
   const leave = (candidate: Candidate) => {
@@ -92,13 +92,13 @@ export function* findVictims(asked: PreemptionRequest): Generator<void, Victims 
       continue
     }
     leave(candidate)
-    found = fits(request, room)
+    found = fits(request, capacity)
     if (found) break
     yield
   }
   for (const candidate of found ? [...gone].reverse() : []) {
     stay(candidate)
-    if (!fits(request, room)) leave(candidate)
+    if (!fits(request, capacity)) leave(candidate)
     yield
   }
   const place = found ? placeFor(request) : undefined
@@ -107,8 +107,8 @@ export function* findVictims(asked: PreemptionRequest): Generator<void, Victims 
   return place && describe(request, place, [...gone])
 }
 
-const fits = (request: PreemptionRequest, room: CapacityWatch): boolean =>
-  room.hasRoom() && (liesAnywhere(request.gang) || placeFor(request) !== undefined)
+const fits = (request: PreemptionRequest, capacity: CapacityWatch): boolean =>
+  capacity.hasRoom() && (liesAnywhere(request.gang) || placeFor(request) !== undefined)
 
 /** Returns where the gang would be placed without the current victims. */
 function placeFor({ context, gang, bounds }: PreemptionRequest): Take[] | undefined {

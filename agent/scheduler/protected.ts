@@ -14,7 +14,7 @@ import { findVictims, type Victims, type PreemptionRequest } from './preemption.
 import type { Calendar } from './reservations.ts'
 import type { Surroundings } from './surroundings.ts'
 
-interface Asked {
+interface ProtectionInput {
   readonly state: State
   readonly gang: Gang
   readonly holds: readonly Hold[]
@@ -26,17 +26,17 @@ interface Asked {
 export function protectedWorkloadHints(
   index: ClusterIndex,
   surroundings: Surroundings,
-  asked: Asked,
+  request: ProtectionInput,
 ): Message[] {
-  const { state, gang } = asked
+  const { state, gang } = request
   const { now } = surroundings
   const { useOf } = new QuotaCheck(state, now)
-  const victims = laterVictims(index, surroundings, asked, useOf)
+  const victims = laterVictims(index, surroundings, request, useOf)
   if (!victims) {
     const own = subjectsOf(gang.workload)
     const rich = (subject: string) =>
       own.includes(subject) ? useOf(subject) : { ...useOf(subject), gpu: Infinity }
-    return state.quotas.size && laterVictims(index, surroundings, asked, rich)
+    return state.quotas.size && laterVictims(index, surroundings, request, rich)
       ? [message('help.guarantees')]
       : []
   }
@@ -51,7 +51,7 @@ export function protectedWorkloadHints(
 function laterVictims(
   index: ClusterIndex,
   surroundings: Surroundings,
-  { state, gang, holds, leaving, calendar }: Asked,
+  { state, gang, holds, leaving, calendar }: ProtectionInput,
   useOf: PreemptionRequest['useOf'],
 ): Victims | undefined {
   const { now } = surroundings

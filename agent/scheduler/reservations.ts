@@ -21,7 +21,7 @@ interface ReservedCapacity {
 type ReservedByNode = Map<NodeCapacity, ReservedCapacity & { readonly version: number }>
 
 /** The number of nodes evaluated per step. */
-const askedAtOnce = 16
+const checksPerStep = 16
 
 /** Caches the results of `reservedFor` across passes, while its inputs are unchanged. */
 export class CalendarMemory {
@@ -93,11 +93,11 @@ export class Calendar {
   *prepare(workload: Workload): Generator<void, void, void> {
     if (this.#memory.cached.has(this.key(workload))) return
     const known = this.#knownTo(workload)
-    let asked = 0
+    let checks = 0
     for (const node of nodesOf(this.against(workload))) {
       const nodeCap = this.#view.nodeCap(node)
       if (nodeCap) this.#reservedOn(nodeCap, workload, known)
-      if (++asked % askedAtOnce === 0) yield
+      if (++checks % checksPerStep === 0) yield
     }
   }
 
@@ -172,8 +172,8 @@ export class Calendar {
   #reservedOn(nodeCap: NodeCapacity, workload: Workload, known: ReservedByNode): ReservedCapacity {
     const before = known.get(nodeCap)
     if (before?.version === nodeCap.version) return before
-    const asked = this.#ask(workload, nodeCap, this.#now, [...nodeCap.occupants.values()])
-    const cached = { ...asked, version: nodeCap.version }
+    const answer = this.#ask(workload, nodeCap, this.#now, [...nodeCap.occupants.values()])
+    const cached = { ...answer, version: nodeCap.version }
     known.set(nodeCap, cached)
     return cached
   }

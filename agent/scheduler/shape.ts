@@ -59,7 +59,7 @@ export class Shapes {
     const key = `${cpu} ${memory} ${disk} ${gpu} ${imageName ?? ''} ${rare}`
     const known = this.#byKey.get(key)
     if (known) return known
-    const made: Shape = {
+    const shape: Shape = {
       id: this.#byKey.size,
       cpu: Math.round(cpu * 1000),
       memory,
@@ -74,7 +74,7 @@ export class Shapes {
       constraints,
       affinities,
     }
-    this.#byKey.set(key, made)
-    return made
+    this.#byKey.set(key, shape)
+    return shape
   }
 }

@@ -21,7 +21,7 @@ import { protectedWorkloadHints } from './protected.ts'
 import type { Surroundings } from './surroundings.ts'
 import type { Verdict } from './pending-reasons.ts'
 
-interface Asked {
+interface SuggestionInput {
   readonly state: State
   readonly entry: Entry
   readonly plan: Plan
@@ -33,7 +33,7 @@ interface Asked {
 export function suggestionsFor(
   index: ClusterIndex,
   surroundings: Surroundings,
-  { state, entry, plan, rules, quotaAgainst }: Asked,
+  { state, entry, plan, rules, quotaAgainst }: SuggestionInput,
 ): Message[] {
   const gang = entry.gangs[0]
   if (!gang) return []
@@ -49,7 +49,7 @@ export function suggestionsFor(
     !isPaused && !quotaAgainst(other) && fitsNow(index, surroundings, other, boundsOf(other))
   const holds = plan.holds.filter(({ owner }) => owner.id !== gang.workload.id)
   const heldIn = beginsOf({ holds, reservations: calendar.against(gang.workload) }).map((at) => at - now)
-  const spared = { state, gang, holds: plan.holds, leaving, calendar }
+  const protectionInput = { state, gang, holds: plan.holds, leaving, calendar }
   return [
     ...inTeam(index, state, gang, fits),
     ...shorter(index, gang, [...heldIn, quotaAgainst(gang)?.from ?? Infinity], fits),
@@ -57,7 +57,7 @@ export function suggestionsFor(
     ...fewerTasks(index, gang, fits),
     ...without(index, gang, fits),
     ...ofNodes(index, gang),
-    ...(isPaused || quotaAgainst(gang) ? [] : protectedWorkloadHints(index, surroundings, spared)),
+    ...(isPaused || quotaAgainst(gang) ? [] : protectedWorkloadHints(index, surroundings, protectionInput)),
     ...ofQuotas(state, gang, rules),
   ]
 }
@@ -147,10 +147,10 @@ function fewerGpus(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolea
 
 function fewerTasks(index: ClusterIndex, gang: Gang, fits: (gang: Gang) => boolean): Message[] {
   if (gang.tasks.length < 2 || gang.parts.length > 1) return []
-  const room = Math.min(gang.tasks.length - 1, index.view.capacity(gang.parts[0]?.shape ?? raise()).total)
-  if (room < 1) return []
-  const less = gangOf(gang.workload, gang.tasks.slice(0, room), index.shapes)
-  return fits(less) ? [message('help.fewer_tasks', { tasks: room, now: gang.tasks.length })] : []
+  const fitCount = Math.min(gang.tasks.length - 1, index.view.capacity(gang.parts[0]?.shape ?? raise()).total)
+  if (fitCount < 1) return []
+  const less = gangOf(gang.workload, gang.tasks.slice(0, fitCount), index.shapes)
+  return fits(less) ? [message('help.fewer_tasks', { tasks: fitCount, now: gang.tasks.length })] : []
 }
 
 /** Suggests dropping a constraint or the GPU model, if the gang would then fit. */
@@ -178,7 +178,7 @@ function ofNodes({ view }: ClusterIndex, gang: Gang): Message[] {
       (nodeCap) => nodeCap.row.cordon && gang.parts.some(({ shape }) => view.roomIfOpen(shape, nodeCap) > 0),
     )
     .map(({ row }) => row.name)
-  const silent = able.filter(({ closed }) => closed?.code === 'node_silent').map(({ row }) => row.name)
+  const unreachable = able.filter(({ closed }) => closed?.code === 'node_silent').map(({ row }) => row.name)
   const foreign = gang.gpus
     ? able
         .filter(({ devices }) => devices.some(({ blocked }) => blocked?.code === 'gpu_in_use'))
@@ -186,7 +186,7 @@ function ofNodes({ view }: ClusterIndex, gang: Gang): Message[] {
     : []
   return [
     ...(cordoned.length ? [message('help.uncordon', { nodes: cordoned })] : []),
-    ...(silent.length ? [message('help.unreachable', { nodes: silent })] : []),
+    ...(unreachable.length ? [message('help.unreachable', { nodes: unreachable })] : []),
     ...(foreign.length ? [message('help.foreign', { nodes: foreign })] : []),
   ]
 }

@@ -36,7 +36,7 @@ export class VictimIndex {
     if (before) return before
     const found: Candidate[] = []
     const all = (reclaims ? this.#index.live : this.#index.preemptible).values()
-    while (this.#lookAtSome(all, level, reclaims, found)) yield
+    while (this.#scanBatch(all, level, reclaims, found)) yield
     yield
     found.sort(order)
     yield
@@ -45,8 +45,8 @@ export class VictimIndex {
   }
 
   /** Examines one batch, and returns whether more may remain. In the generator, these loops would allocate heavily. */
-  #lookAtSome(all: MapIterator<Live>, level: number, reclaims: boolean, found: Candidate[]): boolean {
-    let looked = 0
+  #scanBatch(all: MapIterator<Live>, level: number, reclaims: boolean, found: Candidate[]): boolean {
+    let scanned = 0
     for (const { victimGangs } of all) {
       for (const one of victimGangs) {
         if (this.#now - one.youngest <= preemptionBounds.youngestMs) continue
@@ -56,7 +56,7 @@ export class VictimIndex {
         const loss = one.billed * (this.#now / 1000) - one.billedSince
         found.push({ workload, level: own, tasks, loss, lender })
       }
-      if (++looked === mostAtOnce) return true
+      if (++scanned === mostAtOnce) return true
     }
     return false
   }

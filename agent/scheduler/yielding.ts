@@ -146,8 +146,8 @@ function* fewest(
   let chosen = offers
   let placements = placesIn(yield* placed(state, surroundings, chosen))
   if (!placements) return undefined
-  for (const spared of offers.toSorted((a, b) => b.activeAt - a.activeAt)) {
-    const rest = chosen.filter((offer) => offer !== spared)
+  for (const candidate of offers.toSorted((a, b) => b.activeAt - a.activeAt)) {
+    const rest = chosen.filter((offer) => offer !== candidate)
     const found = placesIn(yield* placed(state, surroundings, rest))
     if (found) [chosen, placements] = [rest, found]
   }

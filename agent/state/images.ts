@@ -192,7 +192,7 @@ export interface Garbage {
  */
 export function garbage(state: State, policy: ImagePolicy, now: number): Garbage {
   const wanted = wantedNames(state)
-  const kept: { image: string; why: string }[] = []
+  const retained: { image: string; why: string }[] = []
   const used = usedAt(state)
   const engines = [...state.engineImages].flatMap(([node, { images }]) => {
     if (!state.nodes.has(node)) return []
@@ -202,7 +202,7 @@ export function garbage(state: State, policy: ImagePolicy, now: number): Garbage
     })
     return old.flatMap((image) => {
       const why = whyEngineKeeps(state, node, image, wanted)
-      if (why) kept.push({ image: image.names[0] ?? image.id, why: `${nameOf(state, node)}: ${why}` })
+      if (why) retained.push({ image: image.names[0] ?? image.id, why: `${nameOf(state, node)}: ${why}` })
       return why ? [] : [{ node, image }]
     })
   })
@@ -210,10 +210,10 @@ export function garbage(state: State, policy: ImagePolicy, now: number): Garbage
     const last = Math.max(Date.parse(row.imported_at), Date.parse(row.last_used_at ?? row.imported_at))
     if (!isOld(last, policy.cluster_unused_seconds, now)) return false
     const why = whyClusterKeeps(state, row, wanted, engines)
-    if (why) kept.push({ image: row.names[0] ?? row.digest, why })
+    if (why) retained.push({ image: row.names[0] ?? row.digest, why })
     return !why
   })
-  return { engines, cluster, kept }
+  return { engines, cluster, kept: retained }
 }
 
 const isOld = (last: number, unused: number | null, now: number) =>

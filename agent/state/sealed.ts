@@ -60,11 +60,11 @@ export function* sealedIn(state: SealedTables): Generator<SealedText> {
 export const sealedDigest = (sealed: string): string => hash('sha256', sealed).slice(0, 32)
 
 /** Re-wraps a sealed text with a new key. Returns false if the text has changed in the meantime. */
-export function rewrapIn(tx: Transaction, key: string, made: Rewrapped): boolean {
-  const { table, id } = made
-  const before = textAt(tx.state, made)
-  if (!before || sealedDigest(before) !== made.from) return false
-  const sealed = rewrapped(before, key, made)
+export function rewrapIn(tx: Transaction, key: string, rewrap: Rewrapped): boolean {
+  const { table, id } = rewrap
+  const before = textAt(tx.state, rewrap)
+  if (!before || sealedDigest(before) !== rewrap.from) return false
+  const sealed = rewrapped(before, key, rewrap)
   if (table === 'cluster')
     tx.put(table, id, { ...tx.getOrThrow(table, id, 'cluster'), sealed_ca_key: sealed })
   else if (table === 'backups') tx.put(table, id, { ...tx.getOrThrow(table, id, 'backup'), sealed })

@@ -123,27 +123,27 @@ export interface TaskSecret {
 export function openForTask(
   state: State,
   node: string,
-  asked: TaskSecret,
+  request: TaskSecret,
   keys: Pick<KeyRing, 'open'>,
 ): string {
   const refuse = (why: string) =>
-    new ProblemError('forbidden', `Access to the secret ${asked.id} was denied: ${why}.`)
-  const task = state.tasks.get(asked.task)
+    new ProblemError('forbidden', `Access to the secret ${request.id} was denied: ${why}.`)
+  const task = state.tasks.get(request.task)
   const workload = task && state.workloads.get(task.workload)
-  if (!task || !workload || task.node !== node || task.attempt !== asked.attempt || isFinal(task.state))
+  if (!task || !workload || task.node !== node || task.attempt !== request.attempt || isFinal(task.state))
     throw refuse(`no task on the node ${node} needs it`)
   const uses = workload.spec.secrets ?? []
   const needed = [
     ...uses.map(({ name }) => resourceId(workload.owner, name)),
     ...storageSecretsOf(state, workload),
   ]
-  if (!needed.includes(asked.id)) throw refuse(`${workload.name} was not submitted with it`)
-  const row = resourceOf(state, 'secret', asked.id)
+  if (!needed.includes(request.id)) throw refuse(`${workload.name} was not submitted with it`)
+  const row = resourceOf(state, 'secret', request.id)
   const owner = userActorOf(state, workload.owner)
   if (!row?.sealed || !owner || !mayUse(owner, row))
     throw new ProblemError(
       'forbidden',
-      `Secret ${asked.id} was deleted, or is no longer shared with user ${workload.owner}.`,
+      `Secret ${request.id} was deleted, or is no longer shared with user ${workload.owner}.`,
     )
   return keys.open(row.sealed, resourceContext(row))
 }

@@ -20,8 +20,8 @@ export function diskProblem(error: unknown): unknown {
 }
 
 /** Syncs a directory, which makes new names in it durable. */
-export async function syncFolder(folder: string): Promise<void> {
-  await using handle = await open(folder, 'r')
+export async function syncFolder(directory: string): Promise<void> {
+  await using handle = await open(directory, 'r')
   await handle.sync()
 }
 

@@ -11,7 +11,7 @@ import { every } from '../time/every.ts'
 const mebi = 1024 ** 2
 const gibi = 1024 ** 3
 const reserveBytes = 64 * mebi
-const reserveFile = (folder: string) => path.join(folder, 'reserve')
+const reserveFile = (directory: string) => path.join(directory, 'reserve')
 
 export interface DiskSpaceOptions {
   /** New work is rejected below this many free bytes. The default is 5% of the disk, between 1 GiB and 10 GiB. */
@@ -19,7 +19,7 @@ export interface DiskSpaceOptions {
   /** Bytes set aside so that the agent can start on a full disk. */
   readonly reserve?: number
   /** Free and total bytes of the file system; a test may measure something else. */
-  readonly measure?: (folder: string) => { free: number; total: number }
+  readonly measure?: (directory: string) => { free: number; total: number }
 }
 
 /** Monitors the free space of the data directory, and holds a reserve for when the disk is full. */
@@ -34,10 +34,10 @@ export class DiskSpace implements Space {
   #total: number
   #measuredAt: number
 
-  private constructor(folder: string, options: DiskSpaceOptions) {
+  private constructor(directory: string, options: DiskSpaceOptions) {
     const measure = options.measure ?? measureDataDisks
-    this.#measure = () => measure(folder)
-    this.#reserveFile = reserveFile(folder)
+    this.#measure = () => measure(directory)
+    this.#reserveFile = reserveFile(directory)
     this.#reserveBytes = options.reserve ?? reserveBytes
     const { free, total } = this.#measure()
     this.#free = free
@@ -50,9 +50,9 @@ export class DiskSpace implements Space {
     })
   }
 
-  static async open(folder: string, options: DiskSpaceOptions = {}): Promise<DiskSpace> {
-    await mkdir(folder, { recursive: true })
-    const space = new DiskSpace(folder, options)
+  static async open(directory: string, options: DiskSpaceOptions = {}): Promise<DiskSpace> {
+    await mkdir(directory, { recursive: true })
+    const space = new DiskSpace(directory, options)
     await space.#setAside()
     return space
   }
@@ -112,17 +112,17 @@ export class DiskSpace implements Space {
 export const floorOf = (total: number): number => Math.min(10 * gibi, Math.max(gibi, total * 0.05))
 
 /** Deletes the reserve in a data directory, and returns whether there was one. */
-export const releaseReserve = (folder: string): Promise<boolean> =>
-  rm(reserveFile(folder)).then(
+export const releaseReserve = (directory: string): Promise<boolean> =>
+  rm(reserveFile(directory)).then(
     () => true,
     () => false,
   )
 
 /** Whether an agent could write to this directory. Only a real write shows it: root may use blocks that others may not. */
-export async function isWritable(folder: string): Promise<boolean> {
-  const probe = path.join(folder, 'write-probe')
+export async function isWritable(directory: string): Promise<boolean> {
+  const probe = path.join(directory, 'write-probe')
   try {
-    const { bavail, bsize, files, ffree } = statfsSync(folder)
+    const { bavail, bsize, files, ffree } = statfsSync(directory)
     if (bavail * bsize < reserveBytes || (files > 0 && ffree === 0)) await writeRandom(probe, 8 * mebi)
     return true
   } catch (error) {
@@ -175,14 +175,14 @@ export const tasksFolder = (data: string): string =>
   existsSync(path.join(data, 'tasks')) ? path.join(data, 'tasks') : data
 
 /** New work needs space for the state and for the tasks. */
-function measureDataDisks(folder: string): { free: number; total: number } {
-  const state = measureDisk(folder)
-  return { ...state, free: Math.min(state.free, measureDisk(tasksFolder(folder)).free) }
+function measureDataDisks(directory: string): { free: number; total: number } {
+  const state = measureDisk(directory)
+  return { ...state, free: Math.min(state.free, measureDisk(tasksFolder(directory)).free) }
 }
 
 /** Returns the size of a directory's file system and the bytes free for non-root users. */
-export function measureDisk(folder: string): { free: number; total: number } {
-  const disk = statfsSync(folder)
+export function measureDisk(directory: string): { free: number; total: number } {
+  const disk = statfsSync(directory)
   return { free: disk.bavail * disk.bsize, total: disk.blocks * disk.bsize }
 }
 

@@ -24,10 +24,10 @@ export function nextStep(cluster: View): Step | undefined {
   if (row.turn !== null) return { wait: message('upgrade.switching', { name: nameOf(row.turn) }) }
   const waiting = waitingOf(state, row)
   if (!waiting.length) return { finish: true }
-  const silent = silentVoters(cluster, state)
+  const unreachable = unreachableVoters(cluster, state)
   // Restarting another node could cost the cluster its quorum.
-  if (silent.length)
-    return { wait: message('upgrade.voters_down', { nodes: silent.map(({ name }) => name) }) }
+  if (unreachable.length)
+    return { wait: message('upgrade.voters_down', { nodes: unreachable.map(({ name }) => name) }) }
   const able = waiting.filter((node) => isReady(cluster, node))
   const next = inOrder(cluster, able)[0]
   return next
@@ -35,7 +35,7 @@ export function nextStep(cluster: View): Step | undefined {
     : { wait: message('upgrade.nodes_down', { nodes: waiting.map(({ name }) => name) }) }
 }
 
-const silentVoters = (cluster: View, state: State): NodeRow[] =>
+const unreachableVoters = (cluster: View, state: State): NodeRow[] =>
   [...state.nodes.values()].filter(
     (node) => cluster.status().voters.includes(node.member) && !isReady(cluster, node),
   )

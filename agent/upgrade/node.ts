@@ -87,7 +87,7 @@ export class NodeUpgrade {
     const row = upgradeOf(cluster.state())
     const failed = await versions?.failed()
     if (failed) {
-      await this.#tellFailed(failed.version, failed.message)
+      await this.#reportFailure(failed.version, failed.message)
       await versions?.forgetFailed()
       return
     }
@@ -107,7 +107,7 @@ export class NodeUpgrade {
       if (!(await versions.has(version))) await this.#install(version)
     } catch (error) {
       if (error instanceof ProblemError && passing.has(error.code)) throw error
-      return this.#tellFailed(version, error instanceof Error ? error.message : String(error))
+      return this.#reportFailure(version, error instanceof Error ? error.message : String(error))
     }
     await versions.switchTo(version)
     log.warn(`restarting the agent as version ${version}; tasks keep running`)
@@ -129,7 +129,7 @@ export class NodeUpgrade {
     await versions?.install(version, Readable.from(checked(body, file)))
   }
 
-  async #tellFailed(version: string, message: string): Promise<void> {
+  async #reportFailure(version: string, message: string): Promise<void> {
     const { cluster, log } = this.#options
     const { node } = cluster.self
     log.warn(`failed to switch to version ${version}: ${message}`)

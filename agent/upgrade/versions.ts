@@ -20,26 +20,26 @@ import { syncFolder, whenAbsent } from '../store/disk.ts'
  * `bin/start-agent` reads them, and goes back by itself: it works whatever is wrong with a version.
  */
 export class Versions {
-  readonly #folder: string
+  readonly #directory: string
   /** The version that the package installed. */
   readonly #installed: string
 
-  private constructor(folder: string, installed: string) {
-    this.#folder = folder
+  private constructor(directory: string, installed: string) {
+    this.#directory = directory
     this.#installed = installed
   }
 
   /** Opens the version store. Returns undefined if the agent was not started by `start-agent`. */
   static async open(env: NodeJS.ProcessEnv): Promise<Versions | undefined> {
-    const { SUBMARINE_VERSIONS: folder, SUBMARINE_INSTALLED: installed } = env
-    if (!folder || !installed) return undefined
-    await mkdir(folder, { recursive: true, mode: 0o700 })
-    return new Versions(folder, installed)
+    const { SUBMARINE_VERSIONS: directory, SUBMARINE_INSTALLED: installed } = env
+    if (!directory || !installed) return undefined
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    return new Versions(directory, installed)
   }
 
   has(version: string): Promise<boolean> {
     if (version === this.#installed) return Promise.resolve(true)
-    return readFile(path.join(this.#folder, version, 'SHA256SUMS')).then(
+    return readFile(path.join(this.#directory, version, 'SHA256SUMS')).then(
       () => true,
       () => false,
     )
@@ -53,26 +53,26 @@ export class Versions {
 
   /** Installs a version atomically from its tar.gz file, after checking that it runs on this host. */
   async install(version: string, content: Readable): Promise<void> {
-    const made = path.join(this.#folder, `${version}.new`)
-    await rm(made, { recursive: true, force: true })
-    await mkdir(made, { mode: 0o755 })
+    const staging = path.join(this.#directory, `${version}.new`)
+    await rm(staging, { recursive: true, force: true })
+    await mkdir(staging, { mode: 0o755 })
     try {
       // Sandboxes run these files as other users, so the service's umask must not apply.
       const modes = { chmod: true, processUmask: 0o022, preserveOwner: false }
-      await pipeline(content, new Unpack({ cwd: made, strip: 1, strict: true, ...modes }))
-      await this.#prove(version, made)
-      await syncFolder(made)
-      await rm(path.join(this.#folder, version), { recursive: true, force: true })
-      await rename(made, path.join(this.#folder, version))
-      await syncFolder(this.#folder)
+      await pipeline(content, new Unpack({ cwd: staging, strip: 1, strict: true, ...modes }))
+      await this.#prove(version, staging)
+      await syncFolder(staging)
+      await rm(path.join(this.#directory, version), { recursive: true, force: true })
+      await rename(staging, path.join(this.#directory, version))
+      await syncFolder(this.#directory)
     } finally {
-      await rm(made, { recursive: true, force: true })
+      await rm(staging, { recursive: true, force: true })
     }
   }
 
   /** Checks that the version runs on this host, before the agent restarts for it. */
-  async #prove(version: string, folder: string): Promise<void> {
-    const program = path.join(folder, 'bin/submarine')
+  async #prove(version: string, directory: string): Promise<void> {
+    const program = path.join(directory, 'bin/submarine')
     const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: 60_000 })
     if (stdout.trim() !== version)
       throw new Error(
@@ -96,8 +96,8 @@ export class Versions {
     const [, before = ''] = trial.split('\n')
     await rm(this.#at('trial'), { force: true })
     await rm(this.#at('starts'), { force: true })
-    await syncFolder(this.#folder)
-    for (const name of await readdir(this.#folder))
+    await syncFolder(this.#directory)
+    for (const name of await readdir(this.#directory))
       if (/^\d+\.\d+\.\d+(\.new)?$/.test(name) && ![version, before].includes(name))
         await rm(this.#at(name), { recursive: true, force: true })
   }
@@ -123,7 +123,7 @@ export class Versions {
       await symlink(version, this.#at('current.new'))
       await rename(this.#at('current.new'), this.#at('current'))
     }
-    await syncFolder(this.#folder)
+    await syncFolder(this.#directory)
   }
 
   #read(name: string): Promise<string | undefined> {
@@ -133,10 +133,10 @@ export class Versions {
   async #write(name: string, text: string): Promise<void> {
     await writeFile(this.#at(`${name}.new`), text, { flush: true })
     await rename(this.#at(`${name}.new`), this.#at(name))
-    await syncFolder(this.#folder)
+    await syncFolder(this.#directory)
   }
 
   #at(name: string): string {
-    return path.join(this.#folder, name)
+    return path.join(this.#directory, name)
   }
 }

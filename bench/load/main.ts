@@ -28,7 +28,7 @@ export interface Pace {
 }
 
 /** For the first answer. */
-const PATIENCE_MS = 30_000
+const TIMEOUT_MS = 30_000
 const VALUE = Buffer.alloc(256, 0x61)
 const keyOf = (n: number) => `key-${n.toString().padStart(8, '0')}`
 
@@ -75,7 +75,7 @@ async function run(p: Plan): Promise<Measured> {
       going = false
     }
     const milliseconds = (p.warmSeconds + p.seconds) * 1000
-    const latest = performance.now() + milliseconds + PATIENCE_MS
+    const latest = performance.now() + milliseconds + TIMEOUT_MS
     setTimeout(end, milliseconds)
   })
   for (const c of clients) c.close()

@@ -43,7 +43,7 @@ delay.enable()
 async function start({ name, data, address, http, join }: AgentPlace): Promise<string> {
   if (join === undefined) await foundCluster({ data, name, address, clusterName: 'bench', password })
   else await joinCluster({ data, token: join, name, address })
-  const folder = await openFolder(data)
+  const directory = await openFolder(data)
   const options = {
     data,
     name,
@@ -61,12 +61,12 @@ async function start({ name, data, address, http, join }: AgentPlace): Promise<s
     console.error(error)
     process.exit(1)
   }
-  const agent = await compose(folder, options, { log, recent: new RecentLog() }, fail, {
+  const agent = await compose(directory, options, { log, recent: new RecentLog() }, fail, {
     runtimes: [pretendingEngine(taskMs)],
   })
   running.push(agent)
   await agent.founded
-  return folder.identity.node
+  return directory.identity.node
 }
 
 answer({

@@ -83,7 +83,7 @@ interface LoginReply {
 async function grow(dir: string, homes: readonly Child[], onRepeat: () => void): Promise<LoginReply> {
   const agents = homes.length
   const ports = await freePorts(agents * 2)
-  let signedIn: LoginReply | undefined
+  let login: LoginReply | undefined
   for (const [at, child] of homes.entries()) {
     const [port = 0, http = 0] = ports.slice(at * 2)
     const place = {
@@ -92,22 +92,22 @@ async function grow(dir: string, homes: readonly Child[], onRepeat: () => void):
       address: `127.0.0.1:${port}`,
       http,
     }
-    const more = signedIn ? { join: (await signedIn.client.call('joinTokens.create', {})).token } : {}
+    const more = login ? { join: (await login.client.call('joinTokens.create', {})).token } : {}
     await child.ask('start', { ...place, ...more } satisfies AgentPlace)
-    if (signedIn) continue
-    signedIn = await signIn(`http://127.0.0.1:${http}`, onRepeat)
-    await signedIn.client.call('cluster.set_voters', { body: { most: voters } })
+    if (login) continue
+    login = await logIn(`http://127.0.0.1:${http}`, onRepeat)
+    await login.client.call('cluster.set_voters', { body: { most: voters } })
   }
-  if (!signedIn) throw new Error('a cluster without agents')
+  if (!login) throw new Error('a cluster without agents')
   for (;;) {
-    const { items } = await signedIn.client.call('nodes.list', {})
+    const { items } = await login.client.call('nodes.list', {})
     const ready = items.filter(
       (node) => node.liveness === 'ready' && node.inventory && node.role !== 'joining',
     )
     if (ready.length === agents) break
     await pause(200)
   }
-  return signedIn
+  return login
 }
 
 async function patiently(url: string, init: RequestInit, onRepeat: () => void): Promise<Response> {
@@ -119,7 +119,7 @@ async function patiently(url: string, init: RequestInit, onRepeat: () => void): 
   }
 }
 
-async function signIn(url: string, onRepeat: () => void): Promise<LoginReply> {
+async function logIn(url: string, onRepeat: () => void): Promise<LoginReply> {
   let token = ''
   const ask = (path: string, init: RequestInit) => {
     const headers = { ...(init.headers as Record<string, string>) }

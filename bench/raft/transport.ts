@@ -50,10 +50,10 @@ export function tcpTransport(id: NodeId, peers: ReadonlyMap<NodeId, Address>): T
     if (known) return known
     if ((retryAt.get(to) ?? 0) > performance.now()) return undefined
     retryAt.set(to, performance.now() + RETRY_MS)
-    const made = new PeerStream(dial(to, MESSAGES))
-    made.onClose(() => streams.delete(to))
-    streams.set(to, made)
-    return made
+    const created = new PeerStream(dial(to, MESSAGES))
+    created.onClose(() => streams.delete(to))
+    streams.set(to, created)
+    return created
   }
 
   return {

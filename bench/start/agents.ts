@@ -97,12 +97,12 @@ export async function startAgents({ places, image, folder }: Site): Promise<Agen
 }
 
 /** Returns the path of its command. */
-async function unpackAgent(folder: string): Promise<string> {
-  const { packed } = await packageAgent(folder, undefined, () => undefined)
+async function unpackAgent(directory: string): Promise<string> {
+  const { packed } = await packageAgent(directory, undefined, () => undefined)
   const tar = packed.find(({ platform }) => platform === `linux-${process.arch}`)?.tar
   if (!tar) throw new Error(`no agent is packed for ${process.arch}`)
-  await extract({ file: tar, cwd: folder, strip: 1 })
-  return path.join(folder, 'bin/submarine')
+  await extract({ file: tar, cwd: directory, strip: 1 })
+  return path.join(directory, 'bin/submarine')
 }
 
 function spawnAgent(

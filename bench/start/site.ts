@@ -37,24 +37,24 @@ export interface Site {
 export async function openSite(): Promise<Site> {
   // A Swarm asks a registry for an image that is there already, and waits long where there is none: that would not be fair.
   process.env['DOCKER_SERVICE_PREFER_OFFLINE_IMAGE'] = '1'
-  const folder = await mkdtemp('/tmp/s-')
+  const directory = await mkdtemp('/tmp/s-')
   const lan = await startLan(3)
   const places: Place[] = []
   const stop = async () => {
     for (const { engine } of places) await engine.stop()
     await lan.stop()
-    await rm(folder, { recursive: true, force: true, maxRetries: 10 })
+    await rm(directory, { recursive: true, force: true, maxRetries: 10 })
   }
   try {
     let image = ''
     for (const [at, host] of lan.hosts.entries()) {
-      const engine = await startEngine({ root: `${folder}/${at}`, host })
+      const engine = await startEngine({ root: `${directory}/${at}`, host })
       places.push({ host, engine })
       image = (await loadBaseImage(engine.docker)).tag
     }
     const starts = watchStarts(places)
     for (const at of places.keys()) await starts.follow(at)
-    return { places, starts, image, folder, stop }
+    return { places, starts, image, folder: directory, stop }
   } catch (error) {
     await stop()
     throw error
@@ -81,7 +81,7 @@ function watchStarts(places: readonly Place[]): Starts {
     const stage = event.Action as Stage
     if (stage === 'start') placed.set(key, place)
     if (!seen[stage].has(key) || stage === 'start') seen[stage].set(key, event.timeNano / 1e6)
-    for (const look of waiting) look()
+    for (const check of waiting) check()
   }
   /** The last of them: a Swarm gives a task that it starts elsewhere a new name below its service's. */
   const find = (stage: Stage, name: string) =>
@@ -94,19 +94,19 @@ function watchStarts(places: readonly Place[]): Starts {
   return {
     when: (stage, key, timeoutMs = 120_000) =>
       new Promise((resolve, reject) => {
-        const look = () => {
+        const check = () => {
           const found = find(stage, key)
           if (!found) return
-          waiting.delete(look)
+          waiting.delete(check)
           clearTimeout(timer)
           resolve(found[1])
         }
         const timer = setTimeout(() => {
-          waiting.delete(look)
+          waiting.delete(check)
           reject(new Error(`no ${stage} of ${key} within ${timeoutMs / 1000} s`))
         }, timeoutMs)
-        waiting.add(look)
-        look()
+        waiting.add(check)
+        check()
       }),
     seen: (stage, prefix) => [...seen[stage]].flatMap(([key, at]) => (key.startsWith(prefix) ? [at] : [])),
     placeOf: (key) => placed.get(find('start', key)?.[0] ?? ''),

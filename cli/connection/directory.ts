@@ -7,14 +7,14 @@ import { UsageError } from '../failure.ts'
  * returns in places such as /proc.
  */
 export async function makeDirectory(given: string, mode = 0o777): Promise<void> {
-  const folder = path.resolve(given)
-  const found = await stat(folder).catch(() => undefined)
+  const directory = path.resolve(given)
+  const found = await stat(directory).catch(() => undefined)
   if (found?.isDirectory()) return
-  if (found) throw new UsageError(`${folder} is not a directory.`, 'Choose another path.')
-  const parent = path.dirname(folder)
-  if (parent !== folder) await makeDirectory(parent, mode)
-  await mkdir(folder, { mode }).catch((error: NodeJS.ErrnoException) => {
+  if (found) throw new UsageError(`${directory} is not a directory.`, 'Choose another path.')
+  const parent = path.dirname(directory)
+  if (parent !== directory) await makeDirectory(parent, mode)
+  await mkdir(directory, { mode }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'EEXIST') return
-    throw new UsageError(`Cannot create directory ${folder} (${error.code}).`, 'Choose another path.')
+    throw new UsageError(`Cannot create directory ${directory} (${error.code}).`, 'Choose another path.')
   })
 }

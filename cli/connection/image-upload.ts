@@ -10,7 +10,7 @@ import type { Terminal } from '../terminal.ts'
 import type { Transport } from '../../onboarding/connection/transport.ts'
 
 /** How long the agent that has the upload is waited for, in ms. */
-const patienceMs = 60_000
+const uploadTimeoutMs = 60_000
 const probeMs = 3000
 
 /** Imports an archive through one agent, continuing an earlier upload of the same file. Shows progress on stderr. */
@@ -23,7 +23,7 @@ export async function importImageFile(
   const file = await openAsBlob(path)
   const id = await imageUploadId(file, (await stat(path)).mtimeMs)
   let line = new ProgressLine(terminal, 'Uploading')
-  const say = (text: string) => {
+  const printLine = (text: string) => {
     line.clear()
     terminal.err(`${text}\n`)
     line = new ProgressLine(terminal, 'Uploading')
@@ -31,20 +31,20 @@ export async function importImageFile(
   let isSent = false
   const onProgress = (bytes: number) => {
     if (bytes < file.size) line.update(bytes, file.size)
-    else if (!isSent) say('Upload complete. Unpacking the image and storing a replica …')
+    else if (!isSent) printLine('Upload complete. Unpacking the image and storing a replica …')
     isSent = bytes >= file.size
   }
-  const onRestart = () => say('The agent has lost the upload. Sending it again.')
+  const onRestart = () => printLine('The agent has lost the upload. Sending it again.')
   const options = { id, name, onProgress, onRestart }
   // A small file is not worth looking for on other agents.
   if (file.size <= imagePartBytes) return uploadImage(createClient(transport.send), file, options)
   try {
     for (let lost: string | undefined; ;) {
       const { origin, bytes } = await agentWithMost(transport, id)
-      if (lost && !bytes) say(`${lost} is not responding. Starting the upload again on ${origin}.`)
-      if (bytes) say(`Resuming the upload at ${formatBytes(bytes)} of ${formatBytes(file.size)}.`)
+      if (lost && !bytes) printLine(`${lost} is not responding. Starting the upload again on ${origin}.`)
+      if (bytes) printLine(`Resuming the upload at ${formatBytes(bytes)} of ${formatBytes(file.size)}.`)
       try {
-        return await uploadImage(createClient(transport.sendTo(origin, patienceMs)), file, options)
+        return await uploadImage(createClient(transport.sendTo(origin, uploadTimeoutMs)), file, options)
       } catch (error) {
         if (!(error instanceof ProblemError) || error.code !== 'no_leader') throw error
         const hint = 'Run the command again to resume the upload.'

@@ -25,16 +25,16 @@ export interface Target {
 }
 
 /**
- * Connects using the SUBMARINE_* variables, or else the named or current context. `laterPatienceMs` is the retry
+ * Connects using the SUBMARINE_* variables, or else the named or current context. `laterTimeoutMs` is the retry
  * timeout once an agent has responded; SUBMARINE_PATIENCE_SECONDS overrides it.
  */
 export async function openConnection(
   terminal: Terminal,
   context?: string,
-  laterPatienceMs?: number,
+  laterTimeoutMs?: number,
 ): Promise<Connection> {
   const target = await resolveTarget(terminal, await loadConfig(terminal), context)
-  return connect(terminal, target, laterPatienceMs)
+  return connect(terminal, target, laterTimeoutMs)
 }
 
 export function connect(terminal: Terminal, target: Target, laterPatienceMs?: number): Connection {

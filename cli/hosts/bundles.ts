@@ -25,17 +25,19 @@ export async function bundlesFor(terminal: Terminal, options: BundleOptions): Pr
   const dist = path.join(source, 'dist')
   let files = options.bundle?.map((file) => path.resolve(terminal.cwd, file))
   if (files === undefined) {
-    const folders = isSource ? [dist] : [path.dirname(process.execPath), import.meta.dirname, terminal.cwd]
-    let found = await findBundles(folders)
+    const directories = isSource
+      ? [dist]
+      : [path.dirname(process.execPath), import.meta.dirname, terminal.cwd]
+    let found = await findBundles(directories)
     if (found.size === 0 && isSource) {
       terminal.err('Building the agent package (npm run package:agent) …\n')
-      const made = spawnSync(process.execPath, [path.join(source, 'test/run.js'), packager], {
+      const result = spawnSync(process.execPath, [path.join(source, 'test/run.js'), packager], {
         cwd: source,
         stdio: ['ignore', 'ignore', 'inherit'],
       })
-      if (made.status !== 0)
+      if (result.status !== 0)
         throw new UsageError('Failed to build the agent package.', 'See the output above.')
-      found = await findBundles(folders)
+      found = await findBundles(directories)
     }
     files = [...found.values()]
   }

@@ -30,8 +30,8 @@ export async function firstLogin(
   chosen: string | undefined,
 ): Promise<void> {
   const { cluster, password } = created
-  const kept = await savedLogin(terminal, cluster.id)
-  const context = kept ?? (await logIn(terminal, created))
+  const saved = await savedLogin(terminal, cluster.id)
+  const context = saved ?? (await logIn(terminal, created))
   if (chosen === undefined) {
     // The summary repeats it, but a host that fails to join ends the command before the summary.
     terminal.err(`Password for admin: ${password}\n`)
@@ -42,7 +42,7 @@ export async function firstLogin(
     .call('me.set_password', { body: { old: password, new: chosen } })
     .catch((error: unknown) => {
       // An earlier run already changed the password.
-      if (!kept || !(error instanceof ProblemError) || error.code !== 'bad_credentials') throw error
+      if (!saved || !(error instanceof ProblemError) || error.code !== 'bad_credentials') throw error
     })
     .finally(() => transport.close())
 }

@@ -92,10 +92,10 @@ export async function createAll(
     const checks = done ? [] : await runPreflight(terminal, first, { platforms: wanted.platforms }, options)
     for (const host of rest) checks.push(...(await runPreflight(terminal, host, wanted, options)))
     requireChecksPassed(checks, options.ignore ?? [])
-    const told: { created?: CreatedCluster } = {}
+    const result: { created?: CreatedCluster } = {}
     const logIn = async (created: CreatedCluster) => {
       await firstLogin(terminal, created, password)
-      told.created = created
+      result.created = created
     }
     const installFirst = (mode: InstallMode) => installAgent(terminal, first, { bundles, mode })
     const founder = done
@@ -110,7 +110,7 @@ export async function createAll(
       origin: `https://${founder.address}`,
       ssh,
       ca_sha256: readCa(ca, `Context ${name}`).sha256,
-      password: password === undefined ? (told.created?.password ?? null) : null,
+      password: password === undefined ? (result.created?.password ?? null) : null,
       nodes: [founder, ...others],
     }
   })

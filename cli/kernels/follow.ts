@@ -29,15 +29,17 @@ export async function followBuild(
 ): Promise<Experiment> {
   const build = await client.call('experiments.get', { params: { experiment: id }, signal })
   if (isFinal(build.state)) return build
-  const say = (text: string) => terminal.err(`${terminal.paint('dim', `${build.name} | ${plain(text)}`)}\n`)
+  const printLine = (text: string) =>
+    terminal.err(`${terminal.paint('dim', `${build.name} | ${plain(text)}`)}\n`)
   terminal.err(`Building kernel ${build.name} (${id}). Later runs reuse it.\n`)
   let shown: string | undefined
   const show = ({ state, tasks: [task] }: Experiment) => {
-    if (!isFinal(state) && task?.reason && task.reason.code !== shown) say(task.reason.message)
+    if (!isFinal(state) && task?.reason && task.reason.code !== shown) printLine(task.reason.message)
     shown = task?.reason?.code
   }
   const printLog = async () => {
-    for await (const { text } of readLogs(client, build, { follow: true }, signal)) if (text.trim()) say(text)
+    for await (const { text } of readLogs(client, build, { follow: true }, signal))
+      if (text.trim()) printLine(text)
   }
   const [ended] = await Promise.all([pollExperiment(client, id, show, signal), printLog()])
   return ended

@@ -9,10 +9,10 @@ const percent = (value: number) => `${Math.round(value)}%`
 const meanAndPeak = (
   measured: Measured | undefined,
   text: (value: number) => string,
-  asked: string | undefined,
+  requested: string | undefined,
 ): string =>
   measured
-    ? `${text(measured.mean)} avg, ${text(measured.peak)} peak${asked === undefined ? '' : ` of ${asked}`}`
+    ? `${text(measured.mean)} avg, ${text(measured.peak)} peak${requested === undefined ? '' : ` of ${requested}`}`
     : '-'
 
 /** Formats each task's measured resource usage next to its request. */

@@ -47,7 +47,7 @@ export class RunStatus {
   readonly show = (experiment: Experiment): void => {
     const line = stateLine(experiment)
     // An array has many task changes that produce the same line.
-    if (line !== this.#stateLine) this.#say(line)
+    if (line !== this.#stateLine) this.#printLine(line)
     this.#stateLine = line
     this.#showStep(experiment)
     if (experiment.state === 'Queued') this.#showPosition(experiment.id).catch(() => undefined)
@@ -77,7 +77,7 @@ export class RunStatus {
       this.#step?.progress.clear()
       this.#step = undefined
     } else if (reason.code !== this.#step?.code) {
-      this.#say(`${id}: ${plain(reason.message)}`)
+      this.#printLine(`${id}: ${plain(reason.message)}`)
       this.#step = { code: reason.code, began: Date.now(), progress: new ProgressLine(this.#direct, id) }
     } else if (!this.#held) {
       const elapsed = formatDuration(Math.ceil((Date.now() - this.#step.began) / 1000))
@@ -90,11 +90,12 @@ export class RunStatus {
     this.#position.askedAt = Date.now()
     const request = { params: { experiment: id }, signal: this.#closed.signal }
     const { position } = await this.#client.call('experiments.explanation', request)
-    if (position !== null && position !== this.#position.value) this.#say(`${id}: Queue position ${position}`)
+    if (position !== null && position !== this.#position.value)
+      this.#printLine(`${id}: Queue position ${position}`)
     this.#position.value = position ?? 0
   }
 
-  #say(line: string): void {
+  #printLine(line: string): void {
     this.terminal.err(`${this.terminal.paint('dim', line)}\n`)
   }
 

@@ -12,4 +12,4 @@ const controlSequences = new RegExp(`(${colour}|${restart}|\\r(?=\\n))|${mislead
  * spaces.
  */
 export const sanitize = (text: string): string =>
-  text.replaceAll(controlSequences, (_, kept: string | undefined) => kept ?? ' ')
+  text.replaceAll(controlSequences, (_, allowed: string | undefined) => allowed ?? ' ')

@@ -3,8 +3,8 @@ import ignore from 'ignore'
 import { describe, expect, it } from 'vitest'
 import { UploadRules } from '../../contract/workload/upload-rules.ts'
 
-const readIgnores = (text: string) => (at: string, isFolder: boolean) =>
-  new UploadRules('', text).exclusion(at, isFolder) !== undefined
+const readIgnores = (text: string) => (at: string, isDirectory: boolean) =>
+  new UploadRules('', text).exclusion(at, isDirectory) !== undefined
 
 describe('ignore rules', () => {
   it.each([

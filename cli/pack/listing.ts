@@ -104,9 +104,9 @@ function orElse<T>(fallback: T, read: () => T): T {
   }
 }
 
-/** Whether `file` is `folder` or lies below it. */
-function isInside(folder: string, file: string): boolean {
-  const relative = path.relative(folder, file)
+/** Whether `file` is `directory` or lies below it. */
+function isInside(directory: string, file: string): boolean {
+  const relative = path.relative(directory, file)
   return relative !== '..' && !relative.startsWith(`..${path.sep}`) && !path.isAbsolute(relative)
 }
 

@@ -104,10 +104,10 @@ export const runCli = (args: readonly string[], options: Options = {}): Promise<
 
 /** Starts a cluster of agent doubles and writes a CLI configuration file that is logged in to it. */
 export async function signedInCluster(agents = 1) {
-  const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-cli-'))
+  const directory = await mkdtemp(path.join(os.tmpdir(), 'submarine-cli-'))
   const cluster = new DoubleCluster(await makeAuthority())
   for (let i = 0; i < agents; i++) await DoubleAgent.start(cluster)
-  const config = path.join(folder, 'config.json')
+  const config = path.join(directory, 'config.json')
   const context: Context = {
     name: 'lab',
     cluster: { id: 'c1', name: 'lab' },
@@ -121,13 +121,13 @@ export async function signedInCluster(agents = 1) {
   })
   return {
     cluster,
-    folder,
+    folder: directory,
     config,
     context,
     env: { SUBMARINE_CONFIG: config },
     remove: async () => {
       for (const agent of cluster.agents) agent.kill()
-      await rm(folder, { recursive: true, force: true })
+      await rm(directory, { recursive: true, force: true })
     },
   }
 }

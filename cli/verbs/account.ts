@@ -76,10 +76,10 @@ function readAction(text: string): Action {
   const meant = nearest(text, actions)
   if (meant) throw new InvalidArgumentError(`did you mean ${meant}?`)
   const kinds = [...new Set(actions.map((action) => action.split(':')[0] ?? ''))]
-  const said = text.split(/[:\s]/)[0] ?? ''
-  const kind = kinds.includes(said) ? said : nearest(said, kinds)
+  const firstWord = text.split(/[:\s]/)[0] ?? ''
+  const kind = kinds.includes(firstWord) ? firstWord : nearest(firstWord, kinds)
   // Users of kubectl type the verb first: `account can-i create experiment`.
-  const some = actions.filter((action) => action.startsWith(`${kind}:`) || action.endsWith(`:${said}`))
+  const some = actions.filter((action) => action.startsWith(`${kind}:`) || action.endsWith(`:${firstWord}`))
   throw new InvalidArgumentError(
     some.length
       ? `expected one of ${some.join(', ')}.`

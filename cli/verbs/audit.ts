@@ -122,7 +122,7 @@ function verifyVerb(audit: Command, tool: Tool): void {
     .argument('[file]', "Exported audit log (default: the cluster's current log)")
     .action((file: string | undefined, options: CommonOptions) => {
       const { terminal } = tool
-      const tell = (found: Verified) =>
+      const printResult = (found: Verified) =>
         print(terminal, options.output, found, () =>
           properties([
             [
@@ -132,10 +132,11 @@ function verifyVerb(audit: Command, tool: Tool): void {
             ['last digest', found.sha256 ?? '-'],
           ]),
         )
-      if (file !== undefined) return verify(createReadStream(path.resolve(terminal.cwd, file))).then(tell)
+      if (file !== undefined)
+        return verify(createReadStream(path.resolve(terminal.cwd, file))).then(printResult)
       return connected(tool, options, async ({ client }) => {
         const { body } = await client.raw('audit.export', {})
-        tell(await verify(Readable.from((body ?? []) as AsyncIterable<Uint8Array>)))
+        printResult(await verify(Readable.from((body ?? []) as AsyncIterable<Uint8Array>)))
       })
     })
 }

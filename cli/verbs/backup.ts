@@ -103,9 +103,9 @@ async function takeBackup(tool: Tool, file: string, options: BackupOptions): Pro
       `${file} already exists.`,
       'Choose another name, or use --overwrite to replace the file once the new backup is complete.',
     )
-  const folder = path.dirname(file)
-  if (!(await stat(folder).catch(() => undefined))?.isDirectory())
-    throw new UsageError(`Directory ${folder} not found.`, 'Create the directory, or choose another path.')
+  const directory = path.dirname(file)
+  if (!(await stat(directory).catch(() => undefined))?.isDirectory())
+    throw new UsageError(`Directory ${directory} not found.`, 'Create the directory, or choose another path.')
   const passphrase = await newPassphrase(terminal, options)
   const agent = await tool.loadAgent()
   const summary = await connected(tool, options, ({ client }) => save(client, agent, file, passphrase))
@@ -161,8 +161,8 @@ async function download(response: Response, draft: string): Promise<void> {
   }
 }
 
-async function syncDirectory(folder: string): Promise<void> {
-  const handle = await open(folder, 'r')
+async function syncDirectory(directory: string): Promise<void> {
+  const handle = await open(directory, 'r')
   try {
     await handle.sync()
   } finally {

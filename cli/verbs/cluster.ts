@@ -44,15 +44,15 @@ export function clusterVerbs(program: Command, tool: Tool): void {
   )
   verb(cluster, 'token', 'Create a single-use join token for a new node').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
-      const made = await client.call('joinTokens.create', {})
-      print(tool.terminal, options.output, made, () =>
+      const created = await client.call('joinTokens.create', {})
+      print(tool.terminal, options.output, created, () =>
         properties([
-          ['token', made.token],
-          ['expires', made.expires_at],
+          ['token', created.token],
+          ['expires', created.expires_at],
         ]),
       )
       tool.terminal.err(
-        `On the new host, run:\n  submarine agent start --data /var/lib/submarine --join ${made.token}\n`,
+        `On the new host, run:\n  submarine agent start --data /var/lib/submarine --join ${created.token}\n`,
       )
     }),
   )
@@ -164,8 +164,8 @@ function rotateCaVerb(cluster: Command, tool: Tool): void {
           throw new UsageError('--finish and --status cannot be used together.')
         const changing = options.finish ? 'cluster.finish_ca' : 'cluster.rotate_ca'
         const route = options.status ? 'cluster.authority' : changing
-        const authority = await client.call(route, {})
-        print(tool.terminal, options.output, authority, () => caText(authority))
+        const ca = await client.call(route, {})
+        print(tool.terminal, options.output, ca, () => caText(ca))
       }),
     )
 }

@@ -37,12 +37,12 @@ export function envVerb(program: Command, tool: Tool): void {
         // MLflow ignores the system's trust store, which may have the company CA that signed a public name.
         const trusted =
           ca ?? (origin.startsWith('https:') && (await saveCa(terminal, 'system', systemCas().join('\n'))))
-        const made = await createTemporaryToken(client, tracking)
-        if (!made)
+        const created = await createTemporaryToken(client, tracking)
+        if (!created)
           terminal.err('warning: Cannot create a token, so the variables include your current one.\n')
         const variables = {
           MLFLOW_TRACKING_URI: `${origin}/mlflow`,
-          MLFLOW_TRACKING_TOKEN: made?.token ?? transport.token ?? '',
+          MLFLOW_TRACKING_TOKEN: created?.token ?? transport.token ?? '',
           ...(trusted && { MLFLOW_TRACKING_SERVER_CERT_PATH: trusted }),
           MLFLOW_DISABLE_TELEMETRY: 'true',
         }

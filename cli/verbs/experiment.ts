@@ -88,9 +88,9 @@ function submitVerb(experiment: Command, tool: Tool): void {
 async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
   const { terminal } = tool
   const spec = await readSpecFile(terminal, options.file)
-  const folder = options.code === undefined ? undefined : path.resolve(terminal.cwd, options.code)
+  const directory = options.code === undefined ? undefined : path.resolve(terminal.cwd, options.code)
   const listing =
-    folder === undefined ? undefined : await listDirectory(terminal, folder, options.forceUpload)
+    directory === undefined ? undefined : await listDirectory(terminal, directory, options.forceUpload)
   if (listing) showListing(terminal, listing, options)
   await connected(tool, options, async (connection) => {
     const create = (body: ExperimentInput, query: { dry_run?: '1' } = {}) =>
@@ -268,12 +268,12 @@ function editVerb(experiment: Command, tool: Tool): void {
 
 /** Tags in the submitted spec are immutable. Removing one would have no effect, so it is an error. */
 function refuseSubmitted(gone: readonly string[], { name, spec, tags }: Experiment): void {
-  const kept = gone.find(
+  const submittedTag = gone.find(
     (key) => !Object.hasOwn(tags, key) && spec.tags.some((tag) => tag === key || tag.startsWith(`${key}=`)),
   )
-  if (kept === undefined) return
+  if (submittedTag === undefined) return
   throw new UsageError(
-    `Cannot remove tag ${kept}: it is part of the submitted spec of ${name}.`,
+    `Cannot remove tag ${submittedTag}: it is part of the submitted spec of ${name}.`,
     'You can remove only tags that were added with `submarine experiment edit` or in the console.',
   )
 }

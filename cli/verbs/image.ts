@@ -61,8 +61,8 @@ function importVerb(image: Command, tool: Tool): void {
       if (!found.isFile()) throw new UsageError(`${given} is not a regular file.`, notAFile)
       await connected(tool, options, async (connection) => {
         await learnMembers(connection)
-        const made = { items: await importImageFile(terminal, connection.transport, file, options.name) }
-        print(terminal, options.output, made, () => made.items.map(importedLine).join(''))
+        const imported = { items: await importImageFile(terminal, connection.transport, file, options.name) }
+        print(terminal, options.output, imported, () => imported.items.map(importedLine).join(''))
       })
     })
 }
@@ -109,14 +109,14 @@ function pullVerb(image: Command, tool: Tool): void {
     .option('--wait', 'Show progress and wait until all pulls have finished')
     .action((name: string, options: OnNodes & { wait?: boolean }) =>
       connected(tool, options, async ({ client }) => {
-        const asked = await client.call('images.pull', { body: { image: name, nodes: options.node } })
-        if (options.wait) await waitForPull(terminal, client, name, asked.nodes)
+        const pull = await client.call('images.pull', { body: { image: name, nodes: options.node } })
+        if (options.wait) await waitForPull(terminal, client, name, pull.nodes)
         print(
           terminal,
           options.output,
-          asked,
+          pull,
           () =>
-            `${plain(asked.image)}: ${options.wait ? 'ready on' : 'pull requested on'} ${plain(asked.nodes.join(', '))}${options.wait ? '' : ' (use --wait to see the result)'}\n`,
+            `${plain(pull.image)}: ${options.wait ? 'ready on' : 'pull requested on'} ${plain(pull.nodes.join(', '))}${options.wait ? '' : ' (use --wait to see the result)'}\n`,
         )
       }),
     )
@@ -128,12 +128,13 @@ async function waitForPull(terminal: Terminal, client: Client, name: string, nod
   try {
     for (;;) {
       const found = await findImage(client, name)
-      const asked = found?.nodes.filter((one) => nodes.includes(one.name)) ?? []
-      const failed = asked.find((one) => one.job?.reason)
+      const requestedNodes = found?.nodes.filter((one) => nodes.includes(one.name)) ?? []
+      const failed = requestedNodes.find((one) => one.job?.reason)
       if (failed?.job?.reason)
         throw new UsageError(`Pull failed on ${failed.name}: ${failed.job.reason.message}`)
-      if (asked.length === nodes.length && asked.every((one) => one.engine && !one.job)) return
-      const [bytes, total] = sums(asked.map(({ pull }) => pull))
+      if (requestedNodes.length === nodes.length && requestedNodes.every((one) => one.engine && !one.job))
+        return
+      const [bytes, total] = sums(requestedNodes.map(({ pull }) => pull))
       if (total > 0) progress.update(bytes, total)
       await new Promise((resolve) => setTimeout(resolve, 1000))
     }
@@ -217,8 +218,8 @@ function policyVerb(image: Command, tool: Tool): void {
           engine_unused_seconds: engineUnused === undefined ? before.engine_unused_seconds : engineUnused,
           cluster_unused_seconds: clusterUnused === undefined ? before.cluster_unused_seconds : clusterUnused,
         }
-        const asked = engineUnused !== undefined || clusterUnused !== undefined
-        const policy = asked ? await client.call('imagePolicy.set', { body }) : before
+        const hasChanges = engineUnused !== undefined || clusterUnused !== undefined
+        const policy = hasChanges ? await client.call('imagePolicy.set', { body }) : before
         const words = (seconds: number | null) =>
           seconds === null ? 'never removed' : `removed after ${formatDuration(seconds)}`
         print(terminal, options.output, policy, () =>

@@ -126,32 +126,32 @@ async function login(tool: Tool, address: string | undefined, options: LoginOpti
           hint: "Ask your admin for the cluster's CA certificate or fingerprint. For the CA of a reverse proxy, set NODE_EXTRA_CA_CERTS instead of --ca.",
         },
       )
-    const signedIn = await (options.provider === undefined
+    const loginReply = await (options.provider === undefined
       ? client.call('login.create', { body: { user, password } })
       : logInWithBrowser(terminal, client, options.provider))
-    const authenticated = connect(terminal, { ...target, token: signedIn.token })
+    const authenticated = connect(terminal, { ...target, token: loginReply.token })
     const origins = await originsFor(authenticated.client, {
       terminal,
       password,
-      once: signedIn.must_change === true,
+      once: loginReply.must_change === true,
     }).finally(() => authenticated.transport.close())
     const config = await loadConfig(terminal)
-    const again = before && (before.user ?? signedIn.user) === signedIn.user ? before.name : undefined
+    const again = before && (before.user ?? loginReply.user) === loginReply.user ? before.name : undefined
     const context: Context = {
-      name: options.name ?? again ?? defaultContextName(config, version.cluster.name, signedIn.user),
+      name: options.name ?? again ?? defaultContextName(config, version.cluster.name, loginReply.user),
       cluster: version.cluster,
       addresses: [...new Set([...addresses, ...origins])],
       ca: authority.pem,
       ssh: target.ssh,
       public_origin: authority.public_origin,
-      user: signedIn.user,
-      token: signedIn.token,
-      expires_at: signedIn.expires_at,
+      user: loginReply.user,
+      token: loginReply.token,
+      expires_at: loginReply.expires_at,
     }
     await saveConfig(terminal, withContext(config, context))
     const { token: _token, ...shown } = context
     print(terminal, options.output, shown, () => '')
-    terminal.err(`Logged in to ${plain(context.cluster.name)} as ${plain(signedIn.user)}.\n`)
+    terminal.err(`Logged in to ${plain(context.cluster.name)} as ${plain(loginReply.user)}.\n`)
     if (context.name !== (options.name ?? again ?? context.cluster.name))
       terminal.err(
         `Saved as context ${plain(context.name)}, because another user is logged in too. Switch with \`submarine context use\`.\n`,

@@ -14,11 +14,11 @@ export function monitoringVerbs(cluster: Command, tool: Tool): void {
           await client.call('monitorTokens.revoke', {})
           return print(tool.terminal, options.output, { revoked: true }, () => 'All monitor tokens revoked\n')
         }
-        const made = await client.call('monitorTokens.create', { query: { days: options.days } })
-        return print(tool.terminal, options.output, made, () =>
+        const created = await client.call('monitorTokens.create', { query: { days: options.days } })
+        return print(tool.terminal, options.output, created, () =>
           properties([
-            ['token', made.token],
-            ['expires', made.expires_at],
+            ['token', created.token],
+            ['expires', created.expires_at],
           ]),
         )
       }),

@@ -69,8 +69,8 @@ async function show(
 
 function asText({ paint }: Terminal, { time, level, message, about, stack }: AgentLogLine): string {
   const bad = level === 'error' || level === 'fatal'
-  const said = `${level.toUpperCase().padEnd(5)} ${plain(message)}`
-  const shown = bad ? paint('red', said) : level === 'warn' ? paint('yellow', said) : said
+  const text = `${level.toUpperCase().padEnd(5)} ${plain(message)}`
+  const shown = bad ? paint('red', text) : level === 'warn' ? paint('yellow', text) : text
   const trace = bad && stack ? `${sanitize(stack).replace(/^/gm, '    ')}\n` : ''
   return `${paint('dim', localTime(time))} ${shown}${paint('dim', about && ` ${plain(about)}`)}\n${trace}`
 }

@@ -94,12 +94,10 @@ async function restore(tool: Tool, file: string, options: RestoreOptions): Promi
   )
 }
 
-const nextSteps = (data: string, sameAuthority: boolean) =>
+const nextSteps = (data: string, sameCa: boolean) =>
   `Next, start the agent with your usual options:\n  submarine agent start --data ${data}\n` +
   'Then join each other host with an empty data directory and a token from `submarine cluster token`.\n' +
-  (sameAuthority
-    ? ''
-    : 'The cluster has a new CA. Log in again in the console and with `submarine login HOST`.\n')
+  (sameCa ? '' : 'The cluster has a new CA. Log in again in the console and with `submarine login HOST`.\n')
 
 function restoredText(restored: Restored): string {
   const { cluster } = restored

@@ -53,10 +53,10 @@ export function rerunVerb(experiment: Command, tool: Tool): void {
         const limits = definedFields({ resources, timeout: options.timeout })
         const changed = merge(input, { ...schedulingOf(options), ...limits }) as ExperimentInput
         const body = await withDownloads(tool.terminal, connection.client, changed)
-        const made = await connection.client.call('experiments.create', { body })
-        await follow(tool.terminal, connection, made, {
+        const created = await connection.client.call('experiments.create', { body })
+        await follow(tool.terminal, connection, created, {
           ...options,
-          detach: !options.wait && !made.spec.interactive,
+          detach: !options.wait && !created.spec.interactive,
         })
       }),
     )

@@ -216,9 +216,11 @@ export function demoVerb(program: Command, tool: Tool): void {
 async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): Promise<void> {
   const { terminal } = tool
   await connected(tool, options, async ({ client }) => {
-    const made = await client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
-    print(terminal, options.output, made, () =>
-      made.plan ? explanationText(terminal, made.plan, made.tasks.length) : `${made.name} is valid.\n`,
+    const preview = await client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
+    print(terminal, options.output, preview, () =>
+      preview.plan
+        ? explanationText(terminal, preview.plan, preview.tasks.length)
+        : `${preview.name} is valid.\n`,
     )
   })
 }
@@ -251,9 +253,9 @@ export function specOf(terminal: Terminal, command: string[], options: RunOption
 }
 
 /** Derives a name from the last part of a path, replacing invalid characters with "-". */
-export function nameFrom(folder: string): string {
+export function nameFrom(directory: string): string {
   const name = path
-    .basename(folder)
+    .basename(directory)
     .replaceAll(/[^A-Za-z0-9._-]+/g, '-')
     .slice(0, 63)
     .replaceAll(/^[._-]+|[._-]+$/g, '')

@@ -29,8 +29,8 @@ export function teamVerbs(program: Command, tool: Tool): void {
     .action((name: string, { description, group: groups, ...options }: TeamOptions) =>
       connected(tool, options, async ({ client }) => {
         const body = { ...(description === undefined ? {} : { description }), ...(groups ? { groups } : {}) }
-        const made = await client.call('teams.put', { params: { team: name }, body })
-        print(terminal, options.output, made, () => teamDetails(made))
+        const created = await client.call('teams.put', { params: { team: name }, body })
+        print(terminal, options.output, created, () => teamDetails(created))
       }),
     )
   memberVerbs(team, tool)
@@ -58,8 +58,8 @@ function memberVerbs(team: Command, tool: Tool): void {
     (name: string, user: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         await client.call('teams.remove_member', { params: { team: name, user } })
-        const said = { team: name, user, removed: true }
-        print(terminal, options.output, said, () => `${plain(user)} removed from ${plain(name)}\n`)
+        const result = { team: name, user, removed: true }
+        print(terminal, options.output, result, () => `${plain(user)} removed from ${plain(name)}\n`)
       }),
   )
 }

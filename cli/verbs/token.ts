@@ -47,12 +47,12 @@ export function tokenVerbs(parent: Command, tool: Tool): void {
 export function printNewToken(
   terminal: Terminal,
   options: CommonOptions,
-  made: MadeToken,
+  created: MadeToken,
   noun: string,
 ): void {
-  print(terminal, options.output, made, () => `${made.token}\n`)
+  print(terminal, options.output, created, () => `${created.token}\n`)
   terminal.err(
-    `Copy the ${noun} now; it will not be shown again. ID: ${made.id}, expires: ${made.expires_at}\n`,
+    `Copy the ${noun} now; it will not be shown again. ID: ${created.id}, expires: ${created.expires_at}\n`,
   )
 }
 

@@ -94,13 +94,13 @@ function importVerb(upgrade: Command, tool: Tool): void {
         const [blob, progress] = [await openAsBlob(file), new ProgressLine(terminal, 'Uploading')]
         const body = withReadProgress(blob, (bytes) => progress.update(bytes, blob.size))
         const response = await client.raw('releases.import', {}, body).finally(() => progress.clear())
-        const made = (await response.json()) as CallOutput<'releases.import'>
+        const imported = (await response.json()) as CallOutput<'releases.import'>
         print(
           terminal,
           options.output,
-          made,
+          imported,
           () =>
-            `${plain(made.version)}: ${counted(made.files.length, 'file')}, ${formatBytes(made.bytes)} on ${counted(made.copies, 'node')}\n`,
+            `${plain(imported.version)}: ${counted(imported.files.length, 'file')}, ${formatBytes(imported.bytes)} on ${counted(imported.copies, 'node')}\n`,
         )
       })
     })
@@ -114,11 +114,11 @@ async function act(
   const { terminal } = tool
   await connected(tool, options, async ({ client }) => {
     let now = await change(client)
-    let said = ''
+    let lastLine = ''
     while (options.wait && now.state === 'running') {
       const line = now.message ?? ''
-      if (line && line !== said) terminal.err(`${plain(line)}\n`)
-      said = line
+      if (line && line !== lastLine) terminal.err(`${plain(line)}\n`)
+      lastLine = line
       await pause(1000)
       now = await client.call('upgrade.get', {})
     }

@@ -68,8 +68,13 @@ function createAndEdit(user: Command, tool: Tool): void {
       connected(tool, options, async ({ client }) => {
         const password = options.passwordStdin ? { password: await readLine(terminal) } : {}
         const body = { name, ...profileOf(options), source: options.source, ...password }
-        const made = await client.call('users.create', { body })
-        print(terminal, options.output, made, () => userDetails(made) + oneTime(made.one_time_password))
+        const created = await client.call('users.create', { body })
+        print(
+          terminal,
+          options.output,
+          created,
+          () => userDetails(created) + oneTime(created.one_time_password),
+        )
       }),
     )
   withProfile(verb(user, 'edit <name>', "Edit a user's role or profile")).action(
@@ -86,8 +91,8 @@ function createAndEdit(user: Command, tool: Tool): void {
     "Reset a user's password\n\nGenerates a one-time password and revokes the user's logins.",
   ).action((name: string, options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
-      const made = await client.call('users.reset_password', { params: { user: name } })
-      print(terminal, options.output, { user: name, ...made }, () => oneTime(made.one_time_password))
+      const result = await client.call('users.reset_password', { params: { user: name } })
+      print(terminal, options.output, { user: name, ...result }, () => oneTime(result.one_time_password))
     }),
   )
 }

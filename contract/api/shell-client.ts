@@ -14,7 +14,7 @@ export interface ShellOptions {
 }
 
 /** How long to retry. The node closes a shell after a minute without a client. */
-const patienceMs = 50_000
+const retryTimeoutMs = 50_000
 const pauseMs = 500
 /** The maximum input per request, in bytes. */
 const mostAtOnce = 512 * 1024
@@ -129,7 +129,7 @@ export class ShellConnection {
     return all.subarray(0, mostAtOnce)
   }
 
-  /** Retries a request during elections, agent restarts and lost connections, for up to `patienceMs`. */
+  /** Retries a request during elections, agent restarts and lost connections, for up to `retryTimeoutMs`. */
   async #persist<T>(ask: () => Promise<T>): Promise<T> {
     const { onConnected } = this.#options
     for (let since: number | undefined; ;)
@@ -141,7 +141,7 @@ export class ShellConnection {
         if (this.#over.signal.aborted || !mayPass(error)) throw error
         if (since === undefined) onConnected?.(false)
         since ??= Date.now()
-        if (Date.now() - since > patienceMs) throw error
+        if (Date.now() - since > retryTimeoutMs) throw error
         await pause(pauseMs, this.#over.signal)
       }
   }

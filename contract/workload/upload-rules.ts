@@ -11,7 +11,7 @@ export const toolFolders = [
   '.mypy_cache',
 ]
 /** Directories of private keys. No ignore file can bring them back. */
-const keyFolders = ['.ssh', '.gnupg']
+const keyDirectories = ['.ssh', '.gnupg']
 /** Files that usually hold credentials, as gitignore patterns. A `.submarineignore` can bring them back. */
 const credentialFiles = [
   '.env',
@@ -55,18 +55,18 @@ export class UploadRules {
     this.#own = own
     this.#git = git
     // The directory itself is uploaded even if the repository around it ignores it.
-    const opened = parentsOf(base).map((folder) => `!/${escaped(folder)}`)
+    const opened = parentsOf(base).map((directory) => `!/${escaped(directory)}`)
     this.#rules = ignore({ ignorecase: ignoreCase, allowRelativePaths: true })
     this.#add([...git, ...opened, ...patternsIn(base, credentialFiles)])
     for (const pattern of patternsIn(base, own)) this.#addOwn(pattern)
   }
 
   /** These rules plus the `.gitignore` of a directory, which is "" or ends in "/". */
-  withGitignore(folder: string, text: string): UploadRules {
+  withGitignore(directory: string, text: string): UploadRules {
     return new UploadRules(
       this.#base,
       this.#own,
-      [...this.#git, ...patternsIn(folder, text)],
+      [...this.#git, ...patternsIn(directory, text)],
       this.#ignoreCase,
     )
   }
@@ -76,12 +76,12 @@ export class UploadRules {
     return !!new UploadRules(this.#base, '', this.#git, this.#ignoreCase).exclusion(directory, true)
   }
 
-  exclusion(path: string, isFolder: boolean): Exclusion | undefined {
+  exclusion(path: string, isDirectory: boolean): Exclusion | undefined {
     const inside = path.slice(this.#base.length)
     const parts = inside.split('/')
     if (parts.some((part) => toolFolders.includes(part))) return 'tool'
-    if (parts.some((part) => keyFolders.includes(part))) return 'key'
-    const end = isFolder ? '/' : ''
+    if (parts.some((part) => keyDirectories.includes(part))) return 'key'
+    const end = isDirectory ? '/' : ''
     this.#candidates ??= new RegExp([...this.#fragments].join('|'), this.#ignoreCase ? 'i' : '')
     if (!this.#candidates.test(path) || !this.#rules.ignores(path + end)) return undefined
     return credentials.ignores(`_/${inside}${end}`) ? 'credentials' : 'ignored'
@@ -90,8 +90,8 @@ export class UploadRules {
   /** Unlike git, `!data/labels.csv` works although `data/` is ignored. */
   #addOwn(pattern: string): void {
     const literal = /^!\/([^*?[\\]*\/)./.exec(pattern)?.[1] ?? ''
-    for (const folder of parentsOf(literal))
-      if (this.#rules.ignores(folder)) this.#add([`!/${folder}`, `/${folder}*`])
+    for (const directory of parentsOf(literal))
+      if (this.#rules.ignores(directory)) this.#add([`!/${directory}`, `/${directory}*`])
     this.#add([pattern])
     // `!data/**` is meant for the data, so a credential file needs a pattern that names it.
     if (/^!.*\/\*+$/.test(pattern)) this.#add(patternsIn(this.#base, credentialFiles))
@@ -118,13 +118,13 @@ function fragmentOf(pattern: string): string {
 }
 
 /** `a/b/` gives `a/` and `a/b/`. */
-const parentsOf = (folder: string) =>
-  [...folder.matchAll(/\//g)].map(({ index }) => folder.slice(0, index + 1))
+const parentsOf = (directory: string) =>
+  [...directory.matchAll(/\//g)].map(({ index }) => directory.slice(0, index + 1))
 
-const escaped = (folder: string) => folder.replaceAll(/[*?[\]\\]/g, '\\$&')
+const escaped = (directory: string) => directory.replaceAll(/[*?[\]\\]/g, '\\$&')
 
-/** The patterns of an ignore file in `folder`, rewritten to start at the root. */
-function patternsIn(folder: string, text: string): string[] {
+/** The patterns of an ignore file in `directory`, rewritten to start at the root. */
+function patternsIn(directory: string, text: string): string[] {
   return text
     .replace(/^\uFEFF/, '')
     .split(/\r?\n/)
@@ -132,7 +132,7 @@ function patternsIn(folder: string, text: string): string[] {
       const [, not = '', glob = ''] = /^(?!#)(!?)(?:\\(?=[#!]))?(.*)$/.exec(line) ?? []
       if (!glob.trim()) return []
       const isAnchored = glob.trimEnd().slice(0, -1).includes('/')
-      return `${not}/${escaped(folder)}${isAnchored ? glob.replace(/^\//, '') : `**/${glob}`}`
+      return `${not}/${escaped(directory)}${isAnchored ? glob.replace(/^\//, '') : `**/${glob}`}`
     })
 }
 

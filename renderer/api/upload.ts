@@ -4,14 +4,14 @@ import { t } from '../messages/api.ts'
 
 /** Returns a `Send` that reports upload progress in bytes, which `fetch` cannot do. */
 export const sendWithProgress =
-  (told: (bytes: number) => void): Send =>
+  (onProgress: (bytes: number) => void): Send =>
   (path, init) =>
     new Promise((resolve, reject) => {
       const request = new XMLHttpRequest()
       request.open(init.method ?? 'GET', path)
       for (const [name, value] of new Headers(init.headers)) request.setRequestHeader(name, value)
       request.responseType = 'text'
-      request.upload.onprogress = ({ loaded }) => told(loaded)
+      request.upload.onprogress = ({ loaded }) => onProgress(loaded)
       request.onload = () =>
         resolve(
           new Response(request.status === 204 ? null : request.responseText, { status: request.status }),

@@ -58,10 +58,10 @@ export function href<K extends PageName>(
 
 /** Returns the page and parameters for a URL path, or undefined if no page matches. */
 export function match(pathname: string): Place | undefined {
-  const asked = split(pathname)
+  const segments = split(pathname)
   // Literal paths stand before those with parameters in the table, so `/experiments/new` is never an id.
   for (const page of Object.keys(paths) as PageName[]) {
-    const params = matchParts(split(paths[page]), asked)
+    const params = matchParts(split(paths[page]), segments)
     if (params) return { page, params }
   }
   return undefined
@@ -69,12 +69,12 @@ export function match(pathname: string): Place | undefined {
 
 function matchParts(
   pattern: readonly string[],
-  asked: readonly string[],
+  segments: readonly string[],
 ): Record<string, string> | undefined {
-  if (pattern.length !== asked.length) return undefined
+  if (pattern.length !== segments.length) return undefined
   const params: Record<string, string> = {}
   for (const [at, part] of pattern.entries()) {
-    const given = asked[at] ?? ''
+    const given = segments[at] ?? ''
     if (part.startsWith('{')) {
       const value = decode(given)
       if (!value) return undefined

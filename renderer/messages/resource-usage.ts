@@ -20,11 +20,11 @@ export const t = texts({
     (busy) => `GPU 平均利用率仅为 ${busy}，可考虑减少申请的 GPU。`,
   ],
   fewerCpus: [
-    (peak: string, asked: string) => `Peak CPU usage was ${peak} of the ${asked} CPUs requested.`,
-    (peak, asked) => `申请了 ${asked} 核 CPU，峰值用量为 ${peak} 核。`,
+    (peak: string, requested: string) => `Peak CPU usage was ${peak} of the ${requested} CPUs requested.`,
+    (peak, requested) => `申请了 ${requested} 核 CPU，峰值用量为 ${peak} 核。`,
   ],
   lessMemory: [
-    (peak: string, asked: string) => `Peak memory usage was ${peak} of the ${asked} requested.`,
-    (peak, asked) => `申请了 ${asked} 内存，峰值用量为 ${peak}。`,
+    (peak: string, requested: string) => `Peak memory usage was ${peak} of the ${requested} requested.`,
+    (peak, requested) => `申请了 ${requested} 内存，峰值用量为 ${peak}。`,
   ],
 })

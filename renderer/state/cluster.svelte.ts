@@ -22,7 +22,7 @@ export class ClusterState {
   #asOf = $state<number | undefined>(undefined)
   #loaded = $state(false)
   #heard = 0
-  #silentSince = $state<number | undefined>(undefined)
+  #unreachableSince = $state<number | undefined>(undefined)
   #older = $state<string | undefined>(undefined)
   #pending: WatchEvent[] = []
   #stop: AbortController | undefined
@@ -75,7 +75,7 @@ export class ClusterState {
   }
   /** When the agent last responded, in ms by the browser's clock. Undefined while connected. */
   get silentSince(): number | undefined {
-    return this.#silentSince
+    return this.#unreachableSince
   }
   get loaded(): boolean {
     return this.#loaded
@@ -139,8 +139,8 @@ export class ClusterState {
 
   #connected(now: Connection): void {
     if (now === 'live') this.#heard = Date.now()
-    if (now !== 'lost') this.#silentSince = undefined
-    else if (this.#heard) this.#silentSince ??= this.#heard
+    if (now !== 'lost') this.#unreachableSince = undefined
+    else if (this.#heard) this.#unreachableSince ??= this.#heard
     this.#connection = now
   }
 

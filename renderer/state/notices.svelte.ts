@@ -10,7 +10,7 @@ export interface Notice {
 }
 
 const shownMs = 6000
-const keptAtMost = 50
+const maxPastNotices = 50
 
 /**
  * Holds the notifications about the user's actions. Errors stay until dismissed. The history lasts until
@@ -77,7 +77,7 @@ export class Notices {
 
   #add(notice: Omit<Notice, 'id' | 'at'>): Notice {
     const added = { ...notice, id: ++this.#last, at: Date.now() }
-    this.#past = [...this.#past, added].slice(-keptAtMost)
+    this.#past = [...this.#past, added].slice(-maxPastNotices)
     this.#items = [...this.#items, added].slice(-5)
     return added
   }

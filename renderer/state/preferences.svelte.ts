@@ -41,8 +41,8 @@ export class Preferences {
 function read<K extends keyof Choices>(what: K): Choices[K] {
   const known = choices[what] as readonly string[] as readonly Choices[K][]
   try {
-    const kept = localStorage.getItem(`submarine.${what}`)
-    return known.find((value) => value === kept) ?? known[0]!
+    const saved = localStorage.getItem(`submarine.${what}`)
+    return known.find((value) => value === saved) ?? known[0]!
   } catch {
     return known[0]!
   }

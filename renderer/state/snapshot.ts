@@ -15,7 +15,7 @@ export const emptySnapshot: Snapshot = {
   events: [],
 }
 
-const eventsKept = 500
+const maxEvents = 500
 
 /** Replaces the nodes and experiments with freshly listed ones. Events are preserved. */
 export function listed(
@@ -45,7 +45,7 @@ export function applied(before: Snapshot, changes: readonly WatchEvent[]): Snaps
         break
       case 'event':
         if (!events.some((event) => event.id === change.object.id))
-          events = [change.object, ...events].slice(0, eventsKept)
+          events = [change.object, ...events].slice(0, maxEvents)
         break
       case 'usage':
         for (const { node: id, usage, ...live } of change.object) {

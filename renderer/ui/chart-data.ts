@@ -20,7 +20,7 @@ export function thin(points: Curve['points'], max: number): Curve['points'] {
   if (points.length <= max || max < 4) return points
   const stretches = Math.floor((max - 2) / 2)
   const inner = points.length - 2
-  const kept: (readonly [number, number | null])[] = [points[0]!]
+  const retained: (readonly [number, number | null])[] = [points[0]!]
   for (let at = 0; at < stretches; at++) {
     const from = 1 + Math.floor((at * inner) / stretches)
     const to = 1 + Math.floor(((at + 1) * inner) / stretches)
@@ -31,11 +31,11 @@ export function thin(points: Curve['points'], max: number): Curve['points'] {
       if ((points[i]![1] ?? -Infinity) > (points[high]![1] ?? -Infinity)) high = i
     }
     const [first, second] = low < high ? [low, high] : [high, low]
-    kept.push(points[first]!)
-    if (second !== first) kept.push(points[second]!)
+    retained.push(points[first]!)
+    if (second !== first) retained.push(points[second]!)
   }
-  kept.push(points.at(-1)!)
-  return kept
+  retained.push(points.at(-1)!)
+  return retained
 }
 
 /** All curves over one x axis, as uPlot wants them; undefined marks "no point of this curve here" and draws no gap. */
@@ -80,8 +80,8 @@ export function ticksOf(min: number, max: number, log: boolean): number[] {
 /** Returns a y range with a margin. A curve that is flat within rounding is centered, or uPlot's tick loop would never end. */
 export function withRoom(_plot: unknown, min: number | null, max: number | null): [number, number] {
   if (min === null || max === null) return [0, 1]
-  const room = max - min <= Math.abs(max) * 1e-12 ? Math.abs(max) * 0.1 || 1 : (max - min) * 0.06
-  return [min >= 0 && min - room < 0 ? 0 : min - room, max + room]
+  const padding = max - min <= Math.abs(max) * 1e-12 ? Math.abs(max) * 0.1 || 1 : (max - min) * 0.06
+  return [min >= 0 && min - padding < 0 ? 0 : min - padding, max + padding]
 }
 
 /** Drops the points whose x, in seconds since 1970, is thousands of years away. uPlot's tick loop needs valid dates to end. */

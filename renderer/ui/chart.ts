@@ -55,9 +55,9 @@ export class Chart {
   }
 
   update(curves: readonly Curve[]): void {
-    const looks = (all: readonly Curve[]) =>
+    const appearance = (all: readonly Curve[]) =>
       all.map(({ label, color, style, points }) => [label, color, style, points.length < 2].join()).join('\n')
-    const same = looks(curves) === looks(this.#curves)
+    const same = appearance(curves) === appearance(this.#curves)
     this.#curves = curves
     if (same) this.#plot?.setData(this.#data())
     else this.#draw()

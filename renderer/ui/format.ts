@@ -61,10 +61,10 @@ export function ago(time: string, now: number): string {
 
 const clock = { hour: '2-digit', minute: '2-digit' } as const
 /** Formatters are created on first use and cached, because creating one is slow. */
-const made = new Map<string, Intl.DateTimeFormat>()
+const cache = new Map<string, Intl.DateTimeFormat>()
 function formatOf(name: string, options: Intl.DateTimeFormatOptions): Intl.DateTimeFormat {
-  const format = made.get(name) ?? new Intl.DateTimeFormat(locale, options)
-  made.set(name, format)
+  const format = cache.get(name) ?? new Intl.DateTimeFormat(locale, options)
+  cache.set(name, format)
   return format
 }
 

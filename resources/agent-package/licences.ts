@@ -10,16 +10,16 @@ export async function licencesOf(modules: string, names: Iterable<string>): Prom
   return sections.join('\n')
 }
 
-async function licenceOf(folder: string): Promise<string> {
+async function licenceOf(directory: string): Promise<string> {
   const { name, version, license } = JSON.parse(
-    await readFile(path.join(folder, 'package.json'), 'utf8'),
+    await readFile(path.join(directory, 'package.json'), 'utf8'),
   ) as {
     name: string
     version: string
     license?: string
   }
-  const files = (await readdir(folder)).filter((file) => licenceFile.test(file)).sort()
-  const texts = await Promise.all(files.map((file) => readFile(path.join(folder, file), 'utf8')))
+  const files = (await readdir(directory)).filter((file) => licenceFile.test(file)).sort()
+  const texts = await Promise.all(files.map((file) => readFile(path.join(directory, file), 'utf8')))
   if (!license && !texts.length) throw new Error(`${name} ${version} is bundled but declares no licence.`)
   const head = `${name} ${version}${license ? ` (${license})` : ''}`
   return `${head}\n${'='.repeat(head.length)}\n\n${texts.map((text) => `${text.trim()}\n`).join('\n')}`

@@ -36,12 +36,12 @@ export interface Packed {
 export async function packageAgent(
   outDir: string,
   keyFile?: string,
-  say = console.log,
+  log = console.log,
   version: string = manifest.version,
 ): Promise<{ files: string[]; packed: Packed[]; key: KeyObject }> {
   const { key, made } = await signingKey(keyFile, path.join(root, '.submarine/release-key.pem'))
   if (made)
-    say(
+    log(
       'Created the signing key .submarine/release-key.pem. Back it up, or use --key FILE to sign with another key.',
     )
   const staging = path.join(outDir, 'agent-staging')
@@ -51,13 +51,13 @@ export async function packageAgent(
   const packed: Packed[] = []
   for (const architecture of architectures) {
     if (!existsSync(path.join(modules, architecture.node))) {
-      say(`Skipping ${architecture.name}: ${architecture.node} is not installed.`)
+      log(`Skipping ${architecture.name}: ${architecture.node} is not installed.`)
       continue
     }
     const tree = path.join(staging, architecture.name)
     await cp(common, tree, { recursive: true })
     await stageMicromamba(tree, architecture).catch(({ message }: Error) =>
-      say(`micromamba is not included, so nodes need their own to build conda kernels: ${message}`),
+      log(`micromamba is not included, so nodes need their own to build conda kernels: ${message}`),
     )
     await stageTree(tree, architecture)
     packed.push({
@@ -200,16 +200,16 @@ async function packDeb(
 /** Stages the files in Debian's directory layout. */
 async function stageData(data: string, tree: string): Promise<void> {
   const to = (name: string) => path.join(data, name)
-  for (const folder of [
+  for (const directory of [
     'usr/bin',
     'usr/lib/submarine',
     'usr/lib/systemd/system',
     'usr/share/doc/submarine-agent',
     'etc/submarine',
   ])
-    await mkdir(to(folder), { recursive: true })
-  for (const folder of ['bin', 'lib', 'console'])
-    await cp(path.join(tree, folder), to(`usr/lib/submarine/${folder}`), { recursive: true })
+    await mkdir(to(directory), { recursive: true })
+  for (const directory of ['bin', 'lib', 'console'])
+    await cp(path.join(tree, directory), to(`usr/lib/submarine/${directory}`), { recursive: true })
   await symlink('../lib/submarine/bin/submarine', to('usr/bin/submarine'))
   await copyFile(path.join(tree, 'submarine.service'), to('usr/lib/systemd/system/submarine.service'))
   await copyFile(path.join(tree, 'agent.env'), to('etc/submarine/agent.env'))

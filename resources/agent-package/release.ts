@@ -63,21 +63,21 @@ export async function packageRelease(options: ReleaseOptions): Promise<string> {
 }
 
 /** Returns the desktop installers of this version. Others are skipped, or they would be offered under the wrong version. */
-export async function installersIn(folder: string, version: string, say: (line: string) => void) {
-  if (!existsSync(folder)) return []
-  const found = (await readdir(folder)).sort().flatMap((name) => {
+export async function installersIn(directory: string, version: string, log: (line: string) => void) {
+  if (!existsSync(directory)) return []
+  const found = (await readdir(directory)).sort().flatMap((name) => {
     const of = installer.exec(name)?.groups?.['version']
     return of === undefined ? [] : [{ name, of }]
   })
   for (const { name, of } of found)
     if (of !== version)
-      say(`Skipping ${name}: expected version ${version}. Rebuild it with \`npm run package:console\`.`)
+      log(`Skipping ${name}: expected version ${version}. Rebuild it with \`npm run package:console\`.`)
   return found
     .filter(({ of }) => of === version)
     .map(({ name }) => ({
       kind: 'desktop' as const,
       platform: platformOf(name),
-      from: path.join(folder, name),
+      from: path.join(directory, name),
     }))
 }
 

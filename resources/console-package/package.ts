@@ -56,8 +56,8 @@ export async function packageConsole(options: ConsolePackageOptions): Promise<st
     stream.setEncoding('utf8').on('data', (text: string) => output.push(text))
   const [code] = (await once(builder, 'close')) as [number | null]
   if (code !== 0) throw new Error(`electron-builder exited with code ${code}:\n${output.join('')}`)
-  const made = await readdir(outDir)
-  return made
+  const artifacts = await readdir(outDir)
+  return artifacts
     .filter((name) => /\.(deb|AppImage|gz|exe|dmg|zip)$|-unpacked$/.test(name))
     .map((name) => path.join(outDir, name))
 }
@@ -70,9 +70,9 @@ export function systemOf(targets: readonly string[]): 'win' | 'mac' | 'linux' {
 /** Copies the agent packages to where electron-builder.yml expects them, and unpacks the one for the local cluster. */
 async function stageAgents(agents: readonly string[], arch: string | undefined): Promise<void> {
   const [packed, unpacked] = [path.join(root, 'dist/desktop-agents'), path.join(root, 'dist/desktop-agent')]
-  for (const folder of [packed, unpacked]) {
-    await rm(folder, { recursive: true, force: true })
-    await mkdir(folder, { recursive: true })
+  for (const directory of [packed, unpacked]) {
+    await rm(directory, { recursive: true, force: true })
+    await mkdir(directory, { recursive: true })
   }
   for (const file of agents) await copyFile(file, path.join(packed, path.basename(file)))
   const own = arch && agents.find((file) => file.endsWith(`-linux-${arch}.tar.gz`))
@@ -105,12 +105,12 @@ if (import.meta.main) {
   if (!files.length) throw new Error(`No agent packages found in ${built}.`)
   const agents = files.filter((file) => !/\.deb(\.sig)?$/.test(file))
   const targets = positionals.length ? positionals : ['deb']
-  const made = await packageConsole({
+  const artifacts = await packageConsole({
     targets,
     arch,
     electron,
     agents,
     outDir: path.join(root, 'dist/desktop'),
   })
-  for (const file of made) console.log(path.relative(process.cwd(), file))
+  for (const file of artifacts) console.log(path.relative(process.cwd(), file))
 }

@@ -15,19 +15,19 @@ import { runPipeline } from './pipeline.ts'
 import { claim, type Running } from './running.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
-const folder = path.join(root, '.submarine', 'demo')
+const directory = path.join(root, '.submarine', 'demo')
 /** The conventional exit code after Ctrl-C. */
 const interrupted = 130
-const say = (text = '') => process.stderr.write(`${text}\n`)
+const printLine = (text = '') => process.stderr.write(`${text}\n`)
 
 async function main(args: readonly string[]): Promise<number> {
   const unknown = args.filter((arg) => arg !== '--once')
   if (unknown.length) {
-    say(`Unknown argument: ${unknown.join(' ')}\nUsage: npm run demo [-- --once]`)
+    printLine(`Unknown argument: ${unknown.join(' ')}\nUsage: npm run demo [-- --once]`)
     return 2
   }
-  await mkdir(folder, { recursive: true })
-  const claimed = await claim(folder)
+  await mkdir(directory, { recursive: true })
+  const claimed = await claim(directory)
   if ('other' in claimed) return alreadyRunning(claimed.other)
   try {
     return await run(args.includes('--once'), claimed.tell)
@@ -37,16 +37,19 @@ async function main(args: readonly string[]): Promise<number> {
 }
 
 function alreadyRunning({ pid, ...login }: Running): number {
-  say(`The demo is already running (PID ${pid}).`)
-  if (login.address) say(loginOf(login))
-  say(`Stop it with Ctrl-C in its terminal, or run: kill ${pid}`)
+  printLine(`The demo is already running (PID ${pid}).`)
+  if (login.address) printLine(loginOf(login))
+  printLine(`Stop it with Ctrl-C in its terminal, or run: kill ${pid}`)
   return 1
 }
 
-async function run(once: boolean, tell: (running: Omit<Running, 'pid'>) => Promise<void>): Promise<number> {
+async function run(
+  once: boolean,
+  onRunning: (running: Omit<Running, 'pid'>) => Promise<void>,
+): Promise<number> {
   const started = performance.now()
-  const data = path.join(folder, 'data')
-  const engine = await findEngine(say)
+  const data = path.join(directory, 'data')
+  const engine = await findEngine(printLine)
   // Remove the containers that a killed demo left behind.
   if (engine) await removeContainersOf(engine, data)
   await refuseIfInUse(data)
@@ -54,50 +57,50 @@ async function run(once: boolean, tell: (running: Omit<Running, 'pid'>) => Promi
   const stop = stopSignal()
   let fleet: Fleet | undefined
   try {
-    say(
+    printLine(
       engine
         ? `Docker Engine ${engine.version} found.`
         : 'Tasks will run as plain processes, without isolation.',
     )
-    say('\n[1/4] Starting a cluster')
-    fleet = await startFleet({ data, engine, signal: stop.signal, say })
-    await tell({ address: fleet.address, user: fleet.user, password: fleet.password })
+    printLine('\n[1/4] Starting a cluster')
+    fleet = await startFleet({ data, engine, signal: stop.signal, say: printLine })
+    await onRunning({ address: fleet.address, user: fleet.user, password: fleet.password })
     const spec = await demoSpec(fleet.client, engine)
     await writeFile(fleet.demoFile, JSON.stringify({ spec }))
-    say(loginOf(fleet))
+    printLine(loginOf(fleet))
     const { client } = fleet
 
-    say('\n[2/4] Training a baseline that classifies penguins')
+    printLine('\n[2/4] Training a baseline that classifies penguins')
     const body = { ...spec, name: 'baseline', project: 'penguins' }
     const { id } = await client.call('experiments.create', { body })
-    await follow(client, id, stop.signal, (line) => isSkippedEpoch(line) || say(`  ${line}`))
+    await follow(client, id, stop.signal, (line) => isSkippedEpoch(line) || printLine(`  ${line}`))
     stop.signal.throwIfAborted()
     const baseline = await outcomeOf(client, id, performance.now() - started)
     if (baseline.state !== 'Succeeded') {
-      say(`The experiment did not succeed (${baseline.state}): ${baseline.reason ?? 'no reason given'}`)
+      printLine(`The experiment did not succeed (${baseline.state}): ${baseline.reason ?? 'no reason given'}`)
       if (once) console.log(JSON.stringify(baseline))
       return 1
     }
 
-    say('\n[3/4] Running a pipeline: sweep the parameters, register the best model, deploy it')
-    const tuned = await runPipeline(client, engine, stop.signal, (line) => say(`  ${line}`))
+    printLine('\n[3/4] Running a pipeline: sweep the parameters, register the best model, deploy it')
+    const tuned = await runPipeline(client, engine, stop.signal, (line) => printLine(`  ${line}`))
 
-    say('\n[4/4] Calling the endpoint with an Adelie and a Gentoo penguin')
+    printLine('\n[4/4] Calling the endpoint with an Adelie and a Gentoo penguin')
     const { curl, predictions } = await callModel(client, stop.signal)
-    say(`  Predictions: ${predictions.join(', ')}`)
-    if (once) say('\nTo explore these results in the console, run `npm run demo` without --once.')
+    printLine(`  Predictions: ${predictions.join(', ')}`)
+    if (once) printLine('\nTo explore these results in the console, run `npm run demo` without --once.')
     else {
-      say(nextSteps(fleet, tuned, curl))
+      printLine(nextSteps(fleet, tuned, curl))
       await stop.promise
     }
-    say('Stopping …')
+    printLine('Stopping …')
     await fleet.stop()
     fleet = undefined
     if (once) console.log(JSON.stringify({ ...baseline, ...tuned, predictions }))
     return 0
   } catch (error) {
     if (!stop.signal.aborted) throw error
-    say('\nStopped before the demo finished.')
+    printLine('\nStopped before the demo finished.')
     return interrupted
   } finally {
     await fleet?.stop()
@@ -131,9 +134,9 @@ ${loginOf(fleet)}
 /** Throws if an agent is still using the data directory, which is about to be deleted. */
 async function refuseIfInUse(data: string): Promise<void> {
   for (const name of await readdir(data).catch(() => [])) {
-    const folder = path.join(data, name)
-    if (!(await stat(folder)).isDirectory()) continue
-    const unlock = await lockFolder(path.join(folder, 'agent.lock'))
+    const agentDirectory = path.join(data, name)
+    if (!(await stat(agentDirectory)).isDirectory()) continue
+    const unlock = await lockFolder(path.join(agentDirectory, 'agent.lock'))
     await unlock()
   }
 }
@@ -158,11 +161,11 @@ function stopSignal(): { signal: AbortSignal; promise: Promise<void>; end(): voi
 try {
   process.exitCode = await main(process.argv.slice(2))
 } catch (error) {
-  say(`\nThe demo failed: ${error instanceof Error ? error.message : String(error)}`)
+  printLine(`\nThe demo failed: ${error instanceof Error ? error.message : String(error)}`)
   if (error instanceof ProblemError) {
-    for (const { pointer, message } of error.errors ?? []) say(`  ${pointer}: ${message}`)
-    say(error.hint || problems[error.code][2])
+    for (const { pointer, message } of error.errors ?? []) printLine(`  ${pointer}: ${message}`)
+    printLine(error.hint || problems[error.code][2])
   }
-  say(`See the agent logs in ${path.join(folder, 'data')}.`)
+  printLine(`See the agent logs in ${path.join(directory, 'data')}.`)
   process.exitCode = 1
 }

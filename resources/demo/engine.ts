@@ -13,10 +13,10 @@ export interface Engine {
 }
 
 /**
- * Connects to the local Docker Engine and loads the demo image. If the engine is unavailable, it reports why to `say` and
+ * Connects to the local Docker Engine and loads the demo image. If the engine is unavailable, it reports why to `log` and
  * returns undefined.
  */
-export async function findEngine(say: (text: string) => void): Promise<Engine | undefined> {
+export async function findEngine(log: (text: string) => void): Promise<Engine | undefined> {
   const host = process.env['DOCKER_HOST']
   if (host && !host.startsWith('unix://')) return undefined
   const socket = host?.slice('unix://'.length) ?? '/var/run/docker.sock'
@@ -28,7 +28,7 @@ export async function findEngine(say: (text: string) => void): Promise<Engine | 
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException
     if (!['ENOENT', 'ECONNREFUSED', 'EACCES'].includes(code)) throw error
-    say(
+    log(
       code === 'EACCES'
         ? `Permission denied: cannot access Docker Engine at ${socket}. Run \`sudo usermod -aG docker $USER\`, then log out and log in again.`
         : `Docker Engine is not running at ${socket}.`,

@@ -5,13 +5,13 @@ import { create } from 'tar'
 import { type Client, type Experiment, type ExperimentInput, isFinal } from '../../contract/index.ts'
 import type { Engine } from './engine.ts'
 
-const folder = path.dirname(fileURLToPath(import.meta.url))
+const directory = path.dirname(fileURLToPath(import.meta.url))
 
 /** Uploads one of the demo's programs and returns its command, using Python if it is available and Node.js otherwise. */
 export async function uploadProgram(client: Client, engine: Engine | undefined, name: 'train' | 'serve') {
   const isPython = engine ? engine.language === 'python' : hasPython()
   const script = `${name}.${isPython ? 'py' : 'mjs'}`
-  const archive = create({ cwd: folder, gzip: true, portable: true, sync: true }, [
+  const archive = create({ cwd: directory, gzip: true, portable: true, sync: true }, [
     script,
     'penguins.csv',
   ]).read()

@@ -218,13 +218,13 @@ const authorized = (init: RequestInit, token: string): RequestInit => ({
 
 /** Waits for the agent's start-up message. Probing its port could reach another agent. */
 async function isUp({ name, process }: Agent, signal: AbortSignal): Promise<void> {
-  let said = ''
-  const listen = (text: Buffer) => (said += text.toString())
+  let output = ''
+  const listen = (text: Buffer) => (output += text.toString())
   process.stdout?.on('data', listen)
   await eventually(signal, `agent ${name} to start`, () => {
     if (process.exitCode !== null)
       throw new Error(`Agent ${name} exited with code ${process.exitCode}. See its log.`)
-    return Promise.resolve(said.includes('"msg":"agent is up"'))
+    return Promise.resolve(output.includes('"msg":"agent is up"'))
   })
   process.stdout?.off('data', listen)
 }

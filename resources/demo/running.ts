@@ -14,8 +14,8 @@ export type Claim =
   | { readonly tell: (running: Omit<Running, 'pid'>) => Promise<void>; readonly release: () => Promise<void> }
 
 /** Locks the demo directory, or returns the details of the demo that is already running. A stale lock is taken over. */
-export async function claim(folder: string, pid = process.pid): Promise<Claim> {
-  const file = path.join(folder, 'running.json')
+export async function claim(directory: string, pid = process.pid): Promise<Claim> {
+  const file = path.join(directory, 'running.json')
   const write = (running: Running, flag: string) =>
     writeFile(file, JSON.stringify(running), { flag, mode: 0o600 })
   for (;;) {

@@ -23,7 +23,7 @@ const SIZE = 16
 export async function killDuringGangs(
   points: number,
   within: number,
-  say: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<GangOutcome[]> {
   // The whole gang fits on two of the three hosts.
   const lab = await Lab.start({ agents: 3, cpu: 4 })
@@ -32,7 +32,7 @@ export async function killDuringGangs(
     for (let at = 0; at < points; at++) {
       const outcome = await killOnce(lab, (at * within) / points)
       outcomes.push(outcome)
-      say(describeGang(outcome))
+      log(describeGang(outcome))
     }
     return outcomes
   } finally {

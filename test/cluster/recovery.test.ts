@@ -71,7 +71,7 @@ function clientOf(agent: Agent, token = ''): Client {
   )
 }
 
-async function signIn(agent: Agent): Promise<{ client: Client; token: string }> {
+async function logIn(agent: Agent): Promise<{ client: Client; token: string }> {
   let token = ''
   await eventually('signed in', async () => {
     token = (
@@ -175,7 +175,7 @@ describe('backup and restore', () => {
     expect((await submarine(undefined, ...restore, ...pass)).err).toContain('already belongs to a cluster')
 
     await first.start()
-    const { client } = await signIn(first)
+    const { client } = await logIn(first)
     // Existing login tokens stay valid.
     expect(await clientOf(first, testLab.token).call('me.get', {})).toMatchObject({ name: 'admin' })
     const again = await client.call('experiments.get', { params: { experiment: done.id } })
@@ -306,7 +306,7 @@ describe('recovery from one host', () => {
       err: expect.stringContaining('is already the only member of lab') as string,
     })
     await survivor.start()
-    const { client } = await signIn(survivor)
+    const { client } = await logIn(survivor)
     expect(await client.call('experiments.get', { params: { experiment: done.id } })).toMatchObject({
       state: 'Succeeded',
     })
@@ -324,7 +324,7 @@ describe('recovery from one host', () => {
     await joinAll(client, gone, 3)
     await expectJobSucceeds(client, 'after')
     await survivor.kill()
-    const { client: other } = await signIn(gone[0] ?? survivor)
+    const { client: other } = await logIn(gone[0] ?? survivor)
     expect(await other.call('experiments.get', { params: { experiment: done.id } })).toMatchObject({
       state: 'Succeeded',
     })
@@ -360,7 +360,7 @@ describe('recovery from one host', () => {
     expect(recovered.err).toContain('must be set again: secret admin/s3.')
     expect(recovered.code).toBe(0)
     await learner.start()
-    const { client } = await signIn(learner)
+    const { client } = await logIn(learner)
     await client.call('secrets.put', key)
     expect((await client.call('version.get', {})).ca_sha256).not.toBe(ca_sha256)
     await joinAll(client, [voter], 1)

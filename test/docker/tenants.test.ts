@@ -200,16 +200,16 @@ describe('container isolation between users', needs.engine, () => {
   })
 
   test('mounts a file secret read-only from memory, and hides it from `docker inspect`', async () => {
-    const folder = await mkdtemp('/dev/shm/ten-')
-    await writeFile(path.join(folder, 's3'), 'hunter2-of-ana', { mode: 0o444 })
+    const directory = await mkdtemp('/dev/shm/ten-')
+    await writeFile(path.join(directory, 's3'), 'hunter2-of-ana', { mode: 0o444 })
     const request = await launch(
       'cat /run/secrets/s3; echo; echo x 2>/dev/null > /run/secrets/s3 || echo kept',
     )
-    const found = await runtime.start({ ...request, secrets: { env: {}, folder } })
+    const found = await runtime.start({ ...request, secrets: { env: {}, folder: directory } })
     await runtime.wait(found, never)
     const inspected = JSON.stringify(await engine.docker.getContainer(found.handle).inspect())
-    const { uid, mode } = await stat(folder)
-    await rm(folder, { recursive: true, force: true })
+    const { uid, mode } = await stat(directory)
+    await rm(directory, { recursive: true, force: true })
     expect((await linesOf(found)).filter((line) => !line.includes('Read-only'))).toEqual([
       'hunter2-of-ana',
       'kept',

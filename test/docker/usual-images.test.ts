@@ -25,7 +25,7 @@ describe('an image made for another user', needs.engine, () => {
     root = await mkdtemp('/tmp/usual-')
     engine = await startEngine({ root: path.join(root, 'e') })
     await loadBaseImage(engine.docker)
-    const made = await engine.docker.createContainer({ Image: baseImageTag, Cmd: ['true'] })
+    const container = await engine.docker.createContainer({ Image: baseImageTag, Cmd: ['true'] })
     // Jupyter, conda and PyTorch images set these variables.
     const changes = [
       'HOME=/root',
@@ -33,8 +33,12 @@ describe('an image made for another user', needs.engine, () => {
       'TMPDIR=/root/tmp',
       'PATH=/opt/conda/bin:/usr/bin:/bin',
     ]
-    await made.commit({ repo: 'lab', tag: 'ml', changes: changes.map((each) => `ENV ${each}`).join('\n') })
-    await made.remove()
+    await container.commit({
+      repo: 'lab',
+      tag: 'ml',
+      changes: changes.map((each) => `ENV ${each}`).join('\n'),
+    })
+    await container.remove()
     const owner = { cluster: 'cluster-1', node: 'node-1' }
     runtime = new DockerRuntime({ engine: new DockerEngine(engine.socket), owner, defaultImage: 'lab:ml' })
   })
@@ -43,21 +47,21 @@ describe('an image made for another user', needs.engine, () => {
     await rm(root, { recursive: true, force: true })
   })
 
-  let made = 0
+  let attemptCount = 0
   async function run(
     files: Readonly<Record<string, string>>,
     command: readonly string[],
     prepare?: (code: string) => Promise<void>,
   ) {
-    const directory = path.join(root, `attempt-${++made}`)
+    const directory = path.join(root, `attempt-${++attemptCount}`)
     for (const name of ['code', 'output', 'own']) await mkdir(path.join(directory, name), { recursive: true })
-    const codeFolder = path.join(directory, 'code')
-    for (const [name, text] of Object.entries(files)) await writeFile(path.join(codeFolder, name), text)
-    await prepare?.(codeFolder)
+    const codeDirectory = path.join(directory, 'code')
+    for (const [name, text] of Object.entries(files)) await writeFile(path.join(codeDirectory, name), text)
+    await prepare?.(codeDirectory)
     const found = await runtime.start({
-      task: `exp-${made}-worker-0`,
+      task: `exp-${attemptCount}-worker-0`,
       attempt: 1,
-      workload: `exp-${made}`,
+      workload: `exp-${attemptCount}`,
       image: null,
       command,
       env: {},
@@ -65,7 +69,7 @@ describe('an image made for another user', needs.engine, () => {
       asks: {},
       gpus: [],
       resources: { cpu: 1, memory: 512 * MiB, gpu: 0, disk: 0 },
-      codeFolder,
+      codeFolder: codeDirectory,
       outputFolder: path.join(directory, 'output'),
       ownFolder: path.join(directory, 'own'),
       caFile: null,

@@ -28,7 +28,7 @@ export class Configurations {
       if (this.#isAt(at - 1, hash, key, length)) return 'known'
       slot = (slot + 1) & (this.#slots.length - 1)
     }
-    if (!this.#makeRoom(length + 2)) return 'full'
+    if (!this.#ensureCapacity(length + 2)) return 'full'
     if (this.#size * 2 >= this.#slots.length) {
       if (!this.#rehash()) return 'full'
       slot = this.#freeSlot(hash)
@@ -49,7 +49,7 @@ export class Configurations {
     return true
   }
 
-  #makeRoom(count: number): boolean {
+  #ensureCapacity(count: number): boolean {
     if (this.#used + count <= this.#words.length) return true
     const next = Math.max(this.#words.length * 2, this.#used + count)
     if ((next + this.#slots.length) * 4 > this.#maxBytes) return false

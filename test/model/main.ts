@@ -15,7 +15,7 @@ const { values } = readArguments(usage, {
   edits: { type: 'string', default: '[]' },
 })
 
-function say(text: string): void {
+function printLine(text: string): void {
   if (!values.json) console.log(text)
 }
 
@@ -41,14 +41,14 @@ async function main(): Promise<number> {
     const report = new Search(core, { ...bounds, states: Math.ceil(left / (names.length - i)) }).run()
     left -= report.states
     reports[name] = report
-    say(summary(name, report, (performance.now() - begin) / 1000))
+    printLine(summary(name, report, (performance.now() - begin) / 1000))
     if (!report.violation) continue
-    say(`VIOLATION: ${report.violation.what}\n  ${report.violation.path.join('\n  ')}`)
+    printLine(`VIOLATION: ${report.violation.what}\n  ${report.violation.path.join('\n  ')}`)
     break
   }
   const states = Object.values(reports).reduce((sum, r) => sum + r.states, 0)
   const failed = Object.values(reports).some((r) => r.violation)
-  say(
+  printLine(
     `${states.toLocaleString('en')} distinct states in all, ${failed ? 'an invariant is violated' : 'no violation'}`,
   )
   if (values.json) console.log(JSON.stringify({ states, reports }))

@@ -199,7 +199,7 @@ export class Search {
     if (kind === 'propose' || kind === 'read') this.#spend(kind)
     else if (kind.startsWith('crash')) this.#spend('crash')
     else if (kind === 'tick' && this.#members.at(this.#row[i] as number).view.leads) this.#spend('beat')
-    if (kind === 'read') this.#asked()
+    if (kind === 'read') this.#beginRead()
     this.#land(at, i, kind, 0, move)
   }
 
@@ -317,7 +317,7 @@ export class Search {
   #spend(what: (typeof spendable)[number]): void {
     this.#next[SPENT] = (this.#next[SPENT] as number) + (1 << shift(what))
   }
-  #asked(): void {
+  #beginRead(): void {
     const g = this.#ghosts.at(this.#next[GHOST] as number)
     this.#next[GHOST] = this.#ghost({ ...g, read: g.committed.length })
   }

@@ -12,7 +12,7 @@ const root = path.resolve(import.meta.dirname, '../..')
 const password = 'a password for the test'
 const inside = 'docker exec -i -e SUBMARINE_PATIENCE_SECONDS=170 mini submarine'
 const installed = '~/.local/bin/submarine'
-const patience = { timeout: 90_000, interval: 500 }
+const pollOptions = { timeout: 90_000, interval: 500 }
 
 /** Docker 20.10 cannot start a privileged container on a machine without CAP_SYS_RESOURCE. There, this grants the rest. */
 async function forThisMachine(command: string): Promise<string> {
@@ -45,7 +45,7 @@ describe('mini-submarine', needs.engine, () => {
 
   async function start(command: string, ready: RegExp): Promise<string> {
     await sh(await forThisMachine(command.replace('docker run', 'docker run --detach')))
-    await expect.poll(() => sh('docker logs mini'), patience).toMatch(ready)
+    await expect.poll(() => sh('docker logs mini'), pollOptions).toMatch(ready)
     return sh('docker logs mini')
   }
 
@@ -122,7 +122,7 @@ describe('mini-submarine', needs.engine, () => {
       'password',
     )
     expect(await sh(`${installed} logs penguins`)).toContain('on the test set')
-    await expect.poll(callEndpoint, patience).toContain('Gentoo')
+    await expect.poll(callEndpoint, pollOptions).toContain('Gentoo')
     await remove()
   })
 

@@ -6,14 +6,14 @@ import { applyPatch, parseMutation, type Mutation } from './mutation.ts'
 import { runSeeds } from './pool.ts'
 
 const root = path.resolve(import.meta.dirname, '../..')
-const folder = path.join(import.meta.dirname, 'mutations')
+const directory = path.join(import.meta.dirname, 'mutations')
 /** The source directories that a simulation needs. */
 const sources = ['raft', 'test/sim', 'test/history']
 
 export async function readMutations(): Promise<Mutation[]> {
-  const names = (await readdir(folder)).filter((name) => name.endsWith('.patch')).sort()
+  const names = (await readdir(directory)).filter((name) => name.endsWith('.patch')).sort()
   const read = async (name: string) =>
-    parseMutation(name.slice(0, -'.patch'.length), await readFile(path.join(folder, name), 'utf8'))
+    parseMutation(name.slice(0, -'.patch'.length), await readFile(path.join(directory, name), 'utf8'))
   return Promise.all(names.map(read))
 }
 

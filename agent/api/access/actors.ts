@@ -12,14 +12,14 @@ export function teamsOf({ teams }: Pick<State, 'teams'>, user: string): Teams | 
 }
 
 const membershipsOf = memoize((teams: State['teams']): ReadonlyMap<string, Teams> => {
-  const made = new Map<string, Record<string, TeamRole>>()
+  const rolesByUser = new Map<string, Record<string, TeamRole>>()
   for (const { name, members } of teams.values())
     for (const [user, role] of Object.entries(members)) {
-      const own = made.get(user)
+      const own = rolesByUser.get(user)
       if (own) own[name] = role
-      else made.set(user, { [name]: role })
+      else rolesByUser.set(user, { [name]: role })
     }
-  return made
+  return rolesByUser
 })
 
 /** Returns the actor for a user's token. */

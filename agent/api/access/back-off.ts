@@ -16,7 +16,7 @@ interface Failures {
   forgetAt: number
 }
 
-interface Patience {
+interface BackOffPolicy {
   /** The number of failures before delays begin. */
   readonly free: number
   /** The longest wait, ms. */
@@ -24,11 +24,11 @@ interface Patience {
 }
 
 /** The limit for one user at one address. */
-const ofPair: Patience = { free: 5, longest: 60_000 }
+const ofPair: BackOffPolicy = { free: 5, longest: 60_000 }
 /** The limit for all users at one address. A whole office may share an address. */
-const ofAddress: Patience = { free: 500, longest: 10_000 }
+const ofAddress: BackOffPolicy = { free: 500, longest: 10_000 }
 /** The limit for one user from all addresses, against distributed guessing. */
-const ofUser: Patience = { free: 50, longest: 10_000 }
+const ofUser: BackOffPolicy = { free: 50, longest: 10_000 }
 const keepMs = 15 * 60_000
 const most = 30_000
 
@@ -80,7 +80,7 @@ export class BackOff {
     throw new RateLimited(`${why}. Try again in ${seconds} s.`, seconds)
   }
 
-  #count(key: string, now: number, { free, longest }: Patience): void {
+  #count(key: string, now: number, { free, longest }: BackOffPolicy): void {
     const known = this.#failures.get(key)
     const count = known && known.forgetAt > now ? known.count + 1 : 1
     const delay = count < free ? 0 : retryDelay(count - free, { first: 1000, longest })

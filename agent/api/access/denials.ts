@@ -40,7 +40,7 @@ export class Denials {
   readonly #now: () => number
   readonly #counted = new Map<string, Counted>()
   readonly #timer: NodeJS.Timeout
-  #telling: Promise<void> = Promise.resolve()
+  #recording: Promise<void> = Promise.resolve()
 
   constructor(propose: (notes: readonly AuditNote[]) => Promise<unknown>, now: () => number) {
     this.#propose = propose
@@ -71,22 +71,22 @@ export class Denials {
 
   /** Writes pending records: those of one kind, or all whose minute has ended. */
   tell(only?: string): Promise<void> {
-    this.#telling = this.#telling.then(() => this.#tellDue(only))
-    return this.#telling
+    this.#recording = this.#recording.then(() => this.#recordDue(only))
+    return this.#recording
   }
 
-  async #tellDue(only: string | undefined): Promise<void> {
+  async #recordDue(only: string | undefined): Promise<void> {
     const due = [...this.#counted].filter(
       ([key, { until }]) => key === only || (!only && until <= this.#now()),
     )
-    const untold = due.filter(([, { untold }]) => untold > 0).map(([, counted]) => counted)
-    const counts = untold.map((counted) => counted.untold)
-    for (const counted of untold) counted.untold = 0
-    if (untold.length) {
-      const notes = untold.map(({ note }, at) => ({ ...note, count: counts[at] ?? 1 }))
+    const unrecorded = due.filter(([, { untold }]) => untold > 0).map(([, counted]) => counted)
+    const counts = unrecorded.map((counted) => counted.untold)
+    for (const counted of unrecorded) counted.untold = 0
+    if (unrecorded.length) {
+      const notes = unrecorded.map(({ note }, at) => ({ ...note, count: counts[at] ?? 1 }))
       await this.#propose(notes).catch(() => {
         // Restore the counts, so that the next write includes them.
-        for (const [at, counted] of untold.entries()) counted.untold += counts[at] ?? 0
+        for (const [at, counted] of unrecorded.entries()) counted.untold += counts[at] ?? 0
       })
     }
     for (const [key, { until, untold: left }] of this.#counted)

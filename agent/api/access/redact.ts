@@ -85,17 +85,17 @@ export function namesFor(actor: Actor, state: Pick<State, 'workloads'>) {
 }
 
 /** Returns an explanation with the workloads that the actor may not see redacted. */
-export function explanationFor(actor: Actor, state: State, made: Explanation): Explanation {
+export function explanationFor(actor: Actor, state: State, explanation: Explanation): Explanation {
   const named = namesFor(actor, state)
   return {
-    ...made,
+    ...explanation,
     // The pending reason of a hidden workload is private too.
-    ahead: made.ahead.map((one) => {
+    ahead: explanation.ahead.map((one) => {
       const known = named(one)
       return known === one ? one : { ...known, why: 'has its turn first' }
     }),
-    victims: made.victims.map(named),
-    nodes: made.nodes.map((node) => ({ ...node, holders: node.holders.map(named) })),
+    victims: explanation.victims.map(named),
+    nodes: explanation.nodes.map((node) => ({ ...node, holders: node.holders.map(named) })),
   }
 }
 

@@ -20,7 +20,7 @@ export type AuditService = ReturnType<typeof createAudit>
 const Position = z.strictObject({ version: z.int().min(0), before: z.int().min(0) })
 
 /** The errors that are audited as denials, because they concern the caller and not the request's content. */
-const telling: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
+const auditedCodes: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
   'forbidden',
   'unauthenticated',
   'bad_credentials',
@@ -72,7 +72,7 @@ export function createAudit({ cluster, anonymousDenials, now = Date.now }: Servi
     note,
     /** Records a denied request. */
     refused(call: DeniedRequest): void {
-      if (!telling.has(call.problem.code)) return
+      if (!auditedCodes.has(call.problem.code)) return
       const { account } = call
       const known = account !== undefined && cluster.state().users.has(account)
       const note = noteOf({ ...call, account: known ? account : undefined }, at())

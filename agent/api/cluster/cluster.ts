@@ -88,17 +88,17 @@ export function createClusterService(deps: ServiceDeps) {
     async authority(actor: Actor, { consistency }: ReadQuery): Promise<Authority> {
       authorize(actor, 'cluster:admin')
       await awaitConsistency(cluster, consistency)
-      return authorityOf(cluster.state(), own())
+      return caOf(cluster.state(), own())
     },
     async rotateCa(actor: Actor): Promise<Authority> {
       authorize(actor, 'cluster:admin')
       await deps.authority.rotate(actor)
-      return authorityOf(cluster.state(), own())
+      return caOf(cluster.state(), own())
     },
     async finishCa(actor: Actor): Promise<Authority> {
       authorize(actor, 'cluster:admin')
       await deps.authority.finish(actor)
-      return authorityOf(cluster.state(), own())
+      return caOf(cluster.state(), own())
     },
     /** Returns the CA fingerprint if the CA has been rotated, for clients that trust an older one. */
     replacedCa: () => (cluster.state().cluster.has(theCluster) ? replacedCa(own()) : undefined),
@@ -117,7 +117,7 @@ export function createClusterService(deps: ServiceDeps) {
   }
 }
 
-function authorityOf(state: State, { ca, former_ca }: ClusterRow): Authority {
+function caOf(state: State, { ca, former_ca }: ClusterRow): Authority {
   return {
     ca_sha256: fingerprint(ca),
     former_sha256: former_ca === undefined ? null : fingerprint(former_ca),
@@ -167,7 +167,7 @@ function clusterView(
         cluster.peers.liveness().get(row.id)?.answers ??
         null),
   }))
-  const silent = members.filter(
+  const unreachable = members.filter(
     ({ member, reachable }) => voters.includes(member) && reachable === false,
   ).length
   return {
@@ -180,7 +180,7 @@ function clusterView(
     applied_index: applied,
     voters: voters.length,
     // This counts failures in addition to the voters that are already unreachable.
-    may_fail: Math.max(0, Math.floor((voters.length - 1) / 2) - silent),
+    may_fail: Math.max(0, Math.floor((voters.length - 1) / 2) - unreachable),
     members: members.toSorted((a, b) => a.member - b.member),
     ...warningsView(warningsOf(cluster, permits(actor, 'node:admin'))),
     copy_age: copyAge(cluster),

@@ -85,12 +85,12 @@ export function createNodes({ cluster, tracking, replication, load, agentLog, no
     /** Fetches the recent log lines of the node's agent. */
     async log(actor: Actor, ref: string, query: AgentLogQuery): Promise<AgentLog> {
       authorize(actor, 'node:admin')
-      const asked = new URLSearchParams(
+      const search = new URLSearchParams(
         Object.entries(query).flatMap(([name, value]): [string, string][] =>
           value === undefined ? [] : [[name, String(value)]],
         ),
       )
-      return ofNode(ref, `${logPath}?${asked.toString()}`, AgentLog, () => agentLog(query))
+      return ofNode(ref, `${logPath}?${search.toString()}`, AgentLog, () => agentLog(query))
     },
     /** Removes the node permanently. Its agent stops when it learns of the removal. */
     async remove(actor: Actor, ref: string, { force }: { force: boolean }): Promise<void> {

@@ -125,10 +125,10 @@ export function createQueues({ cluster, now = Date.now }: ServiceDeps) {
         checkSubjectExists(cluster.state(), holder, `/holders/${at}`)
       const command = { id, name, holders, nodes, gpus, starts_at, ends_at, over_running }
       await cluster.propose({ type: 'reservation.create', ...command }, actor)
-      const made = cluster.state().reservations.get(id)
-      if (!made)
+      const created = cluster.state().reservations.get(id)
+      if (!created)
         throw new ProblemError('not_found', `Reservation ${name} was created, but has since been deleted.`)
-      return reservationView(made)
+      return reservationView(created)
     },
     /** Deletes a reservation by ID, or by name if the name is unique. */
     async unreserve(actor: Actor, ref: string): Promise<void> {

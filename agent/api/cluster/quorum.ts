@@ -24,15 +24,15 @@ export function checkQuorumWithout(cluster: Cluster, id: string): void {
   const need = Math.floor(voters.length / 2) + 1
   const left = others.filter(answers)
   if (left.length >= need) return
-  const silent = others.filter((row) => !answers(row))
-  const missing = silent.map((row) => row.name + sinceOf(cluster, row)).join(', ')
+  const unreachable = others.filter((row) => !answers(row))
+  const missing = unreachable.map((row) => row.name + sinceOf(cluster, row)).join(', ')
   throw new ProblemError(
     'conflict',
     `The cluster would lose quorum without ${leaving.name}: ${left.length} of ${voters.length} voters would be reachable, and ${need} are required.` +
       (missing && ` Unreachable: ${missing}.`),
     {
-      hint: silent.length
-        ? `Start the agent on ${silent[0]?.name} first. If that node is permanently lost, remove it instead.`
+      hint: unreachable.length
+        ? `Start the agent on ${unreachable[0]?.name} first. If that node is permanently lost, remove it instead.`
         : 'Add another node first, and wait until it becomes a voter.',
     },
   )

@@ -15,7 +15,7 @@ export function warningsOf(cluster: Cluster, isAdmin: boolean): Message[] {
     ...aboutLeader(cluster, nodes),
     ...aboutSize(cluster, nodes),
     ...aboutNodes(cluster, nodes, isAdmin),
-    ...aboutAuthority(cluster),
+    ...caWarnings(cluster),
     ...(isAdmin && error ? [message('warning.backup', { error })] : []),
     ...aboutCertificate(cluster),
   ]
@@ -27,7 +27,7 @@ function aboutCertificate(cluster: Cluster): Message[] {
   return isDue ? [message('warning.certificate', { date: end.slice(0, 10) })] : []
 }
 
-function aboutAuthority(cluster: Cluster): Message[] {
+function caWarnings(cluster: Cluster): Message[] {
   const state = cluster.state()
   if (state.cluster.get(theCluster)?.former_ca === undefined) return []
   return [message('members.ca_rotation', { nodes: withoutCertificate(state) })]
@@ -37,12 +37,12 @@ function aboutLeader(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   const { leader, voters } = cluster.status()
   const need = Math.floor(voters.length / 2) + 1
   if (leader === null) return [message('members.no_leader', { need, voters: voters.length })]
-  const silent = nodes.filter(
+  const unreachable = nodes.filter(
     ({ id, member }) => voters.includes(member) && livenessOf(cluster, id).liveness === 'unreachable',
   )
-  const spare = voters.length - silent.length - need
-  if (!silent.length || spare > 0) return []
-  return [message('members.no_spare', { nodes: names(silent), need, voters: voters.length })]
+  const spare = voters.length - unreachable.length - need
+  if (!unreachable.length || spare > 0) return []
+  return [message('members.no_spare', { nodes: names(unreachable), need, voters: voters.length })]
 }
 
 /** Warns if the cluster has a single voter, whose failure would stop it. */

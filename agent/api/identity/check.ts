@@ -65,7 +65,7 @@ async function checkDirectory(
 function checkIssuer({ row, secret, clients }: Checked, settings: OidcSettings): Promise<Step[]> {
   clients.forget(row.name)
   const access = { name: row.name, version: row.resource_version, settings, secret }
-  const asked = step(settings.issuer, async () => {
+  const discovery = step(settings.issuer, async () => {
     const about = (await clients.configuration(access)).serverMetadata()
     const lacks = [
       ...(about.device_authorization_endpoint ? [] : ['device login (used by the CLI)']),
@@ -73,7 +73,7 @@ function checkIssuer({ row, secret, clients }: Checked, settings: OidcSettings):
     ]
     return lacks.length ? `connected; not supported: ${lacks.join(', ')}` : 'connected'
   })
-  return asked.then((one) => [one])
+  return discovery.then((one) => [one])
 }
 
 async function step(what: string, work: () => Promise<string>): Promise<Step> {

@@ -60,31 +60,31 @@ const etc: Record<string, string> = {
 
 /**
  * Returns the base image as a `docker load` archive. It contains Python, unless the host has none or Node is requested.
- * `folder` must exist until the archive has been read.
+ * `directory` must exist until the archive has been read.
  */
 export async function openBaseImage(
-  folder: string,
+  directory: string,
   wanted?: 'node',
 ): Promise<{ language: Language; archive: Readable }> {
   const image = await collectBaseSystem()
   const language = wanted !== 'node' && (await addPython(image)) ? 'python' : 'node'
   if (language === 'node') await addNode(image)
   const config = { Cmd: ['/bin/sh'], Labels: { [languageLabel]: language } }
-  return { language, archive: await packImage(image, folder, baseImageTag, config) }
+  return { language, archive: await packImage(image, directory, baseImageTag, config) }
 }
 
 /** The `config` object of the OCI image specification. */
 type ImageConfig = { Env?: string[] } & Record<string, unknown>
 
-/** Adds the shared libraries, and returns a `docker load` archive. `folder` must exist until the archive has been read. */
+/** Adds the shared libraries, and returns a `docker load` archive. `directory` must exist until the archive has been read. */
 export async function packImage(
   image: Collection,
-  folder: string,
+  directory: string,
   tag: string,
   config: ImageConfig,
 ): Promise<Readable> {
   await addLibraries(image)
-  const layer = path.join(folder, 'layer.tar')
+  const layer = path.join(directory, 'layer.tar')
   const digest = await writeLayer(image.entries, layer)
   return Readable.from(imageArchive(layer, digest, tag, config))
 }
@@ -131,12 +131,22 @@ async function inspectBaseImage(docker: Docker) {
 export async function collectBaseSystem(): Promise<Collection> {
   if (process.platform !== 'linux') throw new Error('A base image can be built only on Linux.')
   const image = new Collection()
-  for (const folder of ['/bin', '/sbin', '/lib', '/lib64', '/usr/bin', '/usr/sbin', '/usr/lib'])
-    await image.addFolder(folder)
-  for (const folder of ['/etc', '/root', '/proc', '/sys', '/dev', '/run', '/var', '/output', '/workspace']) {
-    image.set(folder, { type: 'Directory', mode: 0o755 })
+  for (const directory of ['/bin', '/sbin', '/lib', '/lib64', '/usr/bin', '/usr/sbin', '/usr/lib'])
+    await image.addFolder(directory)
+  for (const directory of [
+    '/etc',
+    '/root',
+    '/proc',
+    '/sys',
+    '/dev',
+    '/run',
+    '/var',
+    '/output',
+    '/workspace',
+  ]) {
+    image.set(directory, { type: 'Directory', mode: 0o755 })
   }
-  for (const folder of ['/tmp', '/var/tmp']) image.set(folder, { type: 'Directory', mode: 0o1777 })
+  for (const directory of ['/tmp', '/var/tmp']) image.set(directory, { type: 'Directory', mode: 0o1777 })
   for (const [file, text] of Object.entries(etc)) image.set(file, { type: 'Text', mode: 0o644, text })
   // The dynamic loader needs this cache to find the host's library directories.
   if (existsSync('/etc/ld.so.cache')) await image.add('/etc/ld.so.cache')
@@ -157,12 +167,12 @@ class Collection {
   }
 
   /** Adds a directory, or the symlink in its place, such as /bin with a merged /usr. */
-  async addFolder(folder: string) {
-    if (!existsSync(folder)) return
-    const link = (await lstat(folder)).isSymbolicLink()
+  async addFolder(directory: string) {
+    if (!existsSync(directory)) return
+    const link = (await lstat(directory)).isSymbolicLink()
     this.set(
-      folder,
-      link ? { type: 'SymbolicLink', target: await readlink(folder) } : { type: 'Directory', mode: 0o755 },
+      directory,
+      link ? { type: 'SymbolicLink', target: await readlink(directory) } : { type: 'Directory', mode: 0o755 },
     )
   }
 
@@ -177,9 +187,9 @@ class Collection {
   }
 
   /** Adds a directory recursively, except for names that match `leftOut`. */
-  async addTree(folder: string, leftOut: RegExp) {
-    for (const entry of await readdir(folder, { withFileTypes: true })) {
-      const full = path.join(folder, entry.name)
+  async addTree(directory: string, leftOut: RegExp) {
+    for (const entry of await readdir(directory, { withFileTypes: true })) {
+      const full = path.join(directory, entry.name)
       // A dangling link has nothing to add.
       if (leftOut.test(entry.name) || !existsSync(full)) continue
       if ((await stat(full)).isDirectory()) await this.addTree(full, leftOut)

@@ -103,8 +103,8 @@ export function neededBy(state: State, actor: Actor, row: ImageRow): string | un
   const nodes = [...state.nodes.values()]
     .filter(({ inventory }) => inventory?.default_image && means(inventory.default_image))
     .map(({ name }) => `${name} (as its default image)`)
-  const asked = [...state.imageJobs.values()]
+  const jobs = [...state.imageJobs.values()]
     .filter(({ kind, image, reason }) => kind === 'pull' && !reason && means(image))
     .map(({ node }) => `${state.nodes.get(node)?.name ?? node} (pull in progress)`)
-  return [...new Set(experiments), ...nodes, ...asked].join(', ') || undefined
+  return [...new Set(experiments), ...nodes, ...jobs].join(', ') || undefined
 }

@@ -9,8 +9,8 @@ type OnNode = Image['nodes'][number]
 
 /** Returns all images, imported or in Docker on a node. Imported images come first, sorted by name. */
 export function imageViews(cluster: Cluster, state: State, imported: boolean): Image[] {
-  const kept = [...state.images.values()].map((row) => importedView(cluster, state, row))
-  const all = imported ? kept : [...kept, ...engineViews(cluster, state)]
+  const importedViews = [...state.images.values()].map((row) => importedView(cluster, state, row))
+  const all = imported ? importedViews : [...importedViews, ...engineViews(cluster, state)]
   return all.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
 }
 
@@ -44,12 +44,14 @@ export function importedView(cluster: Cluster, state: State, row: ImageRow): Ima
 /** Lists the images that exist only on nodes. An imported image appears only with its node-local names. */
 function engineViews(cluster: Cluster, state: State): Image[] {
   const imported = new Set([...state.images.values()].flatMap(idsOf))
-  const kept = new Set([...state.images.values()].flatMap((row) => row.names))
+  const importedNames = new Set([...state.images.values()].flatMap((row) => row.names))
   const found = new Map<string, { image: EngineImage; names: Set<string>; version: number }>()
   for (const [node, { images, resource_version }] of state.engineImages) {
     if (!state.nodes.has(node)) continue
     for (const image of images) {
-      const own = imported.has(image.id) ? image.names.filter((name) => !kept.has(name)) : image.names
+      const own = imported.has(image.id)
+        ? image.names.filter((name) => !importedNames.has(name))
+        : image.names
       if (imported.has(image.id) && !own.length) continue
       const known = found.get(image.id)
       for (const name of own) known?.names.add(name)

@@ -2,7 +2,7 @@ import type { ShellOutput } from '../../../contract/index.ts'
 
 /** Limits in characters: unread output before back-pressure applies, and output retained for reconnects. */
 const mostWaiting = 2_000_000
-const mostKept = 2_000_000
+const maxRetained = 2_000_000
 
 /** Buffers a command's output. Delivered events are retained for a while, so that a reader can reconnect. */
 export class OutputBuffer {
@@ -11,7 +11,7 @@ export class OutputBuffer {
   #dropped = 0
   /** The number of delivered events. */
   #given = 0
-  #kept = 0
+  #retainedSize = 0
   #waiting = 0
   #changed = Promise.withResolvers<void>()
   #ended = false
@@ -19,17 +19,17 @@ export class OutputBuffer {
   /** Adds an event. Resolves when the buffer can take more. */
   async push(event: ShellOutput): Promise<void> {
     this.#events.push(event)
-    this.#kept += sizeOf(event)
+    this.#retainedSize += sizeOf(event)
     this.#waiting += sizeOf(event)
     this.#ended ||= event.kind === 'end'
-    this.#tell()
+    this.#notify()
     while (this.#waiting > mostWaiting && !this.#ended) await this.#changed.promise
   }
 
   /** Stops applying back-pressure, because nothing will read the remaining output. */
   release(): void {
     this.#ended = true
-    this.#tell()
+    this.#notify()
   }
 
   /** Returns the events after the first `from`, or undefined if they have been discarded. */
@@ -39,7 +39,7 @@ export class OutputBuffer {
   }
 
   async *#read(from: number, signal: AbortSignal): AsyncGenerator<ShellOutput> {
-    const wake = () => this.#tell()
+    const wake = () => this.#notify()
     signal.addEventListener('abort', wake)
     try {
       for (let at = from; !signal.aborted;) {
@@ -61,16 +61,16 @@ export class OutputBuffer {
     if (count <= this.#given) return
     this.#given = count
     this.#waiting -= sizeOf(event)
-    while (this.#kept > mostKept && this.#dropped < this.#given - 1) {
+    while (this.#retainedSize > maxRetained && this.#dropped < this.#given - 1) {
       const gone = this.#events.shift()
       if (!gone) break
       this.#dropped++
-      this.#kept -= sizeOf(gone)
+      this.#retainedSize -= sizeOf(gone)
     }
-    this.#tell()
+    this.#notify()
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#changed.resolve()
     this.#changed = Promise.withResolvers()
   }

@@ -15,11 +15,11 @@ export type Shells = Pick<ShellSessions, 'open' | 'output' | 'input' | 'close'>
 const prefix = '/shells/'
 /** The interval of keep-alive lines, which distinguish a quiet shell from a lost node. */
 const beatMs = 3_000
-const silentMs = 12_000
+const idleTimeoutMs = 12_000
 /** The engine can be slow to start a command on a busy host. */
 const openMs = 30_000
 
-interface Asked {
+interface ShellRequestBody {
   readonly actor: Actor
   readonly order?: ShellOrder
   readonly input?: ShellInput
@@ -53,7 +53,7 @@ function shellHandler(sessions: Shells): PeerHandler {
   }
 }
 
-const bodyOf = async (request: IncomingMessage) => (await json(request)) as Asked
+const bodyOf = async (request: IncomingMessage) => (await json(request)) as ShellRequestBody
 
 async function* withBeats(events: AsyncIterable<ShellOutput>): AsyncGenerator<Buffer> {
   const iterator = events[Symbol.asyncIterator]()
@@ -76,11 +76,11 @@ async function* withBeats(events: AsyncIterable<ShellOutput>): AsyncGenerator<Bu
 
 /** Returns a client for the shells of another node. */
 export function shellsOf(peers: Peers, node: string): Shells {
-  const ask = (id: string, what: string, asked: Asked, more: Partial<PeerRequest> = {}) =>
+  const ask = (id: string, what: string, request: ShellRequestBody, more: Partial<PeerRequest> = {}) =>
     peers.request(node, {
       method: 'POST',
       path: `${prefix}${id}/${what}`,
-      body: JSON.stringify(asked),
+      body: JSON.stringify(request),
       ...more,
     })
   return {
@@ -92,7 +92,7 @@ export function shellsOf(peers: Peers, node: string): Shells {
     close: async (id, actor) => discard(await ask(id, 'close', { actor }, { timeoutMs: openMs })),
     output: async (id, actor, from, signal) => {
       const { body } = await ask(id, 'output', { actor, from }, { signal })
-      return linesOf(Readable.from(chunksOf(body, silentMs, signal)))
+      return linesOf(Readable.from(chunksOf(body, idleTimeoutMs, signal)))
     },
   }
 }

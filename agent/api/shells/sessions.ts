@@ -21,7 +21,7 @@ export interface ShellTiming {
 export const usualTiming: ShellTiming = { unheardMs: 60_000, idleMs: 60 * 60_000, lookMs: 5_000 }
 
 /** Runs a command in a running attempt of this node. */
-export type RunIn = (where: Pick<ShellOrder, 'task' | 'attempt'>, asked: ExecRequest) => Promise<Execution>
+export type RunIn = (where: Pick<ShellOrder, 'task' | 'attempt'>, request: ExecRequest) => Promise<Execution>
 
 export interface SessionsOptions {
   readonly runIn: RunIn
@@ -114,12 +114,12 @@ export class ShellSessions {
 
   /** Closes shells that are unused or no longer permitted. */
   async reconcile(): Promise<void> {
-    const looks = [...this.#sessions.values()].map(async (opening) => {
+    const checks = [...this.#sessions.values()].map(async (opening) => {
       const session = await opening
       const why = session.isOver ? undefined : this.#whyEnd(session)
       if (why) await session.end(why)
     })
-    await Promise.allSettled(looks)
+    await Promise.allSettled(checks)
   }
 
   /** Closes all shells, because they cannot be reached after the agent stops. */

@@ -36,7 +36,7 @@ export function createShells(deps: ServiceDeps, audit: AuditService) {
   const own = new ShellSessions({
     runIn: deps.runIn,
     refusal: (order) => refusalOf(cluster.state(), order),
-    onEnd: (order, seconds, why) => void tellEnd(audit, order, seconds, why),
+    onEnd: (order, seconds, why) => void auditEnd(audit, order, seconds, why),
     now,
   })
   serveShells(cluster.peers, own)
@@ -141,7 +141,7 @@ function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): 
 }
 
 /** Writes a shell's end and duration to the audit log. It tries up to 20 times, in case there is no leader. */
-async function tellEnd(audit: AuditService, order: ShellOrder, seconds: number, why: Reason | null) {
+async function auditEnd(audit: AuditService, order: ShellOrder, seconds: number, why: Reason | null) {
   const { actor, origin, experiment, task } = order
   const short = task.startsWith(`${experiment}-`) ? task.slice(experiment.length + 1) : task
   const text = message('audit.shell_ended', {

@@ -36,13 +36,13 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
     async logIn({ user, password }: { user: string; password: string }, origin: Origin): Promise<LoginReply> {
       backOff.check(user, origin.address, () => hasComeFrom(cluster.state(), user, origin.address))
       await cluster.barrier()
-      const vouched = await directories.check(user, password).catch((error: unknown) => {
+      const verified = await directories.check(user, password).catch((error: unknown) => {
         if (failedWith(error, 'bad_credentials')) backOff.failed(user, origin.address)
         throw error
       })
-      if (vouched) {
+      if (verified) {
         backOff.succeeded(user, origin.address)
-        return admit(cluster, vouched.provider, vouched.externalUser, { origin, now: now() })
+        return admit(cluster, verified.provider, verified.externalUser, { origin, now: now() })
       }
       await passwords.check(user, password, origin.address)
       return logInAs(cluster, user, origin, now())
@@ -81,14 +81,14 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
     async mayI(actor: Actor, action: Action, object?: ObjectRef): Promise<{ allowed: boolean }> {
       authorize(actor, 'self:read')
       if (object) {
-        const asked = targetOf(await stateWith(cluster, [object.id]), object, actor)
+        const target = targetOf(await stateWith(cluster, [object.id]), object, actor)
         // An action that ignores its object must not reveal that a private one exists.
         const isHidden =
-          asked &&
+          target &&
           object.kind !== 'team' &&
-          !permits(actor, `${object.kind}:read`, asked) &&
-          (actor.kind !== 'user' || levelOf(actor, asked) === null)
-        return { allowed: asked !== undefined && !isHidden && permits(actor, action, asked) }
+          !permits(actor, `${object.kind}:read`, target) &&
+          (actor.kind !== 'user' || levelOf(actor, target) === null)
+        return { allowed: target !== undefined && !isHidden && permits(actor, action, target) }
       }
       const own = actor.kind === 'task' ? { workload: actor.workload } : {}
       return { allowed: permits(actor, action, own) }

@@ -25,7 +25,7 @@ const minutes = 10
 /** The limit per address. Hundreds of users can share one address, and each client polls twelve times a minute. */
 const mostPerMinute = 1200
 
-const Kept = z.object({
+const LoginState = z.object({
   state: z.string(),
   nonce: z.string(),
   verifier: z.string(),
@@ -65,10 +65,15 @@ export function createBrowserLogin(
   }
   async function send({ access }: Known, redirect: string, again: boolean): Promise<Begun> {
     const { url, checks } = await clients.begin(access, redirect)
-    const kept: z.infer<typeof Kept> = { ...checks, redirect, until: now() + minutes * 60_000, again }
+    const loginState: z.infer<typeof LoginState> = {
+      ...checks,
+      redirect,
+      until: now() + minutes * 60_000,
+      again,
+    }
     return {
       location: url.href,
-      kept: await seal(JSON.stringify(kept), loginContext(access.name, 'browser')),
+      kept: await seal(JSON.stringify(loginState), loginContext(access.name, 'browser')),
     }
   }
 
@@ -84,7 +89,7 @@ export function createBrowserLogin(
       origin: Origin,
     ): Promise<LoginReply | Begun> {
       const found = await known(provider, origin)
-      const checks = await opened(open(kept, loginContext(provider, 'browser')), Kept)
+      const checks = await opened(open(kept, loginContext(provider, 'browser')), LoginState)
       if (!checks || checks.until < now()) throw tooLate
       try {
         const externalUser = await clients.finish(found.access, new URL(returned, checks.redirect), checks)
@@ -121,12 +126,15 @@ export function createBrowserLogin(
       origin: Origin,
     ): Promise<{ login: LoginReply | null; interval: number }> {
       const { access, row } = await known(provider, origin)
-      const asked = await opened(open(handle, loginContext(provider, 'device')), Handle)
-      if (!asked || asked.until < now()) throw tooLate
-      const found = await clients.pollDevice(access, asked.code)
-      if (found === 'pending') return { login: null, interval: asked.interval }
-      if (found === 'slower') return { login: null, interval: asked.interval + 5 }
-      return { login: await admit(cluster, row, found, { origin, now: now() }), interval: asked.interval }
+      const deviceLogin = await opened(open(handle, loginContext(provider, 'device')), Handle)
+      if (!deviceLogin || deviceLogin.until < now()) throw tooLate
+      const found = await clients.pollDevice(access, deviceLogin.code)
+      if (found === 'pending') return { login: null, interval: deviceLogin.interval }
+      if (found === 'slower') return { login: null, interval: deviceLogin.interval + 5 }
+      return {
+        login: await admit(cluster, row, found, { origin, now: now() }),
+        interval: deviceLogin.interval,
+      }
     },
   }
 }

@@ -24,12 +24,12 @@ export function createDirectories({ cluster }: ServiceDeps, secrets: ProviderSec
      * Returns the LDAP user with this name and password. Throws if none was found and a directory could not be checked.
      */
     async check(user: string, password: string): Promise<Vouched | undefined> {
-      const asked = toAsk(cluster.state(), user)
-      if (asked.length === 0 || password === '') return undefined
+      const candidates = toAsk(cluster.state(), user)
+      if (candidates.length === 0 || password === '') return undefined
       if (working >= mostAtOnce) throw new RateLimited('Too many logins are in progress.', 1)
       working++
       try {
-        return await firstOf(asked, secrets, { user, password })
+        return await firstOf(candidates, secrets, { user, password })
       } finally {
         working--
       }
@@ -53,7 +53,7 @@ async function firstOf(
   secrets: ProviderSecrets,
   { user, password }: { user: string; password: string },
 ): Promise<Vouched | undefined> {
-  let silent: ProblemError | undefined
+  let firstError: ProblemError | undefined
   for (const provider of providers) {
     const { settings } = provider
     if (settings.kind !== 'ldap') continue
@@ -67,9 +67,9 @@ async function firstOf(
     } catch (error) {
       // The password was not rejected, so try the next directory.
       if (!(error instanceof ProblemError) || error.code === 'bad_credentials') throw error
-      silent ??= error
+      firstError ??= error
     }
   }
-  if (silent) throw silent
+  if (firstError) throw firstError
   return undefined
 }

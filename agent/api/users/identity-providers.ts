@@ -62,9 +62,9 @@ export function createIdentityProviders(
       checkInput(name, settings)
       await cluster.barrier()
       const sealed = typeof secret === 'string' ? await seal(secret, providerContext(name)) : secret
-      const kept = sealed === undefined ? {} : { sealed }
+      const secretField = sealed === undefined ? {} : { sealed }
       await cluster.propose(
-        { type: 'identityProvider.put', name, settings, ...kept, if_version: ifVersion },
+        { type: 'identityProvider.put', name, settings, ...secretField, if_version: ifVersion },
         actor,
       )
       return view(need(name))

@@ -46,12 +46,12 @@ export function chooseCluster(
 export async function withCluster(
   { cluster }: ServiceDeps,
   actor: Actor,
-  asked: WorkloadSpec,
+  requested: WorkloadSpec,
 ): Promise<WorkloadSpec> {
-  const { cluster: named, ...spec } = asked
+  const { cluster: named, ...spec } = requested
   if (spec.type === 'sql' && !named) return spec
   if (named ?? computesOf(cluster.state()).length) await cluster.barrier()
-  const name = chooseCluster(cluster.state(), actor, asked)
+  const name = chooseCluster(cluster.state(), actor, requested)
   return name ? { ...spec, cluster: name } : spec
 }
 

@@ -45,17 +45,17 @@ export class Downsampler {
   points(): Point[] {
     if (!this.#buckets) return [...this.#all]
     const inner = this.#buckets.flatMap(({ least, most }) => [least, most])
-    const kept = [this.#first, ...inner, this.#last].filter((point) => point !== undefined)
+    const retained = [this.#first, ...inner, this.#last].filter((point) => point !== undefined)
     // The same point can be the first, the minimum and the last.
-    return [...new Set(kept)]
+    return [...new Set(retained)]
   }
 
   #put(point: Point): void {
-    const room = Math.floor((this.#limit - 2) / 2)
-    if (room === 0) return
+    const bucketCount = Math.floor((this.#limit - 2) / 2)
+    if (bucketCount === 0) return
     const isOpen = (bucket: Bucket | undefined) => bucket !== undefined && bucket.count < this.#width
     let buckets = this.#buckets ?? []
-    if (!isOpen(buckets.at(-1)) && buckets.length >= room) {
+    if (!isOpen(buckets.at(-1)) && buckets.length >= bucketCount) {
       this.#width *= 2
       buckets = halved(buckets)
     }

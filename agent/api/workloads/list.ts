@@ -9,7 +9,7 @@ import { type Page, type PageQuery, Position, readToken, writeToken } from '../p
 import { experimentView } from '../views.ts'
 
 /** Archived tasks that are read for one page. If few of them match, the page is short and has a next token. */
-const mostLooks = 20_000
+const maxScanned = 20_000
 /** The number of tasks between yields to the event loop. */
 const atOnce = 100
 
@@ -27,10 +27,10 @@ export async function listExperiments(
     next_page_token: after === undefined ? null : writeToken({ version: resource_version, after }),
     resource_version,
   })
-  let [bytes, looks, sincePause, lastSeen] = [0, 0, 0, '']
+  let [bytes, scanned, sincePause, lastSeen] = [0, 0, 0, '']
   for await (const { row, state, isArchived } of allRows(cluster, position?.after, query.active)) {
     // The token holds a time alone, because the row that the search stopped at may be private.
-    if (looks >= mostLooks && row.created_at !== lastSeen) return pageUntil(lastSeen)
+    if (scanned >= maxScanned && row.created_at !== lastSeen) return pageUntil(lastSeen)
     lastSeen = row.created_at
     const isMeant = row.kind === 'experiment' && meant(row)
     if (isMeant) {
@@ -41,7 +41,7 @@ export async function listExperiments(
       items.push(summary)
       bytes += jsonBytes(summary)
     }
-    if (isArchived) looks += row.tasks.length || 1
+    if (isArchived) scanned += row.tasks.length || 1
     if ((isMeant || isArchived) && (sincePause += row.tasks.length) >= atOnce) {
       sincePause = 0
       await othersFirst()

@@ -57,7 +57,7 @@ class Waiting<T> {
   #running: number
   #stopped = false
   #wakeReader = () => {}
-  #room = Promise.withResolvers<void>()
+  #spaceAvailable = Promise.withResolvers<void>()
 
   constructor(sources: number) {
     this.#running = sources
@@ -66,7 +66,7 @@ class Waiting<T> {
   async fill(source: AsyncIterable<T>): Promise<void> {
     try {
       for await (const item of source) {
-        while (this.#items.length >= most && !this.#stopped) await this.#room.promise
+        while (this.#items.length >= most && !this.#stopped) await this.#spaceAvailable.promise
         if (this.#stopped) return
         this.#items.push(item)
         this.#wakeReader()
@@ -81,7 +81,7 @@ class Waiting<T> {
 
   stop(): void {
     this.#stopped = true
-    this.#room.resolve()
+    this.#spaceAvailable.resolve()
     this.#wakeReader()
   }
 
@@ -89,8 +89,8 @@ class Waiting<T> {
     for (;;) {
       while (this.#items.length && !this.#stopped) {
         yield this.#items.shift() as T
-        this.#room.resolve()
-        this.#room = Promise.withResolvers()
+        this.#spaceAvailable.resolve()
+        this.#spaceAvailable = Promise.withResolvers()
       }
       if (this.#stopped || this.#running === 0) return
       await new Promise<void>((resolve) => (this.#wakeReader = resolve))

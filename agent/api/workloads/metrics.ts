@@ -55,10 +55,10 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
     async log(
       actor: Actor,
       ref: string,
-      { task: asked, points, params }: MetricBatch,
+      { task: requestedTask, points, params }: MetricBatch,
     ): Promise<{ accepted: number }> {
       const row = await experimentFor(cluster, actor, 'metric:write', ref)
-      const task = fenced(actor, taskToWrite(cluster, actor, row, asked))
+      const task = fenced(actor, taskToWrite(cluster, actor, row, requestedTask))
       await runs.logForTask(
         task,
         points.map(({ time, ...point }) => ({ ...point, time: time ? Date.parse(time) : now() })),
@@ -82,8 +82,13 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
   }
 }
 
-function taskToWrite(cluster: Cluster, actor: Actor, row: WorkloadRow, asked: string | undefined): TaskRow {
-  const ref = asked ?? (actor.kind === 'task' ? actor.task : row.tasks[0])
+function taskToWrite(
+  cluster: Cluster,
+  actor: Actor,
+  row: WorkloadRow,
+  requestedTask: string | undefined,
+): TaskRow {
+  const ref = requestedTask ?? (actor.kind === 'task' ? actor.task : row.tasks[0])
   const task = taskOf(cluster.state(), row, ref ?? '')
   if (actor.kind === 'task' && task.id !== actor.task)
     throw new ProblemError('forbidden', 'Permission denied: a task can report only its own metrics.')

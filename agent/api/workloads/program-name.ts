@@ -16,14 +16,14 @@ const systems = [
   [/\bLinux\b/, 'Linux'],
 ] as const
 
-const known = (said: string, names: typeof browsers | typeof systems): string | undefined =>
-  names.find(([sign]) => sign.test(said))?.[1]
+const known = (userAgent: string, names: typeof browsers | typeof systems): string | undefined =>
+  names.find(([sign]) => sign.test(userAgent))?.[1]
 
 /** Returns a short name such as `Firefox on Linux` for a User-Agent header, which is untrusted input. */
 export function programName(header: string): string {
-  const said = header.replaceAll(/[^\x20-\x7e]/g, '').slice(0, 400)
-  const browser = said.startsWith('Mozilla/') ? known(said, browsers) : undefined
-  if (!browser) return said.slice(0, 100)
-  const system = known(said, systems)
+  const userAgent = header.replaceAll(/[^\x20-\x7e]/g, '').slice(0, 400)
+  const browser = userAgent.startsWith('Mozilla/') ? known(userAgent, browsers) : undefined
+  if (!browser) return userAgent.slice(0, 100)
+  const system = known(userAgent, systems)
   return system ? `${browser} on ${system}` : browser
 }

@@ -39,8 +39,8 @@ export interface CreateOptions {
 
 export const idempotencyOf = (
   owner: string,
-  asked: object,
-  { dryRun, idempotencyKey, request = asked }: CreateOptions,
+  requested: object,
+  { dryRun, idempotencyKey, request = requested }: CreateOptions,
 ): Idempotency | undefined =>
   idempotencyKey && !dryRun
     ? { key: idempotencyKeyOf(owner, idempotencyKey), request_sha256: digestOf(request) }
@@ -61,15 +61,15 @@ export async function earlierResult(
 export async function create(
   deps: ServiceDeps,
   actor: Actor,
-  asked: ExperimentSpec,
+  requested: ExperimentSpec,
   options: CreateOptions,
 ): Promise<Experiment> {
   const { cluster, space } = deps
   const owner = userOf(actor)
-  const idempotency = idempotencyOf(owner, asked, options)
+  const idempotency = idempotencyOf(owner, requested, options)
   const earlier = await earlierResult(cluster, idempotency)
   if (earlier) return earlier
-  const spec = await resolveSpec(deps, actor, asked)
+  const spec = await resolveSpec(deps, actor, requested)
   if (options.dryRun) {
     // Require a leader. Without one, the plan would wrongly report all nodes as unreachable.
     await cluster.barrier()
@@ -87,7 +87,7 @@ export async function create(
   checkRunnable(cluster.state(), spec, owner)
   const exact = await runSteps(deps.features.provisionSteps, deps, actor, spec)
   const id = newId((deps.now ?? Date.now)())
-  const made = await cluster.propose(
+  const created = await cluster.propose(
     {
       type: 'workload.create',
       kind: 'experiment',
@@ -99,20 +99,20 @@ export async function create(
     },
     actor,
   )
-  return viewOf(cluster.state(), made.id)
+  return viewOf(cluster.state(), created.id)
 }
 
 /** Authorizes what a spec names, and pins it to its current version. Throws ProblemError `invalid_spec` or `forbidden`. */
-export const resolveSpec = (deps: ServiceDeps, actor: Actor, asked: ExperimentSpec) =>
-  runSteps(deps.features.resolveSteps, deps, actor, asked)
+export const resolveSpec = (deps: ServiceDeps, actor: Actor, requested: ExperimentSpec) =>
+  runSteps(deps.features.resolveSteps, deps, actor, requested)
 
 async function runSteps(
   steps: readonly SpecStep[],
   deps: ServiceDeps,
   actor: Actor,
-  asked: ExperimentSpec,
+  requested: ExperimentSpec,
 ): Promise<ExperimentSpec> {
-  let spec = asked
+  let spec = requested
   for (const step of steps) spec = (await step(deps, actor, spec)) ?? spec
   return spec
 }

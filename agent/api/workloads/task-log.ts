@@ -20,7 +20,7 @@ export interface Start {
 /** The unsealed log of an ended attempt, as after a node failure, is considered complete after this idle time. */
 const lastWordsMs = 10_000
 /** A shorter timeout for an attempt with no output and no saved log. */
-const nothingSaidMs = 1000
+const emptyLogWaitMs = 1000
 const retryMs = 300
 
 /** Reads one task's log across its attempts. */
@@ -57,7 +57,7 @@ export class TaskLog {
     return !row || row.attempt > attempt || isFinal(row.state) || pastOf(row, attempt) !== undefined
   }
 
-  #keptNothing(attempt: number): boolean {
+  #hasNoStoredLog(attempt: number): boolean {
     const row = this.#row()
     return row !== undefined && (pastOf(row, attempt) ?? row).log === null
   }
@@ -76,8 +76,8 @@ export class TaskLog {
     }
     while (!this.#signal.aborted) {
       const wasOver = this.#isOver(attempt)
-      const patience = () => (from === 0 && this.#keptNothing(attempt) ? nothingSaidMs : lastWordsMs)
-      const idle = new Idle(() => this.#isOver(attempt), patience, this.#cluster, this.#signal)
+      const timeoutMs = () => (from === 0 && this.#hasNoStoredLog(attempt) ? emptyLogWaitMs : lastWordsMs)
+      const idle = new Idle(() => this.#isOver(attempt), timeoutMs, this.#cluster, this.#signal)
       try {
         for await (const record of this.#open(
           attempt,
@@ -142,15 +142,15 @@ export class TaskLog {
         resolve(value)
       }
       const aborted = () => end(undefined)
-      const look = () => {
+      const check = () => {
         const row = this.#row()
         if (row && row.attempt > attempt) end(attempt + 1)
         else if (!row || (isFinal(row.state) && !this.#mayRunAgain(row))) end(undefined)
       }
-      const stop = this.#cluster.onApplied(look)
+      const stop = this.#cluster.onApplied(check)
       this.#signal.addEventListener('abort', aborted)
       if (this.#signal.aborted) aborted()
-      else look()
+      else check()
     })
   }
 }
@@ -163,13 +163,13 @@ class Idle {
   readonly signal: AbortSignal
   readonly #stopWatching: () => void
   readonly #isOver: () => boolean
-  readonly #patience: () => number
+  readonly #timeoutMs: () => number
   #timer: NodeJS.Timeout | undefined
 
-  /** `patience` returns the idle timeout in ms. */
-  constructor(isOver: () => boolean, patience: () => number, cluster: Cluster, outer: AbortSignal) {
+  /** `timeoutMs` returns the idle timeout in ms. */
+  constructor(isOver: () => boolean, timeoutMs: () => number, cluster: Cluster, outer: AbortSignal) {
     this.#isOver = isOver
-    this.#patience = patience
+    this.#timeoutMs = timeoutMs
     this.signal = AbortSignal.any([this.#ended.signal, outer])
     this.#stopWatching = cluster.onApplied(() => this.#arm())
     this.#arm()
@@ -188,7 +188,7 @@ class Idle {
 
   #arm(): void {
     if (this.#timer === undefined && this.#isOver())
-      this.#timer = setTimeout(() => this.#ended.abort(), this.#patience()).unref()
+      this.#timer = setTimeout(() => this.#ended.abort(), this.#timeoutMs()).unref()
   }
 }
 

@@ -70,10 +70,10 @@ export async function foundCluster({
     },
     credentials: { ca: ca.cert, cert, key },
     clusterKey,
-    prepare: async (folders) => {
+    prepare: async (directories) => {
       await writeFileDurably(join(data, foundingFile), JSON.stringify(founding), 0o600)
       const conf = { ...EMPTY_CONF, voters: [first] }
-      await (await DiskStore.create(levelDisk(folders.log), { id: first, clusterId: id, conf })).close()
+      await (await DiskStore.create(levelDisk(directories.log), { id: first, clusterId: id, conf })).close()
     },
   })
 }

@@ -28,9 +28,9 @@ export async function joinCluster(options: {
       created_at: new Date().toISOString(),
     },
     credentials: { ca: bundle(reply.ca, reply.former_ca ?? ''), cert: reply.certificate, key },
-    prepare: async (folders) => {
+    prepare: async (directories) => {
       await (
-        await DiskStore.create(levelDisk(folders.log), {
+        await DiskStore.create(levelDisk(directories.log), {
           id: member,
           clusterId: cluster.id,
           conf: EMPTY_CONF,

@@ -35,9 +35,9 @@ export class IdleWatch {
     for (const key of this.#since.keys()) if (!keys.has(key)) this.#since.delete(key)
     const busy = running.filter((task) => this.#measure(task, liveness.get(task.node ?? ''), now) === false)
     return [
-      ...busy.flatMap((task) => (task.idle_since ? [told(task, 0)] : [])),
+      ...busy.flatMap((task) => (task.idle_since ? [idleEntry(task, 0)] : [])),
       ...running.flatMap((task) =>
-        this.#isDue(state, task, now) ? [told(task, this.#seconds(task, now))] : [],
+        this.#isDue(state, task, now) ? [idleEntry(task, this.#seconds(task, now))] : [],
       ),
     ]
   }
@@ -73,7 +73,7 @@ export class IdleWatch {
 
 const keyOf = ({ id, attempt }: TaskRow) => `${id} ${attempt}`
 
-const told = ({ id: task, attempt }: TaskRow, idle_seconds: number): Idle => ({
+const idleEntry = ({ id: task, attempt }: TaskRow, idle_seconds: number): Idle => ({
   type: 'task.idle',
   task,
   attempt,

@@ -23,11 +23,11 @@ export function lossesDue(
   liveness: ReadonlyMap<string, NodeLiveness>,
   unrenewed: (node: string) => number,
 ): Lost[] {
-  const silent = [...liveness].filter(
+  const unreachable = [...liveness].filter(
     ([, { liveness: life }]) => life === 'unreachable' || life === 'suspect',
   )
-  if (!silent.length) return []
-  const judged = new Map(silent)
+  if (!unreachable.length) return []
+  const judged = new Map(unreachable)
   return [...state.tasks.values()].flatMap((task) => {
     const node = task.node === null ? undefined : judged.get(task.node)
     return node && holdsResources(task.state) ? (lossOf(state, task, node, unrenewed) ?? []) : []

@@ -42,8 +42,8 @@ export class EndpointService extends ResourceService<'endpoint'> {
 
   protected override async prepare(actor: Actor, { id, team, fields, before }: PutRequest<'endpoint'>) {
     const [owner = '', name = ''] = id.split('/')
-    const asked = Deployment.parse(fields)
-    if (jsonBytes(asked) > deploymentBytes)
+    const requested = Deployment.parse(fields)
+    if (jsonBytes(requested) > deploymentBytes)
       throw new ProblemError(
         'too_large',
         `An endpoint's spec is limited to ${formatBytes(deploymentBytes)}.`,
@@ -53,10 +53,13 @@ export class EndpointService extends ResourceService<'endpoint'> {
       )
     // The replicas run as the owner, and a token for endpoints alone must not be a way to run code.
     authorize(actor, 'experiment:create')
-    if (before && !(actor.kind === 'user' && actor.name === owner)) checkDelegated(asked, before.spec, owner)
+    if (before && !(actor.kind === 'user' && actor.name === owner))
+      checkDelegated(requested, before.spec, owner)
     const model =
-      asked.model === undefined ? undefined : findModel(actor, this.#deps.cluster.state(), owner, asked.model)
-    const source = { ...asked, ...(model && { model: `${model.id}@${selectorOf(asked, model)}` }) }
+      requested.model === undefined
+        ? undefined
+        : findModel(actor, this.#deps.cluster.state(), owner, requested.model)
+    const source = { ...requested, ...(model && { model: `${model.id}@${selectorOf(requested, model)}` }) }
     const template = await templateOf(this.#deps, actor, { name, owner, team, source, model })
     const data: Release = {
       template,
@@ -66,7 +69,8 @@ export class EndpointService extends ResourceService<'endpoint'> {
   }
 }
 
-const selectorOf = (asked: Deployment, { version }: ResolvedModel) => asked.model?.split('@')[1] ?? version
+const selectorOf = (deployment: Deployment, { version }: ResolvedModel) =>
+  deployment.model?.split('@')[1] ?? version
 
 /** Returns a model version that both the actor and the endpoint's owner may read. */
 function findModel(actor: Actor, state: State, owner: string, ref: string): ResolvedModel {

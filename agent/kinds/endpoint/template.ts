@@ -49,17 +49,17 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     chosen.name === 'mlflow' && chosen.origin === 'built-in' && !source.environment && !compute
   const runtime =
     prefersDefault && defaultHasPackage(state, actor, 'mlflow') ? { ...chosen, image: null } : chosen
-  const asked = specOf(state, request, runtime, compute)
+  const requested = specOf(state, request, runtime, compute)
   // A user who may edit the endpoint may keep its code.
   const revisions = endpointOf(state, `${owner}/${name}`)?.status.revisions ?? []
-  if (!revisions.some(({ template }) => template.spec.code?.upload === asked.code?.upload))
-    await checkCode(cluster, actor, asked)
-  await checkTeam(deps, userActorOf(state, owner) ?? actor, asked)
+  if (!revisions.some(({ template }) => template.spec.code?.upload === requested.code?.upload))
+    await checkCode(cluster, actor, requested)
+  await checkTeam(deps, userActorOf(state, owner) ?? actor, requested)
   const usesEnvironment = !!(source.environment ?? runtime.environment) || runtime.image === null
   const withImage = await withImportedImages(
     deps,
     actor,
-    usesEnvironment ? await withEnvironments(deps, actor, asked) : asked,
+    usesEnvironment ? await withEnvironments(deps, actor, requested) : requested,
   )
   const resolved = await withSecrets(deps, actor, withImage, owner)
   const role = resolved.roles['server'] as RoleSpec

@@ -52,9 +52,12 @@ export function buildKey(layer: Layer, { role, below }: Base): string {
 export function buildSpec(
   state: State,
   layer: Layer,
-  { role, below, nodes, queue: asked, constraints: placement = [] }: Base,
+  { role, below, nodes, queue: requestedQueue, constraints: placement = [] }: Base,
 ): WorkloadSpec {
-  const queue = queueOf(state, queueOf(state, defaultQueue).open ? defaultQueue : (asked ?? defaultQueue))
+  const queue = queueOf(
+    state,
+    queueOf(state, defaultQueue).open ? defaultQueue : (requestedQueue ?? defaultQueue),
+  )
   const { channels, conda, pip, constraints } = packagesOf(layer.kernel)
   const { env: sources, ...access } = sourcesOf(state, layer)
   const env = present({

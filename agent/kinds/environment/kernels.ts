@@ -46,19 +46,19 @@ export async function withKernels(
   return { ...spec, roles }
 }
 
-async function roleWithKernels(request: Request, asked: RoleSpec): Promise<RoleSpec> {
+async function roleWithKernels(request: Request, requested: RoleSpec): Promise<RoleSpec> {
   const { cluster, owner, spec } = request
-  const lab = usesJupyter(asked.command) ? labOf(cluster.state(), owner) : undefined
-  const layers = layersOf(request, asked).map((one) =>
+  const lab = usesJupyter(requested.command) ? labOf(cluster.state(), owner) : undefined
+  const layers = layersOf(request, requested).map((one) =>
     lab && one.name === labName ? { ...one, name: `${labName}-environment` } : one,
   )
   if (lab) {
     const kernel = { pip: notebookPackages }
     layers.push({ name: 'ipykernel', kernel, owner, packages: lab.layer.packages, needsPython: true })
   }
-  if (!layers.length) return asked
-  const { arch, nodes } = chooseNodes(cluster.state(), spec, asked)
-  const role = { ...(await withDigest(request, asked)), image_arch: [arch] }
+  if (!layers.length) return requested
+  const { arch, nodes } = chooseNodes(cluster.state(), spec, requested)
+  const role = { ...(await withDigest(request, requested)), image_arch: [arch] }
   const base = { role, nodes, queue: spec.queue, constraints: spec.constraints }
   const kernels: KernelUse[] = []
   for (const layer of layers) kernels.push(await use(request, layer, { ...base, below: kernels }))

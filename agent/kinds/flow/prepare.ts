@@ -124,13 +124,13 @@ export class Preparation {
     if (formOf(document) === 'sweep') return this.#checkSweep(document)
     if (formOf(document) === 'pipeline') return this.#checkPipeline(document)
     const [{ cluster }, owner] = [this.#deps, userOf(this.#actor)]
-    const asked = await readSpec(cluster, this.#actor, document)
-    if (asked.interactive)
+    const requested = await readSpec(cluster, this.#actor, document)
+    if (requested.interactive)
       throw invalidSpec([{ pointer: '/interactive', message: 'not allowed in a pipeline or a sweep' }])
     const spec = await resolveSpec(
       this.#deps,
       this.#actor,
-      this.#registers ? { ...asked, models: undefined } : asked,
+      this.#registers ? { ...requested, models: undefined } : requested,
     )
     checkQueue(cluster.state(), spec)
     checkContainer(cluster.state(), spec, owner)
@@ -217,14 +217,18 @@ export class Preparation {
       ? { ...document, sweep: { seed: randomInt(2 ** 31), ...(document.sweep as Document) } }
       : document
     if (fields.length) {
-      const asked = await readSpec(deps.cluster, actor, {
+      const requested = await readSpec(deps.cluster, actor, {
         name: 'files',
         cluster: 'local',
         command: 'true',
         ...storages,
         ...pickFields(document, fields),
       })
-      const spec = await withDownloads(deps, actor, await resolveSpec(deps, actor, { ...asked, roles: {} }))
+      const spec = await withDownloads(
+        deps,
+        actor,
+        await resolveSpec(deps, actor, { ...requested, roles: {} }),
+      )
       pinned = {
         ...pinned,
         ...pickFields(

@@ -50,13 +50,13 @@ export async function serverSpec(
   input: Record<string, unknown> & Pick<SessionInput, 'queue'>,
 ): Promise<WorkloadSpec> {
   const { cluster } = deps
-  const asked = present({
+  const requested = present({
     ...input,
     entrypoint: [],
     workdir: '/code',
     timeout: queueOf(cluster.state(), input.queue ?? defaultQueue).max_runtime_seconds ?? undefined,
   })
-  const resolved = await resolveSpec(deps, actor, await readSpec(cluster, actor, asked))
+  const resolved = await resolveSpec(deps, actor, await readSpec(cluster, actor, requested))
   if (shared) checkShareable(cluster.state(), resolved, owner)
   checkQueue(cluster.state(), resolved)
   checkContainer(cluster.state(), resolved, owner)

@@ -41,7 +41,7 @@ const nothing: GpuState = {
 
 const driverDown: StoredReason = { code: 'driver_silent', text: message('gpu.driver_down') }
 
-interface Told {
+interface VendorResult {
   readonly vendor: Gpu['vendor']
   readonly answered: boolean
   readonly readings: readonly GpuReading[]
@@ -83,8 +83,8 @@ export class GpuWatch {
   async #read(): Promise<GpuState> {
     const before = this.#state
     const vendors = Object.entries(this.#options.vendors) as [Gpu['vendor'], Vendor][]
-    const told = await Promise.all(vendors.map(([vendor, ask]) => this.#ask(vendor, ask)))
-    const readings = told.flatMap((one) => one.readings)
+    const results = await Promise.all(vendors.map(([vendor, ask]) => this.#ask(vendor, ask)))
+    const readings = results.flatMap((one) => one.readings)
     const processes = await this.#options.owners(readings.map((one) => one.processes ?? []))
     const state: GpuState = {
       gpus: readings.map(({ gpu }) => gpu),
@@ -95,9 +95,9 @@ export class GpuWatch {
         ]),
       ),
       minors: new Map(readings.flatMap(({ gpu, minor }) => (minor === undefined ? [] : [[gpu.uuid, minor]]))),
-      answered: new Set(told.flatMap(({ vendor, answered }) => (answered ? [vendor] : []))),
+      answered: new Set(results.flatMap(({ vendor, answered }) => (answered ? [vendor] : []))),
       warnings: [
-        ...told.flatMap(({ warnings }) => warnings),
+        ...results.flatMap(({ warnings }) => warnings),
         ...this.#unknownShares(readings),
         ...readings.flatMap(({ gpu }) =>
           gpu.shared && gpu.memory === null ? message('gpu.share_unsized', { uuid: gpu.uuid }) : [],
@@ -109,7 +109,7 @@ export class GpuWatch {
     return state
   }
 
-  async #ask(vendor: Gpu['vendor'], ask: Vendor): Promise<Told> {
+  async #ask(vendor: Gpu['vendor'], ask: Vendor): Promise<VendorResult> {
     const known = this.state.gpus.filter((gpu) => gpu.vendor === vendor)
     try {
       const found = await ask()

@@ -56,8 +56,8 @@ export function nvidia(tools: Tools = {}): Vendor {
     const of = readings.map(({ gpu }) => gpu.uuid).join()
     if (known?.of !== of) {
       // The topology is optional. Without it, all sets of devices rank equally.
-      const told = readings.length && !lost.size ? await smi('topo', '-m').catch(() => '') : ''
-      known = { of, topology: parseTopology(told) }
+      const topologyText = readings.length && !lost.size ? await smi('topo', '-m').catch(() => '') : ''
+      known = { of, topology: parseTopology(topologyText) }
     }
     return {
       ...found,
@@ -187,22 +187,22 @@ async function readRocm(smi: Smi, id: string | undefined, sysfs: string | undefi
 }
 
 /** Returns the sysfs directory of a device. Vendors format bus IDs differently. */
-function folderOf(bus: string, sysfs = '/sys'): string {
+function directoryOf(bus: string, sysfs = '/sys'): string {
   const [domain = '', ...rest] = bus.toLowerCase().split(':')
   return path.join(sysfs, 'bus/pci/devices', [domain.slice(-4), ...rest].join(':'))
 }
 
 async function numaOf(bus: string | undefined, sysfs: string | undefined): Promise<number | undefined> {
   if (bus === undefined) return undefined
-  const told = await readFile(path.join(folderOf(bus, sysfs), 'numa_node'), 'utf8').catch(() => '')
-  const node = Number.parseInt(told, 10)
+  const text = await readFile(path.join(directoryOf(bus, sysfs), 'numa_node'), 'utf8').catch(() => '')
+  const node = Number.parseInt(text, 10)
   // -1 means that the host has a single NUMA node, or that its firmware does not report one.
   return node >= 0 ? node : undefined
 }
 
 async function renderNode(bus: string | undefined, sysfs: string | undefined): Promise<string | undefined> {
   if (bus === undefined) return undefined
-  const names = await readdir(path.join(folderOf(bus, sysfs), 'drm')).catch((): string[] => [])
+  const names = await readdir(path.join(directoryOf(bus, sysfs), 'drm')).catch((): string[] => [])
   const node = names.find((name) => /^renderD\d+$/.test(name))
   return node && `/dev/dri/${node}`
 }

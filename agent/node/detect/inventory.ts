@@ -66,8 +66,8 @@ export async function detectInventory(options: DetectOptions): Promise<Inventory
 
 /** Detects only MIT Kerberos (`Kerberos 5 version 1.20.1`), because we rely on its error messages. */
 async function kerberosVersion(): Promise<string | undefined> {
-  const said = await ask('klist', ['-V']).catch(() => undefined)
-  return /^Kerberos 5 version (\S+)/m.exec(said ?? '')?.[1]
+  const output = await ask('klist', ['-V']).catch(() => undefined)
+  return /^Kerberos 5 version (\S+)/m.exec(output ?? '')?.[1]
 }
 
 async function detectDocker(engine: DockerEngine): Promise<DockerFacts> {

@@ -37,5 +37,5 @@ async function busesById(nodes: string): Promise<Map<string, string>> {
 }
 
 /** A process may exit while its files are being read. */
-const list = (folder: string): Promise<string[]> => readdir(folder).catch(() => [])
+const list = (directory: string): Promise<string[]> => readdir(directory).catch(() => [])
 const read = async (file: string) => (await readFile(file, 'utf8').catch(() => '')).trim()

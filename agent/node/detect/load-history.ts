@@ -2,19 +2,20 @@ import type { LoadPoint, LoadSpan, NodeLoad, Usage } from '../../../contract/ind
 
 const minute = 60
 /** The averaging interval and the retention of each series, in seconds. */
-const kept = {
+const retention = {
   minutes: { every: minute, for: 24 * 60 * minute },
   long: { every: 5 * minute, for: 7 * 24 * 60 * minute },
 }
-const spans: Readonly<Record<LoadSpan, { readonly from: keyof typeof kept; readonly seconds: number }>> = {
-  '1h': { from: 'minutes', seconds: 60 * minute },
-  '24h': { from: 'minutes', seconds: kept.minutes.for },
-  '7d': { from: 'long', seconds: kept.long.for },
-}
+const spans: Readonly<Record<LoadSpan, { readonly from: keyof typeof retention; readonly seconds: number }>> =
+  {
+    '1h': { from: 'minutes', seconds: 60 * minute },
+    '24h': { from: 'minutes', seconds: retention.minutes.for },
+    '7d': { from: 'long', seconds: retention.long.for },
+  }
 
 /** The host's load since the agent started. It is stored only in memory. */
 export class LoadHistory {
-  readonly #means = { minutes: new Means(kept.minutes), long: new Means(kept.long) }
+  readonly #means = { minutes: new Means(retention.minutes), long: new Means(retention.long) }
 
   note({ at, cpu_percent, memory_used, memory_total, gpus }: Usage): void {
     const busy = gpus.flatMap(({ utilization_percent }) => utilization_percent ?? [])
@@ -28,7 +29,7 @@ export class LoadHistory {
     const { from, seconds } = spans[span]
     const points = this.#means[from].points
     const newest = points.at(-1)?.[0] ?? 0
-    return { every_seconds: kept[from].every, points: points.filter(([at]) => at > newest - seconds) }
+    return { every_seconds: retention[from].every, points: points.filter(([at]) => at > newest - seconds) }
   }
 }
 

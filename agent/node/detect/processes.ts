@@ -43,21 +43,21 @@ export class ProcessOwners {
   async of(devices: readonly (readonly RawProcess[])[]): Promise<GpuProcess[][]> {
     const known = new Map<string, Owner>()
     const owners = new Map<number, Owner>()
-    let asked: Promise<Ours> | undefined
-    const ours = () => (asked ??= this.#options.ours())
+    let cached: Promise<Ours> | undefined
+    const ours = () => (cached ??= this.#options.ours())
     for (const { pid } of devices.flat()) {
       if (owners.has(pid)) continue
       const key = `${pid}:${identify(pid)?.start ?? ''}`
       const before = this.#known.get(key)
-      const { owner, sure } = before ? { owner: before, sure: true } : await this.#look(pid, ours)
+      const { owner, sure } = before ? { owner: before, sure: true } : await this.#findOwner(pid, ours)
       owners.set(pid, owner)
       if (sure) known.set(key, owner)
     }
     this.#known = known
-    return Promise.all(devices.map((list) => Promise.all(list.map((one) => this.#tell(one, owners)))))
+    return Promise.all(devices.map((list) => Promise.all(list.map((one) => this.#describe(one, owners)))))
   }
 
-  async #tell(process: RawProcess, owners: ReadonlyMap<number, Owner>): Promise<GpuProcess> {
+  async #describe(process: RawProcess, owners: ReadonlyMap<number, Owner>): Promise<GpuProcess> {
     const { user, task } = owners.get(process.pid) ?? { user: null, task: null }
     const { memory, kind } = process
     // Unknown memory usage counts as large, because a GPU that is in use must not be allocated.
@@ -76,7 +76,7 @@ export class ProcessOwners {
   }
 
   /** Looks up the owner of a process. `sure` means that the result is final. */
-  async #look(pid: number, ours: () => Promise<Ours>): Promise<{ owner: Owner; sure: boolean }> {
+  async #findOwner(pid: number, ours: () => Promise<Ours>): Promise<{ owner: Owner; sure: boolean }> {
     const user = await userOf(this.#proc, this.#options.passwd ?? '/etc/passwd', pid)
     try {
       return { owner: { user, task: await taskOf(this.#proc, pid, await ours()) }, sure: user !== null }

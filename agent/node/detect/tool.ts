@@ -31,10 +31,10 @@ export async function ask(
 export const failureOf = (error: unknown): Partial<Failed> => (error as { cause?: Failed }).cause ?? {}
 
 export async function isThere(program: string): Promise<boolean> {
-  const folders = program.includes('/') ? [''] : (process.env['PATH'] ?? '').split(':')
+  const directories = program.includes('/') ? [''] : (process.env['PATH'] ?? '').split(':')
   const found = await Promise.all(
-    folders.map((folder) =>
-      access(path.join(folder, program), constants.X_OK).then(
+    directories.map((directory) =>
+      access(path.join(directory, program), constants.X_OK).then(
         () => true,
         () => false,
       ),
@@ -52,6 +52,6 @@ interface Failed extends Error {
 
 function whatFailed(program: string, { killed, code, stderr, stdout, message }: Failed, ms: number): string {
   if (killed) return `${program} did not respond within ${ms / 1000} s`
-  const said = (stderr?.trim() || stdout?.trim() || message).split('\n')[0] ?? ''
-  return `${program} failed${typeof code === 'number' ? ` with exit code ${code}` : ''}: ${said.slice(0, 300)}`
+  const firstLine = (stderr?.trim() || stdout?.trim() || message).split('\n')[0] ?? ''
+  return `${program} failed${typeof code === 'number' ? ` with exit code ${code}` : ''}: ${firstLine.slice(0, 300)}`
 }

@@ -26,7 +26,7 @@ const stopShare = 0.5
 /** On a disk that something else filled, a task may write this much more. */
 const leastGrown = 64 * 1024 ** 2
 /** How long the guard waits for slow measurements once the others explain the full disk, and at most, in ms. */
-const patience = { suspect: 300, most: 30_000 }
+const timeouts = { suspect: 300, most: 30_000 }
 /** How long the guard waits for caches to be evicted before it stops a task. */
 const reclaimMs = 1000
 /** Bytes per millisecond that a fast disk takes. The guard looks before the spare space can be gone at this rate. */
@@ -163,7 +163,7 @@ export class DiskGuard {
   /** Growth in the full pools. A writer that cannot be measured in time counts as opaque, with no growth. */
   async #measure(full: readonly Pool[]): Promise<Measured[]> {
     const stop = new AbortController()
-    const timers = [setTimeout(() => stop.abort(), patience.most)]
+    const timers = [setTimeout(() => stop.abort(), timeouts.most)]
     const stopped = new Promise<undefined>((resolve) =>
       stop.signal.addEventListener('abort', () => resolve(undefined)),
     )
@@ -184,7 +184,7 @@ export class DiskGuard {
         opaque: usage.opaque,
       }
       done.push(measured)
-      if (this.#explains(done, measured, full)) timers.push(setTimeout(() => stop.abort(), patience.suspect))
+      if (this.#explains(done, measured, full)) timers.push(setTimeout(() => stop.abort(), timeouts.suspect))
       return measured
     }
     const writers = [...this.#writers].filter((writer) => !this.#evicted.has(writer))

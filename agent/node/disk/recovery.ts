@@ -40,12 +40,12 @@ async function freeSpace(
   runtimes: readonly Runtime[],
   { dataDir, floor, log }: RecoveryOptions,
 ): Promise<boolean> {
-  const folders = new AttemptFolders(dataDir)
+  const directories = new AttemptFolders(dataDir)
   const records = new AttemptRecords(path.join(dataDir, 'node'))
   const layers = await layersFolder(runtimes)
-  const diskGuard = new DiskGuard(() => readLevels(folders.root, layers, floor), 1000)
+  const diskGuard = new DiskGuard(() => readLevels(directories.root, layers, floor), 1000)
   const unknown = { hasTasks: () => false, isDeleted: () => false }
-  const caches = new Caches({ tasks: folders.root, diskGuard, measureMs: Infinity, ...unknown })
+  const caches = new Caches({ tasks: directories.root, diskGuard, measureMs: Infinity, ...unknown })
   await caches.load()
   const done = new AbortController()
   const changed = new Set<{ record: AttemptRecord }>()
@@ -60,7 +60,9 @@ async function freeSpace(
           changed.add(attempt)
         },
       }
-      new AttemptWriter(attempt, found, { runtime, folders, diskGuard, caches, log }).watch(done.signal)
+      new AttemptWriter(attempt, found, { runtime, folders: directories, diskGuard, caches, log }).watch(
+        done.signal,
+      )
     }
   try {
     await diskGuard.check()
@@ -77,6 +79,6 @@ async function freeSpace(
 
 /** The directory of the containers' writable layers; undefined if there is no engine, or it does not answer. */
 export async function layersFolder(runtimes: readonly Runtime[]): Promise<string | undefined> {
-  const asked = runtimes.find((runtime) => 'layers' in runtime)?.layers?.()
-  return asked && within(5000, asked, 'the Docker Engine').catch(() => undefined)
+  const pendingLayers = runtimes.find((runtime) => 'layers' in runtime)?.layers?.()
+  return pendingLayers && within(5000, pendingLayers, 'the Docker Engine').catch(() => undefined)
 }

@@ -50,8 +50,8 @@ export type Levels = Readonly<Record<Pool, Level>>
 
 /** Reads the levels of the disks under the tasks' directories and the engine's layers. `floor` overrides the default. */
 export function readLevels(tasks: string, layers: string | undefined, floor?: number): Levels {
-  const [own, engine] = [tasks, layers].map((folder) => {
-    const { bavail = Infinity, bsize = 1, blocks = 0, ffree = 0, files = 0 } = statDisk(folder) ?? {}
+  const [own, engine] = [tasks, layers].map((directory) => {
+    const { bavail = Infinity, bsize = 1, blocks = 0, ffree = 0, files = 0 } = statDisk(directory) ?? {}
     const inodes = files ? (blocks * bsize * ffree) / files : Infinity
     const least = floor ?? floorOf(blocks * bsize)
     return { bytes: { free: bavail * bsize, floor: least }, inodes: { free: inodes, floor: least } }
@@ -61,9 +61,9 @@ export function readLevels(tasks: string, layers: string | undefined, floor?: nu
 }
 
 /** No task is stopped for a disk that cannot be read. */
-function statDisk(folder: string | undefined) {
+function statDisk(directory: string | undefined) {
   try {
-    return folder === undefined ? undefined : statfsSync(folder)
+    return directory === undefined ? undefined : statfsSync(directory)
   } catch {
     return undefined
   }
@@ -95,20 +95,24 @@ export async function measureUsage(
 /** Asks in a child process, because a dead network file system would block one of the agent's few I/O threads. */
 async function devicesOf(mounts: readonly string[]): Promise<number[]> {
   if (!mounts.length) return []
-  const said = await within(2000, ask('stat', ['-c', '%d', ...mounts], 2000), 'stat').catch(() => undefined)
-  return said?.trim().split('\n').map(Number) ?? []
+  const output = await within(2000, ask('stat', ['-c', '%d', ...mounts], 2000), 'stat').catch(() => undefined)
+  return output?.trim().split('\n').map(Number) ?? []
 }
 
 const deviceOf = async (path: string) => (await stat(path).catch(() => undefined))?.dev
 
 /** The total that `du` reports. It fails when files vanish while it runs, and prints the total all the same. */
-export async function du(unit: string, folders: readonly string[], signal?: AbortSignal): Promise<number> {
-  if (!folders.length) return 0
-  const said = await ask('du', ['-scx', unit, ...folders], 600_000, signal).catch(
+export async function du(
+  unit: string,
+  directories: readonly string[],
+  signal?: AbortSignal,
+): Promise<number> {
+  if (!directories.length) return 0
+  const output = await ask('du', ['-scx', unit, ...directories], 600_000, signal).catch(
     (error: unknown) => ((error as Error).cause as { readonly stdout?: string }).stdout,
   )
   signal?.throwIfAborted()
-  return Number(/(?:^|\n)(\d+)\t.*\n$/.exec(said ?? '')?.[1] ?? 0)
+  return Number(/(?:^|\n)(\d+)\t.*\n$/.exec(output ?? '')?.[1] ?? 0)
 }
 
 /** Deleted files that the processes still hold on the disk `dev` or in their container's layer. See proc(5). */
@@ -150,8 +154,8 @@ export async function writesBelow(pids: readonly number[], directories: readonly
 /** Links to what a process has open or mapped. A thread can have descriptors of its own. */
 async function* openFiles(pid: number, allThreads: boolean, failed: (error: Error) => undefined) {
   const threads = allThreads ? ((await readdir(`/proc/${pid}/task`).catch(failed)) ?? []) : [pid]
-  for (const folder of threads.map((thread) => `/proc/${pid}/task/${thread}/fd`))
-    for (const fd of (await readdir(folder).catch(failed)) ?? []) yield `${folder}/${fd}`
+  for (const directory of threads.map((thread) => `/proc/${pid}/task/${thread}/fd`))
+    for (const fd of (await readdir(directory).catch(failed)) ?? []) yield `${directory}/${fd}`
   // A process whose first thread has exited shows its mappings only under another thread's id.
   const live = threads.at(-1) ?? pid
   const maps = (await readFile(`/proc/${live}/maps`, 'latin1').catch(failed)) ?? ''

@@ -35,7 +35,7 @@ export class AttemptWriter implements Writer, CacheTask {
   readonly #attempt: Recorded
   readonly #found: Found
   readonly #context: WriterContext
-  readonly #folder: AttemptFolder
+  readonly #directory: AttemptFolder
 
   constructor(attempt: Recorded, found: Found, context: WriterContext) {
     this.requested = attempt.record.diskRequest ?? 0
@@ -43,7 +43,7 @@ export class AttemptWriter implements Writer, CacheTask {
     this.#attempt = attempt
     this.#found = found
     this.#context = context
-    this.#folder = context.folders.of(found.task, found.attempt)
+    this.#directory = context.folders.of(found.task, found.attempt)
   }
 
   /** Puts the attempt and its cache under the disk guard until `signal` aborts. */
@@ -75,7 +75,7 @@ export class AttemptWriter implements Writer, CacheTask {
     // The guard measures the cache separately.
     const footprint = { ...all, mounts: all.mounts.filter((mount) => !this.#context.caches.has(mount)) }
     // Reading every thread's descriptors is slow, and matters only when a culprit is wanted.
-    return measureUsage(this.#folder.root, footprint, { allThreads: !this.hasFreeSpace(1), signal })
+    return measureUsage(this.#directory.root, footprint, { allThreads: !this.hasFreeSpace(1), signal })
   }
 
   /** Whether every pool has this many times its floor free. */
@@ -95,11 +95,11 @@ export class AttemptWriter implements Writer, CacheTask {
 
   /** Frees space, the least valuable files first. Returns a sentence about the outputs that were deleted. */
   async #discard(): Promise<Message[]> {
-    const { code, own, output } = this.#folder
+    const { code, own, output } = this.#directory
     // The log may say what the task was writing, so it is deleted only if nothing else helps.
     const names = (await readdir(own).catch(() => [])).filter((name) => !name.startsWith('log-'))
-    for (const folder of names.map((name) => path.join(own, name)))
-      await removeTree(folder).catch(() => undefined)
+    for (const directory of names.map((name) => path.join(own, name)))
+      await removeTree(directory).catch(() => undefined)
     const usage = await this.measure(AbortSignal.timeout(10_000)).catch(() => undefined)
     // Removing the container frees its layer and volumes.
     const remove = () => this.#context.runtime.remove(this.#found).catch(() => undefined)
@@ -117,7 +117,7 @@ export class AttemptWriter implements Writer, CacheTask {
    * sentence that names them, if there are any.
    */
   async trimOutput(): Promise<Message[]> {
-    const { code, output } = this.#folder
+    const { code, output } = this.#directory
     const { free, floor } = this.#context.diskGuard.levels().files
     // Saved outputs stay on this disk and go to a second node, and must leave space for other work.
     if (free - (await du('-k', [code, output])) * 1024 >= 2 * floor) return []
@@ -130,12 +130,12 @@ export class AttemptWriter implements Writer, CacheTask {
 
 /** Deletes what changed after `since` (ms since the epoch) and matches the tests of find(1). Returns what they print. */
 async function deleteChanged(
-  folders: readonly string[],
+  directories: readonly string[],
   since: number | undefined,
   tests: readonly string[],
 ): Promise<string[]> {
   const words = [
-    ...folders,
+    ...directories,
     '-xdev',
     '-mindepth',
     '1',

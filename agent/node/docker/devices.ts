@@ -57,8 +57,8 @@ async function listedInside(container: Docker.Container): Promise<{ uuids?: stri
       AttachStderr: true,
     })
     const stream = (await exec.start({})) as unknown as Readable
-    const told = await within(30_000, buffer(stream), 'nvidia-smi in the container')
-    const output = Buffer.concat(new FrameParser().push(told).map(({ payload }) => payload)).toString()
+    const rawOutput = await within(30_000, buffer(stream), 'nvidia-smi in the container')
+    const output = Buffer.concat(new FrameParser().push(rawOutput).map(({ payload }) => payload)).toString()
     const { ExitCode: exitCode } = await exec.inspect()
     if (exitCode === 126 || exitCode === 127) return {}
     const uuids = exitCode === 0 ? listedUuids(output) : []

@@ -122,8 +122,8 @@ export function statusOf(error: unknown): number | undefined {
 
 /** Returns the engine's own message for an error. */
 export function messageOf(error: unknown): string {
-  const said = (error as { json?: { message?: unknown } }).json?.message
-  if (typeof said === 'string') return said
+  const engineMessage = (error as { json?: { message?: unknown } }).json?.message
+  if (typeof engineMessage === 'string') return engineMessage
   return error instanceof Error ? error.message : String(error)
 }
 

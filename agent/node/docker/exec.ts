@@ -31,11 +31,11 @@ for i in 1 2 3 4 5 6 7 8 9 10; do [ -z "$(all "$1")" ] && exit; sleep 0.2; done
 for p in $(all "$1"); do kill -KILL "$p"; done 2>/dev/null`
 
 /** Runs a command in a container, with the same user, limits and environment as its main command. */
-export async function execIn(container: Docker.Container, asked: ExecRequest): Promise<Execution> {
-  const { id, program, window, term } = asked
+export async function execIn(container: Docker.Container, request: ExecRequest): Promise<Execution> {
+  const { id, program, window, term } = request
   const Tty = window !== null
   const exec = await container.exec({
-    Cmd: await commandOf(container, asked),
+    Cmd: await commandOf(container, request),
     AttachStdin: true,
     AttachStdout: true,
     AttachStderr: true,

@@ -77,14 +77,14 @@ export class EngineImages {
     const present = await this.#present(docker, name, row)
     const moves = !row && parseImage(name)?.tag !== undefined && !name.includes('@')
     if (present && !(options.anew && moves)) return present
-    const brought = this.#shared(row?.digest ?? normalImage(name), options, (signal, progress) =>
-      this.#bring(docker, name, signal, progress),
+    const fetched = this.#shared(row?.digest ?? normalImage(name), options, (signal, progress) =>
+      this.#fetchImage(docker, name, signal, progress),
     )
-    return present ? brought.catch((error: unknown) => this.#kept(name, present, error)) : brought
+    return present ? fetched.catch((error: unknown) => this.#useLocalImage(name, present, error)) : fetched
   }
 
   /** After a failed pull, uses the local image if it may have been built here: it names no registry and was not pulled. */
-  #kept(name: string, id: string, error: unknown): string {
+  #useLocalImage(name: string, id: string, error: unknown): string {
     if (!(error instanceof StartFailure)) throw error
     const isFromHub = this.#options.cluster?.brought.of(id) === 'registry'
     if (parseImage(name)?.registry === undefined && !isFromHub) return id
@@ -141,14 +141,14 @@ export class EngineImages {
   async #shared(
     key: string,
     { signal, onPull }: EnsureOptions,
-    bring: (signal: AbortSignal, progress: (progress: PullProgress) => void) => Promise<string>,
+    fetchImage: (signal: AbortSignal, progress: (progress: PullProgress) => void) => Promise<string>,
   ): Promise<string> {
     let running = this.#running.get(key)
     if (!running) {
       const stop = new AbortController()
       const listeners: Running['listeners'] = new Set()
-      const tell = (progress: PullProgress) => listeners.forEach((listener) => listener(progress))
-      const done = bring(stop.signal, tell).finally(() => this.#running.delete(key))
+      const reportProgress = (progress: PullProgress) => listeners.forEach((listener) => listener(progress))
+      const done = fetchImage(stop.signal, reportProgress).finally(() => this.#running.delete(key))
       done.catch(() => undefined)
       this.#running.set(key, (running = { stop, listeners, waiting: 0, done }))
     }
@@ -171,7 +171,7 @@ export class EngineImages {
     }
   }
 
-  async #bring(
+  async #fetchImage(
     docker: Docker,
     name: string,
     signal: AbortSignal,
@@ -266,10 +266,10 @@ const inspect = (docker: Docker, name: string) => docker.getImage(name).inspect(
 
 async function firstOf<T, R>(
   items: readonly T[],
-  look: (item: T) => Promise<R | undefined>,
+  lookUp: (item: T) => Promise<R | undefined>,
 ): Promise<R | undefined> {
   for (const item of items) {
-    const found = await look(item)
+    const found = await lookUp(item)
     if (found !== undefined) return found
   }
 }

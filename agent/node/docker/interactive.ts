@@ -32,12 +32,12 @@ export async function deferredCommand(container: Docker.Container): Promise<stri
 
 /** Makes the container exit with a code, or else kills it. Never throws. */
 export async function exitWith(container: Docker.Container, code: number): Promise<void> {
-  const tell = async () => {
+  const sendExit = async () => {
     const stdin = await container.attach({ hijack: true, stream: true, stdin: true })
     // The engine may pass the body of the attach request to stdin, so the line starts with a newline.
     stdin.on('error', () => undefined).resume()
     stdin.write(`\nexit ${code}\n`)
     await container.wait().finally(() => stdin.end())
   }
-  await within(10_000, tell(), 'the Docker Engine').catch(() => container.kill().catch(() => undefined))
+  await within(10_000, sendExit(), 'the Docker Engine').catch(() => container.kill().catch(() => undefined))
 }

@@ -6,9 +6,9 @@ import type { LogBatch } from '../log/spool.ts'
 import type { Found } from '../runtime.ts'
 import { CopierProcess, hasCopier } from './copier-process.ts'
 
-/** Returns the directory of a container's spool. `ownFolder` is that of its launch. */
-export const spoolOf = (ownFolder: string, container: string): string =>
-  path.join(ownFolder, `log-${container.slice(0, 12)}`)
+/** Returns the directory of a container's spool. `ownDirectory` is that of its launch. */
+export const spoolOf = (ownDirectory: string, container: string): string =>
+  path.join(ownDirectory, `log-${container.slice(0, 12)}`)
 
 /** Captures the output of containers, also while the agent is down. */
 export class ContainerLogs {
@@ -26,8 +26,8 @@ export class ContainerLogs {
   }
 
   /** Call it before the container is started. */
-  async capture(container: string, ownFolder: string): Promise<void> {
-    const spool = spoolOf(ownFolder, container)
+  async capture(container: string, ownDirectory: string): Promise<void> {
+    const spool = spoolOf(ownDirectory, container)
     await mkdir(spool, { recursive: true, mode: 0o700 })
     await this.#copier.copy({ socket: this.#socket, container, spool, hasStarted: false })
   }

@@ -9,8 +9,8 @@ import type { Owner } from './owner.ts'
  * Returns the name of a network. Single tasks share one on which containers cannot reach each other. Each user's gangs
  * have their own. An engine has addresses for only about thirty networks, so there cannot be one per task.
  */
-export function networkName({ cluster, node }: Owner, person: string | undefined): string {
-  const whose = [cluster, node, ...(person === undefined ? [] : [person])].join('/')
+export function networkName({ cluster, node }: Owner, user: string | undefined): string {
+  const whose = [cluster, node, ...(user === undefined ? [] : [user])].join('/')
   return `sdc-${createHash('sha256').update(whose).digest('hex').slice(0, 20)}`
 }
 
@@ -30,11 +30,11 @@ export class Networks {
   }
 
   /** Returns the network for a user's gangs, or for single tasks if no user is given. Creates it if needed. */
-  of(docker: Docker, person: string | undefined): Promise<string> {
-    const name = networkName(this.#owner, person)
+  of(docker: Docker, user: string | undefined): Promise<string> {
+    const name = networkName(this.#owner, user)
     const known = this.#known.get(name)
     if (known) return known
-    const found = findOrMake(docker, name, this.#owner, person).finally(() => (this.#bridges = undefined))
+    const found = findOrMake(docker, name, this.#owner, user).finally(() => (this.#bridges = undefined))
     this.#known.set(name, found)
     // The next start tries again.
     found.catch(() => this.#known.delete(name))
@@ -76,7 +76,7 @@ const mtuOption = 'com.docker.network.driver.mtu'
 const mtuOf = async (docker: Docker, network: string) =>
   (await docker.getNetwork(network).inspect().catch(gone))?.Options?.[mtuOption] ?? '1500'
 
-async function findOrMake(docker: Docker, name: string, owner: Owner, person: string | undefined) {
+async function findOrMake(docker: Docker, name: string, owner: Owner, user: string | undefined) {
   // The engine applies its `mtu` setting only to its default network.
   const mtu = await mtuOf(docker, 'bridge')
   if (await find(docker, name)) {
@@ -91,7 +91,7 @@ async function findOrMake(docker: Docker, name: string, owner: Owner, person: st
       Driver: 'bridge',
       Labels: { [labels.cluster]: owner.cluster, [labels.node]: owner.node },
       Options: {
-        'com.docker.network.bridge.enable_icc': String(person !== undefined),
+        'com.docker.network.bridge.enable_icc': String(user !== undefined),
         ...(mtu !== '1500' && { [mtuOption]: mtu }),
       },
     })
@@ -99,16 +99,16 @@ async function findOrMake(docker: Docker, name: string, owner: Owner, person: st
     await make()
   } catch (error) {
     // A concurrent start may have created it.
-    const made = await find(docker, name)
-    if (made) return made
+    const existing = await find(docker, name)
+    if (existing) return existing
     // If the address pool is exhausted, remove unused networks and retry.
     if (!/address pool/.test(messageOf(error))) throw error
     await removeUnused(docker, owner)
     await make()
   }
-  const made = await find(docker, name)
-  if (!made) throw new Error(`network ${name} not found after it was created`)
-  return made
+  const created = await find(docker, name)
+  if (!created) throw new Error(`network ${name} not found after it was created`)
+  return created
 }
 
 /** Returns the network's name if it exists. Removes unused duplicates, which make the name ambiguous. */

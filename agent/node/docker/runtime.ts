@@ -183,8 +183,8 @@ export class DockerRuntime implements Runtime {
     return checkDevices(docker, found.handle, gpus, this.#devices())
   }
 
-  async exec(found: Found, asked: ExecRequest): Promise<Execution> {
-    return execIn((await this.#options.engine.client()).getContainer(found.handle), asked)
+  async exec(found: Found, request: ExecRequest): Promise<Execution> {
+    return execIn((await this.#options.engine.client()).getContainer(found.handle), request)
   }
 
   async counters(found: Found): Promise<TaskCounters | undefined> {
@@ -380,7 +380,7 @@ export class DockerRuntime implements Runtime {
     const bridged = this.#bridges(info)
     const gpus = this.#devices().gpus.filter(({ uuid }) => launch.gpus.includes(uuid))
     const cdi = !info.Runtimes?.['nvidia'] && (info.CDISpecDirs?.length ?? 0) > 0
-    const tenant = bridged && !launch.asks.network && (await this.#networks.of(docker, personOf(launch)))
+    const tenant = bridged && !launch.asks.network && (await this.#networks.of(docker, userOf(launch)))
     return {
       cpus: info.NCPU,
       cpuQuota: info.CpuCfsQuota,
@@ -411,7 +411,7 @@ const joinsOthers = ({ gang, peers, asks }: Launch) =>
   !gang && !peers && asks.user !== 'root' && !asks.network
 
 /** Returns the user whose network a gang's task joins, or undefined for a single task. */
-const personOf = ({ gang, person }: Launch) => (gang ? person.name : undefined)
+const userOf = ({ gang, person }: Launch) => (gang ? person.name : undefined)
 
 /** Makes the task's user the owner of its directories, or relaxes their modes if the agent cannot do that. */
 async function handOver(launch: Launch, host: Host): Promise<void> {
@@ -422,13 +422,13 @@ async function handOver(launch: Launch, host: Host): Promise<void> {
   }
   const uid = asks.user === 'root' ? 0 : person.uid
   // The engine reports a missing directory later.
-  for (const folder of [
+  for (const directory of [
     codeFolder,
     outputFolder,
     personFiles(ownFolder).home,
     ...(secrets ? [secrets.folder] : []),
   ])
-    await giveTo(folder, uid).catch(absent)
+    await giveTo(directory, uid).catch(absent)
   if (secrets?.ticket) await chmod(path.join(secrets.folder, ticketFiles.cache), 0o600)
 }
 

@@ -175,14 +175,16 @@ function hostConfig(launch: Launch, host: Host): ContainerCreateOptions['HostCon
           }),
           ExtraHosts: [...hostNames(host.network), ...(launch.peers?.hosts ?? [])],
         }),
-    ...withAsked(launch.gpus.length ? devices(launch.gpus, host) : {}, launch.asks.devices ?? []),
+    ...withRequested(launch.gpus.length ? devices(launch.gpus, host) : {}, launch.asks.devices ?? []),
     ...(groups.length ? { GroupAdd: groups } : {}),
   }
 }
 
 /** Adds the granted host devices to the attempt's GPUs. */
-function withAsked(given: DeviceConfig, asked: readonly string[]): DeviceConfig {
-  return asked.length ? { ...given, Devices: [...(given.Devices ?? []), ...asked.map(asItIs)] } : given
+function withRequested(given: DeviceConfig, requested: readonly string[]): DeviceConfig {
+  return requested.length
+    ? { ...given, Devices: [...(given.Devices ?? []), ...requested.map(asItIs)] }
+    : given
 }
 
 const asItIs = (node: string) => ({ PathOnHost: node, PathInContainer: node, CgroupPermissions: 'rwm' })

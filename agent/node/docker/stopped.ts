@@ -44,10 +44,10 @@ async function eventsOf(
   { Id, State }: Docker.ContainerInspectInfo,
 ): Promise<ContainerEvent[] | undefined> {
   const filters = { container: [Id], event: ['kill', 'die'] }
-  const asked = { since: Date.parse(State.StartedAt) / 1000, until: Date.now() / 1000, filters }
+  const query = { since: Date.parse(State.StartedAt) / 1000, until: Date.now() / 1000, filters }
   try {
-    const told = docker.getEvents(asked).then((stream) => text(stream))
-    const lines = await within(10_000, told, 'the Docker Engine')
+    const events = docker.getEvents(query).then((stream) => text(stream))
+    const lines = await within(10_000, events, 'the Docker Engine')
     return lines.split('\n').flatMap((line) => (line ? (JSON.parse(line) as ContainerEvent) : []))
   } catch (error) {
     // A proxy in front of the engine may refuse this request. Only the exit code is available then.

@@ -4,7 +4,7 @@ import type { Person } from '../runtime.ts'
 
 /** Returns the user's name in the container. It is derived from the UID to avoid conflicts with the image's accounts. */
 const accountOf = ({ uid }: Person) => `u${uid}`
-export const homeOf = (person: Person): string => `/home/${accountOf(person)}`
+export const homeOf = (user: Person): string => `/home/${accountOf(user)}`
 
 /** The engine's default PATH for images that set none. */
 export const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -13,12 +13,12 @@ export const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
  * Returns the variables that describe the task's user; the workload's own variables override them. They redirect
  * caches and settings to a writable home, and add the directory where `pip install` puts programs.
  */
-export function personEnvironment(person: Person, path = usualPath): Record<string, string> {
-  const home = homeOf(person)
+export function personEnvironment(user: Person, path = usualPath): Record<string, string> {
+  const home = homeOf(user)
   return {
     HOME: home,
-    USER: accountOf(person),
-    LOGNAME: accountOf(person),
+    USER: accountOf(user),
+    LOGNAME: accountOf(user),
     PATH: `${home}/.local/bin:${path}`,
     TMPDIR: '/tmp',
     XDG_CACHE_HOME: `${home}/.cache`,
@@ -29,19 +29,19 @@ export function personEnvironment(person: Person, path = usualPath): Record<stri
 }
 
 /** Returns the container's /etc/passwd with exactly one entry for the user. */
-export function withPerson(passwd: string, person: Person): string {
-  const shown = person.name.replaceAll(/[^\w.@ -]/g, '_')
-  const line = `${accountOf(person)}:x:${person.uid}:${person.uid}:${shown}:${homeOf(person)}:/bin/sh`
-  return withLine(passwd, person.uid, line)
+export function withPerson(passwd: string, user: Person): string {
+  const shown = user.name.replaceAll(/[^\w.@ -]/g, '_')
+  const line = `${accountOf(user)}:x:${user.uid}:${user.uid}:${shown}:${homeOf(user)}:/bin/sh`
+  return withLine(passwd, user.uid, line)
 }
 
 /** Returns the container's /etc/group with the user's own group and supplementary groups. */
-export function withGroup(group: string, person: Person): string {
-  let file = withLine(group, person.uid, `${accountOf(person)}:x:${person.uid}:`)
-  for (const gid of person.groups ?? []) {
+export function withGroup(group: string, user: Person): string {
+  let file = withLine(group, user.uid, `${accountOf(user)}:x:${user.uid}:`)
+  for (const gid of user.groups ?? []) {
     const lines = file.split('\n').map((line) => line.split(':'))
     const [name = `g${gid}`, , , members] = lines.find((fields) => fields[2] === String(gid)) ?? []
-    file = withLine(file, gid, `${name}:x:${gid}:${members ? `${members},` : ''}${accountOf(person)}`)
+    file = withLine(file, gid, `${name}:x:${gid}:${members ? `${members},` : ''}${accountOf(user)}`)
   }
   return file
 }
@@ -59,24 +59,24 @@ export interface ImageNames {
 }
 
 /** Returns the paths in the attempt's directory that are mounted for its user. */
-export const personFiles = (ownFolder: string) => ({
-  home: path.join(ownFolder, 'home'),
-  passwd: path.join(ownFolder, 'passwd'),
-  group: path.join(ownFolder, 'group'),
+export const personFiles = (ownDirectory: string) => ({
+  home: path.join(ownDirectory, 'home'),
+  passwd: path.join(ownDirectory, 'passwd'),
+  group: path.join(ownDirectory, 'group'),
 })
 
 /**
  * Creates a writable home, and passwd and group files that include the user. They are mounted, because copying them
  * into the container is much slower.
  */
-export async function makePerson(ownFolder: string, person: Person, names: ImageNames): Promise<void> {
-  const { home, passwd, group } = personFiles(ownFolder)
+export async function makePerson(ownDirectory: string, user: Person, names: ImageNames): Promise<void> {
+  const { home, passwd, group } = personFiles(ownDirectory)
   await mkdir(home, { recursive: true })
   // The agent may be unable to change the owner. This mode is safe, because only the agent can enter the parents.
   await chmod(home, 0o777)
   for (const [file, text] of [
-    [passwd, withPerson(names.passwd, person)],
-    [group, withGroup(names.group, person)],
+    [passwd, withPerson(names.passwd, user)],
+    [group, withGroup(names.group, user)],
   ] as const) {
     await writeFile(file, text)
     await chmod(file, 0o644)

@@ -19,11 +19,12 @@ export interface DigestNowOptions {
  */
 export function digestNow({ engine, upstream, patienceMs = 3000, restMs = 300_000 }: DigestNowOptions) {
   /** The time until which each unresponsive registry is skipped. */
-  const silent = new Map<string | undefined, number>()
+  const unreachable = new Map<string | undefined, number>()
   return async (name: string): Promise<string | undefined> => {
     const parsed = parseImage(name)
     const began = performance.now()
-    if (!parsed || parsed.digest !== undefined || (silent.get(parsed.registry) ?? 0) > began) return undefined
+    if (!parsed || parsed.digest !== undefined || (unreachable.get(parsed.registry) ?? 0) > began)
+      return undefined
     const ask = async () => {
       if (upstream.path(parsed)) return upstream.digestOf(parsed, AbortSignal.timeout(patienceMs))
       await refuseLinkLocal(parsed.registry)
@@ -32,7 +33,7 @@ export function digestNow({ engine, upstream, patienceMs = 3000, restMs = 300_00
     }
     const digest = await within(patienceMs, ask(), 'the registry').catch(() => undefined)
     const now = performance.now()
-    if (digest === undefined && now - began > patienceMs / 2) silent.set(parsed.registry, now + restMs)
+    if (digest === undefined && now - began > patienceMs / 2) unreachable.set(parsed.registry, now + restMs)
     return digest?.startsWith('sha256:') ? digest : undefined
   }
 }

@@ -68,7 +68,7 @@ export class ImageJobs {
     try {
       const reason = await this.#try(job)
       await reporter.check()
-      await this.#tell(job, reason)
+      await this.#report(job, reason)
     } catch (err) {
       // The engine is down or there is no leader. The job is retried soon.
       if (!this.#stopped.signal.aborted) log.warn({ err, image: job.image }, 'image job failed; retrying')
@@ -94,7 +94,7 @@ export class ImageJobs {
     }
   }
 
-  async #tell({ kind, node, image }: ImageJobRow, reason: StoredReason | undefined): Promise<void> {
+  async #report({ kind, node, image }: ImageJobRow, reason: StoredReason | undefined): Promise<void> {
     const { cluster } = this.#options
     await cluster.propose(
       { type: 'image.done', kind, node, image, ...(reason ? { reason } : {}) },

@@ -3,7 +3,7 @@ import path from 'node:path'
 import { z } from 'zod'
 import { readJson, writeJson } from '../files.ts'
 
-const Kept = z.record(z.string(), z.enum(['cluster', 'registry']))
+const StoredOrigins = z.record(z.string(), z.enum(['cluster', 'registry']))
 
 /** Records which images this agent pulled. It may remove only those. */
 export class PulledImages {
@@ -16,11 +16,11 @@ export class PulledImages {
     this.#known = known
   }
 
-  static async open(folder: string): Promise<PulledImages> {
-    const file = path.join(folder, 'images.json')
-    await mkdir(folder, { recursive: true, mode: 0o700 })
+  static async open(directory: string): Promise<PulledImages> {
+    const file = path.join(directory, 'images.json')
+    await mkdir(directory, { recursive: true, mode: 0o700 })
     // An unreadable file is safe to ignore: the agent then removes no images.
-    const parsed = Kept.safeParse(await readJson(file).catch(() => undefined))
+    const parsed = StoredOrigins.safeParse(await readJson(file).catch(() => undefined))
     return new PulledImages(file, parsed.success ? parsed.data : {})
   }
 

@@ -38,23 +38,23 @@ const problemOf: Partial<Record<string, [number, string]>> = {
  */
 export class LoopbackRegistry {
   readonly #server: Server
-  readonly #shelves: Readonly<Record<string, ImageSource>>
+  readonly #sources: Readonly<Record<string, ImageSource>>
   readonly #log: Pick<Logger, 'warn'>
   readonly #password = randomBytes(24).toString('base64url')
   #port = 0
   #problem: { at: number; message: string } | undefined
 
-  private constructor(shelves: Readonly<Record<string, ImageSource>>, log: Pick<Logger, 'warn'>) {
-    this.#shelves = shelves
+  private constructor(sources: Readonly<Record<string, ImageSource>>, log: Pick<Logger, 'warn'>) {
+    this.#sources = sources
     this.#log = log
     this.#server = createServer((request, response) => void this.#answer(request, response))
   }
 
   static async listen(
-    shelves: Readonly<Record<string, ImageSource>>,
+    sources: Readonly<Record<string, ImageSource>>,
     log: Pick<Logger, 'warn'>,
   ): Promise<LoopbackRegistry> {
-    const registry = new LoopbackRegistry(shelves, log)
+    const registry = new LoopbackRegistry(sources, log)
     registry.#server.listen(0, '127.0.0.1')
     await once(registry.#server, 'listening')
     registry.#port = (registry.#server.address() as AddressInfo).port
@@ -118,9 +118,9 @@ export class LoopbackRegistry {
       throw new ProblemError('invalid_request', 'This registry is read-only.')
     if (/^\/v2\/?$/.test(path))
       return void response.writeHead(200, { 'content-type': 'application/json' }).end('{}')
-    const [, shelf = '', repository = '', kind, reference = ''] =
+    const [, sourceName = '', repository = '', kind, reference = ''] =
       /^\/v2\/([a-z]+)\/(.+)\/(manifests|blobs)\/([^/]+)$/.exec(path) ?? []
-    const served = Object.hasOwn(this.#shelves, shelf) ? this.#shelves[shelf] : undefined
+    const served = Object.hasOwn(this.#sources, sourceName) ? this.#sources[sourceName] : undefined
     if (!served) throw new ProblemError('not_found', `${path} not found.`)
     if (kind === 'manifests')
       return this.#manifest(await served.manifest(repository, reference), method, response)
@@ -137,7 +137,7 @@ export class LoopbackRegistry {
   }
 
   async #blob(
-    shelf: ImageSource,
+    source: ImageSource,
     repository: string,
     digest: string,
     request: IncomingMessage,
@@ -145,12 +145,12 @@ export class LoopbackRegistry {
   ): Promise<void> {
     const { method, headers } = request
     const { range } = headers
-    const asked = range === undefined ? undefined : /^bytes=(\d+)-(\d*)$/.exec(range)
-    if (range !== undefined && !asked)
+    const rangeMatch = range === undefined ? undefined : /^bytes=(\d+)-(\d*)$/.exec(range)
+    if (range !== undefined && !rangeMatch)
       throw new ProblemError('invalid_request', 'Invalid range. Expected a range such as bytes=0-99.')
-    const start = Number(asked?.[1] ?? 0)
-    const last = asked?.[2] ? Number(asked[2]) : Infinity
-    const { bytes, body } = await shelf.blob(repository, digest, { start, end: last })
+    const start = Number(rangeMatch?.[1] ?? 0)
+    const last = rangeMatch?.[2] ? Number(rangeMatch[2]) : Infinity
+    const { bytes, body } = await source.blob(repository, digest, { start, end: last })
     const end = Math.min(last, bytes - 1)
     const answer = {
       'content-type': 'application/octet-stream',
@@ -158,11 +158,11 @@ export class LoopbackRegistry {
       'accept-ranges': 'bytes',
       'content-length': Math.max(0, end - start + 1),
     }
-    if (start > bytes || (asked && start >= bytes)) {
+    if (start > bytes || (rangeMatch && start >= bytes)) {
       body.destroy()
       return void response.writeHead(416, { 'content-range': `bytes */${bytes}` }).end()
     }
-    if (asked) response.writeHead(206, { ...answer, 'content-range': `bytes ${start}-${end}/${bytes}` })
+    if (rangeMatch) response.writeHead(206, { ...answer, 'content-range': `bytes ${start}-${end}/${bytes}` })
     else response.writeHead(200, answer)
     if (method === 'HEAD') {
       body.destroy()

@@ -158,9 +158,9 @@ export class Upstream implements ImageSource {
     }
     const dispatcher = new Agent({ connect: guarded(connect), headersTimeout: 60_000, bodyTimeout: 60_000 })
     const schemes = row.insecure ? ['https', 'http'] : ['https']
-    const made = { row, dispatcher, schemes, tokens: new Map<string, string>(), secret: undefined }
-    this.#sessions.set(host, made)
-    return made
+    const created = { row, dispatcher, schemes, tokens: new Map<string, string>(), secret: undefined }
+    this.#sessions.set(host, created)
+    return created
   }
 
   async #send(

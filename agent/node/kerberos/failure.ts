@@ -62,14 +62,14 @@ const known: readonly Known[] = [
 ]
 
 /** Returns the failure that corresponds to the error output of kinit. */
-export function noTicket(said: string, principal: string): NoTicket {
-  const found = known.find(({ says }) => says.test(said))
+export function noTicket(output: string, principal: string): NoTicket {
+  const found = known.find(({ says }) => says.test(output))
   if (found)
     return new NoTicket(
       found.code,
       message('kerberos.failed', { principal, cause: found.means(principal) }),
       found.passing,
     )
-  const last = said.trim().split('\n').at(-1)?.slice(0, 300) ?? ''
+  const last = output.trim().split('\n').at(-1)?.slice(0, 300) ?? ''
   return new NoTicket('kerberos_failed', message('kerberos.failed', { principal, cause: last }))
 }

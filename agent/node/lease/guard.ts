@@ -22,7 +22,7 @@ export interface LeaseGuardOptions {
   readonly ensureKeeper?: (dataDir: string) => void
 }
 
-const lookEveryMs = 1_000
+const checkIntervalMs = 1_000
 
 /**
  * Stops the node's attempts with the `lease` policy when no leader has acknowledged a heartbeat for the length of
@@ -45,7 +45,7 @@ export class LeaseGuard implements Leases {
   }
 
   start(): void {
-    this.#stopTimer ??= every(lookEveryMs, () => this.look())
+    this.#stopTimer ??= every(checkIntervalMs, () => this.look())
   }
 
   /** Stops checking. The watchdog keeps running. */

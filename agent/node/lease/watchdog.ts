@@ -11,7 +11,7 @@ import { type Deadlines, isOver, type Lease, leaseFolder, readDeadlines, sinceBo
 import { watchdogFile, watchdogOf } from './watchdog-process.ts'
 import { noteStopped } from './stopped.ts'
 
-const lookEveryMs = 500
+const checkIntervalMs = 500
 /** The agent gets this much time to act first, because it can report more details. */
 const politenessMs = 3_000
 /** The watchdog exits after this long without leases. The agent starts another when it needs one. */
@@ -34,7 +34,7 @@ function claim(): boolean {
 
 async function keep(): Promise<void> {
   const stopping = new Set<string>()
-  for (let needed = sinceBoot(); sinceBoot() - needed < lingerMs; await delay(lookEveryMs)) {
+  for (let needed = sinceBoot(); sinceBoot() - needed < lingerMs; await delay(checkIntervalMs)) {
     const deadlines = readDeadlines(dataDir)
     if (!deadlines?.leases.length) continue
     needed = sinceBoot()

@@ -3,8 +3,8 @@ import path from 'node:path'
 import type { ProcessId } from './proc.ts'
 
 /** Files of one attempt, shared by the agent and the shim that outlives it. */
-export function filesIn(folder: string) {
-  const at = (name: string) => path.join(folder, name)
+export function filesIn(directory: string) {
+  const at = (name: string) => path.join(directory, name)
   return {
     /** The command to run. It is written before anything starts. */
     launch: at('launch.json'),

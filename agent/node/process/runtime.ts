@@ -54,14 +54,14 @@ const beginMs = 30_000
  */
 export class ProcessRuntime implements Runtime {
   readonly name = 'process'
-  readonly #folder: string
+  readonly #directory: string
   readonly #shim: readonly [string, ...string[]]
 
   readonly #gpu: NonNullable<ProcessOptions['gpu']>
 
   constructor({ folder, shim, gpu = () => undefined }: ProcessOptions) {
     this.#gpu = gpu
-    this.#folder = folder
+    this.#directory = folder
     this.#shim = shim ?? [process.execPath, shippedFiles.shim]
   }
 
@@ -72,7 +72,7 @@ export class ProcessRuntime implements Runtime {
     if (Object.keys(launch.secrets?.env ?? {}).length)
       throw new StartFailure('secret_refused', message('secret.files_only'))
     if (launch.secrets?.ticket) await chmod(path.join(launch.secrets.folder, ticketFiles.cache), 0o600)
-    const handle = path.join(this.#folder, attemptKey(launch.task, launch.attempt))
+    const handle = path.join(this.#directory, attemptKey(launch.task, launch.attempt))
     await mkdir(handle, { recursive: true, mode: 0o700 })
     await mkdir(homeOf(launch), { recursive: true })
     if (launch.cache) await linkCache(homeOf(launch), launch.cache)
@@ -92,9 +92,9 @@ export class ProcessRuntime implements Runtime {
   }
 
   async list(): Promise<Found[]> {
-    const names = (await readdir(this.#folder).catch(absent)) ?? []
+    const names = (await readdir(this.#directory).catch(absent)) ?? []
     const all = names.map(async (name) => {
-      const handle = path.join(this.#folder, name)
+      const handle = path.join(this.#directory, name)
       const launch = (await readJson(filesIn(handle).launch).catch(() => undefined)) as
         ProcessLaunch | undefined
       return launch ? [await observe(handle, launch)] : []

@@ -38,8 +38,8 @@ function claim(): boolean {
 /** A task must not inherit the agent's CPU priority or its protection from the OOM killer. */
 function resetPriority(): void {
   if (os.getPriority() < 0) os.setPriority(0)
-  const spared = '/proc/self/oom_score_adj'
-  if (Number(readFileSync(spared, 'utf8')) < 0) writeFileSync(spared, '0')
+  const oomScoreFile = '/proc/self/oom_score_adj'
+  if (Number(readFileSync(oomScoreFile, 'utf8')) < 0) writeFileSync(oomScoreFile, '0')
 }
 
 async function run(launch: ProcessLaunch): Promise<void> {

@@ -57,10 +57,10 @@ export function commandOf(launch: Launch, { root, directories, apiPort, token }:
     text.replace(/(?<=^|[\s=:,<>('"])\/[\w./-]+/g, (path) => (isOurs(path) ? root + path : path))
   const movedAll = (all: Record<string, string>) =>
     Object.fromEntries(Object.entries(all).map(([name, value]) => [name, moved(value)]))
-  const { PATH: _path, ...person } = personEnvironment(launch.person)
+  const { PATH: _path, ...userEnv } = personEnvironment(launch.person)
   const { secrets, resources } = launch
   const env = {
-    ...movedAll({ PYTHONUNBUFFERED: '1', ...person, ...withoutDeviceVariables(launch.env) }),
+    ...movedAll({ PYTHONUNBUFFERED: '1', ...userEnv, ...withoutDeviceVariables(launch.env) }),
     ...Object.fromEntries(
       Object.entries(withoutDeviceVariables(secrets?.env ?? {})).map(([name, value]) => [
         name,

@@ -17,11 +17,11 @@ export async function resume(attempt: Attempt, context: RunnerContext, signal: A
   const warn = (err: unknown) => context.log.warn({ err }, 'failed to fetch the code of an adopted task')
   const startedAt = record.startedAt ?? task.started_at
   if (!record.preparedAt) {
-    const folder = await context.folders.make(task.id, task.attempt, undefined)
+    const directory = await context.folders.make(task.id, task.attempt, undefined)
     // The baseline keeps the uploaded code out of the outputs.
     if (attempt.savesOutputs)
-      await fetchCode(workload, folder.code, { ...context, patienceMs: 10_000 }, signal).catch(warn)
-    await writeBaseline(folder, signal)
+      await fetchCode(workload, directory.code, { ...context, patienceMs: 10_000 }, signal).catch(warn)
+    await writeBaseline(directory, signal)
     await Promise.allSettled(
       (['log', 'metrics'] as const).map((kind) => copyStream(attempt, kind, context, signal)),
     )

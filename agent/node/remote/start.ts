@@ -19,7 +19,7 @@ const Prepared = z.object({
 })
 
 /** An engine repeats a failed pull forever. */
-const pullPatienceMs = 60_000
+const pullTimeoutMs = 60_000
 const reportEveryMs = 3000
 /** The slowest copy that is waited for. Time limits and billing begin only with the command. */
 const [minBytesPerMs, maxMsPerFile] = [100, 100]
@@ -138,7 +138,7 @@ export class Start {
       if (isLost && wasListed) throw failure(task.reason('lost'))
       if (cause && observed?.cause === 'image_pull') {
         pullFailedAt = Math.min(pullFailedAt, now)
-        if (now - pullFailedAt > pullPatienceMs) throw failure(cause)
+        if (now - pullFailedAt > pullTimeoutMs) throw failure(cause)
       }
       if (outage) this.#pending(task.reason('outage', outage))
       else if (observed?.state !== 'running') this.#pending(cause ?? task.reason('pending', observed?.detail))

@@ -70,10 +70,10 @@ export class RemoteTask {
   get isLost(): boolean {
     const { observed, status, row } = this
     // After a command has ended normally, the helper still has its results.
-    const patience =
+    const timeoutMs =
       observed?.exitCode === 0 && !observed.cause ? 600_000 : !status && row.token_sha256 ? 60_000 : 10_000
     return (
-      performance.now() > Math.min(this.giveUpAt, this.startBy) || (!this.link && this.#missingMs > patience)
+      performance.now() > Math.min(this.giveUpAt, this.startBy) || (!this.link && this.#missingMs > timeoutMs)
     )
   }
 

@@ -9,11 +9,11 @@ import type { AttemptFolder } from './folders.ts'
 const baselineOf = ({ root }: AttemptFolder) => path.join(root, 'baseline.jsonl')
 
 /** Lists the uploaded code and the outputs of other ranks as they are now. Only the differences from this list are saved later. */
-export async function writeBaseline(folder: AttemptFolder, signal: AbortSignal): Promise<void> {
+export async function writeBaseline(directory: AttemptFolder, signal: AbortSignal): Promise<void> {
   const skip = ({ entry }: { entry: TreeEntry }) => !/^(code|output)(\/|$)/.test(entry.path)
   const lines = async function* () {
     let text = ''
-    for await (const entry of listTree(folder.root, { skip, signal })) {
+    for await (const entry of listTree(directory.root, { skip, signal })) {
       text += `${JSON.stringify(entry)}\n`
       if (text.length < 64 * 1024) continue
       yield text
@@ -21,13 +21,13 @@ export async function writeBaseline(folder: AttemptFolder, signal: AbortSignal):
     }
     yield text
   }
-  await pipeline(lines, createWriteStream(baselineOf(folder), { mode: 0o600 }))
+  await pipeline(lines, createWriteStream(baselineOf(directory), { mode: 0o600 }))
 }
 
 /** A power cut can truncate the list. More files then count as new, which loses nothing. */
-export async function* readBaseline(folder: AttemptFolder): AsyncGenerator<TreeEntry> {
+export async function* readBaseline(directory: AttemptFolder): AsyncGenerator<TreeEntry> {
   try {
-    yield* parseManifest(createReadStream(baselineOf(folder)))
+    yield* parseManifest(createReadStream(baselineOf(directory)))
   } catch {
     return
   }

@@ -61,7 +61,7 @@ export interface NodeServices {
   readonly tracking?: TaskTracking | undefined
   readonly ports?: TaskPorts | undefined
   /** Returns a decrypted secret of a task on this node, in base64. */
-  readonly secretFor?: ((asked: TaskSecret) => Promise<string>) | undefined
+  readonly secretFor?: ((request: TaskSecret) => Promise<string>) | undefined
   readonly uses?: TaskUses | undefined
   /** Returns the last values of a task's metrics. Never rejects. */
   readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined

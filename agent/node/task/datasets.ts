@@ -28,12 +28,15 @@ interface Step {
 }
 
 /** Caches the datasets and `localize_artifacts` of an attempt, and records their mounts. Throws StartFailure. */
-export async function provideData(step: Step, tell: (progress: () => Message) => void): Promise<void> {
+export async function provideData(
+  step: Step,
+  reportProgress: (progress: () => Message) => void,
+): Promise<void> {
   const { datasets = [], localize_artifacts = [] } = step.attempt.workload.spec
   for (const one of [...datasets, ...localize_artifacts]) {
     const name = 'dataset' in one ? one.dataset : one.url
     const onProgress = (bytes: number) =>
-      tell(() => message('start.fetching_data', { name, done: formatBytes(bytes) }))
+      reportProgress(() => message('start.fetching_data', { name, done: formatBytes(bytes) }))
     const reporting = { ...step, source: { ...step.source, onProgress } }
     try {
       if ('dataset' in one) await provideDataset(reporting, one)

@@ -49,11 +49,11 @@ async function fill(
   signal: AbortSignal,
 ) {
   const { folders, api, timing, cluster, blobs, space, reports } = context
-  const folder = await folders.make(attempt.task.id, attempt.task.attempt, api.caFile)
-  let toldAt = performance.now()
-  const tell = (progress: () => Message) => {
-    if (performance.now() - toldAt < progressEveryMs) return
-    toldAt = performance.now()
+  const directory = await folders.make(attempt.task.id, attempt.task.attempt, api.caFile)
+  let reportedAt = performance.now()
+  const reportProgress = (progress: () => Message) => {
+    if (performance.now() - reportedAt < progressEveryMs) return
+    reportedAt = performance.now()
     const reason = { code: 'fetching_files', text: progress() }
     void reports.send({ ...attempt.report('Starting'), reason }, signal).catch(() => undefined)
   }
@@ -63,16 +63,18 @@ async function fill(
     space,
     patienceMs: timing.startPatience,
     retryMs: timing.retry,
-    onProgress: (bytes: number) => tell(() => message('start.fetching_files', { done: formatBytes(bytes) })),
+    onProgress: (bytes: number) =>
+      reportProgress(() => message('start.fetching_files', { done: formatBytes(bytes) })),
   }
-  await fetchCode(attempt.workload, folder.code, source, signal)
-  await fetchNotebook(attempt.workload, folder.code, source)
+  await fetchCode(attempt.workload, directory.code, source, signal)
+  await fetchNotebook(attempt.workload, directory.code, source)
   // These are part of the baseline, so that they do not become this task's outputs.
-  for (const one of ofPeers) await restoreOutputs(withoutEventFiles(one, blobs), folder.root, source, signal)
-  if (attempt.savesOutputs || attempt.workload.build) await writeBaseline(folder, signal)
-  if (outputs) await restoreOutputs(outputs, folder.root, source, signal)
+  for (const one of ofPeers)
+    await restoreOutputs(withoutEventFiles(one, blobs), directory.root, source, signal)
+  if (attempt.savesOutputs || attempt.workload.build) await writeBaseline(directory, signal)
+  if (outputs) await restoreOutputs(outputs, directory.root, source, signal)
   await provideInputs(attempt, context, source, signal)
-  await provideModels(attempt, context, source, tell, signal)
-  await provideData({ attempt, context, source, signal }, tell)
-  await provideKernels(attempt, context, source, tell, signal)
+  await provideModels(attempt, context, source, reportProgress, signal)
+  await provideData({ attempt, context, source, signal }, reportProgress)
+  await provideKernels(attempt, context, source, reportProgress, signal)
 }

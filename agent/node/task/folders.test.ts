@@ -12,17 +12,17 @@ beforeEach(async () => {
 afterEach(() => rm(data, { recursive: true, force: true }))
 
 test("preserves a new attempt's directories while the previous attempt is cleaned up", async () => {
-  const folders = new AttemptFolders(data)
-  await folders.open()
+  const directories = new AttemptFolders(data)
+  await directories.open()
   for (let attempt = 1; attempt <= 300; attempt++) {
-    if (attempt === 1) await folders.make('t', 1, undefined)
-    const removed = folders.remove('t', attempt)
+    if (attempt === 1) await directories.make('t', 1, undefined)
+    const removed = directories.remove('t', attempt)
     // Vary the delay to hit each step of the cleanup.
     for (let wait = (attempt * 7) % 900; wait > 0; wait--) await immediate()
-    const next = await folders.make('t', attempt + 1, undefined)
+    const next = await directories.make('t', attempt + 1, undefined)
     await removed
     for (const directory of [next.code, next.output]) expect((await stat(directory)).isDirectory()).toBe(true)
   }
-  await folders.remove('t', 301)
+  await directories.remove('t', 301)
   expect(await readdir(path.join(data, 'tasks'))).toEqual([])
 })

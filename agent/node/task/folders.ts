@@ -62,18 +62,18 @@ export class AttemptFolders {
 
   /** Creates empty directories for an attempt, and deletes any that a killed agent left. */
   async make(task: string, attempt: number, caFile: string | undefined): Promise<AttemptFolder> {
-    const folder = this.of(task, attempt)
-    await removeTree(folder.root)
-    for (const open of [folder.root, folder.own, folder.code, folder.output]) {
+    const directory = this.of(task, attempt)
+    await removeTree(directory.root)
+    for (const open of [directory.root, directory.own, directory.code, directory.output]) {
       await mkdir(open, { recursive: true })
       // Any container user must be able to write here, regardless of the agent's umask.
-      await chmod(open, open === folder.root || open === folder.own ? 0o755 : 0o777)
+      await chmod(open, open === directory.root || open === directory.own ? 0o755 : 0o777)
     }
     if (caFile) {
-      await copyFile(caFile, folder.ca)
-      await chmod(folder.ca, 0o644)
+      await copyFile(caFile, directory.ca)
+      await chmod(directory.ca, 0o644)
     }
-    return folder
+    return directory
   }
 
   async remove(task: string, attempt: number): Promise<void> {

@@ -109,12 +109,12 @@ class Health {
     const { probeTimeout, busy } = this.#context.timing
     const over = new AbortController()
     const abort = () => over.abort()
-    let [sent, silentMs] = [this.#ports.sent, 0]
+    let [sent, idleMs] = [this.#ports.sent, 0]
     const timer = setInterval(() => {
       const now = this.#ports.sent
-      silentMs = now === sent ? silentMs + probeTimeout : 0
+      idleMs = now === sent ? idleMs + probeTimeout : 0
       sent = now
-      if (silentMs >= (now === undefined ? probeTimeout : busy)) abort()
+      if (idleMs >= (now === undefined ? probeTimeout : busy)) abort()
     }, probeTimeout)
     signal.addEventListener('abort', abort)
     try {

@@ -41,12 +41,12 @@ export async function provideInputs(
     }
 }
 
-/** Like `provideInputs`, for models. `tell` receives the progress of a download. */
+/** Like `provideInputs`, for models. `reportProgress` receives the progress of a download. */
 export async function provideModels(
   attempt: Attempt,
   context: RunnerContext,
   source: TreeSource,
-  tell: (progress: () => Message) => void,
+  reportProgress: (progress: () => Message) => void,
   signal: AbortSignal,
 ) {
   const { owner, spec } = attempt.workload
@@ -57,7 +57,7 @@ export async function provideModels(
       if (!tree) throw new Error(`The model was deleted, or ${owner} can no longer read it.`)
       const view = await patiently(() => TreeView.open(context.blobs, tree), context, signal)
       const onProgress = (bytes: number) =>
-        tell(() => message('start.fetching_model', { model, bytes, total: tree.bytes }))
+        reportProgress(() => message('start.fetching_model', { model, bytes, total: tree.bytes }))
       const at = context.runtime.name !== 'process' ? target : linkTarget(target)
       await mount(attempt, context, { view, path: '', target: at }, { ...source, onProgress }, signal)
     } catch (error) {
@@ -72,7 +72,7 @@ export async function provideKernels(
   attempt: Attempt,
   context: RunnerContext,
   source: TreeSource,
-  tell: (progress: () => Message) => void,
+  reportProgress: (progress: () => Message) => void,
   signal: AbortSignal,
 ) {
   for (const { name, build } of attempt.workload.spec.roles[attempt.task.role]?.kernels ?? []) {
@@ -82,7 +82,7 @@ export async function provideKernels(
       if (!tree) throw new Error('Its files were lost with their nodes.')
       const view = await patiently(() => TreeView.open(context.blobs, tree), context, signal)
       const onProgress = (bytes: number) =>
-        tell(() => message('start.fetching_kernel', { name, done: formatBytes(bytes) }))
+        reportProgress(() => message('start.fetching_kernel', { name, done: formatBytes(bytes) }))
       await mount(
         attempt,
         context,
@@ -106,17 +106,17 @@ const linkTarget = (target: string): string =>
   isWithin(target, '/models') || isWithin(target, inputsPath) ? `/code${target}` : target
 
 /** Returns the directory in which the step of a pipeline sees the outputs of earlier steps. */
-export const inputsDirectory = (runtime: string, codeFolder: string): string =>
-  runtime !== 'process' ? inputsPath : path.join(codeFolder, inputsPath)
+export const inputsDirectory = (runtime: string, codeDirectory: string): string =>
+  runtime !== 'process' ? inputsPath : path.join(codeDirectory, inputsPath)
 
 /** Returns SUBMARINE_MODEL: the directory of the first model, as the task sees it. */
 export function modelEnvironment(
   [first]: readonly ModelMount[] = [],
   runtime: string,
-  codeFolder: string,
+  codeDirectory: string,
 ): Record<string, string> {
   if (!first) return {}
-  const linked = path.join(codeFolder, linkTarget(first.target).slice('/code'.length))
+  const linked = path.join(codeDirectory, linkTarget(first.target).slice('/code'.length))
   return { SUBMARINE_MODEL: runtime !== 'process' ? first.target : linked }
 }
 

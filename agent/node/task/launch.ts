@@ -139,20 +139,21 @@ async function start(
 ): Promise<Found> {
   const { runtime, timing, leases, log, reports } = context
   let deadline = Date.now() + timing.startPatience
-  const tell = (reason: StoredReason) =>
+  const reportReason = (reason: StoredReason) =>
     // A late report is harmless, because a running task never goes back to Starting.
     void reports.send({ ...attempt.report('Starting'), reason }, either).catch(() => undefined)
-  const tellPull = pullProgressReporter(tell)
+  const reportPull = pullProgressReporter(reportReason)
   const onPull: Launch['onPull'] = (image, progress) => {
     // Progress extends the deadline, so that only a stalled pull times out.
     deadline = Date.now() + timing.startPatience
-    tellPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
+    reportPull(attempt.workload.spec.roles[attempt.task.role]?.image ?? image, progress)
   }
   const cache = attempt.record.cache && (await context.caches.open(attempt.record.cache, either))
   const withPeers = (launch: Launch, addresses?: ReadonlyMap<string, string>) =>
     withGang(launch, attempt, context, either, addresses)
   const alone = launchOf(attempt, context)
-  const member = runtime.name === 'remote' ? { ...alone, withPeers, onPending: tell } : await withPeers(alone)
+  const member =
+    runtime.name === 'remote' ? { ...alone, withPeers, onPending: reportReason } : await withPeers(alone)
   const planned = await withPythonServer(
     await withKernels(await withQuery(member, attempt, context), attempt),
     attempt,
@@ -179,7 +180,7 @@ async function start(
       if (either.aborted) return await whatStarted(attempt, context)
       log.warn({ err: error, task: attempt.task.id }, 'failed to start a task; retrying')
       if (Date.now() > deadline) throw waits ?? startFailed(runtime, error)
-      if (waits && waits.code !== awaited) tell(waits.reason)
+      if (waits && waits.code !== awaited) reportReason(waits.reason)
       awaited = waits?.code
     }
     await delay(timing.retry, undefined, { signal })
@@ -233,7 +234,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
   const { api, folders, cluster } = context
   checkPolicy(attempt, context)
   const role = workload.spec.roles[task.role]
-  const folder = folders.of(task.id, task.attempt)
+  const directory = folders.of(task.id, task.attempt)
   return {
     task: task.id,
     attempt: task.attempt,
@@ -246,8 +247,8 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     onNotes: (notes) => noteOnce(attempt, context, notes),
     env: {
       ...taskEnvironment(task, workload, { url: api.url, token: record.token }),
-      ...(workload.child && { SUBMARINE_INPUTS: inputsDirectory(context.runtime.name, folder.code) }),
-      ...modelEnvironment(workload.spec.models, context.runtime.name, folder.code),
+      ...(workload.child && { SUBMARINE_INPUTS: inputsDirectory(context.runtime.name, directory.code) }),
+      ...modelEnvironment(workload.spec.models, context.runtime.name, directory.code),
     },
     resources: task.resources,
     gpus: task.gpus,
@@ -257,9 +258,9 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     interactive: workload.spec.interactive,
     asks: containerAsks(workload.spec),
     binds: record.inputs ?? [],
-    codeFolder: folder.code,
-    outputFolder: folder.output,
-    ownFolder: folder.own,
-    caFile: api.caFile ? folder.ca : null,
+    codeFolder: directory.code,
+    outputFolder: directory.output,
+    ownFolder: directory.own,
+    caFile: api.caFile ? directory.ca : null,
   }
 }

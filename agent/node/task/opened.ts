@@ -13,8 +13,8 @@ export async function openedSecret(
   name: string,
 ): Promise<Buffer> {
   if (!secretFor) throw new StartFailure('secret_refused', message('secret.unavailable'))
-  const asked = { task: task.id, attempt: task.attempt, id: resourceId(workload.owner, name) }
-  return Buffer.from(await secretFor(asked).catch(refused), 'base64')
+  const request = { task: task.id, attempt: task.attempt, id: resourceId(workload.owner, name) }
+  return Buffer.from(await secretFor(request).catch(refused), 'base64')
 }
 
 /** Returns the access of an attempt to its owner's credentials for storages. */

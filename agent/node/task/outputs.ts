@@ -147,19 +147,19 @@ async function save(
   options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'>,
 ): Promise<SavedOutputs> {
   const { task, workload } = attempt
-  const folder = folders.of(task.id, task.attempt)
+  const directory = folders.of(task.id, task.attempt)
   const row = cluster.state().tasks.get(task.id)
   const { used, limit } = storageOf(cluster.state(), workload.owner)
   const rules = new OutputRules(workload.spec)
   const added = new Provisional(blobs)
   try {
-    const { tree, notes, unsaved, changing, unstable } = await saveTree(folder.root, {
+    const { tree, notes, unsaved, changing, unstable } = await saveTree(directory.root, {
       ...options,
       blobs: added,
       space,
       scratch,
       previous: lastSync(attempt, { cluster }),
-      baseline: { entries: () => readBaseline(folder), as_of: preparedAt(attempt) },
+      baseline: { entries: () => readBaseline(directory), as_of: preparedAt(attempt) },
       budget: quotaOverdraft * limit - used + (withFiles(row ?? task).artifacts?.bytes ?? 0),
       skip: rules.skip,
       skipContent: rules.skipContent,

@@ -8,15 +8,15 @@ const slowMs = 10_000
 
 /** Returns a callback that reports the progress of a pull as a reason. */
 export function pullProgressReporter(
-  tell: (reason: StoredReason) => void,
+  reportReason: (reason: StoredReason) => void,
   now = () => performance.now(),
 ): NonNullable<Launch['onPull']> {
-  let told = { step: -1, bytes: 0, at: 0 }
+  let lastReport = { step: -1, bytes: 0, at: 0 }
   return (image, { bytes, total }) => {
     const step = total ? Math.min(steps, Math.floor((bytes / total) * steps)) : 0
     // The total grows as the engine reaches more layers, so the last step can come long before the end.
-    if (step <= told.step && (bytes === told.bytes || now() - told.at < slowMs)) return
-    told = { step: Math.max(step, told.step), bytes, at: now() }
-    tell({ code: 'pulling', text: message('start.pulling', { image, bytes, total }) })
+    if (step <= lastReport.step && (bytes === lastReport.bytes || now() - lastReport.at < slowMs)) return
+    lastReport = { step: Math.max(step, lastReport.step), bytes, at: now() }
+    reportReason({ code: 'pulling', text: message('start.pulling', { image, bytes, total }) })
   }
 }

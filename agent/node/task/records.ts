@@ -114,20 +114,20 @@ export function newRecord(task: TaskRow, runtime: RuntimeName, found: Found | un
 
 /** Stores the records of attempts, one small file each. */
 export class AttemptRecords {
-  readonly #folder: string
+  readonly #directory: string
   /** Every task that ends lists the records. Without this cache, 150 tasks would open 22,500 files at once. */
   readonly #cache = new Map<string, Promise<AttemptRecord | undefined>>()
 
-  constructor(folder: string) {
-    this.#folder = folder
+  constructor(directory: string) {
+    this.#directory = directory
   }
 
   async open(): Promise<void> {
-    await mkdir(this.#folder, { recursive: true, mode: 0o700 })
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 })
   }
 
   async all(): Promise<AttemptRecord[]> {
-    const names = (await readdir(this.#folder)).filter((name) => name.endsWith('.json'))
+    const names = (await readdir(this.#directory)).filter((name) => name.endsWith('.json'))
     return (await Promise.all(names.map((name) => this.#cached(name)))).flatMap((record) => record ?? [])
   }
 
@@ -165,7 +165,7 @@ export class AttemptRecords {
   }
 
   #at(name: string): string {
-    return path.join(this.#folder, name)
+    return path.join(this.#directory, name)
   }
 }
 

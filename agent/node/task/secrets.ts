@@ -21,9 +21,9 @@ export async function secretsOf(attempt: Attempt, context: RunnerContext): Promi
   const { folders, secretFor } = context
   const { secrets: uses = [], storages = [] } = workload.spec
   if ((!uses.length && storages.every(({ path }) => path)) || !secretFor) return undefined
-  const { secrets: folder } = folders.of(task.id, task.attempt)
-  await makeFolder(folder)
-  const env = storages.length ? await giveStorages(attempt, context, folder) : {}
+  const { secrets: directory } = folders.of(task.id, task.attempt)
+  await createDirectory(directory)
+  const env = storages.length ? await giveStorages(attempt, context, directory) : {}
   for (const { name, env: variable, file = fileOfSecret(name), ticket } of uses) {
     if (ticket) {
       await giveTicket(attempt, context, name)
@@ -31,13 +31,13 @@ export async function secretsOf(attempt: Attempt, context: RunnerContext): Promi
     }
     const value = await openedSecret(attempt, context, name)
     if (variable !== undefined) env[variable] = textOf(value, name)
-    else await writeSecret(path.join(folder, file), value)
+    else await writeSecret(path.join(directory, file), value)
   }
-  return { env, folder, ...(uses.some(({ ticket }) => ticket) ? { ticket: true } : {}) }
+  return { env, folder: directory, ...(uses.some(({ ticket }) => ticket) ? { ticket: true } : {}) }
 }
 
 /** Writes the settings of the attempt's storages next to its secrets, and returns their variables. */
-async function giveStorages(attempt: Attempt, context: RunnerContext, folder: string) {
+async function giveStorages(attempt: Attempt, context: RunnerContext, directory: string) {
   const { workload, task } = attempt
   // The name of a secret's file cannot begin with a dot.
   const name = '.storages'
@@ -54,24 +54,24 @@ async function giveStorages(attempt: Attempt, context: RunnerContext, folder: st
     )
   })
   for (const [file, text] of Object.entries(files)) {
-    await mkdir(path.join(folder, name), { recursive: true })
-    await chmod(path.join(folder, name), 0o755)
-    await writeSecret(path.join(folder, name, file), Buffer.from(text))
+    await mkdir(path.join(directory, name), { recursive: true })
+    await chmod(path.join(directory, name), 0o755)
+    await writeSecret(path.join(directory, name, file), Buffer.from(text))
   }
   for (const variable of Object.keys(workload.spec.roles[task.role]?.env ?? {})) delete env[variable]
   return env
 }
 
 /** Only the agent can enter the parent directory, so the contents can be open to any container user. */
-async function makeFolder(folder: string): Promise<void> {
-  const above = path.dirname(folder)
+async function createDirectory(directory: string): Promise<void> {
+  const above = path.dirname(directory)
   await mkdir(above, { recursive: true, mode: 0o700 })
   await chmod(above, 0o700)
   if ((await statfs(above)).type !== tmpfs)
     throw new StartFailure('secret_refused', message('secret.not_tmpfs', { path: path.dirname(above) }))
-  await rm(folder, { recursive: true, force: true })
-  await mkdir(folder)
-  await chmod(folder, 0o755)
+  await rm(directory, { recursive: true, force: true })
+  await mkdir(directory)
+  await chmod(directory, 0o755)
 }
 
 async function writeSecret(file: string, value: Buffer): Promise<void> {

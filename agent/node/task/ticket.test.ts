@@ -51,7 +51,7 @@ beforeEach(async () => {
 afterEach(async () => {
   await reconciler?.stop()
   process.env['PATH'] = pathBefore
-  await rm(path.dirname(folders().secrets), { recursive: true, force: true })
+  await rm(path.dirname(directories().secrets), { recursive: true, force: true })
   await rm(root, { recursive: true })
 })
 
@@ -72,8 +72,8 @@ const setTicketLifetime = (time: string) =>
   )
 const failKinitWith = (text: string) => writeFile(path.join(root, 'says'), `kinit: ${text}\n`)
 const kinitCalls = async () => (await readFile(path.join(root, 'asked'))).length
-const folders = () => new AttemptFolders(path.join(root, 'data')).of('exp-1-worker-0', 1)
-const ticket = () => readFile(path.join(folders().secrets, 'krb5cc'), 'hex')
+const directories = () => new AttemptFolders(path.join(root, 'data')).of('exp-1-worker-0', 1)
+const ticket = () => readFile(path.join(directories().secrets, 'krb5cc'), 'hex')
 
 async function agent(): Promise<void> {
   reconciler = new NodeReconciler({
@@ -108,7 +108,7 @@ describe('tasks with a Kerberos ticket', { skip: process.platform !== 'linux' },
   it('gives a task its Kerberos ticket but not the keytab', async () => {
     await agent()
     await isRunning()
-    const { secrets, kinit } = folders()
+    const { secrets, kinit } = directories()
     expect(runtime.started[0]?.secrets).toEqual({ env: {}, folder: secrets, ticket: true })
     expect((await readdir(secrets)).toSorted()).toEqual(['krb5.conf', 'krb5cc'])
     expect(await readFile(path.join(secrets, 'krb5.conf'), 'utf8')).toContain('kdc = kdc\n')

@@ -18,21 +18,21 @@ import { openedSecret } from './opened.ts'
 
 type Context = Pick<RunnerContext, 'cluster' | 'folders' | 'secretFor' | 'log' | 'reports' | 'timing'>
 
-/** Returns the variables with which programs find the ticket. `folder` is the path as the task sees it. */
-export const ticketEnvironment = (folder: string): Record<string, string> => ({
-  KRB5CCNAME: `FILE:${folder}/${ticketFiles.cache}`,
-  KRB5_CONFIG: `${folder}/${ticketFiles.config}`,
+/** Returns the variables with which programs find the ticket. `directory` is the path as the task sees it. */
+export const ticketEnvironment = (directory: string): Record<string, string> => ({
+  KRB5CCNAME: `FILE:${directory}/${ticketFiles.cache}`,
+  KRB5_CONFIG: `${directory}/${ticketFiles.config}`,
 })
 
 /** Puts the first ticket and its configuration into the attempt's secrets directory. Throws StartFailure. */
 export async function giveTicket(attempt: Attempt, context: Context, name: string): Promise<void> {
-  const { secrets: folder } = folderOf(attempt, context)
-  const config = path.join(folder, ticketFiles.config)
+  const { secrets: directory } = directoryOf(attempt, context)
+  const config = path.join(directory, ticketFiles.config)
   await withTicket(attempt, context, name, async (ticket, text) => {
     // The runtime restricts the file to the task's user if it can. Only the agent can enter the parent directory.
     if (process.getuid?.() === 0) await chown(ticket.file, 0, 0)
     await chmod(ticket.file, 0o644)
-    await rename(ticket.file, path.join(folder, ticketFiles.cache))
+    await rename(ticket.file, path.join(directory, ticketFiles.cache))
     await writeFile(config, text)
     await chmod(config, 0o444)
   })
@@ -46,7 +46,7 @@ export async function renewTickets(attempt: Attempt, context: Context, signal: A
   const use = attempt.workload.spec.secrets?.find(({ ticket }) => ticket)
   if (!use) return
   const { log, timing } = context
-  const teller = tellTrouble(attempt, context, signal)
+  const teller = problemReporter(attempt, context, signal)
   for (let failed = false; ;) {
     await delay(pauseFor(attempt.ticketUntil, failed, timing.retry), undefined, { signal })
     try {
@@ -73,10 +73,10 @@ function pauseFor(until: number | undefined, failed: boolean, retry: number): nu
 }
 
 async function renew(attempt: Attempt, context: Context, name: string): Promise<void> {
-  const { secrets: folder } = folderOf(attempt, context)
-  const cache = path.join(folder, ticketFiles.cache)
+  const { secrets: directory } = directoryOf(attempt, context)
+  const cache = path.join(directory, ticketFiles.cache)
   await withTicket(attempt, context, name, async ({ file }) => {
-    const { uid, gid } = await stat(folder)
+    const { uid, gid } = await stat(directory)
     const before = await stat(cache).catch(absent)
     if (process.getuid?.() === 0) await chown(file, uid, gid)
     await chmod(file, (before?.mode ?? 0o600) & 0o777)
@@ -93,15 +93,15 @@ async function withTicket(
 ): Promise<void> {
   const { principal, config } = settingsOf(attempt, context, name)
   const keytab = await openedSecret(attempt, context, name)
-  const { kinit: folder } = folderOf(attempt, context)
+  const { kinit: directory } = directoryOf(attempt, context)
   const uid = uidOf(context.cluster.state(), attempt.workload.owner)
   try {
-    await rm(folder, { recursive: true, force: true })
-    const ticket = await getTicket({ principal, keytab, config, folder, uid })
+    await rm(directory, { recursive: true, force: true })
+    const ticket = await getTicket({ principal, keytab, config, folder: directory, uid })
     await use(ticket, config)
     attempt.ticketUntil = ticket.expiresAt
   } finally {
-    await rm(folder, { recursive: true, force: true })
+    await rm(directory, { recursive: true, force: true })
   }
 }
 
@@ -119,7 +119,7 @@ function settingsOf({ workload }: Attempt, { cluster }: Context, name: string) {
   return { principal, config: kerberosConfig(settings, realm) }
 }
 
-const folderOf = ({ task }: Attempt, { folders }: Context) => folders.of(task.id, task.attempt)
+const directoryOf = ({ task }: Attempt, { folders }: Context) => folders.of(task.id, task.attempt)
 
 function troubleOf(error: unknown, until: number | undefined): StoredReason {
   const code = error instanceof StartFailure ? error.code : 'kerberos_failed'
@@ -134,14 +134,14 @@ function troubleOf(error: unknown, until: number | undefined): StoredReason {
 }
 
 /** Returns a function that reports changes of the renewal error, in order and in the background. */
-function tellTrouble(attempt: Attempt, { reports }: Context, signal: AbortSignal) {
+function problemReporter(attempt: Attempt, { reports }: Context, signal: AbortSignal) {
   // An earlier agent may have reported an error already.
   let known = reports.current(attempt.task.id, attempt.task.attempt)?.reason?.code
-  let telling: Promise<unknown> = Promise.resolve()
+  let reporting: Promise<unknown> = Promise.resolve()
   return (trouble: StoredReason | undefined): void => {
     if (trouble?.code === known) return
     known = trouble?.code
     const report = { ...attempt.report('Running'), ...(trouble ? { reason: trouble } : {}) }
-    telling = telling.then(() => reports.send(report, signal)).catch(() => undefined)
+    reporting = reporting.then(() => reports.send(report, signal)).catch(() => undefined)
   }
 }

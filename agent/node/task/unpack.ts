@@ -23,14 +23,14 @@ export class BadArchive extends Error {}
  */
 export async function unpack(
   source: Readable,
-  folder: string,
+  directory: string,
   space: Pick<Space, 'check'>,
   limits = defaultUnpackLimits,
 ): Promise<string> {
-  await rm(folder, { recursive: true, force: true })
-  await mkdir(folder, { recursive: true })
+  await rm(directory, { recursive: true, force: true })
+  await mkdir(directory, { recursive: true })
   const hash = createHash('sha256')
-  const writer = new EntryWriter(folder, limits, space)
+  const writer = new EntryWriter(directory, limits, space)
   try {
     await readTar(
       source,
@@ -40,11 +40,11 @@ export async function unpack(
   } catch (error) {
     source.destroy()
     const problem = diskProblem(error)
-    await rm(folder, { recursive: true, force: true })
+    await rm(directory, { recursive: true, force: true })
     throw contradicts(problem) ? new BadArchive(problem.message, { cause: problem }) : problem
   }
   // The archive may have had an entry for the folder itself; tasks of any user work in it.
-  await chmod(folder, 0o777)
+  await chmod(directory, 0o777)
   return hash.digest('hex')
 }
 
@@ -57,13 +57,13 @@ const contradicts = (error: unknown): error is Error =>
 
 /** Writes the entries of an archive into a directory. Throws BadArchive. */
 export class EntryWriter {
-  readonly #folder: string
+  readonly #directory: string
   readonly #checker: EntryChecker
   readonly #space: Pick<Space, 'check'>
-  readonly #made = new Set<string>()
+  readonly #createdDirectories = new Set<string>()
 
-  constructor(folder: string, limits: UnpackLimits, space: Pick<Space, 'check'>) {
-    this.#folder = folder
+  constructor(directory: string, limits: UnpackLimits, space: Pick<Space, 'check'>) {
+    this.#directory = directory
     this.#checker = new EntryChecker(limits)
     this.#space = space
   }
@@ -72,19 +72,19 @@ export class EntryWriter {
     const problem = this.#checker.check(entry)
     if (problem) throw new BadArchive(problem)
     this.#space.check()
-    const at = path.join(this.#folder, entry.path)
-    await this.#makeFolder(entry.type === 'Directory' ? at : path.dirname(at))
+    const at = path.join(this.#directory, entry.path)
+    await this.#createDirectory(entry.type === 'Directory' ? at : path.dirname(at))
     if (entry.type !== 'Directory') await rm(at, { force: true })
     if (entry.type === 'SymbolicLink') await symlink(entry.linkpath ?? '', at)
-    else if (entry.type === 'Link') await link(path.join(this.#folder, entry.linkpath ?? ''), at)
+    else if (entry.type === 'Link') await link(path.join(this.#directory, entry.linkpath ?? ''), at)
     else if (entry.type !== 'Directory') return await writeFile(entry, content, at, this.#space)
     content.resume()
   }
 
-  async #makeFolder(folder: string): Promise<void> {
-    if (this.#made.has(folder)) return
-    await mkdir(folder, { recursive: true, mode: 0o755 })
-    this.#made.add(folder)
+  async #createDirectory(directory: string): Promise<void> {
+    if (this.#createdDirectories.has(directory)) return
+    await mkdir(directory, { recursive: true, mode: 0o755 })
+    this.#createdDirectories.add(directory)
   }
 }
 

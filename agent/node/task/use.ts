@@ -5,7 +5,7 @@ import type { Found, TaskCounters } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { GpuUse, RunnerContext } from './context.ts'
 
-interface Look extends TaskCounters {
+interface Sample extends TaskCounters {
   /** ms, on a clock that never jumps. */
   readonly at: number
 }
@@ -21,8 +21,8 @@ export async function keepUse(
 ): Promise<void> {
   if (!runtime.counters) return
   const began = Date.parse(record.startedAt ?? '') || Date.now()
-  let before: Look | undefined
-  let told = false
+  let before: Sample | undefined
+  let warned = false
   try {
     for (;;) {
       const seconds = Math.max(0, (Date.now() - began) / 1000)
@@ -44,8 +44,8 @@ export async function keepUse(
         await streams
           .append({ task: task.id, attempt: task.attempt, kind: 'metrics' }, records, 1)
           .catch((err: unknown) => {
-            if (!told) log.warn({ err }, "failed to save a task's resource usage")
-            told = true
+            if (!warned) log.warn({ err }, "failed to save a task's resource usage")
+            warned = true
           })
       }
       // An old sample would make a busy remote task look idle while it is disconnected.
@@ -65,10 +65,10 @@ export async function keepUse(
 export const pauseAfter = (seconds: number): number =>
   seconds < 3600 ? Math.min(Math.max(seconds / 10, 2), 10) : Math.min(seconds / 360, 120)
 
-const coresOf = (before: Look, now: Look) =>
+const coresOf = (before: Sample, now: Sample) =>
   rounded(Math.max(0, now.cpuSeconds - before.cpuSeconds) / ((now.at - before.at) / 1000))
 
-function pointsOf(before: Look, now: Look): [string, number][] {
+function pointsOf(before: Sample, now: Sample): [string, number][] {
   const seconds = (now.at - before.at) / 1000
   const rate = (key: string, was: number | undefined, is: number | undefined): [string, number][] =>
     was === undefined || is === undefined ? [] : [[key, Math.round(Math.max(0, is - was) / seconds)]]

@@ -20,12 +20,12 @@ export class EventFiles {
   /** The last known size of each file in bytes, oldest file first. */
   readonly sizes = new Map<string, number>()
   readonly directories = new Set<string>()
-  readonly #folder: AttemptFolder
+  readonly #directory: AttemptFolder
   readonly #spec: WorkloadSpec
   #uploaded: Set<string> | undefined
 
-  constructor(folder: AttemptFolder, spec: WorkloadSpec) {
-    this.#folder = folder
+  constructor(directory: AttemptFolder, spec: WorkloadSpec) {
+    this.#directory = directory
     this.#spec = spec
   }
 
@@ -33,7 +33,7 @@ export class EventFiles {
   async scan(signal: AbortSignal): Promise<boolean> {
     const found: TreeEntry[] = []
     const free = eventFilesPerTask - this.sizes.size
-    for await (const entry of listTree(this.#folder.root, {
+    for await (const entry of listTree(this.#directory.root, {
       skip: new OutputRules(this.#spec).skip,
       signal,
     })) {
@@ -52,7 +52,7 @@ export class EventFiles {
   /** Opens a file that a scan has found. Returns undefined if it is gone, or was replaced with a symlink or a pipe. */
   async open(path: string): Promise<{ file: FileHandle; stats: Stats } | undefined> {
     if (!this.sizes.has(path)) return undefined
-    const file = await openBelow(this.#folder.root, path).catch(() => undefined)
+    const file = await openBelow(this.#directory.root, path).catch(() => undefined)
     const stats = await file?.stat().catch(() => undefined)
     if (!file || !stats?.isFile()) return void (await file?.close())
     this.sizes.set(path, stats.size)
@@ -61,7 +61,7 @@ export class EventFiles {
 
   async #listUploaded(): Promise<Set<string>> {
     const paths = new Set<string>()
-    for await (const entry of readBaseline(this.#folder)) if (isEventFile(entry)) paths.add(entry.path)
+    for await (const entry of readBaseline(this.#directory)) if (isEventFile(entry)) paths.add(entry.path)
     return paths
   }
 }

@@ -57,8 +57,8 @@ export function rewrap(from: Uint8Array, to: Uint8Array, sealed: string, context
 }
 
 /** Applies a `Rewrap` to an encrypted value. The data key and the ciphertext stay the same. */
-export function rewrapped(sealed: string, key: string, made: Rewrap): string {
-  if ('sealed' in made) return made.sealed
+export function rewrapped(sealed: string, key: string, replacement: Rewrap): string {
+  if ('sealed' in replacement) return replacement.sealed
   const envelope = read(sealed)
-  return envelope ? write({ ...envelope, key, wrapped: made.wrapped }) : sealed
+  return envelope ? write({ ...envelope, key, wrapped: replacement.wrapped }) : sealed
 }

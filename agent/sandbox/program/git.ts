@@ -130,7 +130,7 @@ function explained(
   error: Error & { code?: unknown; stderr?: string },
   { url, ref, login }: Request,
 ): ProblemError {
-  const said = error.stderr?.trim() || error.message
+  const output = error.stderr?.trim() || error.message
   const { protocol, host, hostname, port } = serverUrl(url) as URL
   const setSecret = `submarine secret set ${login?.secret ?? 'NAME'} --url ${protocol}//${host}`
   const isSsh = protocol === 'ssh:'
@@ -148,13 +148,13 @@ function explained(
     [/certificate/i, "the server's certificate is not trusted", "Ask an admin to add its CA to the nodes' trust store, and to restart the agents."],
     [/transport '\w+' not allowed/, 'only HTTPS, HTTP and SSH URLs are allowed', 'Correct the URL in .gitmodules.'],
   ] // prettier-ignore
-  const firstLine = said.split('\n').find((line) => /^(fatal|error|ssh):/.test(line)) ?? said
+  const firstLine = output.split('\n').find((line) => /^(fatal|error|ssh):/.test(line)) ?? output
   const [
     ,
     cause = firstLine.slice(0, 300).replace(/\.$/, ''),
     hint = 'Check the URL, and that the nodes can reach the server.',
-  ] = causes.find(([pattern]) => pattern.test(said)) ?? []
-  const submodule = /submodule path '([^']{1,200})'/.exec(said)?.[1]
+  ] = causes.find(([pattern]) => pattern.test(output)) ?? []
+  const submodule = /submodule path '([^']{1,200})'/.exec(output)?.[1]
   const what = submodule ? `the submodule ${path.basename(submodule)} of ${url}` : url
   return new ProblemError('source_failed', `Failed to fetch ${what}: ${cause}.`, { hint })
 }

@@ -18,11 +18,11 @@ export function checkQueue(state: Pick<State, 'queues'>, spec: WorkloadSpec): vo
   if (spec.priority && level(spec.priority) > level(queue.max_priority))
     throw refusal('/priority', `queue ${name} allows at most priority ${queue.max_priority}`)
   const { max_runtime_seconds: most } = queue
-  const asked = spec.timeout_seconds ?? queue.default_runtime_seconds
-  if (most === null || (asked !== null && asked <= most)) return
+  const requestedSeconds = spec.timeout_seconds ?? queue.default_runtime_seconds
+  if (most === null || (requestedSeconds !== null && requestedSeconds <= most)) return
   throw refusal(
     '/timeout',
-    asked === null
+    requestedSeconds === null
       ? `expected a time limit: queue ${name} allows at most ${formatDuration(most)}`
       : `queue ${name} allows a time limit of at most ${formatDuration(most)}`,
   )

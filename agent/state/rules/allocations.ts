@@ -61,18 +61,18 @@ const noAllocations: Allocations = {
 const known = derived<State['tasks'], Allocations>()
 
 export function allocationsOf(state: Tables): Allocations {
-  let made = known.get(state.tasks)
-  if (made) return made
-  made = noAllocations
-  for (const task of state.tasks.values()) made = withRow(made, state, undefined, task)
-  known.set(state.tasks, made)
-  return made
+  let cached = known.get(state.tasks)
+  if (cached) return cached
+  cached = noAllocations
+  for (const task of state.tasks.values()) cached = withRow(cached, state, undefined, task)
+  known.set(state.tasks, cached)
+  return cached
 }
 
 /** Carries the index over to a state in which only the task `id` changed. */
 export function updateAllocations(before: Tables, after: Tables, id: string): void {
-  const made = known.get(before.tasks)
-  if (made) known.set(after.tasks, withRow(made, after, before.tasks.get(id), after.tasks.get(id)))
+  const cached = known.get(before.tasks)
+  if (cached) known.set(after.tasks, withRow(cached, after, before.tasks.get(id), after.tasks.get(id)))
 }
 
 export const usageOf = (state: Tables, subject: string): Use =>
@@ -185,8 +185,8 @@ const nominees = derived<State['workloads'], ImmutableSet<string>>()
 
 /** Returns the IDs of the workloads that have a nomination, in no order. */
 export function nominatedIn({ workloads }: Pick<State, 'workloads'>): ImmutableSet<string> {
-  const made = nominees.get(workloads)
-  if (made) return made
+  const cached = nominees.get(workloads)
+  if (cached) return cached
   const found = [...workloads.values()].filter(({ nominated }) => nominated).map(({ id }) => id)
   const all = ImmutableSet(found)
   nominees.set(workloads, all)
@@ -195,6 +195,6 @@ export function nominatedIn({ workloads }: Pick<State, 'workloads'>): ImmutableS
 
 /** Carries the set of nominated workloads over to a table in which only the row `id` changed. */
 export function updateNominations(before: State['workloads'], after: State['workloads'], id: string): void {
-  const made = nominees.get(before)
-  if (made) nominees.set(after, after.get(id)?.nominated ? made.add(id) : made.delete(id))
+  const cached = nominees.get(before)
+  if (cached) nominees.set(after, after.get(id)?.nominated ? cached.add(id) : cached.delete(id))
 }

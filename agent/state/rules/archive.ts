@@ -89,8 +89,8 @@ export function holdersIn({ tasks }: Archived): string[] {
   return tasks
     .flatMap((task) => [task, ...(task.past ?? [])])
     .flatMap(({ log, metrics, artifacts }) => [log, metrics, artifacts])
-    .flatMap((kept) =>
-      kept?.holders.length && !isOnStorage(kept) ? [kept.holders.toSorted().join(',')] : [],
+    .flatMap((stored) =>
+      stored?.holders.length && !isOnStorage(stored) ? [stored.holders.toSorted().join(',')] : [],
     )
 }
 

@@ -90,8 +90,8 @@ export const withFiles = (task: TaskRow): Pick<PastAttempt, 'attempt' | 'artifac
 
 /** Trims the attempt history, but always retains the attempt whose files the task continues from. */
 function remembered(past: readonly PastAttempt[]): PastAttempt[] {
-  const [kept, newest] = [continuedFrom(past), past.slice(-mostPast)]
-  return !kept || newest.includes(kept) ? newest : [kept, ...newest.slice(1)]
+  const [continued, newest] = [continuedFrom(past), past.slice(-mostPast)]
+  return !continued || newest.includes(continued) ? newest : [continued, ...newest.slice(1)]
 }
 
 function pastOf(task: TaskRow & { finished_at: string }): PastAttempt {

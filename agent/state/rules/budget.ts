@@ -17,14 +17,14 @@ const monthOf = (now: number) => new Date(now).toISOString().slice(0, 7)
 
 /** Sums the usage of ended attempts by month and subject. */
 const ledgerByMonth = memoize((ledger: State['ledger']) => {
-  const made = new Map<string, MonthUse>()
+  const totals = new Map<string, MonthUse>()
   for (const { day, owner, team, gpu_seconds, money } of ledger.values())
     for (const subject of subjectsOf({ owner, team })) {
       const key = `${day.slice(0, 7)} ${subject}`
-      const before = made.get(key) ?? { gpu_hours: 0, money: 0 }
-      made.set(key, { gpu_hours: before.gpu_hours + gpu_seconds / 3600, money: before.money + money })
+      const before = totals.get(key) ?? { gpu_hours: 0, money: 0 }
+      totals.set(key, { gpu_hours: before.gpu_hours + gpu_seconds / 3600, money: before.money + money })
     }
-  return made
+  return totals
 })
 
 /** Returns the usage of a subject in the calendar month (UTC) of `now`, including running tasks. */

@@ -10,10 +10,12 @@ export function add(a: Resources, b: Resources): Resources {
 }
 
 /**
- * Returns the resources of `asked` that do not fit into `free`. `free` may be negative; a request of zero always fits.
+ * Returns the resources of `requested` that do not fit into `free`. `free` may be negative; a request of zero always fits.
  */
-export function lacking(asked: Resources, free: Resources): (keyof Resources)[] {
-  return (['cpu', 'memory', 'gpu', 'disk'] as const).filter((kind) => asked[kind] > Math.max(0, free[kind]))
+export function lacking(requested: Resources, free: Resources): (keyof Resources)[] {
+  return (['cpu', 'memory', 'gpu', 'disk'] as const).filter(
+    (kind) => requested[kind] > Math.max(0, free[kind]),
+  )
 }
 
 export function subtract(a: Resources, b: Resources): Resources {
@@ -74,7 +76,7 @@ export function devicesFor(node: NodeRow, { gpu: need = {} }: Asking, free: Free
 
 /** Returns whether a device is of the requested kind, free or not. A MIG slice matches only requests for slices. */
 export function isKind(gpu: Gpu | undefined, need: GpuNeed): boolean {
-  if (!gpu) return Object.values(need).every((asked) => asked === undefined)
+  if (!gpu) return Object.values(need).every((requested) => requested === undefined)
   if (gpu.mig?.profile !== need.mig) return false
   if (need.share !== undefined && !gpu.shared) return false
   if (need.memory !== undefined && (gpu.memory === null || gpu.memory < need.memory)) return false

@@ -46,10 +46,10 @@ function heldElsewhere(state: Tables, node: string, uuid: string): Refused | und
 
 /** Maps each GPU's UUID to the nodes that own it. */
 const ownersIn = memoize((nodes: State['nodes']) => {
-  const made = new Map<string, NodeRow[]>()
+  const nodesByGpu = new Map<string, NodeRow[]>()
   for (const row of nodes.values())
-    for (const uuid of row.gpus) made.set(uuid, [...(made.get(uuid) ?? []), row])
-  return made
+    for (const uuid of row.gpus) nodesByGpu.set(uuid, [...(nodesByGpu.get(uuid) ?? []), row])
+  return nodesByGpu
 })
 
 /** Records an event for each device that became refused, faulty or healthy. */

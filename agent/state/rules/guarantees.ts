@@ -50,8 +50,10 @@ export const isSameTeam = (
 /** Returns whether the GPUs that these pending tasks request are guaranteed to their user or team. */
 export function isWithinGuarantee(state: State, workload: Workload, waiting: readonly TaskRow[]): boolean {
   if (!state.quotas.size) return false
-  const asked = askOf(state, waiting, false).gpu
-  return asked > 0 && isGuaranteed(state, workload, asked, (subject) => usageOf(state, subject))
+  const requestedGpus = askOf(state, waiting, false).gpu
+  return (
+    requestedGpus > 0 && isGuaranteed(state, workload, requestedGpus, (subject) => usageOf(state, subject))
+  )
 }
 
 /**

@@ -28,17 +28,17 @@ export function mayTake(
 
 /** Returns the nominated capacity that a workload may not use at the given time. */
 export function nominatedAgainst(state: State, workload: Workload, at: string): Nominated {
-  const kept = new Map<string, NominatedCapacity>()
+  const byNode = new Map<string, NominatedCapacity>()
   for (const id of [...nominatedIn(state)].toSorted()) {
     const nominated = state.workloads.get(id)?.nominated
     const nominee = workloadOf(state, id)
     if (!nominated || !nominee || nominated.until <= at || mayTake(workload, nominee, nominated)) continue
     for (const { node, gpus, resources } of nominated.places) {
-      const before = kept.get(node) ?? { resources: nothing, gpus: [] }
-      kept.set(node, { resources: add(before.resources, resources), gpus: [...before.gpus, ...gpus] })
+      const before = byNode.get(node) ?? { resources: nothing, gpus: [] }
+      byNode.set(node, { resources: add(before.resources, resources), gpus: [...before.gpus, ...gpus] })
     }
   }
-  return kept
+  return byNode
 }
 
 /**
@@ -49,26 +49,26 @@ export function besideNominated(
   node: NodeRow,
   occupants: readonly TaskRow[],
   free: Free,
-  kept: NominatedCapacity,
+  nominated: NominatedCapacity,
 ): Free {
   const staying = freeOf(
     node,
     occupants.filter((task) => !task.evict),
   ).resources
   const least = (kind: keyof Free['resources']) =>
-    Math.min(free.resources[kind], Math.round((staying[kind] - kept.resources[kind]) * 1000) / 1000)
+    Math.min(free.resources[kind], Math.round((staying[kind] - nominated.resources[kind]) * 1000) / 1000)
   return {
     resources: { cpu: least('cpu'), memory: least('memory'), gpu: least('gpu'), disk: least('disk') },
-    gpus: free.gpus.filter((uuid) => !kept.gpus.includes(uuid)),
-    shares: new Map([...free.shares].filter(([uuid]) => !kept.gpus.includes(uuid))),
+    gpus: free.gpus.filter((uuid) => !nominated.gpus.includes(uuid)),
+    shares: new Map([...free.shares].filter(([uuid]) => !nominated.gpus.includes(uuid))),
   }
 }
 
 /** Returns a function that limits a node's free capacity to what the workload may use despite nominations. */
 export function leftBesideNominations(tx: Transaction, workload: Workload) {
-  const kept = nominatedAgainst(tx.state, workload, tx.at)
+  const nominated = nominatedAgainst(tx.state, workload, tx.at)
   return (node: NodeRow, occupants: readonly TaskRow[], free: Free): Free => {
-    const here = kept.get(node.id)
+    const here = nominated.get(node.id)
     return here ? besideNominated(node, occupants, free, here) : free
   }
 }

@@ -90,18 +90,18 @@ export function remainingQuota(
   workload: Pick<Workload, 'owner' | 'team'>,
   useOf: (subject: string) => Use,
 ): Use {
-  const room = { gpu: Infinity, cpu: Infinity, memory: Infinity, disk: Infinity, running: Infinity }
+  const remaining = { gpu: Infinity, cpu: Infinity, memory: Infinity, disk: Infinity, running: Infinity }
   for (const subject of subjectsOf(workload)) {
     const limits = quotaOf(state, subject)?.limits
     if (!limits) continue
     const use = useOf(subject)
-    for (const kind of kinds) room[kind] = Math.min(room[kind], limitOf(limits, kind) - use[kind])
+    for (const kind of kinds) remaining[kind] = Math.min(remaining[kind], limitOf(limits, kind) - use[kind])
   }
-  return room
+  return remaining
 }
 
-function refusal(subject: string, kind: Kind, limit: number, used: number, asked: number): StoredReason {
+function refusal(subject: string, kind: Kind, limit: number, used: number, requested: number): StoredReason {
   const shown = (value: number) => (kind === 'cpu' ? value / 1000 : Math.round(value * 100) / 100)
-  const amounts = { limit: shown(limit), used: shown(used), requested: shown(asked) }
+  const amounts = { limit: shown(limit), used: shown(used), requested: shown(requested) }
   return { code: 'over_quota', text: message('pending.quota', { subject, kind, ...amounts }) }
 }

@@ -75,20 +75,21 @@ function checkDispensable(tx: Transaction, { id, name }: NodeRow, running: reado
     throw new ProblemError('conflict', `${name} holds the only copy of files of the volume ${volume.id}.`, {
       hint: 'While its agent is running, they are synced to another node. Use --force to discard them.',
     })
-  const isAlone = (kept: { readonly holders: readonly string[] } | null) =>
-    !!kept?.holders.includes(id) && kept.holders.every((holder) => holder === id || !tx.get('nodes', holder))
+  const isAlone = (stored: { readonly holders: readonly string[] } | null) =>
+    !!stored?.holders.includes(id) &&
+    stored.holders.every((holder) => holder === id || !tx.get('nodes', holder))
   if (allModels(tx.state).flatMap(treesOfModel).some(isAlone))
     throw new ProblemError('conflict', `${name} holds the only copy of a model version.`, {
       hint: onlyCopyHint,
     })
-  const kept = [...tx.state.tasks.values()].filter((task) =>
+  const affectedTasks = [...tx.state.tasks.values()].filter((task) =>
     [task.log, task.metrics, task.artifacts].some(isAlone),
   )
   const image = tx.state.images.find(isAlone)
   const old = Object.keys(archiveOf(tx.state).holders).some((ids) => isAlone({ holders: ids.split(',') }))
-  if (!kept.length && !image && !old && !tx.state.blobs.some(isAlone)) return
-  const what = kept.length
-    ? `the logs and outputs of ${tasks(kept)}`
+  if (!affectedTasks.length && !image && !old && !tx.state.blobs.some(isAlone)) return
+  const what = affectedTasks.length
+    ? `the logs and outputs of ${tasks(affectedTasks)}`
     : old
       ? 'the logs and outputs of archived experiments'
       : image

@@ -13,20 +13,20 @@ const keepMs = 30 * 24 * 3600_000
 
 export function create(
   tx: Transaction,
-  { type: _type, over_running, ...asked }: CommandOf<'reservation.create'>,
+  { type: _type, over_running, ...requested }: CommandOf<'reservation.create'>,
 ): void {
-  const { id, name, nodes, holders } = asked
-  const starts_at = instant(asked.starts_at, '/starts_at')
-  const ends_at = instant(asked.ends_at, '/ends_at')
+  const { id, name, nodes, holders } = requested
+  const starts_at = instant(requested.starts_at, '/starts_at')
+  const ends_at = instant(requested.ends_at, '/ends_at')
   if (tx.get('reservations', id)) throw new ProblemError('conflict', `The ID ${id} already exists.`)
   if (starts_at >= ends_at) throw refusal('/ends_at', invalid('afterStart'))
   if (ends_at <= tx.at) throw refusal('/ends_at', invalid('future'))
   if (!nodes.length || new Set(nodes).size !== nodes.length)
     throw refusal('/nodes', 'expected at least one node, without duplicates')
   if (!holders.length) throw refusal('/holders', 'expected user:NAME or team:NAME')
-  const kept = new Date(Date.parse(tx.at) - keepMs).toISOString()
-  for (const [key, row] of tx.state.reservations) if (row.ends_at < kept) tx.delete('reservations', key)
-  const row = { ...asked, starts_at, ends_at, created_by: tx.actor, resource_version: tx.index }
+  const cutoff = new Date(Date.parse(tx.at) - keepMs).toISOString()
+  for (const [key, row] of tx.state.reservations) if (row.ends_at < cutoff) tx.delete('reservations', key)
+  const row = { ...requested, starts_at, ends_at, created_by: tx.actor, resource_version: tx.index }
   for (const node of nodes) checkNode(tx, tx.getOrThrow('nodes', node, 'node'), row, over_running)
   tx.put('reservations', id, row)
   const names = nodes.map((node) => tx.get('nodes', node)?.name ?? node)

@@ -62,8 +62,8 @@ export function reservedFor(
   const [first] = others
   if (!first) return unreserved
   const instants = [now, ...others.map(startOf)].filter((at) => at >= now)
-  const room = instants.map((at) =>
-    roomAt(
+  const freeGpus = instants.map((at) =>
+    capacityAt(
       state,
       node,
       rows.filter((row) => isAt(row, at)),
@@ -73,7 +73,7 @@ export function reservedFor(
       mine,
     ),
   )
-  return { whole: null, gpus: Math.min(...room), reason: reasonOf(first, node, now) }
+  return { whole: null, gpus: Math.min(...freeGpus), reason: reasonOf(first, node, now) }
 }
 
 /** Returns whether a task's time limit ends it by `at` (ms). */
@@ -87,7 +87,7 @@ const startOf = (row: ReservationRow) => Date.parse(row.starts_at)
 const isAt = (row: ReservationRow, at: number) => startOf(row) <= at && at < Date.parse(row.ends_at)
 
 /** Returns the devices available at `at`. Each reservation takes its size or its holders' usage, if that is larger. */
-function roomAt(
+function capacityAt(
   state: State,
   node: NodeRow,
   rows: readonly ReservationRow[],

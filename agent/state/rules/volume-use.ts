@@ -157,7 +157,7 @@ export function replaceVolumeNodes(
   gone: readonly string[],
   holdersNow = (tree: StoredTree) => tree.holders.flatMap((holder) => idNow(holder) ?? []),
 ): void {
-  const kept = (tree: VolumeStatus['tree']) => {
+  const retained = (tree: VolumeStatus['tree']) => {
     const holders = tree ? holdersNow(tree) : []
     return tree && holders.length ? { ...tree, holders } : null
   }
@@ -165,7 +165,7 @@ export function replaceVolumeNodes(
     const { status } = row
     if (status.shared_root || status.generation === 0) continue
     const node = status.node && idNow(status.node)
-    const [newest, fallback] = [kept(status.tree), kept(status.fallback)]
+    const [newest, fallback] = [retained(status.tree), retained(status.fallback)]
     const tree = newest ?? fallback
     const isTreeLost = status.tree !== null && newest === null
     if (!node && (isTreeLost || isDirty(status))) {
@@ -173,7 +173,7 @@ export function replaceVolumeNodes(
       tx.record('volume.data_lost', subjectOf(row), { ...names, at: tree?.as_of ?? null })
     }
     const conflicts = status.conflicts.flatMap((one) => {
-      const now = { ...one, node: idNow(one.node) ?? one.node, tree: kept(one.tree) }
+      const now = { ...one, node: idNow(one.node) ?? one.node, tree: retained(one.tree) }
       if (one.tree ? now.tree : idNow(one.node)) return [now]
       tx.event(
         'volume.data_lost',

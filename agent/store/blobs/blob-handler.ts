@@ -45,9 +45,10 @@ async function answer(
   response: ServerResponse,
 ): Promise<void> {
   held(local, sha256)
-  const asked = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? 'bytes=0-')
-  if (!asked) throw new ProblemError('invalid_request', 'Invalid range: expected a range such as bytes=0-99.')
-  const [start, last] = [Number(asked[1]), asked[2] ? Number(asked[2]) : Infinity]
+  const rangeMatch = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? 'bytes=0-')
+  if (!rangeMatch)
+    throw new ProblemError('invalid_request', 'Invalid range: expected a range such as bytes=0-99.')
+  const [start, last] = [Number(rangeMatch[1]), rangeMatch[2] ? Number(rangeMatch[2]) : Infinity]
   const opening = local.open(sha256, { start, end: last, unverified: 'x-unverified' in request.headers })
   const opened = await unlessAborted(opening, AbortSignal.timeout(answerMs))
   if (!opened) throw new ProblemError('busy', `File ${sha256} is being verified.`)

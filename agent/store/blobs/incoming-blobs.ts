@@ -41,7 +41,7 @@ const day = 24 * 60 * 60_000
  */
 export class Incoming {
   readonly #options: IncomingOptions
-  readonly #folder: string
+  readonly #directory: string
   readonly #fetches = new Map<string, Fetch>()
   /** Files fetched from an origin since this agent started. It only forwards them, so they can be deleted early. */
   readonly passing = new Set<string>()
@@ -49,16 +49,16 @@ export class Incoming {
   readonly #readers = new Map<string, string[]>()
   readonly #closed = new AbortController()
 
-  private constructor(options: IncomingOptions, folder: string) {
+  private constructor(options: IncomingOptions, directory: string) {
     this.#options = options
-    this.#folder = folder
+    this.#directory = directory
     options.peers.serve('/incoming/', (from, request, response) => this.#serve(from, request, response))
   }
 
   static async open(options: IncomingOptions): Promise<Incoming> {
-    const folder = path.join(options.data, 'blobs', 'incoming')
-    await mkdir(folder, { recursive: true, mode: 0o700 })
-    const incoming = new Incoming(options, folder)
+    const directory = path.join(options.data, 'blobs', 'incoming')
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    const incoming = new Incoming(options, directory)
     await incoming.sweep()
     return incoming
   }
@@ -66,8 +66,8 @@ export class Incoming {
   /** Deletes partial downloads that were abandoned a day ago, or at once if disk space is low. */
   async sweep(now = Date.now()): Promise<void> {
     const isLow = this.#options.space.low()
-    for (const name of await readdir(this.#folder)) {
-      const file = path.join(this.#folder, name)
+    for (const name of await readdir(this.#directory)) {
+      const file = path.join(this.#directory, name)
       // The check and the deletion are synchronous, so no download can start between them.
       const found = this.#fetches.has(name) ? undefined : statSync(file, { throwIfNoEntry: false })
       if (found && (isLow || now - found.mtimeMs > day)) unlinkSync(file)
@@ -111,7 +111,7 @@ export class Incoming {
     const fetch = new Fetch({
       sha256,
       bytes,
-      file: path.join(this.#folder, sha256),
+      file: path.join(this.#directory, sha256),
       source: (at, failed, signal) =>
         origin
           ? this.#sourceOrOrigin(sha256, at, origin, failed, signal)
@@ -145,11 +145,11 @@ export class Incoming {
       ),
     )
     const first = [...known.filter((node) => !failed.has(node)), ...known.filter((node) => failed.has(node))]
-    const asked = new Set([self])
+    const tried = new Set([self])
     for (const todo = [...first]; todo.length > 0;) {
       const node = todo.shift() ?? ''
-      if (asked.has(node)) continue
-      asked.add(node)
+      if (tried.has(node)) continue
+      tried.add(node)
       const answer = await this.#ask(node, sha256, at, 'wait', signal)
       if (answer && 'body' in answer) return { node, body: answer.body }
       if (answer) todo.unshift(...answer.others.filter((other) => !failed.has(other)))
@@ -179,10 +179,10 @@ export class Incoming {
     const todo = order.filter((node) => alive.has(node) && !failed.has(node))
     const patient = new Set(order.slice(0, order.indexOf(self)))
     const busy: string[] = []
-    for (const asked = new Set([self]); todo.length > 0;) {
+    for (const tried = new Set([self]); todo.length > 0;) {
       const node = todo.shift() ?? ''
-      if (asked.has(node)) continue
-      asked.add(node)
+      if (tried.has(node)) continue
+      tried.add(node)
       const answer = await this.#ask(node, sha256, at, patient.has(node) ? 'wait' : 'now', signal)
       if (answer && 'body' in answer) return { node, body: answer.body }
       if (!answer) continue

@@ -45,7 +45,7 @@ export async function* proven(sha256: string, chunks: AsyncIterable<Buffer>): As
 
 /** Stores files by digest in `<data>/blobs/ab/<sha256>`. A file appears only when its whole content is on disk. */
 export class LocalBlobs {
-  readonly #folder: string
+  readonly #directory: string
   readonly #tmp: string
   readonly #space: Space
   readonly #puts = new Set<Promise<unknown>>()
@@ -56,8 +56,8 @@ export class LocalBlobs {
   onDamaged: (sha256: string) => void = () => undefined
 
   private constructor(data: string, space: Space) {
-    this.#folder = path.join(data, 'blobs')
-    this.#tmp = path.join(this.#folder, 'tmp')
+    this.#directory = path.join(data, 'blobs')
+    this.#tmp = path.join(this.#directory, 'tmp')
     this.#space = space
   }
 
@@ -66,7 +66,7 @@ export class LocalBlobs {
     const blobs = new LocalBlobs(data, space)
     await rm(blobs.#tmp, { recursive: true, force: true })
     await mkdir(blobs.#tmp, { recursive: true, mode: 0o700 })
-    await mkdir(path.join(blobs.#folder, 'sums'), { recursive: true, mode: 0o700 })
+    await mkdir(path.join(blobs.#directory, 'sums'), { recursive: true, mode: 0o700 })
     await syncFolder(data)
     return blobs
   }
@@ -122,7 +122,7 @@ export class LocalBlobs {
 
   /** The file system of the store. */
   get device(): number {
-    return (this.#device ??= statSync(this.#folder).dev)
+    return (this.#device ??= statSync(this.#directory).dev)
   }
 
   /** Moves a complete, synced and verified file from the same disk into the store, with its `FILE.sums` if any. */
@@ -144,13 +144,13 @@ export class LocalBlobs {
   }
 
   /** Creates a shard directory once. All callers wait until it is durable. */
-  #shard(folder: string): Promise<void> {
-    const known = this.#shards.get(folder)
+  #shard(directory: string): Promise<void> {
+    const known = this.#shards.get(directory)
     if (known) return known
-    const made = mkdir(folder, { recursive: true, mode: 0o700 }).then(() => syncFolder(this.#folder))
-    this.#shards.set(folder, made)
-    made.catch(() => this.#shards.delete(folder))
-    return made
+    const created = mkdir(directory, { recursive: true, mode: 0o700 }).then(() => syncFolder(this.#directory))
+    this.#shards.set(directory, created)
+    created.catch(() => this.#shards.delete(directory))
+    return created
   }
 
   async size(sha256: string): Promise<number | undefined> {
@@ -239,7 +239,7 @@ export class LocalBlobs {
   }
 
   #sumsPath(sha256: string): string {
-    return path.join(this.#folder, 'sums', `${sha256}.sums`)
+    return path.join(this.#directory, 'sums', `${sha256}.sums`)
   }
 
   /**
@@ -256,10 +256,10 @@ export class LocalBlobs {
   }
 
   async *list(): AsyncGenerator<HeldBlob> {
-    for (const shard of await readdir(this.#folder)) {
+    for (const shard of await readdir(this.#directory)) {
       if (!/^[0-9a-f]{2}$/.test(shard)) continue
-      for (const sha256 of await readdir(path.join(this.#folder, shard))) {
-        const found = statSync(path.join(this.#folder, shard, sha256), { throwIfNoEntry: false })
+      for (const sha256 of await readdir(path.join(this.#directory, shard))) {
+        const found = statSync(path.join(this.#directory, shard, sha256), { throwIfNoEntry: false })
         if (found?.isFile()) yield { sha256, bytes: found.size, touched: found.mtimeMs }
       }
     }
@@ -273,6 +273,6 @@ export class LocalBlobs {
   #path(sha256: string): string {
     if (!/^[0-9a-f]{64}$/.test(sha256))
       throw new ProblemError('invalid_request', 'Invalid digest: expected a SHA-256 in lower-case hex.')
-    return path.join(this.#folder, sha256.slice(0, 2), sha256)
+    return path.join(this.#directory, sha256.slice(0, 2), sha256)
   }
 }

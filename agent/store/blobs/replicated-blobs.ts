@@ -51,7 +51,7 @@ export class ReplicatedBlobs implements Blobs {
   readonly #group: ReplicatedBlobsOptions
   readonly #idleMs: number
   readonly #retryMs: number
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
   readonly #closed = new AbortController()
   readonly #repairs: Repairs
   /** Limits concurrency, so that small files reuse connections. Connecting takes longer than sending one. */
@@ -62,7 +62,7 @@ export class ReplicatedBlobs implements Blobs {
     this.#group = options
     this.#idleMs = options.idleMs ?? 30_000
     this.#retryMs = options.retryMs ?? 250
-    this.#patienceMs = options.patienceMs ?? 30_000
+    this.#timeoutMs = options.patienceMs ?? 30_000
     options.peers.serve('/blobs/', blobHandler(options.local))
     this.#repairs = new Repairs(options.log)
     options.local.onDamaged = (sha256) => this.#repairs.request(sha256, () => this.replace(sha256, []))
@@ -284,7 +284,7 @@ export class ReplicatedBlobs implements Blobs {
       failed = source ? [source.node] : failed
       source = undefined
       if (at > before) progress = performance.now()
-      else if (isAbsent(problem) || performance.now() - progress > this.#patienceMs) throw problem
+      else if (isAbsent(problem) || performance.now() - progress > this.#timeoutMs) throw problem
       else await pause(this.#retryMs, signal)
     }
   }

@@ -112,9 +112,9 @@ test('writes identity.json only after the data directory is prepared', async () 
   const initial = await contents()
   await initFolder(data, {
     ...initial,
-    prepare: async (folders) => {
+    prepare: async (directories) => {
       expect(await readdir(data)).not.toContain('identity.json')
-      await writeFile(join(folders.log, 'log'), 'x')
+      await writeFile(join(directories.log, 'log'), 'x')
     },
   })
   const directory = await openFolder(data)

@@ -46,7 +46,7 @@ export interface NewFolder {
   /**
    * Creates other files that the first start needs, such as the log. The directory is not valid until this finishes.
    */
-  readonly prepare?: (folders: DataFolder['folders']) => Promise<void>
+  readonly prepare?: (directories: DataFolder['folders']) => Promise<void>
 }
 
 const identityFile = 'identity.json'
@@ -72,8 +72,8 @@ const pathsOf = (data: string) =>
 
 /** Throws ProblemError `conflict` unless the directory is new or empty. */
 export async function checkUnused(data: string): Promise<void> {
-  const contentOf = async (folder: string) =>
-    (await readdir(folder).catch(noneIfMissing)).filter((name) => name !== 'lost+found')
+  const contentOf = async (directory: string) =>
+    (await readdir(directory).catch(noneIfMissing)).filter((name) => name !== 'lost+found')
   // An admin may have mounted empty file systems on the directory and on its `tasks`.
   const noTasks = (await contentOf(join(data, 'tasks'))).length === 0
   const names = (await contentOf(data)).filter(
@@ -85,7 +85,7 @@ export async function checkUnused(data: string): Promise<void> {
     throw new ProblemError('conflict', `Data directory ${data} already belongs to a cluster.`, {
       hint: 'Set --data to a new or empty directory. To start the existing node, omit --create and --join.',
     })
-  if (names.some((name) => ours.has(name))) throw halfMade(data)
+  if (names.some((name) => ours.has(name))) throw incompleteError(data)
   if (names.length > 0)
     throw new ProblemError('conflict', `Directory ${data} is not empty (it contains ${names[0]}).`, {
       hint: 'Set --data to a new or empty directory.',
@@ -110,11 +110,11 @@ export async function initFolder(data: string, contents: NewFolder): Promise<voi
   const unlock = await lockFolder(join(data, lockFile))
   try {
     await checkUnused(data)
-    const folders = pathsOf(data)
-    for (const path of [join(data, 'tls'), ...Object.values(folders)]) await makeFolder(path, 0o700)
+    const directories = pathsOf(data)
+    for (const path of [join(data, 'tls'), ...Object.values(directories)]) await makeFolder(path, 0o700)
     await writeCredentials(data, contents.credentials)
     if (contents.clusterKey) await writeClusterKeys(data, [contents.clusterKey])
-    await contents.prepare?.(folders)
+    await contents.prepare?.(directories)
     await syncFolder(data)
     await writeIdentity(data, contents.identity)
   } finally {
@@ -138,7 +138,7 @@ export async function openFolder(data: string): Promise<DataFolder> {
   const names = await readdir(data).catch(noneIfMissing)
   if (names.includes(recoveryFolder)) throw halfRecovered(data)
   if (!names.includes(identityFile)) {
-    if (names.some((name) => ours.has(name))) throw halfMade(data)
+    if (names.some((name) => ours.has(name))) throw incompleteError(data)
     throw new ProblemError('not_found', `${data} is not the data directory of an agent.`, {
       hint: 'Check the path. To start a new agent, use --create or --join TOKEN.',
     })
@@ -252,12 +252,12 @@ function checkBelongs(data: string, identity: Identity, credentials: Credentials
   const certified = memberOf(credentials.cert)
   const hint = `Restore a matching tls/ directory and ${identityFile}, or join again with an empty data directory.`
   if (certified?.cluster !== identity.cluster || certified.member !== identity.member) {
-    const [is, says] = [certified ?? { cluster: 'none', member: 0 }, identity].map(
+    const [is, claimed] = [certified ?? { cluster: 'none', member: 0 }, identity].map(
       (who) => `member ${who.member} of cluster ${who.cluster}`,
     )
     throw new ProblemError(
       'conflict',
-      `The certificate in ${data} is for ${is}, but ${identityFile} is for ${says}.`,
+      `The certificate in ${data} is for ${is}, but ${identityFile} is for ${claimed}.`,
       {
         hint,
       },
@@ -307,7 +307,7 @@ const halfRecovered = (data: string) =>
     hint: `Run \`submarine cluster recover --from-data ${data}\` again to resume or restart it.`,
   })
 
-const halfMade = (data: string) =>
+const incompleteError = (data: string) =>
   new ProblemError('conflict', `Data directory ${data} is incomplete because its creation was interrupted.`, {
     hint: 'It was never used. Delete it and run the same command again.',
   })

@@ -71,14 +71,14 @@ export class NewestArchive {
     return {
       applied,
       async find(by, value, limit = 20) {
-        const newer = keptIn(unwritten).filter((record) => matches[by](record, value))
+        const newer = storedIn(unwritten).filter((record) => matches[by](record, value))
         const older = await table.find(by, value, limit + unwritten.size)
         return [...newer, ...older.filter(({ workload }) => !unwritten.has(workload.id))]
           .toSorted(newestOf)
           .slice(0, limit)
       },
       newestFirst(before) {
-        const newer = keptIn(unwritten).filter(
+        const newer = storedIn(unwritten).filter(
           ({ workload }) => before === undefined || archiveOrder(workload) < before,
         )
         const older = table.newestFirst(before)
@@ -91,7 +91,7 @@ export class NewestArchive {
   }
 }
 
-const keptIn = (changes: Changes) =>
+const storedIn = (changes: Changes) =>
   [...changes.values()].filter(({ kept }) => kept).map(({ record }) => record)
 
 const newestOf = (a: Archived, b: Archived) => (archiveOrder(a.workload) > archiveOrder(b.workload) ? -1 : 1)

@@ -43,7 +43,7 @@ export function parseStreamName(name: string): StreamKey | undefined {
 
 /** The streams on this disk: `<data>/streams/<task>/<attempt>.<kind>.jsonl`. */
 export class LocalStreams {
-  readonly #folder: string
+  readonly #directory: string
   readonly #space: Space
   readonly #files = new Map<string, StreamFile>()
   #closed = false
@@ -51,14 +51,14 @@ export class LocalStreams {
   onDamaged: (key: StreamKey, sha256: string) => void = () => undefined
 
   private constructor(data: string, space: Space) {
-    this.#folder = path.join(data, 'streams')
+    this.#directory = path.join(data, 'streams')
     this.#space = space
   }
 
   /** Opens the store in the data directory. Each stream is repaired on first use. */
   static async open(data: string, space: Space): Promise<LocalStreams> {
     const streams = new LocalStreams(data, space)
-    await mkdir(streams.#folder, { recursive: true, mode: 0o700 })
+    await mkdir(streams.#directory, { recursive: true, mode: 0o700 })
     await syncFolder(data)
     return streams
   }
@@ -70,7 +70,7 @@ export class LocalStreams {
     let file = this.#files.get(name)
     if (!file) {
       this.#trim()
-      file = new StreamFile(path.join(this.#folder, name), (sha256) => this.onDamaged(key, sha256))
+      file = new StreamFile(path.join(this.#directory, name), (sha256) => this.onDamaged(key, sha256))
       this.#files.set(name, file)
     }
     return file.load()
@@ -79,7 +79,10 @@ export class LocalStreams {
   /** Returns the stream if it is stored on this node. */
   async find(key: StreamKey): Promise<StreamFile | undefined> {
     const name = streamName(key)
-    if (!this.#files.has(name) && !(await stat(path.join(this.#folder, `${name}.jsonl`)).catch(whenAbsent)))
+    if (
+      !this.#files.has(name) &&
+      !(await stat(path.join(this.#directory, `${name}.jsonl`)).catch(whenAbsent))
+    )
       return undefined
     const file = await this.file(key)
     return file.exists ? file : undefined
@@ -94,7 +97,7 @@ export class LocalStreams {
   /** Receives a sealed stream from another node. It becomes visible only when it is complete. */
   async receive(key: StreamKey, body: AsyncIterable<Buffer>, sha256: string): Promise<void> {
     const name = streamName(key)
-    const base = path.join(this.#folder, name)
+    const base = path.join(this.#directory, name)
     const part = `${base}.part`
     this.checkSpace('copies')
     await mkdir(path.dirname(base), { recursive: true, mode: 0o700 })
@@ -127,17 +130,17 @@ export class LocalStreams {
     const name = streamName(key)
     await this.#files.get(name)?.forget()
     this.#files.delete(name)
-    const base = path.join(this.#folder, name)
+    const base = path.join(this.#directory, name)
     for (const suffix of ['sealed', 'sums', 'jsonl']) await rm(`${base}.${suffix}`, { force: true })
     // This succeeds only if it was the task's last stream.
     await rmdir(path.dirname(base)).catch(() => undefined)
   }
 
   async *list(): AsyncGenerator<HeldStream> {
-    for (const task of await readdir(this.#folder)) {
-      for (const file of await readdir(path.join(this.#folder, task)).catch(() => [])) {
+    for (const task of await readdir(this.#directory)) {
+      for (const file of await readdir(path.join(this.#directory, task)).catch(() => [])) {
         const key = file.endsWith('.jsonl') ? parseStreamName(`${task}/${file.slice(0, -6)}`) : undefined
-        const found = key && (await stat(path.join(this.#folder, task, file)).catch(whenAbsent))
+        const found = key && (await stat(path.join(this.#directory, task, file)).catch(whenAbsent))
         if (found) yield { ...key, touched: found.mtimeMs }
       }
     }

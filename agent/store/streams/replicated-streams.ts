@@ -89,11 +89,11 @@ export class ReplicatedStreams implements Streams {
   }
 
   async seal(key: StreamKey, signal?: AbortSignal) {
-    const made = this.#writer(key)
-    const writer = await made
+    const pendingWriter = this.#writer(key)
+    const writer = await pendingWriter
     const sealed = await writer.seal(signal)
     const name = streamName(key)
-    const forget = () => this.#writers.get(name) === made && this.#writers.delete(name)
+    const forget = () => this.#writers.get(name) === pendingWriter && this.#writers.delete(name)
     // With only one replica, the writer stays in memory until background replication has ended.
     if (sealed.holders.length > 1) forget()
     else void writer.copied.then(forget)
@@ -134,11 +134,11 @@ export class ReplicatedStreams implements Streams {
     const name = streamName(key)
     const known = this.#writers.get(name)
     if (known) return known
-    const made = this.local
+    const pendingWriter = this.local
       .file(key)
       .then((file) => new StreamWriter(file, name, this.#group, this.#timing, this.#log))
-    this.#writers.set(name, made)
-    made.catch(() => this.#writers.delete(name))
-    return made
+    this.#writers.set(name, pendingWriter)
+    pendingWriter.catch(() => this.#writers.delete(name))
+    return pendingWriter
   }
 }

@@ -183,11 +183,11 @@ export class StreamFile {
   async #openForWriting(): Promise<FileHandle> {
     try {
       if (this.#exists) return await open(this.#path, 'r+')
-      const folder = path.dirname(this.#path)
-      await mkdir(folder, { recursive: true, mode: 0o700 })
+      const directory = path.dirname(this.#path)
+      await mkdir(directory, { recursive: true, mode: 0o700 })
       const handle = await open(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600)
-      await syncFolder(folder)
-      await syncFolder(path.dirname(folder))
+      await syncFolder(directory)
+      await syncFolder(path.dirname(directory))
       this.#exists = true
       return handle
     } catch (error) {

@@ -152,7 +152,7 @@ export class StreamWriter {
   async #push(more: { readonly batch?: Buffer; readonly sync: boolean }): Promise<string | undefined> {
     for (const node of this.#candidates()) {
       if (this.#closed.signal.aborted) return undefined
-      if (await this.#attempt(node, () => this.#bring(node, more))) {
+      if (await this.#attempt(node, () => this.#catchUp(node, more))) {
         this.#current = node
         return node
       }
@@ -178,7 +178,7 @@ export class StreamWriter {
     }
   }
 
-  async #bring(node: string, more: { readonly batch?: Buffer; readonly sync: boolean }): Promise<boolean> {
+  async #catchUp(node: string, more: { readonly batch?: Buffer; readonly sync: boolean }): Promise<boolean> {
     let known = this.#followers.get(node) ?? (await this.#meet(node))
     this.#followers.set(node, known)
     // Allow one retry for a replica that is behind after a restart, and one for a replica that differs.
@@ -270,7 +270,7 @@ export class StreamWriter {
   async #sealOn(node: string, sealed: Sealed): Promise<boolean> {
     if ((await this.#head(node))?.sealed === sealed.sha256) return true
     for (let tries = 0; tries < 2; tries += 1) {
-      if (!(await this.#bring(node, { sync: false }))) return false
+      if (!(await this.#catchUp(node, { sync: false }))) return false
       const query = `seal=${sealed.sha256}&size=${sealed.bytes}`
       if ((await this.#send(node, query, Buffer.alloc(0), digestMs)).accepted) return true
       // The replica differs, so rewrite it once.

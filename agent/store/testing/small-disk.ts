@@ -5,13 +5,13 @@ import path from 'node:path'
 
 /** Mounts a real file system of `kibibytes` KiB. Needs permission to mount. */
 export async function smallDisk(kibibytes: number): Promise<{ folder: string; remove: () => Promise<void> }> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'small-disk-'))
-  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${kibibytes}k`, 'tmpfs', folder])
+  const directory = await mkdtemp(path.join(tmpdir(), 'small-disk-'))
+  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${kibibytes}k`, 'tmpfs', directory])
   return {
-    folder,
+    folder: directory,
     remove: async () => {
-      execFileSync('umount', ['--lazy', folder])
-      await rm(folder, { recursive: true })
+      execFileSync('umount', ['--lazy', directory])
+      await rm(directory, { recursive: true })
     },
   }
 }

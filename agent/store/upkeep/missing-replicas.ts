@@ -34,16 +34,16 @@ export async function getStreamsBack(
   signal: AbortSignal,
 ): Promise<void> {
   const lost = new Map<string, KeptStream>()
-  const look = (tasks: Iterable<TaskRow>) => {
-    for (const kept of streamsHeldBy(tasks, cluster.self.node)) {
-      const name = streamName(kept.key)
-      if (!held.has(name)) lost.set(name, kept)
+  const check = (tasks: Iterable<TaskRow>) => {
+    for (const stored of streamsHeldBy(tasks, cluster.self.node)) {
+      const name = streamName(stored.key)
+      if (!held.has(name)) lost.set(name, stored)
     }
   }
   // Check live tasks first, so that none is missed if it is archived meanwhile.
-  look(cluster.state().tasks.values())
-  for await (const { tasks } of cluster.archive().newestFirst()) look(tasks)
-  await oneByOne(lost.values(), (kept) => streams.fetch(kept.key, kept, signal), signal)
+  check(cluster.state().tasks.values())
+  for await (const { tasks } of cluster.archive().newestFirst()) check(tasks)
+  await oneByOne(lost.values(), (stored) => streams.fetch(stored.key, stored, signal), signal)
 }
 
 /** Continues after failures, and throws the first error at the end. */

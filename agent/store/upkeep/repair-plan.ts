@@ -73,9 +73,9 @@ export function isUselessStream(
   if (row?.expired?.[held.kind === 'log' ? 'logs' : 'metrics']) return true
   if (now - held.touched < grace.released) return false
   if (!row) return true
-  const kept = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
-  if (!kept) return isForgotten(row, held.attempt)
-  return isOnStorage(kept) || isSurplusOn(state, self, kept)
+  const stored = endedOf(row).find(({ attempt }) => attempt === held.attempt)?.[held.kind]
+  if (!stored) return isForgotten(row, held.attempt)
+  return isOnStorage(stored) || isSurplusOn(state, self, stored)
 }
 
 /** Whether an attempt has left the task's history, which retains only the newest ones and the one that it resumes from. */

@@ -24,7 +24,7 @@ export interface Command {
 
 export interface CommandHandlers {
   /** Checks a permission. Commands that the user cannot run are hidden. */
-  readonly may: (route: RouteId, asked?: AccessTarget) => boolean
+  readonly may: (route: RouteId, target?: AccessTarget) => boolean
   readonly choose: <K extends keyof Choices>(what: K, value: Choices[K]) => void
   readonly speak: (language: Language) => void
   readonly copyPage: () => void

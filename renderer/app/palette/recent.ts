@@ -1,5 +1,5 @@
 const key = 'submarine.recent'
-const kept = 12
+const maxRecent = 12
 
 /** Keys of the commands used last on this machine, the newest first. */
 export function recent(): readonly string[] {
@@ -13,7 +13,7 @@ export function recent(): readonly string[] {
 
 export function used(command: string): void {
   try {
-    const all = [command, ...recent().filter((one) => one !== command)].slice(0, kept)
+    const all = [command, ...recent().filter((one) => one !== command)].slice(0, maxRecent)
     localStorage.setItem(key, JSON.stringify(all))
   } catch {
     // Storage may be forbidden: nothing is remembered then.

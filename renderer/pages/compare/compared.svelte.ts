@@ -21,21 +21,21 @@ export function followCompared({ api, cluster, router }: Console) {
   const wanted = $derived(ofRuns ? ids.join() : experiments.map(({ id }) => id).join())
 
   const reading = new Reading(async () => {
-    const asked = listed(wanted)
-    const list = asked.map((id) => `'${encodeURIComponent(id)}'`).join()
+    const requestedIds = listed(wanted)
+    const list = requestedIds.map((id) => `'${encodeURIComponent(id)}'`).join()
     const searches = ofRuns
       ? [{ filter: ['run_id', 'IN', `(${list})`].join(' ') }]
-      : asked.map((experiment) => ({ experiment }))
+      : requestedIds.map((experiment) => ({ experiment }))
     const found = await Promise.all(searches.map((which) => loadRuns(api, which, router.query('metric'))))
     // The cluster chooses the run that stands for an experiment, as it does for sweeps.
     const metrics = await Promise.all(
       found.map(async ({ items, shared }, at) =>
-        !ofRuns && items.length > 1 ? loadSharedMetrics(api, asked[at] ?? '') : shared,
+        !ofRuns && items.length > 1 ? loadSharedMetrics(api, requestedIds[at] ?? '') : shared,
       ),
     )
-    const shared = new Map(metrics.map((one, at) => [asked[at], one]))
+    const shared = new Map(metrics.map((one, at) => [requestedIds[at], one]))
     return {
-      asked,
+      asked: requestedIds,
       shared,
       runs: found.flatMap(({ items }) => items),
       partial: found.some(({ partial }) => partial),

@@ -21,10 +21,10 @@ export interface Explanation {
 export function explain(experiment: Experiment): Explanation | undefined {
   const { state, tasks, stop_requested } = experiment
   if (state === 'Succeeded' && (tasks.length || !experiment.reason)) return undefined
-  const silent = tasks.some((task) => task.node_unreachable_since !== null)
+  const isUnreachable = tasks.some((task) => task.node_unreachable_since !== null)
   if (stop_requested && !isFinal(state))
-    return { text: silent ? t.stopPending : t.stopping, code: null, hint: null }
-  if (silent) return { text: t.nodeUnreachable, code: 'node_silent', hint: null }
+    return { text: isUnreachable ? t.stopPending : t.stopping, code: null, hint: null }
+  if (isUnreachable) return { text: t.nodeUnreachable, code: 'node_silent', hint: null }
   const failed = tasks.find((task) => task.state === 'Failed') ?? tasks.find((task) => task.exit_code)
   const cause: Reason | null =
     experiment.reason ?? (state === 'Failed' ? failed?.reason : waiting(tasks)?.reason) ?? null

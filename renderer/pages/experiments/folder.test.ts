@@ -13,25 +13,25 @@ describe('a selected directory', () => {
     })
 
   test('uses relative paths and skips .git and node_modules in a selected directory', async () => {
-    const folder = await folderOf([
+    const directory = await folderOf([
       file('proj/b/util.py'),
       file('proj/a.py', 10),
       file('proj/.git/HEAD'),
       file('proj/web/node_modules/x/index.js'),
     ])
-    expect(folder).toMatchObject({ name: 'proj', bytes: 13, skipped: 2 })
-    expect(folder?.entries.map(({ path }) => path)).toEqual(['a.py', 'b/util.py'])
+    expect(directory).toMatchObject({ name: 'proj', bytes: 13, skipped: 2 })
+    expect(directory?.entries.map(({ path }) => path)).toEqual(['a.py', 'b/util.py'])
   })
 
   test('leaves out ignored files, .env files and private keys', async () => {
     const text = (path: string, content: string) =>
       Object.assign(new Blob([content]), { name: '', lastModified: 0, webkitRelativePath: path })
-    const folder = await folderOf([
+    const directory = await folderOf([
       text('proj/src/.gitignore', '*.npy'),
       text('proj/deploy', `-----BEGIN PRIVATE KEY-----\n${'A'.repeat(64)}\n`),
       ...['src/x.npy', 'y.npy', '.env', '.ssh/config'].map((path) => file(`proj/${path}`)),
     ])
-    expect(folder?.entries.map(({ path }) => path)).toEqual(['src/.gitignore', 'y.npy'])
+    expect(directory?.entries.map(({ path }) => path)).toEqual(['src/.gitignore', 'y.npy'])
   })
 
   test('returns no directory for an empty file selection', async () => {

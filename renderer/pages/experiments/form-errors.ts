@@ -53,8 +53,8 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
 export function placeErrors(errors: readonly FieldError[], passedOn = false): PlacedErrors {
   const fields: Partial<Record<FieldName, string>> = {}
   const rest: FieldError[] = []
-  for (const said of errors) {
-    const error = { ...said, message: fieldErrorText(said, language) }
+  for (const original of errors) {
+    const error = { ...original, message: fieldErrorText(original, language) }
     const field = places.find(([pointer]) => pointer.test(error.pointer))?.[1]
     if (!field || (passedOn && error.pointer.startsWith('/roles'))) rest.push(error)
     else {

@@ -8,7 +8,7 @@ import { maxLines } from '../../ui/log-buffer.ts'
 import { followLog, type LogStatus } from './log-follow.ts'
 
 /** A log counts as empty after this time without a line, because the stream does not report that itself. */
-const patienceMs = 2500
+const graceMs = 2500
 
 /** Limits a log to the lines since an RFC 3339 time, and to those that contain a text. */
 export interface LogFilter {
@@ -25,7 +25,7 @@ export class LogFeed {
   readonly #experiment: () => Experiment
   #status = $state.raw<LogStatus>('reading')
   readonly #tail: number
-  #patience: ReturnType<typeof setTimeout> | undefined
+  #graceTimer: ReturnType<typeof setTimeout> | undefined
   #stop: AbortController | undefined
   /** Whether a single task is shown. Paging needs that, because offsets are per task. */
   #isAlone = false
@@ -88,9 +88,9 @@ export class LogFeed {
       ...this.filter,
       live: '1' as const,
     }
-    this.#patience = setTimeout(() => {
+    this.#graceTimer = setTimeout(() => {
       if (this.#status === 'reading' && !this.#isOver(task)) this.model.opened()
-    }, patienceMs)
+    }, graceMs)
     const came = new Map<string, number>()
     void followLog(
       {
@@ -111,7 +111,7 @@ export class LogFeed {
           this.model.push(line)
         },
         over: () => attempt !== undefined || this.#isOver(task),
-        status: (now) => this.#tell(now),
+        status: (now) => this.#setStatus(now),
         sleep,
       },
       signal,
@@ -128,10 +128,10 @@ export class LogFeed {
 
   close(): void {
     this.#stop?.abort()
-    clearTimeout(this.#patience)
+    clearTimeout(this.#graceTimer)
   }
 
-  #tell(now: LogStatus): void {
+  #setStatus(now: LogStatus): void {
     this.#status = now
     if (now === 'ended') this.model.opened()
   }

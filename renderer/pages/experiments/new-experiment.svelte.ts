@@ -44,7 +44,7 @@ export class NewExperiment {
   #begun = $state(false)
   #help = $state.raw<Help>()
   /** The form's value when it was last synchronised with the YAML. */
-  #told: ExperimentInput | undefined
+  #previousInput: ExperimentInput | undefined
   #demo = $state.raw<FormValues>()
   readonly #drafts: Drafts
   /** The previous content, for undo. */
@@ -101,14 +101,15 @@ export class NewExperiment {
   get isDraft(): boolean {
     return this.#isDraft
   }
-  readonly #said = $derived(toInput(this.values, this.folder ? notYetUploaded : undefined))
+  readonly #formInput = $derived(toInput(this.values, this.folder ? notYetUploaded : undefined))
 
   /** Writes form changes to the YAML. */
   tellText(): void {
-    const said = this.#said
-    const before = this.#told ?? {}
-    this.#told = said
-    if (JSON.stringify(before) !== JSON.stringify(said)) this.#text = patched(this.#text, before, said)
+    const formInput = this.#formInput
+    const before = this.#previousInput ?? {}
+    this.#previousInput = formInput
+    if (JSON.stringify(before) !== JSON.stringify(formInput))
+      this.#text = patched(this.#text, before, formInput)
   }
 
   /** Handles an edit of the YAML, and updates the form. */
@@ -131,8 +132,8 @@ export class NewExperiment {
     if (this.found !== undefined) return
     this.found = 0
     const onFile = () => this.found !== undefined && this.found++
-    const folder = await droppedFolder(directory, onFile).finally(() => (this.found = undefined))
-    this.folder = folder
+    const dropped = await droppedFolder(directory, onFile).finally(() => (this.found = undefined))
+    this.folder = dropped
     this.values.code = null
     this.touched()
   }
@@ -149,7 +150,7 @@ export class NewExperiment {
     const values = (faults.length ? undefined : fromInput(input)) ?? fromPartial(input)
     if (this.folder && values.code?.upload !== notYetUploaded) this.folder = undefined
     this.values = this.folder ? { ...values, code: null } : values
-    this.#told = this.#said
+    this.#previousInput = this.#formInput
   }
 
   /** The API's own schema, for help while typing. */
@@ -194,8 +195,8 @@ export class NewExperiment {
     this.#put(text, folder)
   }
 
-  #put(text: string, folder?: PickedFolder): void {
-    this.folder = folder
+  #put(text: string, directory?: PickedFolder): void {
+    this.folder = directory
     this.#text = text
     this.#show()
     this.touched()
@@ -247,7 +248,7 @@ export class NewExperiment {
   #fill(values: FormValues): void {
     // Discard the previous YAML.
     this.#text = ''
-    this.#told = undefined
+    this.#previousInput = undefined
     this.values = values
     this.folder = undefined
     this.touched()
@@ -261,17 +262,17 @@ export class NewExperiment {
 
   /** Does a dry run. Nothing is uploaded or started. */
   async check(): Promise<void> {
-    let asked: string | undefined
+    let requestedText: string | undefined
     await this.#run('check', async () => {
       if (!this.#readable()) return
       const body = { ...this.#input }
       if (this.folder) delete body.code
-      asked = this.#text
+      requestedText = this.#text
       const { plan = null } = await this.#api.call('experiments.create', { body, query: { dry_run: '1' } })
-      if (this.#text === asked) this.#plan = plan
+      if (this.#text === requestedText) this.#plan = plan
     })
     // Discard the result if the user edited the spec during the request.
-    if (asked !== undefined && this.#text !== asked) this.touched()
+    if (requestedText !== undefined && this.#text !== requestedText) this.touched()
     if (!this.#isOutdated) return
     this.#isOutdated = false
     await this.checkQuietly()
@@ -295,12 +296,12 @@ export class NewExperiment {
       const text = JSON.stringify(body)
       if (text !== this.#submitted) this.#key = newKey()
       this.#submitted = text
-      const made = await this.#api.call('experiments.create', {
+      const created = await this.#api.call('experiments.create', {
         body,
         headers: { 'idempotency-key': this.#key },
       })
       this.#drafts.forget()
-      return made
+      return created
     })
   }
 

@@ -94,17 +94,17 @@ export function advice(experiment: Experiment, series: readonly MetricSeries[]):
   const uses = summariesOf(series)
   const most = (values: readonly (number | undefined)[]) =>
     Math.max(...values.map((value) => value ?? Infinity))
-  const asked = (kind: 'cpu' | 'memory') => Math.min(...tasks.map(({ resources }) => resources[kind]))
+  const requested = (kind: 'cpu' | 'memory') => Math.min(...tasks.map(({ resources }) => resources[kind]))
   const busy = uses.flatMap(({ gpus }) => gpus.flatMap((gpu) => gpu.busy?.mean ?? []))
   const mean = busy.reduce((sum, one) => sum + one, 0) / busy.length
   const [cpu, memory] = [most(uses.map((use) => use.cpu?.peak)), most(uses.map((use) => use.memory?.peak))]
   return [
     ...(busy.length && mean < 100 * half ? [t.idleGpus(percent(mean))] : []),
-    ...(uses.length && cpu < asked('cpu') * half && asked('cpu') > 1
-      ? [t.fewerCpus(cores(cpu), cores(asked('cpu')))]
+    ...(uses.length && cpu < requested('cpu') * half && requested('cpu') > 1
+      ? [t.fewerCpus(cores(cpu), cores(requested('cpu')))]
       : []),
-    ...(uses.length && memory < asked('memory') * half
-      ? [t.lessMemory(formatBytes(Math.round(memory)), formatBytes(asked('memory')))]
+    ...(uses.length && memory < requested('memory') * half
+      ? [t.lessMemory(formatBytes(Math.round(memory)), formatBytes(requested('memory')))]
       : []),
   ]
 }

@@ -16,9 +16,9 @@ export async function rerun(
     const body = progress
       ? await api.call('experiments.document', { params: { experiment: id } })
       : { ...specToInput(spec), ...(await downloadsOf(api, { ...spec, localize_artifacts }, {})) }
-    const made = await api.call('experiments.create', { body })
+    const created = await api.call('experiments.create', { body })
     notices.good(t.submittedAgain(name))
-    router.go(href('experiment', { id: made.id }))
+    router.go(href('experiment', { id: created.id }))
   } catch (error) {
     notices.bad(t.notSubmitted(name), error)
   }

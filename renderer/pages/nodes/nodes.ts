@@ -191,13 +191,13 @@ function cordonNotice({ cordon }: Node, at: (time: string) => string): NodeNotic
   const { by, drain, reason } = cordon
   const since = at(cordon.at)
   if (!drain) return [{ text: t.cordonedBy(by, since, reason), bad: false }]
-  const said = drain.reboot ? t.restartedBy : t.drainedBy
-  return [{ text: said(by, since, reason, at(drain.deadline)), bad: false }]
+  const label = drain.reboot ? t.restartedBy : t.drainedBy
+  return [{ text: label(by, since, reason, at(drain.deadline)), bad: false }]
 }
 
 /** Formats an agent log line as the agent prints it, without the timestamp. */
 export function agentLogText({ level, message, about, stack }: AgentLogLine): string {
   const isError = level === 'error' || level === 'fatal'
-  const said = `${level.toUpperCase().padEnd(5)} ${message}${about && ` ${about}`}`
-  return isError && stack ? `${said}\n${stack}` : said
+  const text = `${level.toUpperCase().padEnd(5)} ${message}${about && ` ${about}`}`
+  return isError && stack ? `${text}\n${stack}` : text
 }

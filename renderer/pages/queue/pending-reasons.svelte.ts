@@ -23,10 +23,10 @@ export class PendingReasons {
   /** `waiting` is read anew for each round. */
   async follow(waiting: () => readonly ExperimentSummary[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const asked = waiting().slice(0, most)
-      const ids = new Set(asked.map(({ id }) => id))
+      const queried = waiting().slice(0, most)
+      const ids = new Set(queried.map(({ id }) => id))
       this.#known = new Map([...this.#known].filter(([id]) => ids.has(id)))
-      for (const { id } of asked) {
+      for (const { id } of queried) {
         if (signal.aborted) return
         await this.#ask(id, signal)
       }

@@ -54,8 +54,8 @@ const isSame = (a: Pick<Rule, 'kind' | 'what'>, b: Pick<Rule, 'kind' | 'what'>) 
 
 /** Builds an unvalidated policy from `rules`, removing `old` and adding or replacing `rule`. */
 export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Rule | undefined): unknown {
-  const kept = rules.filter((one) => !(old && isSame(one, old)) && !(rule && isSame(one, rule)))
-  const all = rule ? [...kept, rule] : kept
+  const otherRules = rules.filter((one) => !(old && isSame(one, old)) && !(rule && isSame(one, rule)))
+  const all = rule ? [...otherRules, rule] : otherRules
   const of = (kind: RuleKind) => all.filter((one) => one.kind === kind)
   return {
     mounts: of('mount').map((one) => ({ path: one.what, read_only: one.readOnly, for: one.for })),

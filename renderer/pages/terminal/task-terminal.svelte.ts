@@ -34,7 +34,7 @@ export class TaskTerminal {
     const type = (bytes: Uint8Array) => void this.#shell.send(bytes).catch(() => undefined)
     this.#screen.onData((text) => type(new TextEncoder().encode(text)))
     this.#screen.onBinary((text) => type(Uint8Array.from(text, (char) => char.charCodeAt(0))))
-    this.#screen.onResize(() => this.#tellSize())
+    this.#screen.onResize(() => this.#sendSize())
   }
 
   get status(): Status {
@@ -80,7 +80,7 @@ export class TaskTerminal {
   }
 
   /** Sends the terminal size, once the shell has been opened. */
-  #tellSize(): void {
+  #sendSize(): void {
     const { cols: columns, rows } = this.#screen
     if (this.#status === 'open' || this.#status === 'broken')
       void this.#shell.resize({ columns, rows }).catch(() => undefined)
@@ -91,7 +91,7 @@ export class TaskTerminal {
       const { cols: columns, rows } = this.#screen
       await this.#shell.open({ window: { columns, rows } })
       this.#status = 'open'
-      if (this.#screen.cols !== columns || this.#screen.rows !== rows) this.#tellSize()
+      if (this.#screen.cols !== columns || this.#screen.rows !== rows) this.#sendSize()
       const write = (bytes: Uint8Array) =>
         // Wait for the terminal to process the output, which applies backpressure to the command.
         new Promise<void>((resolve) => this.#screen.write(bytes, resolve))

@@ -23,9 +23,9 @@ export function terminalAt(api: Api, place: Place): TaskTerminal {
       terminal.dispose()
       opened.delete(other)
     }
-  const made = new TaskTerminal(api, place.experiment, place.task)
-  opened.set(key, made)
-  return made
+  const created = new TaskTerminal(api, place.experiment, place.task)
+  opened.set(key, created)
+  return created
 }
 
 /** Disposes of a terminal, so that a new one can be opened. */

@@ -23,16 +23,16 @@ export class DesktopApp {
   readonly page: Page
   readonly #process: ChildProcess
   readonly #browser: Browser
-  readonly #told = new EventEmitter()
-  readonly #said: string[]
+  readonly #events = new EventEmitter()
+  readonly #stderrLines: string[]
 
   private constructor(child: ChildProcess, browser: Browser, page: Page, stderrLines: string[]) {
     this.#process = child
     this.#browser = browser
     this.page = page
-    this.#said = stderrLines
+    this.#stderrLines = stderrLines
     child.on('message', ({ what, detail }: { what: string; detail: unknown }) =>
-      this.#told.emit(what, detail),
+      this.#events.emit(what, detail),
     )
   }
 
@@ -86,12 +86,12 @@ export class DesktopApp {
 
   /** The app's stderr so far. */
   get said(): string {
-    return this.#said.join('\n')
+    return this.#stderrLines.join('\n')
   }
 
   /** Waits for the next desktop event of this type from the double, such as a notification. */
   async told(what: string): Promise<unknown> {
-    const [detail] = (await once(this.#told, what, { signal: AbortSignal.timeout(20_000) })) as unknown[]
+    const [detail] = (await once(this.#events, what, { signal: AbortSignal.timeout(20_000) })) as unknown[]
     return detail
   }
 

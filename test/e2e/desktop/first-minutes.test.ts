@@ -51,7 +51,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () 
   const card = ({ target }: BareHost) => page.getByRole('region', { name: target })
 
   /** Connects to the hosts and trusts their keys, which starts the host checks. */
-  async function signInTo(targets: BareHost[]): Promise<void> {
+  async function logInTo(targets: BareHost[]): Promise<void> {
     await page.getByLabel('Servers').fill(targets.map(({ target }) => target).join(' '))
     await page.getByText('Password', { exact: true }).click()
     await page.getByRole('textbox', { name: 'Password' }).fill(targets[0]?.password ?? '')
@@ -67,7 +67,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () 
     { timeout: 600_000, retry: 0 },
     async () => {
       await page.getByRole('link', { name: 'Choose servers' }).click()
-      await signInTo(hosts.slice(0, 2))
+      await logInTo(hosts.slice(0, 2))
       await button('Install on 2 hosts').click(longWait)
 
       const confirmButton = button('Confirm password is saved')
@@ -87,7 +87,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () 
     await nodes.go('Nodes')
     await page.getByRole('link', { name: 'Add hosts' }).click()
     const [, , third] = hosts as [BareHost, BareHost, BareHost]
-    await signInTo([third])
+    await logInTo([third])
     await button('Fix automatically', card(third)).click(longWait)
     await button('Install on 1 host').click(longWait)
     await button('View nodes').click(longWait)

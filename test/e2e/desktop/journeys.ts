@@ -74,14 +74,14 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     await rm(home, { recursive: true, force: true, maxRetries: 10 })
   })
 
-  async function signIn(): Promise<void> {
+  async function logIn(): Promise<void> {
     await connect(page(), agent(), caFingerprint)
     await new LoginPage(page()).logIn('admin', password)
     await new Shell(page()).settled()
   }
 
   it('connects by address, and fails over when the connected agent dies', async () => {
-    await signIn()
+    await logIn()
     const nodes = new NodesPage(page())
     await nodes.go('Nodes')
     await expect
@@ -97,7 +97,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
   })
 
   it('exposes only the desktop API to the page, hides the login token and blocks inline scripts', async () => {
-    await signIn()
+    await logIn()
     expect(await ask(page(), 'connections.list', {})).toMatchObject({
       ok: true,
       value: { connections: [{ name: 'lab', current: true, fingerprint: caFingerprint }] },
@@ -136,7 +136,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
   })
 
   it('leaks no connection after 60 log streams are opened and closed', async () => {
-    await signIn()
+    await logIn()
     const { id } = await lab.submit({
       name: 'long',
       command: 'echo here; sleep 600',
@@ -163,7 +163,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
   })
 
   it('rejects an agent whose certificate was not issued by the pinned CA', async () => {
-    await signIn()
+    await logIn()
     await app.stop()
     const file = path.join(home, 'connections.json')
     const known = JSON.parse(await readFile(file, 'utf8')) as { profiles: { ca: string }[] }

@@ -58,15 +58,15 @@ describe('packages of the desktop app', () => {
     const agent = path.join(directory, 'submarine-agent-0.1.0-linux-x64.tar.gz')
     await create({ file: agent, cwd: directory, gzip: true }, ['agent'])
     const outDir = path.join(directory, 'out')
-    const made = await packageConsole({
+    const artifacts = await packageConsole({
       targets: ['dir', 'deb'],
       arch: 'x64',
       electron: stub,
       agents: [agent],
       outDir,
     })
-    deb = made.find((file) => file.endsWith('.deb')) ?? ''
-    unpacked = made.find((file) => file.endsWith('-unpacked')) ?? ''
+    deb = artifacts.find((file) => file.endsWith('.deb')) ?? ''
+    unpacked = artifacts.find((file) => file.endsWith('-unpacked')) ?? ''
   }, 600_000)
   afterAll(() => rm(directory, { recursive: true, force: true }))
 

@@ -116,10 +116,10 @@ export function restart(tx: Transaction, { id }: CommandOf<'endpoint.restart'>):
 }
 
 /** Another user with write access gets the secrets and host paths that the owner gave the endpoint, and no others. */
-export function checkDelegated(asked: Deployment, before: Deployment, owner: string): void {
+export function checkDelegated(requested: Deployment, before: Deployment, owner: string): void {
   for (const field of ['secrets', 'mounts'] as const) {
     const granted = new Set(before[field]?.map((one) => JSON.stringify(one)))
-    if (asked[field]?.some((one) => !granted.has(JSON.stringify(one))))
+    if (requested[field]?.some((one) => !granted.has(JSON.stringify(one))))
       throw new ProblemError('forbidden', `Only ${owner} can add ${field} to this endpoint.`)
   }
 }
