@@ -65,6 +65,11 @@ it('retries for longer after an agent has responded once', async () => {
   expect(onWaiting).toHaveBeenCalledOnce()
 })
 
+it('accepts a token that ends with a line break', async () => {
+  const { items } = await clientWith({ token: 'known-token\r\n', patienceMs: 0 }).call('nodes.list', {})
+  expect(items).toEqual([])
+})
+
 it('warns when it restarts a large upload', async () => {
   cluster.agents[0]?.kill()
   const onWait = vi.fn()

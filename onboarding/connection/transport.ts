@@ -92,7 +92,8 @@ export class Transport {
   }
 
   get token(): string | undefined {
-    return this.#options.token
+    // A token from a file or a CI secret often ends with a line break, which a header cannot hold.
+    return this.#options.token?.trim()
   }
 
   /** The SHA-256 of the cluster's current CA certificate, if an agent reported a rotation. */
@@ -131,7 +132,7 @@ export class Transport {
 
   /** The body can be a string, a Uint8Array, a Blob or a ReadableStream. Only a stream is never sent again. */
   readonly send: Send = async (path, init) => {
-    const request = prepared(init, this.#options.token)
+    const request = prepared(init, this.token)
     if (init.body instanceof ReadableStream) return this.#sendOnce(path, request)
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#options.onWait?.(waitingFor(failures)))
