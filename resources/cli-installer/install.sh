@@ -53,7 +53,8 @@ directory='$(printf '%s' "$directory" | sed "s/'/'\\\\''/g")'
 node=\$directory/node
 [ -x "\$node" ] || node=node
 # Under sudo, root must not read or write the user's cache.
-[ ! -O "\${HOME:-}" ] || export NODE_COMPILE_CACHE="\${XDG_CACHE_HOME:-\$HOME/.cache}/submarine/compiled"
+# The cache holds code, and other users may be able to write to XDG_CACHE_HOME.
+[ ! -O "\${HOME:-}" ] || export NODE_COMPILE_CACHE="\$HOME/.cache/submarine/compiled"
 exec "\$node" "\$directory/submarine.mjs" "\$@"
 END
   chmod 755 "$work/submarine"
