@@ -30,7 +30,7 @@ describe('main features', { ...programs, timeout: 600_000 }, () => {
     sklearn = path.dirname(pythonEnvironment(...requirements) ?? expect.fail('Installing MLflow failed.'))
     hosts = await Hosts.start(1, { share: ['4', '8Gi'] })
     const mounts = [pytorch, sklearn].map((path) => ({ path, for: ['user:admin'] }))
-    await hosts.cli(['policy', 'set', '-'], JSON.stringify({ mounts }))
+    await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts }))
     await buildPythonImage(hosts.machine('gpu-1').engine.docker, `${sklearn}/bin`)
   }, 900_000)
   afterAll(() => hosts?.stop())
