@@ -14,12 +14,14 @@ const files = globSync(
   { cwd: root, exclude: ['**/*.system.test.ts'] },
 ).map((file) => file.replaceAll(path.sep, '/'))
 
-/** Loading the modules takes longer than most tests, so files share a process unless they change its global state. */
+/** Loading the modules takes longer than most tests, so files share a process unless they change or measure it. */
 function groupOf(file: string): 'compiled' | 'isolated' | 'shared' {
   const source = readFileSync(path.join(root, file), 'utf8')
   if (file.startsWith('renderer/') || /\bvi\.(mock|doMock|resetModules)\(|\/renderer\//.test(source))
     return 'compiled'
-  return /\bvi\.(stub|useFakeTimers)|process\.(chdir|umask)\(/.test(source) ? 'isolated' : 'shared'
+  return /\bvi\.(stub|useFakeTimers)|process\.(chdir|umask|memoryUsage)\b|node:v8/.test(source)
+    ? 'isolated'
+    : 'shared'
 }
 
 const { compiled = [], isolated = [], shared = [] } = Object.groupBy(files, groupOf)
