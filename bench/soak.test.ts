@@ -21,7 +21,7 @@ function hour(
   })
 }
 
-test('passes a soak run with steady memory, a short log and no election', () => {
+test('passes a soak test with steady memory, a short Raft log and no leader election', () => {
   expect(
     judge(
       hour(() => ({})),
@@ -47,7 +47,7 @@ test('reports continuous memory growth as a leak, but ignores warm-up', () => {
   expect(leak.why).toEqual(['memory grows by 60 MiB an hour'])
 })
 
-test('reports an election, a long log or low throughput in a soak run', () => {
+test('fails a soak test after a leader election, a long Raft log or low throughput', () => {
   expect(
     judge(
       hour((m) => ({ term: m > 30 ? 3 : 2 })),

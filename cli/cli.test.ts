@@ -174,7 +174,7 @@ describe('exit codes and output', () => {
     [['nodes', 'ls'], 0],
     [['help', 'nothing'], 2],
     [['--version'], 0],
-  ])('%j exits with %i', async (args, code) => {
+  ])('the CLI with the arguments %j exits with code %i', async (args, code) => {
     expect(await cli(...args)).toMatchObject({ code })
   })
 
@@ -473,7 +473,7 @@ describe('following logs and runs', () => {
     expect(done).toMatchObject({ code: 0, stdout: 'exp-1\n' })
   })
 
-  it('stops following at Ctrl-C and says how to stop the experiment', async () => {
+  it('`run` exits on Ctrl-C, leaves the experiment running and prints how to stop it', async () => {
     const run = startCli(['run', '--no-upload', '--', 'sleep', '9'], { env: at.env, cwd: at.folder })
     await run.saw('exp-1: Running')
     run.interrupt()

@@ -61,7 +61,7 @@ it('offers --team in the `set` command of every resource kind', () => {
   expect(setters.filter((command) => !has(command, '--team')).map(pathOf)).toEqual([])
 })
 
-it('does not read `create` as `set`, which would replace an existing object', () => {
+it('rejects `secret create` instead of treating it as `secret set`', () => {
   expect(() => withoutSynonyms(program, ['secret', 'create', 'a'])).toThrow('Unknown command "secret create"')
 })
 
@@ -127,7 +127,7 @@ it.each([
   ['image', 'registry'],
   ['cluster', 'queue quota reservation usage compute event upgrade host'],
   ['admin', 'identity-provider kerberos policy audit bundle'],
-])('suggests the new location of commands that moved below `%s`', async (group, names) => {
+])('suggests the full command when the user omits the command group `%s`', async (group, names) => {
   for (const name of names.split(' '))
     expect(await runCli([name, 'list', '--all'])).toMatchObject({
       code: 2,

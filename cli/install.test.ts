@@ -23,6 +23,6 @@ test('reports a package with the wrong version as stale, even if it is optional'
   )
 })
 
-test('an optional package of another platform may be absent', () => {
+test('does not require an optional npm package that is for another platform', () => {
   expect(firstStale(lock, { packages: { 'node_modules/a': { version: '1.0.0' } } })).toBeUndefined()
 })

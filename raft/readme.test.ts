@@ -24,7 +24,7 @@ async function run(program: string, ...args: string[]): Promise<string> {
   return (await promisify(execFile)(process.execPath, ['example.mts', ...args], { cwd })).stdout
 }
 
-test('the quick start keeps acknowledged writes after kill -9 and after a clean stop', async () => {
+test('the example in the Raft README loses no data when it is killed or stopped', async () => {
   const program = await example('Quick start')
   const killed = program.replace('await driver.close()', "process.kill(process.pid, 'SIGKILL')")
   await expect(run(killed, '--create')).rejects.toMatchObject({

@@ -24,7 +24,7 @@ test('detects memory growth that starts late in the run', () => {
   expect(growthOf(hour((minute) => 100 + Math.max(0, minute - 45)))).toBeGreaterThan(10)
 })
 
-test('measures growth over the last third of the run if the log is never compacted', () => {
+test('measures memory growth over the last third of a benchmark without log compaction', () => {
   const samples = Array.from({ length: 9 }, (_, at) => ({
     hour: at / 60,
     each: at < 6 ? 50 : 100 + at,

@@ -69,7 +69,7 @@ describe('the connection target', () => {
     expect(await target({ SUBMARINE_TOKEN: 'other' })).toMatchObject({ token: 'other' })
   })
 
-  it('sends the saved token only to its own cluster', async () => {
+  it('does not send the saved login token to an address outside the cluster', async () => {
     expect(await target({ SUBMARINE_ADDRESS: '10.0.0.2' })).toMatchObject({ token: 'secret', ca: 'PEM' })
     expect((await target({ SUBMARINE_ADDRESS: 'http://127.0.0.1:7000' })).token).toBeUndefined()
     await expect(target({ SUBMARINE_ADDRESS: '10.9.9.9' })).rejects.toThrow('No CA certificate is configured')

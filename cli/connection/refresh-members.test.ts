@@ -13,7 +13,7 @@ const savedAddresses = async () =>
     ?.addresses
 const list = () => runCli(['node', 'list'], { env: lab.env })
 
-it('drops the addresses of removed agents, but retains the first as a fallback', async () => {
+it('forgets the addresses of removed agents, except the first saved address', async () => {
   const [first = '', , third = ''] = lab.context.addresses
   expect(await list()).toMatchObject({ code: 0 })
   expect(await savedAddresses()).toEqual(lab.context.addresses)

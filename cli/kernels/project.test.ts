@@ -30,7 +30,7 @@ test('a requirements file is read with its includes, and without local packages'
   })
 })
 
-test('uses the first project file that lists packages', async () => {
+test('prefers the packages in environment.yml, then pyproject.toml, then requirements.txt', async () => {
   const files = { 'pyproject.toml': '[tool.ruff]\n', 'requirements.txt': 'six' }
   expect(await kernelOf(files)).toEqual({ pip: ['six'] })
   expect(await kernelOf({ ...files, 'pyproject.toml': '[project]\ndependencies = ["rich"]' })).toEqual({
@@ -93,7 +93,7 @@ test.for([
   `[[tool.uv.index]]\n${lab}default = true`,
   `[[tool.poetry.source]]\n${lab}`,
   `[[tool.pdm.source]]\n${lab.replace('lab', 'pypi')}`,
-])('an index that replaces PyPI is used: %j', async (text) => {
+])('uses the package index that pyproject.toml sets instead of PyPI: %j', async (text) => {
   const kernel = await kernelOf({ 'pyproject.toml': project + text })
   expect(kernel?.pip).toEqual(['--index-url https://index.lab/simple', 'My_Lib[fast]>=1'])
 })

@@ -6,7 +6,7 @@ import { explanationText } from './explain.ts'
 const terminal = { paint: (_: string, text: string) => text } as unknown as Terminal
 const resources = { cpu: 1, memory: 1, gpu: 1, disk: 0 }
 
-it("groups other users' private jobs by owner in a pending explanation", () => {
+it('groups private jobs by owner when explaining why a job is pending', () => {
   const holder = (workload: string, owner: string) => {
     const name = workload ? 'unet' : `work of ${owner}`
     return { task: '', workload, name, owner, resources }

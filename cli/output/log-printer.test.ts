@@ -26,7 +26,7 @@ function piped(follow: boolean) {
   return { written, printer: new LogPrinter(terminal, () => '', follow) }
 }
 
-test('sends progress to stderr once a second and finished lines to stdout in a pipe', () => {
+test('prints progress bars to stderr once per second when the output is piped', () => {
   const { written, printer } = piped(true)
   for (const step of [1, 2, 3]) printer.print(live(`step ${step}`))
   expect(written.err).toBe('step 1\n')

@@ -25,7 +25,7 @@ it('names the failed tasks in the status line', () => {
   )
 })
 
-it('prints the queue position and start-up steps, and buffers them during a prompt', async () => {
+it("prints a job's queue position, and delays status updates while a prompt is open", async () => {
   let output = ''
   const err = (text: string) => void (output += text)
   const terminal = { err, out: err, paint: (_style, text) => text } as Terminal

@@ -21,7 +21,7 @@ it.each([
     { replicas: [ready], stable_revision: 2, revisions: failure },
     'done',
   ],
-])('decides whether to wait for %s', (_, fields, outcome) => {
+])('determines whether an endpoint rollout has ended: %s', (_, fields, outcome) => {
   expect(rolloutOutcome({ ...update, replicas: [], revisions: [], ...fields } as unknown as Endpoint)).toBe(
     outcome,
   )

@@ -109,7 +109,7 @@ describe('downloading outputs', () => {
     return { part, size: fs.statSync(part).size }
   }
 
-  it.each(['intact', 'damaged', 'outdated'])('resumes from a partial file that is %s', async (state) => {
+  it.each(['intact', 'damaged', 'outdated'])('completes a partial download that is %s', async (state) => {
     output('model', large)
     const { part, size } = await interrupted(download, local())
     if (state === 'damaged') fs.writeFileSync(part, Buffer.alloc(size, 1))

@@ -85,7 +85,7 @@ describe('uploading a directory', () => {
     expect(stderr).toContain('Not uploaded (special files): pipe.')
   })
 
-  it('reads and sends only the edited file, and finds moved files by content', async () => {
+  it('uploads only the edited file again, not unchanged or renamed files', async () => {
     writeMany(20, 100_000)
     write({ 'train.py': 'lr = 1' })
     const now = Date.now.bind(Date)
@@ -119,7 +119,7 @@ describe('uploading a directory', () => {
     expect((await upload()).text('train.py')).toBe('lr = 2')
   })
 
-  it('resumes a failed upload, and sends one pack after an edit without the cache', async () => {
+  it('does not send the same data again when a failed upload is repeated', async () => {
     writeMany(60, MiB / 2)
     write({ 'weights.bin': noise(99, 33 * MiB) })
     agent().beforeAnswer = ({ id }) => {
@@ -144,7 +144,7 @@ describe('uploading a directory', () => {
     expect(stderr).toContain('Retrying.')
   })
 
-  it('packs small blobs together after many edits', async () => {
+  it('limits the number of blobs in an upload, even after many small edits', async () => {
     let maxBlobs = 0
     for (let edit = 0; edit < 70; edit++) {
       write({ [`${edit}.py`]: `edit ${edit}` })

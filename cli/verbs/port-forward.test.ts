@@ -6,7 +6,7 @@ import { loadAgent } from '../load-agent.ts'
 import { processTerminal } from '../terminal.ts'
 import { forward } from './port-forward.ts'
 
-it('closes the connection to the task if its client was reset during the handshake', async () => {
+it('closes a forwarded connection when the local client disconnects during setup', async () => {
   const [remote, handshake] = [new Socket(), Promise.withResolvers<Socket>()]
   let [port, client] = [0, new Socket()]
   const onAccepted = (event: unknown) => {

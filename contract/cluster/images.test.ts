@@ -28,7 +28,7 @@ describe('image names', () => {
     },
   )
 
-  it('rejects a digest in a name that is assigned to an image', () => {
+  it('rejects NAME@DIGEST as a new name for an image', () => {
     expect(ImageName.safeParse(`python@${digest}`).success).toBe(false)
     expect(ImageName.safeParse('python:3.12').success).toBe(true)
   })

@@ -57,7 +57,7 @@ test('parses the storage and the key from a data URL', () => {
   expect(parseDataUrl('hdfs:///user/a')).toEqual({ type: 'hdfs', authority: '', key: 'user/a' })
 })
 
-test("a secret's URL covers only its own server and path", () => {
+test('matches a URL prefix only for the same scheme, host and parent path', () => {
   expect(isBelowUrl('git@git.lab:team/a.git', 'ssh://git.lab/team')).toBe(true)
   for (const url of [
     'https://git.lab.evil/team/a',

@@ -50,7 +50,7 @@ it.each([
   expect(filled({ command }, { v: 3 }).errors).toEqual([])
 })
 
-it('preserves types, splices lists and drops null values when it fills placeholders', () => {
+it('fills template placeholders with numbers and lists, and omits null values', () => {
   const document = {
     nodes: '{{n}}',
     queue: '{{none}}',
@@ -64,7 +64,7 @@ it('preserves types, splices lists and drops null values when it fills placehold
   })
 })
 
-it('restores escaped placeholders and limits the expanded size', () => {
+it('leaves escaped placeholders as text, and rejects a template that expands too much', () => {
   const document = { command: ['{{question}}', '\\{{a}}'] }
   expect(filled(escapePlaceholders(document), {})).toMatchObject({ document, errors: [] })
   expect(filled({ name: '{{v}}'.repeat(5000) }, { v: 'x'.repeat(200_000) }).errors).toHaveLength(1)

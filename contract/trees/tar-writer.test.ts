@@ -9,7 +9,7 @@ it.each([
     `数据/%FF${'x'.repeat(120)}`,
     '6132f460b91a8ed1767b3a64c8640fb2abc3e1356eb2ed4ffda00f5c22ccfc58',
   ],
-])('writes the same header as earlier versions for a %s name', (_, path, digest) => {
+])('keeps the tar header format unchanged for a %s name', (_, path, digest) => {
   const header = tarHeader({ path, linkpath: path, type: 'SymbolicLink', mode: 0o777, mtime: new Date(1000) })
   expect(hash('sha256', header)).toBe(digest)
 })

@@ -188,7 +188,7 @@ describe('constraints', () => {
     'arch in (a) b',
   ])('rejects the constraint %j', (text) => expect(parseConstraint(text)).toHaveProperty('error'))
 
-  it('parses formatted constraints back and never throws on arbitrary text', () => {
+  it('formats and parses constraints without loss, and never throws on random text', () => {
     fc.assert(
       fc.property(fc.string(), (text) => void [parseConstraint(text), parseAffinity(text), parseArray(text)]),
     )

@@ -94,7 +94,7 @@ describe('login', () => {
     expect(cluster.token).toBeUndefined()
   })
 
-  it('accepts a one-time password and loads the members after the password changes', async () => {
+  it('logs in with a one-time password, and lists the nodes after the password changes', async () => {
     const refused = new ProblemError('forbidden', 'choose a password first')
     learn = () => Promise.reject(refused)
     const answer = await logIn()
@@ -135,7 +135,7 @@ describe('request checks', () => {
     ['app://console.evil', 'GET'],
     ['null', 'POST'],
     ['', 'POST'],
-  ])('rejects the origin %j for a %s request', async (origin, method) => {
+  ])('the API proxy rejects the origin %j for a %s request', async (origin, method) => {
     const answer = await fromPage('/api/v2/nodes', { method }, origin)
     expect([answer.status, await codeOf(answer)]).toEqual([403, 'foreign_origin'])
     expect(doubles.agents[0]?.requests).toEqual([])
@@ -259,7 +259,7 @@ describe('streams', () => {
   })
 
   it.each(['its body', 'its request'])(
-    'closes 100 upstream streams when each page cancels %s',
+    'closes all 100 streams to the agent when each request cancels %s',
     async (what) => {
       const none = new Promise<void>((resolve) => {
         let endings = 0

@@ -107,7 +107,7 @@ describe('app://console', () => {
     ['app://console/%zz.js', 404],
     ['app://console//etc/passwd.txt', 404],
     ['app://console/connect/../../secret.txt', 404],
-  ])('answers %s with %i', async (url, status) => {
+  ])('the desktop app answers %s with status %i', async (url, status) => {
     expect((await get(url)).status).toBe(status)
   })
 

@@ -32,7 +32,7 @@ describe('addresses', () => {
     expect(['127.0.0.1.evil.org', 'localhost.evil.org', '10.0.0.1'].some(isLoopback)).toBe(false)
   })
 
-  it('reads HOST:PORT strictly', () => {
+  it('accepts HOST:PORT only with a valid host and port', () => {
     expect(['a:1', '10.0.0.1:7460', '[::1]:7460'].every(isHostPort)).toBe(true)
     expect(['a', 'a:', 'a:0', 'a:70000', '::1:7460', 'a b:1', 'https://a:1'].some(isHostPort)).toBe(false)
   })

@@ -54,7 +54,7 @@ it("reports an agent's error on timeout, even if other agents are unreachable", 
   })
 })
 
-it('retries for longer after an agent has responded once', async () => {
+it('uses a longer retry timeout after the first successful request', async () => {
   const onWaiting = vi.fn((_: string) => {
     for (const agent of cluster.agents) agent.beforeAnswer = () => undefined
   })
@@ -145,19 +145,19 @@ it('reports an unknown outcome when a streamed upload loses its connection', asy
   await expect(sent).rejects.toMatchObject({ code: 'outcome_unknown' })
 })
 
-it('returns a refusal that arrives before the upload has ended', async () => {
+it('returns an HTTP error that arrives before the upload has finished', async () => {
   const transport = await transportTo([(_, response) => response.writeHead(413, json).end('{}')])
   const response = await transport.send('/', { method: 'POST', body: new Blob([Buffer.alloc(2 ** 25)]) })
   expect([response.status, await response.json()]).toEqual([413, {}])
 })
 
-it('reuses its connection', async () => {
+it('reuses one TCP connection for consecutive requests', async () => {
   const transport = await transportTo([({ socket }, response) => response.end(String(socket.remotePort))])
   const port = async () => (await transport.send('/', {})).text()
   expect(await port()).toBe(await port())
 })
 
-it('stops retrying when it is closed', async () => {
+it('stops retrying a request when the client is closed', async () => {
   const transport: Transport = await transportTo([() => transport.close()], { patienceMs: 3600_000 })
   await expect(transport.send('/', {})).rejects.toMatchObject({ code: 'no_leader' })
 })

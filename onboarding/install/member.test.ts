@@ -7,7 +7,7 @@ import type { StepContext } from './installation.ts'
 import { joinMode, waitForNode } from './member.ts'
 import { aliveScript } from './on-host.ts'
 
-test('spends less than half of the time polling a slow host', async () => {
+test('pauses between status checks while waiting for a slow host to join', async () => {
   const began = Date.now()
   let busyMs = 0
   const run = async (script: string) => {

@@ -49,20 +49,20 @@ describe('simple membership changes', () => {
 })
 
 describe('joint consensus', () => {
-  test('replaces several voters through a joint configuration', () => {
+  test('replaces several Raft voters at once with joint consensus', () => {
     const joint = enterJoint(conf([1, 2, 3]), [voter(4), voter(5), remove(1), remove(2)], true)
     expect(describeConf(joint)).toBe('voters=(3 4 5) outgoing=(1 2 3) autoLeave')
     expect(members(joint)).toEqual([1, 2, 3, 4, 5])
     expect(describeConf(leaveJoint(joint))).toBe('voters=(3 4 5)')
   })
 
-  test('makes a demoted voter a learner only after leaving the joint configuration', () => {
+  test('demotes a Raft voter to a learner only when joint consensus ends', () => {
     const joint = enterJoint(conf([1, 2, 3]), [learner(2), voter(4)], true)
     expect(describeConf(joint)).toBe('voters=(1 3 4) outgoing=(1 2 3) learnersNext=(2) autoLeave')
     expect(describeConf(leaveJoint(joint))).toBe('voters=(1 3 4) learners=(2)')
   })
 
-  test('rejects entering or leaving a joint configuration twice', () => {
+  test('refuses to start or end Raft joint consensus twice', () => {
     const joint = enterJoint(conf([1]), [voter(2)], true)
     expect(() => enterJoint(joint, [voter(3)], true)).toThrow(expect.objectContaining(invalid))
     expect(() => leaveJoint(conf([1]))).toThrow(expect.objectContaining(invalid))
@@ -86,7 +86,7 @@ const quorums = (ids: readonly number[]) => {
   return out
 }
 
-test('keeps configurations valid and consecutive quorums overlapping for any changes', () => {
+test('old and new Raft quorums overlap after any membership change', () => {
   fc.assert(
     fc.property(fc.array(items, { maxLength: 8 }), (changes) => {
       let c = conf([1, 2, 3])

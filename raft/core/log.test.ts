@@ -23,7 +23,7 @@ test.each([
   [3, 3, false],
   [2, 4, true], // The term is compared before the length.
   [9, 2, false],
-])('checks whether a candidate with last index %d and term %d is up to date', (index, term, upToDate) => {
+])('checks whether a Raft log with last index %d and term %d is up to date', (index, term, upToDate) => {
   expect(make([2, 3, 3]).isUpToDate(index, term)).toBe(upToDate)
 })
 
@@ -36,7 +36,7 @@ describe('appending on a follower', () => {
     ['a conflict in a later entry', 2, 2, [entry(3, 3), entry(4, 5), entry(5, 5)], 5, [2, 3, 5, 5]],
     ['a mismatched previous term', 4, 2, [entry(5, 5)], undefined, [2, 3, 3]],
     ['a previous index beyond the log', 7, 3, [], undefined, [2, 3, 3]],
-  ])('handles an append with %s', (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
+  ])('handles a Raft append with %s', (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
     for (const stored of [0, 1, 3]) {
       const log = make([2, 3, 3], stored)
       expect(log.maybeAppend(prevIndex, prevTerm, entries, 0)).toBe(last)
@@ -44,7 +44,7 @@ describe('appending on a follower', () => {
     }
   })
 
-  test('commits only up to the last entry known to match the leader', () => {
+  test("a Raft follower commits only entries that are known to match the leader's log", () => {
     const log = make([2, 3, 3])
     log.maybeAppend(2, 2, [], 4)
     expect(log.committed).toBe(2)
@@ -61,7 +61,7 @@ describe('appending on a follower', () => {
 })
 
 describe('log persistence', () => {
-  test('returns each log entry for writing once, unless it is replaced', () => {
+  test('does not queue the same Raft entry for a disk write twice', () => {
     const log = make([], 0)
     log.append([entry(2, 1), entry(3, 1)])
     expect(log.nextUnstable().entries.map((e) => e.index)).toEqual([2, 3])
@@ -72,7 +72,7 @@ describe('log persistence', () => {
     expect(log.nextUnstable().entries.map((e) => `${e.term}/${e.index}`)).toEqual(['2/3'])
   })
 
-  test('ignores a completed write of an entry that was replaced in the meantime', () => {
+  test('does not treat a new Raft entry as saved when only the entry it replaced was written', () => {
     const log = make([], 0)
     log.append([entry(2, 1), entry(3, 1)])
     log.acceptUnstable()
@@ -82,7 +82,7 @@ describe('log persistence', () => {
     expect(log.nextCommitted()).toEqual([]) // Entry 2/3 is not on disk.
   })
 
-  test('marks an entry stable if it was replaced and then restored during its write', () => {
+  test('does not write a Raft entry again if it was replaced and restored during its write', () => {
     const log = make([], 0)
     log.append([entry(2, 1), entry(3, 1)])
     log.acceptUnstable() // 1/2 and 1/3 are being written
@@ -92,7 +92,7 @@ describe('log persistence', () => {
     expect(log.nextUnstable().entries.map((e) => `${e.term}/${e.index}`)).toEqual(['3/4'])
   })
 
-  test('applies only locally durable entries, within the byte limit', () => {
+  test('applies Raft entries only after they are on disk, in batches of limited size', () => {
     const store = new MemoryStore({ ...EMPTY_CONF, voters: [1] })
     const log = new RaftLog(store, 100)
     const entries = [2, 3, 4].map((i) => entry(i, 1, 'x'.repeat(40)))
@@ -109,7 +109,7 @@ describe('log persistence', () => {
   })
 })
 
-test('skips whole terms when searching for a log conflict', () => {
+test('skips whole Raft terms when searching for the point where two logs differ', () => {
   // These are the two examples of etcd's stepLeader, shifted by the bootstrap entry.
   const leader = make([3, 3, 3, 5, 5, 5, 5, 5])
   expect(leader.findConflict(6, 2)).toEqual({ index: 1, term: 1 })
@@ -117,7 +117,7 @@ test('skips whole terms when searching for a log conflict', () => {
   expect(follower.findConflict(8, 3)).toEqual({ index: 3, term: 3 })
 })
 
-test('preserves the log matching property for any append', () => {
+test("preserves Raft's Log Matching property when random entries are appended", () => {
   const logTerms = fc.array(fc.nat(2), { maxLength: 12 }).map((steps) => {
     let t = 1
     return steps.map((s) => (t += s))

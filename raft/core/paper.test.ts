@@ -11,7 +11,7 @@ const only = (ms: Message[], type: Message['type']) => ms.filter((m) => m.type =
 const texts = (ms: Message[]) => ms.map(describeMessage)
 
 describe('elections (Raft thesis 3.4, 9.6)', () => {
-  test('starts a pre-vote after the election timeout without changing the term', () => {
+  test('a Raft follower starts a pre-vote after the election timeout, in the same term', () => {
     const one = new One()
     const out = one.tick(TICKS)
     expect(texts(out)).toEqual(['1->2 preVote term=2 last=1/1', '1->3 preVote term=2 last=1/1'])
@@ -49,7 +49,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     expect(one.node.role).toBe('leader')
   })
 
-  test("counts each member's vote once", () => {
+  test('a Raft candidate ignores duplicate votes', () => {
     const one = new One({ conf: { voters: [1, 2, 3, 4, 5] } })
     one.tick(TICKS)
     for (let i = 0; i < 3; i++) one.step({ type: 'preVoteReply', from: 2, term: 2, granted: true })
@@ -62,7 +62,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     expect(one.node.role).toBe('leader')
   })
 
-  test('becomes a follower in the same term when a majority rejects the pre-vote', () => {
+  test('a Raft node becomes a follower again when a majority rejects its pre-vote', () => {
     const one = new One()
     one.tick(TICKS)
     one.step({ type: 'preVoteReply', from: 2, granted: false })
@@ -85,7 +85,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     ])
   })
 
-  test('retains its vote when a leader steps down within a term', () => {
+  test('a former Raft leader does not vote for another node in the same term', () => {
     const one = new One()
     one.lead(2)
     const { term } = one.node
@@ -96,7 +96,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     ])
   })
 
-  test('sends a vote only after it is durable', () => {
+  test('a Raft node saves its vote to disk before sending the vote', () => {
     const one = new One()
     one.node.step({
       type: 'vote',
@@ -140,7 +140,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     ).toMatchObject([{ granted: true }])
   })
 
-  test('does not change the term on receiving a pre-vote request', () => {
+  test("a pre-vote request does not change the receiver's Raft term", () => {
     const one = new One()
     expect(texts(one.step({ type: 'preVote', from: 3, term: 9, lastIndex: 9, lastTerm: 9 }))).toEqual([
       '1->3 preVoteReply term=9 granted',
@@ -148,7 +148,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     expect([one.node.term, one.node.leader]).toEqual([1, 0])
   })
 
-  test('lets learners and non-members vote but not campaign', () => {
+  test('Raft learners and non-members can vote, but cannot start an election', () => {
     for (const conf of [{ voters: [2, 3], learners: [1] }, { voters: [2, 3] }]) {
       const one = new One({ conf })
       expect(one.tick(5 * TICKS)).toEqual([])
@@ -160,7 +160,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     }
   })
 
-  test('steps down on a higher term, and replies to a lower term with the current one', () => {
+  test('a Raft node adopts a newer term, and reports it to senders with an older term', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 3, term: 50 })
@@ -170,7 +170,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     ])
   })
 
-  test('stays leader only while a quorum responds', () => {
+  test('a Raft leader becomes a follower when a majority stops responding', () => {
     const one = new One()
     one.lead(2)
     for (let i = 0; i < 5; i++) {
@@ -182,14 +182,14 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     expect(one.node.role).toBe('follower')
   })
 
-  test('stops campaigning on an append from the current leader', () => {
+  test('a Raft node cancels its election when the current leader contacts it', () => {
     const one = new One()
     one.tick(TICKS)
     one.step({ type: 'append', from: 3, prevIndex: 1, prevTerm: 1 })
     expect([one.node.role, one.node.leader]).toEqual(['follower', 3])
   })
 
-  test('does not campaign while a committed membership change is unapplied', () => {
+  test('a Raft node starts no election until committed membership changes are applied', () => {
     const change = {
       ...entry(2, 1),
       kind: 'config' as const,
@@ -216,7 +216,7 @@ const blankAppend = {
 }
 
 describe('replication (Raft thesis 3.5, 3.6)', () => {
-  test('appends and broadcasts an empty entry after winning an election', () => {
+  test('a new Raft leader sends an empty log entry to all followers', () => {
     const one = new One()
     expect(texts(one.lead(2))).toEqual([
       '1->2 append term=2 prev=1/1 commit=1 [2/2 empty]',
@@ -224,7 +224,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     ])
   })
 
-  test("sends entries before the leader's disk write, and commits once a quorum has them", () => {
+  test('a Raft leader sends entries to followers without waiting for its own disk write', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -256,7 +256,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(one.node.ready().committed).toContainEqual(expect.objectContaining({ index: 3 }))
   })
 
-  test('commits an entry on a single voter only after it is durable', () => {
+  test('a single-node Raft cluster commits an entry only after writing it to disk', () => {
     const one = new One({ conf: { voters: [1] } })
     one.node.campaign()
     one.drain()
@@ -270,7 +270,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(one.applied.at(-1)?.index).toBe(3)
   })
 
-  test('does not commit an entry of an older term by counting replicas (thesis figure 3.7)', () => {
+  test('Raft commits old entries only with an entry of the current term (thesis figure 3.7)', () => {
     const one = new One({ terms: [2], hard: { term: 3 } })
     one.lead(2) // term 4: its own empty entry is index 3
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -280,7 +280,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(one.node.commitIndex).toBe(3)
   })
 
-  test('replaces conflicting entries on a follower and acknowledges after the disk write', () => {
+  test('a Raft follower replaces conflicting entries, and replies after the disk write', () => {
     const one = new One({ terms: [2, 2, 2] })
     one.node.step({ ...blankAppend, term: 4, prevIndex: 2, prevTerm: 2, entries: [entry(3, 4)] })
     const ready = one.node.ready()
@@ -290,7 +290,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(one.terms()).toEqual([2, 4])
   })
 
-  test('ignores a delayed append and a stale acknowledgement', () => {
+  test('delayed Raft messages do not undo replication progress', () => {
     const one = new One({ terms: [1, 1, 1] })
     expect(texts(one.step({ ...blankAppend, entries: [entry(2, 1)] }))).toEqual([
       '1->2 appendReply term=1 match=2',
@@ -318,7 +318,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(rounds).toBeLessThanOrEqual(3)
   })
 
-  test('resumes replication to a paused follower on a heartbeat reply', () => {
+  test('a Raft leader resumes replication when the follower answers a heartbeat', () => {
     const one = new One({ config: { maxInflightMessages: 1 } })
     one.lead(2)
     expect(one.node.propose(Buffer.from('a'))).toMatchObject({ index: 3 })
@@ -327,7 +327,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(texts(out)).toEqual(['1->3 append term=2 prev=1/1 commit=1 [2/2 empty, 2/3 "a"]'])
   })
 
-  test('batches simultaneous proposals into one append message', () => {
+  test('a Raft leader sends simultaneous writes in one message per follower', () => {
     const one = new One()
     one.lead(2)
     for (const from of [2, 3]) one.step({ type: 'appendReply', from, index: 2 })
@@ -337,7 +337,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     ])
   })
 
-  test('rejects proposals as busy while too many bytes are uncommitted', () => {
+  test('a Raft leader rejects writes while too much data is uncommitted', () => {
     const one = new One({ config: { maxUncommittedBytes: 100 } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -348,11 +348,11 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(one.node.propose(Buffer.alloc(1))).toMatchObject({ index: 4 })
   })
 
-  test('drops a proposal on a node that is not the leader', () => {
+  test('a Raft node that is not the leader drops a proposed entry', () => {
     expect(new One().node.propose(Buffer.from('x'))).toBe('dropped')
   })
 
-  test("caps the commit index in a heartbeat at the follower's match index", () => {
+  test('a Raft heartbeat commits only entries that the follower has acknowledged', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -362,7 +362,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     ])
   })
 
-  test('throws when the commit index is beyond the end of the log', () => {
+  test('throws when committed entries are missing from the Raft log', () => {
     const one = new One()
     expect(() => one.step({ type: 'heartbeat', from: 2, commit: 99 })).toThrow(/truncated or lost/)
     expect(() => new One({ hard: { commit: 7 } })).toThrow(/truncated or lost/)
@@ -391,7 +391,7 @@ describe('snapshots (Raft thesis 5)', () => {
     })
   })
 
-  test('does not install a snapshot that the log already covers or that excludes the receiver', () => {
+  test('a Raft node skips a snapshot that is outdated or does not list the node as a member', () => {
     const have = Array.from({ length: 25 }, () => 3)
     const one = new One({ terms: have })
     one.step({ type: 'snapshot', from: 2, meta })
@@ -433,7 +433,7 @@ describe('snapshots (Raft thesis 5)', () => {
 })
 
 describe('reads (Raft thesis 6.4)', () => {
-  test('delays reads until the leader has committed an entry in its term', () => {
+  test('a new Raft leader delays reads until its first entry is committed', () => {
     const one = new One()
     one.lead(2)
     one.node.readIndex('a')
@@ -446,7 +446,7 @@ describe('reads (Raft thesis 6.4)', () => {
     expect(one.reads).toEqual([{ id: 'a', index: 2 }])
   })
 
-  test('confirms only reads that were requested before the acknowledged heartbeat', () => {
+  test('a Raft heartbeat reply confirms only reads that started before the heartbeat', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -463,7 +463,7 @@ describe('reads (Raft thesis 6.4)', () => {
     expect(one.reads.map((r) => r.id)).toEqual(['a', 'b', 'c'])
   })
 
-  test('forwards reads to the leader, which confirms them only with voters', () => {
+  test('a Raft leader confirms a forwarded read with replies from voters, not learners', () => {
     const one = new One({ conf: { voters: [1, 2, 3], learners: [4] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -479,7 +479,7 @@ describe('reads (Raft thesis 6.4)', () => {
     expect(texts(follower.drain())).toEqual(['1->2 readIndex term=0 id=y'])
   })
 
-  test('drops pending reads on losing leadership', () => {
+  test('a Raft leader drops pending reads when another node becomes leader', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -492,7 +492,7 @@ describe('reads (Raft thesis 6.4)', () => {
 })
 
 describe('leadership transfer (Raft thesis 3.10)', () => {
-  test('transfers leadership once the target catches up, and drops proposals until a timeout', () => {
+  test('transfers Raft leadership only after the target node has all log entries', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -509,7 +509,7 @@ describe('leadership transfer (Raft thesis 3.10)', () => {
     expect(one.node.propose(Buffer.from('x'))).toMatchObject({ index: 3 })
   })
 
-  test('skips the pre-vote on the target of a leadership transfer', () => {
+  test('the target of a Raft leadership transfer starts an election without a pre-vote', () => {
     const one = new One()
     one.step({ type: 'heartbeat', from: 2, term: 2 })
     expect(texts(one.step({ type: 'timeoutNow', from: 2 }))).toContain('1->2 vote term=3 last=1/1 transfer')
@@ -526,7 +526,7 @@ describe('leadership transfer (Raft thesis 3.10)', () => {
 describe('membership (Raft thesis 4)', () => {
   const add = (id: number) => ({ changes: [{ type: 'learner' as const, id }] })
 
-  test("allows one membership change at a time, after the leader's first commit", () => {
+  test('a Raft leader allows only one membership change at a time', () => {
     const one = new One({ terms: [1] })
     one.lead(2)
     expect(() => one.node.proposeConf(add(4))).toThrow(expect.objectContaining({ code: 'conf_pending' }))
@@ -547,7 +547,7 @@ describe('membership (Raft thesis 4)', () => {
     ).toThrow(expect.objectContaining({ code: 'conf_invalid' }))
   })
 
-  test('leaves a joint configuration automatically, even under a new leader', () => {
+  test('ends Raft joint consensus automatically, even after a leader change', () => {
     const one = new One({ conf: { voters: [1, 2, 3], learners: [4] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -573,7 +573,7 @@ describe('membership (Raft thesis 4)', () => {
     expect(successor.node.conf).toMatchObject({ voters: [1, 2], votersOutgoing: [] })
   })
 
-  test('leaves a joint configuration after a failed leadership transfer', () => {
+  test('ends Raft joint consensus after a failed leadership transfer', () => {
     const one = new One({ conf: { voters: [1, 2, 3], learners: [4] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -596,7 +596,7 @@ describe('membership (Raft thesis 4)', () => {
     expect(one.node.conf).toMatchObject({ voters: [1, 2, 4], votersOutgoing: [] })
   })
 
-  test('restores the membership from only the applied entries after a restart', () => {
+  test('a restarted Raft node ignores membership changes until they are applied', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -624,7 +624,7 @@ describe('membership (Raft thesis 4)', () => {
     expect(one.tick(5 * TICKS)).toEqual([])
   })
 
-  test("learns that a member's removal is committed from that member's vote rejection", () => {
+  test('a Raft candidate learns from a rejected vote request that the voter was removed', () => {
     // Member 1 knows that its removal (entry 3) is committed, and has one more entry than the candidate.
     const removed = new One({
       conf: { voters: [2] },

@@ -74,7 +74,7 @@ test.for([
   { members: 3, pause: 30 },
   { members: 5, pause: 1 },
 ])(
-  'fails over quickly with $members members and $pause timeout(s) between partitions',
+  'Raft replaces a lost leader quickly ($members members, $pause timeout(s) between failures)',
   ({ members, pause }) => {
     for (let seed = 1; seed <= 5; seed++) {
       const network = new Network(members, seed)
@@ -118,7 +118,7 @@ test.for([
   },
 )
 
-test('doubles the election timeout after a needless election, but not after a transfer', () => {
+test('doubles the Raft election timeout after replacing a leader that was only slow', () => {
   const timeoutAfter = (before: (one: One) => void) => {
     const one = new One({ config: { electionTicks } })
     before(one)

@@ -9,7 +9,7 @@ const make = (match: number, next: number, window = 256): Progress => {
 }
 
 describe('the in-flight window', () => {
-  test('limits in-flight appends by count and bytes, and frees them up to an index', () => {
+  test('limits the number and total size of unacknowledged Raft messages', () => {
     const byCount = new Inflights(3, 1000)
     for (const i of [1, 2, 3]) byCount.add(i, 10)
     expect(byCount.full).toBe(true)
@@ -31,7 +31,7 @@ describe('the in-flight window', () => {
 })
 
 describe('follower progress states', () => {
-  test('sends one append at a time in the probe state', () => {
+  test("sends one Raft append at a time while a follower's log position is unknown", () => {
     const pr = make(0, 5)
     pr.sentAppend(0, 0, 0)
     expect(pr.blocked).toBe(false) // An empty append does not count.
@@ -41,7 +41,7 @@ describe('follower progress states', () => {
     expect([pr.blocked, pr.match, pr.next]).toEqual([false, 5, 6])
   })
 
-  test('pipelines appends in the replicate state until the window is full', () => {
+  test('sends Raft appends without waiting for replies, up to a limit', () => {
     const pr = make(4, 5, 2)
     pr.becomeReplicate()
     pr.sentAppend(3, 30, 4)
@@ -52,7 +52,7 @@ describe('follower progress states', () => {
     expect([pr.state, pr.next, pr.blocked, pr.inflights.count]).toEqual(['probe', 5, false, 0])
   })
 
-  test('sends no appends until a snapshot is delivered or fails', () => {
+  test('pauses Raft replication to a follower during a snapshot transfer', () => {
     const pr = make(4, 5)
     pr.becomeSnapshot(20)
     expect([pr.blocked, pr.next]).toEqual([true, 21])
@@ -77,7 +77,7 @@ describe('follower progress states', () => {
     ['probe', 0, 2, 1, 0, true, 1],
     ['probe', 4, 10, 9, 2, true, 5], // The next index stays above the match index.
   ] as const)(
-    'handles a rejected append (state=%s match=%d next=%d rejected=%d hint=%d)',
+    'picks the next Raft entry after a rejection (state=%s match=%d next=%d rejected=%d hint=%d)',
     (state, match, next, rejected, hint, useful, after) => {
       const pr = make(match, next)
       if (state === 'replicate') {
@@ -89,7 +89,7 @@ describe('follower progress states', () => {
     },
   )
 
-  test('resends the commit index only when the follower can advance', () => {
+  test('sends a new Raft commit index only if the follower can commit more entries', () => {
     const pr = make(4, 5)
     pr.becomeReplicate()
     pr.sentAppend(3, 1, 4)
@@ -100,7 +100,7 @@ describe('follower progress states', () => {
   })
 })
 
-test('never lowers the match index, and keeps it below the next index', () => {
+test("a Raft follower's acknowledged log position (match index) never decreases", () => {
   const index = fc.nat(30)
   const event = fc.oneof(
     fc.record({ kind: fc.constant('ack' as const), index }),

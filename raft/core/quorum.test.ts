@@ -28,7 +28,7 @@ test.each([
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 })
 const acks = fc.dictionary(fc.constantFrom(...'123456789'), fc.nat(12))
 
-test('computes the same joint quorum index as a brute-force count', () => {
+test('computes the same Raft commit index as a brute-force count during joint consensus', () => {
   fc.assert(
     fc.property(ids, ids, acks, (voters, outgoing, acked) => {
       fc.pre(voters.length > 0)

@@ -58,7 +58,7 @@ function manualClock(role: 'follower' | 'leader') {
   }
 }
 
-test("advances a follower's time on heartbeats without waking its timer", () => {
+test("a Raft follower's timer does not fire while heartbeats arrive", () => {
   const c = manualClock('follower')
   for (let beat = 0; beat < 10; beat++) {
     c.pass(300)
@@ -68,7 +68,7 @@ test("advances a follower's time on heartbeats without waking its timer", () => 
 })
 
 test.each([1, 50, 99])(
-  'campaigns on the eighth tick after a heartbeat that arrived %i ms into a tick',
+  'starts a Raft election 8 clock ticks after the last heartbeat (offset: %i ms)',
   (offset) => {
     const c = manualClock('follower')
     c.pass(200 + offset)
@@ -78,7 +78,7 @@ test.each([1, 50, 99])(
   },
 )
 
-test('wakes a leader only for heartbeats and quorum checks', () => {
+test("a Raft leader's timer fires only for heartbeats and quorum checks", () => {
   const c = manualClock('leader')
   for (let beat = 0; beat < 4; beat++) {
     c.pass(300)
@@ -89,7 +89,7 @@ test('wakes a leader only for heartbeats and quorum checks', () => {
 })
 
 test.each(['timer', 'heartbeat'])(
-  'does not campaign after a process pause when the %s is handled first',
+  'starts no Raft election after a process pause when the %s is handled first',
   (first) => {
     const c = manualClock('follower')
     c.stall(10_000)
@@ -103,7 +103,7 @@ test.each(['timer', 'heartbeat'])(
   },
 )
 
-test('handles received messages before the tick that would start an election', () => {
+test('starts no Raft election when a heartbeat arrives exactly at the timeout', () => {
   const c = manualClock('follower')
   c.pass(799)
   c.stall(1)
@@ -115,7 +115,7 @@ test('handles received messages before the tick that would start an election', (
 })
 
 test.each([0, 300, 600, 900, 1200, 1500])(
-  'sends a heartbeat immediately when a leader paused at %i ms resumes',
+  'a Raft leader sends a heartbeat right after a process pause (paused at %i ms)',
   (ms) => {
     const c = manualClock('leader')
     for (let at = 0; at < ms; at += 100) {
@@ -139,7 +139,7 @@ test('keeps the heartbeat schedule when a timer fires slightly early', () => {
   expect(c.seen.sent).toEqual(['299 heartbeat', '600 heartbeat'])
 })
 
-test('sends no message and changes no role during the ticks counted by quietTicks', () => {
+test('a Raft node stays idle for as many clock ticks as quietTicks predicts', () => {
   const rng = new Rng(1)
   const voters = [1, 2, 3]
   const all = voters.map((id) => new One({ id, conf: { voters }, config, rng: () => rng.float() }))

@@ -37,7 +37,7 @@ test('lets a follower propose a command and read its own write', async () => {
   await agree([1, 2, 3], ['x'])
 })
 
-test('sees writes acknowledged by other members after a read barrier', async () => {
+test('every Raft member sees all acknowledged writes after calling barrier()', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   await members.leader()
@@ -71,7 +71,7 @@ test('applies each in-flight command exactly once when the leader crashes', asyn
   await agree(ids, proposer.machine.list)
 })
 
-test('applies a command once when it is forwarded twice', async () => {
+test('applies a Raft command once even if the leader receives it twice', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -95,7 +95,7 @@ function copies(): { readonly taken: Message[]; deliver: () => void } {
   return { taken, deliver: () => wire.send(taken.splice(0)) }
 }
 
-test('does not reject an appended command when its proposal is delivered twice', async () => {
+test('an accepted Raft command stays accepted when a duplicate message arrives', async () => {
   members = new Members({ maxUncommittedBytes: 100 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -124,7 +124,7 @@ test('does not reject an appended command when its proposal is delivered twice',
   await result
 })
 
-test('does not append a rejected command when its proposal is delivered twice', async () => {
+test('a rejected Raft command stays rejected when a duplicate message arrives', async () => {
   members = new Members({ maxUncommittedBytes: 100 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -146,7 +146,7 @@ test('does not append a rejected command when its proposal is delivered twice', 
   expect(leader.machine.list).toEqual(['warm', 'warm', 'x'.repeat(200), 'after'])
 })
 
-test('reports an unknown outcome for a proposal sent to a follower or with an old term', async () => {
+test('reports an unknown outcome for a Raft command sent to a follower or with an old term', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -170,7 +170,7 @@ test('reports an unknown outcome for a proposal sent to a follower or with an ol
   expect(leader.driver.status()).toMatchObject({ term, lastIndex })
 })
 
-test('fails a command with timeout if it may have run, and with no_leader if it did not', async () => {
+test('reports "timeout" if a Raft command may have run, and "no_leader" if it did not run', async () => {
   members = new Members({ timeoutMs: 300 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -200,7 +200,7 @@ test('serves no stale read from a partitioned former leader', async () => {
   expect(old.machine.list).toEqual(['new'])
 })
 
-test('grows from one to three voters through learners and snapshots', async () => {
+test('a Raft cluster grows from one to three voters by promoting learners', async () => {
   members = new Members()
   await members.found([1])
   const { driver } = members.get(1)
@@ -225,7 +225,7 @@ test('grows from one to three voters through learners and snapshots', async () =
   await members.get(2).driver.propose(cmd('without the founder'))
 })
 
-test('sends a snapshot with client sessions to a member behind the compacted log', async () => {
+test('sends a snapshot to a Raft member that needs entries that were already compacted', async () => {
   members = new Members({ snapshotEntries: 50, trailingEntries: 10 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -285,7 +285,7 @@ test('retains all commands when every member crashes and restarts', async () => 
   await agree([1, 2, 3], list)
 })
 
-test('applies several membership changes through a temporary joint configuration', async () => {
+test('applies several Raft membership changes at once with joint consensus', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -343,7 +343,7 @@ test('transfers leadership to the requested member', async () => {
   await expect(leader.driver.transferLeadership(2)).rejects.toMatchObject({ code: 'not_leader' })
 })
 
-test('rejects an oversized command, and all calls after the driver is closed', async () => {
+test('the Raft driver rejects oversized commands, and rejects all calls after close()', async () => {
   members = new Members({ maxCommandBytes: 100 })
   await members.found([1])
   const { driver } = members.get(1)
@@ -353,7 +353,7 @@ test('rejects an oversized command, and all calls after the driver is closed', a
   await expect(driver.barrier()).rejects.toMatchObject({ code: 'stopped' })
 })
 
-test('rejects commands as busy until the uncommitted backlog clears', async () => {
+test('rejects Raft commands with "busy" while too much data is uncommitted', async () => {
   members = new Members({ maxUncommittedBytes: 10_000 })
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -422,7 +422,7 @@ test('reports a corrupt snapshot at startup before using its data', async () => 
   await expect(members.start(1, store)).rejects.toMatchObject({ code: 'corrupt' })
 })
 
-test('persists the commit of a membership change even when no write follows', async () => {
+test('a Raft membership change stays committed after a power failure', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()

@@ -43,7 +43,7 @@ test('deduplicates forwarded messages across reordering and sender restarts', ()
   expect(first(11, 1)).toBe(false)
 })
 
-test('drops a forwarded message that arrives after 64 newer ones', () => {
+test('drops a forwarded Raft message that arrives after 64 newer messages', () => {
   const arrivals = new Arrivals()
   for (let n = 2; n <= 65; n++) expect(arrivals.first(message(7, 10, n))).toBe(true)
   expect(arrivals.first(message(7, 10, 1))).toBe(false)

@@ -70,7 +70,7 @@ async function timeOut(): Promise<void> {
 
 const certain = { certain: true, busy: false }
 
-test('fails a command with no_leader when no leader accepted it', async () => {
+test('reports "no_leader" when no leader accepted a Raft command', async () => {
   const outcome = propose()
   refuse(certain)
   leader = 0
@@ -78,14 +78,14 @@ test('fails a command with no_leader when no leader accepted it', async () => {
   expect(outcome.code).toBe('no_leader')
 })
 
-test('fails a command with timeout after an uncertain rejection', async () => {
+test('reports "timeout" when a rejected Raft command may still have run', async () => {
   const outcome = propose()
   refuse({ certain: false, busy: false })
   await timeOut()
   expect(outcome.code).toBe('timeout')
 })
 
-test('ignores the rejection of an earlier send after a command is resent', async () => {
+test('ignores a late rejection of the first attempt after a Raft command is retried', async () => {
   const outcome = propose()
   const message = forwarded.length
   refuse(certain)
@@ -97,7 +97,7 @@ test('ignores the rejection of an earlier send after a command is resent', async
   expect(outcome.code).toBe('timeout')
 })
 
-test('ignores a late rejection of a command that is now in the local log', async () => {
+test('ignores a late rejection of a command that is already in the local Raft log', async () => {
   const outcome = propose()
   refuse(certain)
   leader = 1
@@ -108,7 +108,7 @@ test('ignores a late rejection of a command that is now in the local log', async
   expect(outcome.code).toBe('timeout')
 })
 
-test('treats a rejection as uncertain when an earlier send got no response', async () => {
+test('reports "timeout" if a Raft command gets no reply and its retry is rejected', async () => {
   const outcome = propose()
   now += 200
   proposals.tick()

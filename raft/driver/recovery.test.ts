@@ -62,7 +62,7 @@ describe('recovery after the loss of quorum', () => {
     expect(end).toMatchObject({ index: 7, term: 3, commit: 4, conf: { voters: [1], learners: [7] } })
   })
 
-  it('starts a new single-member group from a given state and index', async () => {
+  it('starts a new single-node Raft cluster from recovered data', async () => {
     const store = new MemoryStore(EMPTY_CONF)
     const at = { index: 1000, term: 4, conf: { ...EMPTY_CONF, voters: [9] } }
     await beginWith(store, at, () => image(['a', 'b']))

@@ -38,7 +38,7 @@ const append = (to: number, commit: number, entries = 0): AppendMessage => ({
   })),
 })
 
-test('briefly delays an append that only updates the commit index', () => {
+test('briefly delays a Raft message that only updates the commit index', () => {
   const { sender, sent, pass, waits } = manualSender()
   sender.send([append(2, 5), append(3, 5)])
   expect(sent).toEqual([])
@@ -47,7 +47,7 @@ test('briefly delays an append that only updates the commit index', () => {
   expect(waits()).toBe(false)
 })
 
-test('drops a delayed commit update when new entries go to the same follower', () => {
+test('sends no separate Raft commit message when new entries go to the same follower', () => {
   const { sender, sent, pass } = manualSender()
   sender.send([append(2, 5), append(3, 5)])
   sender.send([append(2, 5, 1)])
@@ -56,7 +56,7 @@ test('drops a delayed commit update when new entries go to the same follower', (
   expect(sent).toEqual([append(2, 5, 1), append(3, 5)])
 })
 
-test('sends a commit update immediately to a follower with a waiting client', () => {
+test('sends the Raft commit index immediately to a follower whose client is waiting', () => {
   const { sender, sent } = manualSender()
   sender.awaits(3, 6)
   sender.send([append(2, 5, 1), append(3, 5, 1)])
@@ -66,7 +66,7 @@ test('sends a commit update immediately to a follower with a waiting client', ()
   expect(sent.slice(3), 'no client waits for later commits').toEqual([])
 })
 
-test('sends a delayed commit update before a read index reply', () => {
+test("sends the latest Raft commit index before answering a follower's read request", () => {
   const { sender, sent } = manualSender()
   const reply: Message = { type: 'readIndexReply', from: 1, to: 2, term: 2, id: 'r', index: 5 }
   sender.send([append(2, 5), append(3, 5)])
@@ -82,7 +82,7 @@ test('sends heartbeats and entries immediately, but never to the local member', 
   expect(waits()).toBe(false)
 })
 
-test('flushes delayed commit updates when the sender is released', () => {
+test('sends all delayed Raft commit messages when release() is called', () => {
   const { sender, sent, waits } = manualSender()
   sender.send([append(2, 5)])
   sender.release()

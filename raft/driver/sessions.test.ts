@@ -22,7 +22,7 @@ test('returns the cached result of a duplicate command without running it again'
   expect(ran).toEqual(['c1', 'c2'])
 })
 
-test('discards results that the client no longer awaits, and skips stale commands', () => {
+test("discards a Raft client's old results, and does not run its old commands again", () => {
   ran = []
   const s = new Sessions()
   s.apply(register(1), run)
@@ -34,7 +34,7 @@ test('discards results that the client no longer awaits, and skips stale command
   expect(ran).toEqual(['c1', 'c4'])
 })
 
-test('evicts the least recently used client session and rejects its commands as expired', () => {
+test('expires the least recently used Raft client session at the session limit', () => {
   ran = []
   const s = new Sessions()
   for (let i = 1; i <= MAX_SESSIONS; i++) s.apply(register(i), run)

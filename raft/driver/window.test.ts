@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Rng } from '../testing/rng.ts'
 import { Window } from './window.ts'
 
-test('numbers window items sequentially and tracks the lowest remaining number', () => {
+test('a sliding window numbers its items in order and tracks the oldest item', () => {
   const w = new Window<string>(7)
   expect([w.first, w.next, w.size]).toEqual([7, 7, 0])
   expect(['a', 'b', 'c'].map((s) => w.add(s))).toEqual([7, 8, 9])
@@ -13,7 +13,7 @@ test('numbers window items sequentially and tracks the lowest remaining number',
   expect([w.first, w.next, w.size, w.get(9)]).toEqual([9, 10, 1, 'c'])
 })
 
-test('Window behaves like a Map under random additions and removals', () => {
+test('a sliding window holds the same items as a Map after random additions and removals', () => {
   const rng = new Rng(1)
   const w = new Window<number>(1)
   const map = new Map<number, number>()

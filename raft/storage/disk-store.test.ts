@@ -106,7 +106,7 @@ describe('persistence of the Raft store', () => {
     expect([j.firstIndex(), j.lastIndex(), j.term(0)]).toEqual([1, 0, 0])
   })
 
-  test('persists entries, hard state and a truncation in the middle of a batch', async () => {
+  test('restores the Raft term, vote and partly overwritten log after a restart', async () => {
     const s = await create()
     await s.append(range(2, 5), { term: 1, vote: 7, commit: 1 }, true)
     await s.append(range(6, 9), undefined, true)
@@ -279,7 +279,7 @@ describe('persistence of the Raft store', () => {
 })
 
 describe('validation of the Raft store', () => {
-  test('refuses to open a missing or foreign Raft store, or to create one twice', async () => {
+  test('refuses to open a Raft store that is missing or belongs to another node or cluster', async () => {
     await expect(DiskStore.open(levelDisk(dir), me)).rejects.toMatchObject({ code: 'missing' })
     await create()
     await close()

@@ -61,7 +61,7 @@ describe("the console's API client", () => {
     expect(requests).toHaveLength(1)
   })
 
-  test('falls back to a local read without a leader and marks the result as stale', async () => {
+  test("reads the agent's local data, marked as stale, when the cluster has no leader", async () => {
     const { api, requests } = apiOver(() => problem('no_leader'), page)
     await expect(api.read('nodes.list', { query: { page_size: 5 } })).resolves.toMatchObject({ old: true })
     expect(requests[1]?.path).toContain('page_size=5&consistency=local')

@@ -62,7 +62,7 @@ describe('watch events', () => {
     })
   })
 
-  test('drops deleted objects after a new list, but preserves live usage', () => {
+  test('reloading the cluster state removes deleted experiments and retains node usage', () => {
     const updated = applied(before, [
       {
         kind: 'usage',

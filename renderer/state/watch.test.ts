@@ -59,7 +59,7 @@ describe('the watch stream', () => {
     expect(seen.changes).toBe(4)
   })
 
-  test('lists again when the watch version has expired', async () => {
+  test('reloads all objects when a watch stream is too old to resume', async () => {
     const seen = await run([[modified('11'), new ProblemError('watch_expired')], []], [10, 500])
     expect(seen.opened).toEqual([10, 500])
     expect(seen.listed).toBe(2)

@@ -48,7 +48,7 @@ test('aligns curves on one axis, with gaps for NaN but not for missing steps', (
   expect(valueAt(curves[0]!, undefined)).toBe(40)
 })
 
-test('widens a near-zero axis range and drops out-of-range timestamps', () => {
+test('widens a chart axis for nearly equal values, and drops invalid timestamps', () => {
   const [low, high] = withRoom(null, 1, 1 + Number.EPSILON)
   expect(low + (high - low) / 100).toBeGreaterThan(low)
   expect(

@@ -68,7 +68,7 @@ describe('start-agent', () => {
     expect((await start()).out).toMatch(/^1\.11\.0 /)
   })
 
-  it('rolls back an agent version that exits three times during its trial', async () => {
+  it('rolls back an upgrade when the new agent exits three times during startup', async () => {
     await putVersion(inVersions('1.10.0'), '1.10.0', 'exit 0')
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exit 1')
     await onTrial('2.0.0', '1.10.0')
@@ -82,7 +82,7 @@ describe('start-agent', () => {
     expect([await textOf('trial'), await textOf('starts')]).toEqual([undefined, undefined])
   })
 
-  it('exits with 1 when a trial version fails, and forwards SIGTERM to it', async () => {
+  it('start-agent forwards SIGTERM to a newly upgraded agent, and exits with 1 if it fails', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exit 2')
     await onTrial('2.0.0')
     expect((await start()).code).toBe(1)
@@ -94,7 +94,7 @@ describe('start-agent', () => {
     expect((await start()).code).toBe(5)
   })
 
-  it('kills the trial version when start-agent is killed', async () => {
+  it('kills a newly upgraded agent when the start-agent script is killed', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'echo $$ >$data/pid; kill -9 $PPID; exec sleep 600')
     await onTrial('2.0.0')
     await start()
@@ -102,7 +102,7 @@ describe('start-agent', () => {
     await expect.poll(() => existsSync(`/proc/${pid}`)).toBe(false)
   })
 
-  it('stops and rolls back an agent version that does not catch up in time', async () => {
+  it('rolls back an upgrade when the new agent does not sync with the cluster in time', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exec sleep 600')
     await onTrial('2.0.0')
     await start({ SUBMARINE_TRIAL_SECONDS: '1' })

@@ -39,7 +39,7 @@ async function follower(testLab: Lab): Promise<Agent> {
 }
 
 describe('tasks on an unreachable node', () => {
-  it('holds the tasks of an unreachable node until confirm-down, then fails or retries them', async () => {
+  it('fails or retries the tasks of an unreachable node only after `node confirm-down`', async () => {
     const testLab = (lab = await Lab.start())
     const lostAgent = await follower(testLab)
     const once = await submitTo(testLab, lostAgent, endless('once'))
@@ -69,7 +69,7 @@ describe('tasks on an unreachable node', () => {
   })
 
   it.each(['follower', 'leader'])(
-    'reschedules a replace-now task immediately when its node, the %s, dies',
+    'reschedules a task with the loss policy "replace-now" when its node (the %s) dies',
     async (role) => {
       const testLab = (lab = await Lab.start())
       const lostAgent = role === 'leader' ? await testLab.leader() : await follower(testLab)
@@ -90,7 +90,7 @@ describe('tasks on an unreachable node', () => {
 })
 
 describe('task leases', () => {
-  it('kills only leased tasks on an isolated node, and restarts them when the quorum returns', async () => {
+  it('a node without a quorum kills tasks with the loss policy "lease", but not "hold"', async () => {
     const testLab = (lab = await Lab.start())
     const isolated = await follower(testLab)
     const leased = await submitTo(testLab, isolated, endless('leased', { loss_policy: 'lease 10 s' }))
@@ -109,7 +109,7 @@ describe('task leases', () => {
     expect((await testLab.get(held)).tasks[0]).toMatchObject({ state: 'Running', attempt: 1 })
   })
 
-  it("kills a dead agent's leased task before it restarts on another node (real timers)", async () => {
+  it('kills a task whose lease expired before retrying it on another node (real timers)', async () => {
     const testLab = (lab = await Lab.start({ env: { SUBMARINE_TEST_TIME_SCALE: '1' } }))
     const dead = await follower(testLab)
     const id = await submitTo(testLab, dead, endless('leased', { loss_policy: 'lease 10 s' }))

@@ -89,7 +89,7 @@ describe('node removal', () => {
     expect(Object.keys(await roles(testLab))).toHaveLength(2)
   })
 
-  it('fails the tasks, stops the agent and rejects the certificate of a force-removed node', async () => {
+  it('attack: a force-removed node loses its tasks, stops, and has its certificate rejected', async () => {
     const testLab = (lab = await Lab.start({ agents: 4 }))
     const { id } = await testLab.submit(endless('lost'))
     const running = await testLab.until(id, ({ state }) => state === 'Running')
@@ -237,7 +237,7 @@ describe('voters', () => {
     await testLab.client(next).call('joinTokens.create', {})
   })
 
-  it('swaps the roles of a learner and a voter that has been unreachable for too long', async () => {
+  it('replaces a Raft voter that stays unreachable with a non-voting node', async () => {
     const testLab = (lab = await Lab.start({ agents: 4, args: ['--replace-voter-after', '3s'] }))
     const before = await roles(testLab)
     const leader = await testLab.leader()

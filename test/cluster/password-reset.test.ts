@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { createClient } from '../../contract/index.ts'
 import { Lab, password } from './lab.ts'
 
-it('lets root on a node reset the password of the only admin, once, with an audit record', async () => {
+it('lets root on a node reset the admin password', async () => {
   const lab = await Lab.start({ agents: 2 })
   onTestFinished(() => lab.stop())
   const learner = lab.agents[1]!

@@ -29,7 +29,7 @@ describe('the Python SDK', needs.python, () => {
   const runsOf = async (project: string) =>
     (await lab.client().call('runs.search', { body: { projects: [project] } })).items
 
-  test('sweeps a template, and retries a pipeline whose steps share files', async () => {
+  test('runs a sweep from a template and retries a failed pipeline with the Python SDK', async () => {
     await python(`
       small = {"resources": "cpu=0.1, memory=64Mi"}
       command = ["python3", "-c", "import submarine; submarine.log_metric('loss', {{x}})"]
@@ -44,7 +44,7 @@ describe('the Python SDK', needs.python, () => {
       assert pipeline.retry().wait_for_finish() == "Succeeded"`)
   })
 
-  test('logs to one run without start_run, and sends everything at exit', async () => {
+  test('the Python SDK creates a run automatically and sends all metrics before exit', async () => {
     const { stderr } = await python(`
       import argparse, atexit
       atexit.register(submarine.log_metric, "late", 1)

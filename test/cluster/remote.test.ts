@@ -51,7 +51,7 @@ afterAll(async () => {
   await lab.stop()
 })
 
-test("saves a remote job's log and outputs, and gives the next job inputs, secrets and the API", async () => {
+test("saves a remote job's log and outputs, and lets the next job read the outputs", async () => {
   const id = await run(
     `echo out; printf '1%%\\r100%%\\n' >/dev/stderr; echo weights >模型.pt; head -c 30000000 /dev/zero >$SUBMARINE_OUTPUT/large`,
   )
@@ -113,7 +113,7 @@ test('fails a remote job that is deleted externally, and retains its last synced
   expect(await filesOf(id)).toEqual(['step'])
 })
 
-test('routes requests from every gateway to a remote replica', async () => {
+test('routes requests from every node to an endpoint on a remote cluster', async () => {
   const params = { endpoint: 'echo' }
   const server = `require('http').createServer((a, b) => a.pipe(b)).listen(process.env.PORT, '{host}')`
   const body = { cluster: 'big', command: [process.execPath, '-e', server], min_replicas: 1 }
@@ -128,7 +128,7 @@ test('routes requests from every gateway to a remote replica', async () => {
   await lab.client().call('endpoints.delete', { params })
 })
 
-test('gives a remote job its token when its supervisor changes before it starts', async () => {
+test('a pending remote job still gets its API token after another agent takes over', async () => {
   await writeFile(at('big.hold'), '')
   const id = await submit('echo ${SUBMARINE_TOKEN%%-*}')
   const {
@@ -144,7 +144,7 @@ test('gives a remote job its token when its supervisor changes before it starts'
   expect(await linesOf(id)).toEqual(['task'])
 })
 
-test('runs a remote job once without data loss when its supervisor restarts and then dies', async () => {
+test('runs a remote job once, without data loss, when its agent restarts and then dies', async () => {
   const gate = (name: string) => `until [ -e ${at(name)} ]; do sleep 0.1; done`
   const id = await run(
     `echo run >>${at('runs')}; touch early; seq 1 500; ${gate('a')}; seq 501 1000; ${gate('b')}; seq 1001 1500; touch late`,

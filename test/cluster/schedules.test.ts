@@ -69,7 +69,7 @@ it(
 )
 
 it(
-  'runs a schedule once per tick and delivers every webhook when leaders are killed',
+  'starts each scheduled job once and delivers every webhook when leaders are killed',
   { timeout: 300_000 },
   async () => {
     const [port] = await freePorts(1)

@@ -81,7 +81,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     expect((await cli('ps')).stderr).toContain('Your active endpoints: linear.')
   })
 
-  it('keeps the revision when `serve` is repeated, and does not upload the model as code', async () => {
+  it('repeating `serve` creates a new revision only after a change', async () => {
     const before = await get()
     await ok(serve)
     expect(await get()).toMatchObject({ revision: 1, replicas: before.replicas })
@@ -128,7 +128,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     expect(await predict()).toEqual({ predictions: [60] })
   })
 
-  it('serves the output of an experiment, and a command without a model', async () => {
+  it("`serve` creates an endpoint from an experiment's output or from a plain command", async () => {
     await ok('run --name fit --cpu 0.1 --', `echo '{"weights": [1]}' > $SUBMARINE_OUTPUT/model.json`)
     await ok('serve fit/model.json --name fitted --script serve.py --cpu 0.1')
     await ok('model get fitted')

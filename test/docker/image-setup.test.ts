@@ -130,7 +130,7 @@ describe('image configuration', needs.engine, () => {
   })
 
   test.each(['activate', 'parent'])(
-    'gives a program its grace period when the "%s" entrypoint starts it',
+    'lets a stopped program save its state when the "%s" entrypoint started it',
     async (image) => {
       const { found } = await start(image, { command: sh(saver.scripts[0] ?? ''), env: saver.env })
       const lines = []
@@ -174,7 +174,7 @@ describe('image configuration', needs.engine, () => {
     expect(await run('conda', { command })).toEqual({ lines: ['conda', '/root 20007'], notes: [] })
   })
 
-  test("uses the image's WORKDIR when no code is uploaded, and makes it and VOLUMEs writable", async () => {
+  test("runs in the image's WORKDIR, with writable VOLUMEs, when no code is uploaded", async () => {
     expect(await run('app', { command: sh('sh train.sh && touch /store/db/x'), withoutCode: true })).toEqual({
       lines: ['started', 'trained'],
       notes: [expect.stringMatching(/working directory is \/app\. Files written there are not saved/)],

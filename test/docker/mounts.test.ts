@@ -152,7 +152,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     await site.lab.ended(id)
   })
 
-  it('refuses code that would use up the inodes of the disk', async () => {
+  it('fails a task whose code has too many files for the free inodes on the disk', async () => {
     const link = { type: 'symlink', target: 'x', mode: 0o777, mtime_us: 0, bytes: 0 }
     const lines = Array.from(
       { length: 45_000 },
@@ -172,7 +172,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await output(script, { user: 'root' })).toEqual(['cached'])
   })
 
-  it("does not hide the models that an image has in root's cache", async () => {
+  it('lets a root task read models that the image contains in /root/.cache', async () => {
     await mkdir(at('image/root/.cache/huggingface'), { recursive: true })
     await writeFile(at('image/root/.cache/huggingface/model'), 'baked in\n')
     const { stdout } = await exec('tar', ['-cC', at('image'), 'root'], { encoding: 'buffer' })
@@ -182,7 +182,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await output('cat ~/.cache/huggingface/model', baked)).toEqual(['baked in'])
   })
 
-  it('stops the task that fills the disk through its cache, and no other', async () => {
+  it('stops only the task that fills the disk by writing to ~/.cache', async () => {
     const fill =
       'exec 3> ~/.cache/big; while [ ! -e ~/.cache/go ]; do sleep 0.1; done; i=0; while fallocate -l 200M ~/.cache/big$i; do i=$((i+1)); done; sleep 600'
     const filler = await site.submit('mallory', fill)

@@ -344,7 +344,7 @@ describe('containers on a real engine', needs.engine, () => {
     expect(await runtime.wait(found, never)).toMatchObject({ exitCode: 137, oomKilled: true, failure: null })
   })
 
-  test('creates one Docker network for concurrent first tasks, and removes a duplicate', async () => {
+  test('creates only one Docker network when several tasks start at the same time', async () => {
     const fresh = { cluster: 'cluster-1', node: 'node-7' }
     const runtime = newRuntime(fresh)
     const start = (attempt: number) => runtime.start(launch('true', { attempt }))
@@ -365,7 +365,7 @@ describe('containers on a real engine', needs.engine, () => {
     return modes.map((mode) => /^container:(\w+)$/.exec(mode ?? '')?.[1])
   }
 
-  test('lends a pooled network to one task at a time, and never to root or gang tasks', async () => {
+  test('reuses a network namespace for one task at a time, never for root or gang tasks', async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     const first = await runtime.start(launch('sleep 600'))
@@ -388,7 +388,7 @@ describe('containers on a real engine', needs.engine, () => {
     expect(await holdersOf(...isolated)).toEqual([undefined, undefined])
   })
 
-  test("clears old sockets and keeps the agent's hosts entry when a task reuses a network", async () => {
+  test('a reused network namespace contains no sockets from the previous task', async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     const seen = 'cat /etc/hosts /proc/net/tcp'
@@ -408,7 +408,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     expect(output).not.toContain(':1F40')
   })
 
-  test('starts a task even when the containers of the network pool were killed', async () => {
+  test('starts a task even after the containers with spare network namespaces were killed', async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     for (const { Id } of await engine.docker.listContainers({ all: true }))
@@ -418,7 +418,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     expect(await holdersOf(found)).toEqual([undefined])
   })
 
-  test('adopts the network pool after an agent restart, and removes unused entries on close', async () => {
+  test('reuses spare network namespaces after an agent restart, and removes them on exit', async () => {
     const containers = () => engine.docker.listContainers({ all: true })
     await newRuntime().prepare()
     const [holder] = await containers()
@@ -477,7 +477,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     await runtime.stop(found, 1)
   })
 
-  test('lets the watchdog stop only containers with expired leases when no agent runs', async () => {
+  test('the watchdog stops only containers whose lease expired while the agent is down', async () => {
     const runtime = newRuntime()
     const [leased, held] = [
       await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait')),

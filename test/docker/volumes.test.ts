@@ -55,7 +55,7 @@ describe('volumes', needs.engine, () => {
       name.includes(`.${volume}.`),
     )
 
-  it('reuses a volume on its node, moves it with symlinks and modes, and frees it on deletion', async () => {
+  it('moves a volume to the node of the next task, preserving symlinks and file modes', async () => {
     await cli('volume', 'set', 'data', '--size', '100Mi')
     const volumes = ['data:/data']
     await run('cd /data; mkdir empty; mkfifo pipe; umask 027; echo one > run; ln -s run latest', {
@@ -114,7 +114,7 @@ describe('volumes', needs.engine, () => {
     await until('small', ({ state, used_bytes }) => state === 'idle' && used_bytes < 100_000)
   })
 
-  it("restores a lost node's volume from the last sync, and saves newer files as a conflict", async () => {
+  it('restores a volume from its last synced copy after its node is lost', async () => {
     await cli('volume', 'set', 'work')
     const command = 'cat /project/step && exit; echo synced > /project/step; sleep 600'
     const spec = {

@@ -102,7 +102,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     return { id, spec, log }
   }
 
-  it('creates a storage, refuses wrong credentials, and logs in', async () => {
+  it('adds an S3 storage in the console, and accepts only valid credentials', async () => {
     visit.expect(/status of 424/)
     await visit.goto('/storages?do=new')
     await fill({ Name: 'lab', URL: s3.url })

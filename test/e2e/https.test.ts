@@ -69,7 +69,7 @@ describe('the console over HTTPS', allOf(needs.chromium, needs.certutil), () => 
     expect(permissive.faults).toEqual([])
   })
 
-  it("shows the command that installs the CLI, pinned to the agent's key", async () => {
+  it("shows a CLI install command that verifies the agent's public key", async () => {
     const opened = await visit(await browserOf(caFile), { token: lab.token })
     await opened.goto('/')
     await opened.page.getByRole('button', { name: 'Install CLI' }).click()

@@ -85,7 +85,7 @@ describe('serving in the console', needs.chromium, () => {
     await shows('first')
   })
 
-  it('adds a runtime, and deploys the model with it', async () => {
+  it('adds a serving runtime in the console and deploys a model with that runtime', async () => {
     await visit.goto('/endpoints')
     await shows('submarine serve')
     await click('Edit container')

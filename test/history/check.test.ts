@@ -155,7 +155,7 @@ describe('the linearizability checker', () => {
     ])
   })
 
-  test('returns "unknown" when the search reaches its step or memory limit', () => {
+  test('the linearizability checker returns "unknown" at its step or memory limit', () => {
     const writes = Array.from({ length: 12 }, (_, at) => `c${at}: |put ${at}${' '.repeat(20)}|`)
     const history = diagram([...writes, `r: ${' '.repeat(40)}|get 99|`].join('\n'))
     expect(checkLinearizable(history, model).verdict).toBe('violation')
@@ -177,7 +177,7 @@ describe('the linearizability checker', () => {
     expect(of({ call: Number.NaN })).toThrow(RangeError)
   })
 
-  test('checks a history with 60 unanswered writes within its limits', () => {
+  test('the linearizability checker handles 60 writes that got no response', () => {
     const lost = Array.from({ length: 60 }, (_, at) => `l${at}: ${' '.repeat(at % 7)}|put l${at} ...`)
     const versions = (last: number) => `
       a:        |put 1 v5|  |put 2 v9|   |get 2 v9|  |put 3 v40|
@@ -190,7 +190,7 @@ describe('the linearizability checker', () => {
     expect(verdict([...lost, seen.replace(/l7.$/, 'l9|')].join('\n'))).toBe('ok')
   })
 
-  test('checks a history of 20,000 operations from ten clients', () => {
+  test('the linearizability checker handles 20,000 operations from ten clients', () => {
     const history: Operation<unknown, unknown>[] = []
     for (let at = 0; at < 20_000; at++)
       history.push({
@@ -204,7 +204,7 @@ describe('the linearizability checker', () => {
   })
 })
 
-test('accepts only histories in which a GPU has one owner at a time', () => {
+test('the linearizability checker detects a GPU that is allocated to two tasks at once', () => {
   const at = (call: number, end: number, kind: 'claim' | 'release', task: string, done?: boolean) => ({
     client: task,
     input: { kind, gpu: 'GPU-1', task },
@@ -223,7 +223,7 @@ test('accepts only histories in which a GPU has one owner at a time', () => {
   ).toBe('violation')
 })
 
-test('accepts only histories in which each attempt starts once and in order', () => {
+test('the linearizability checker detects a task attempt that starts twice or out of order', () => {
   const at = (call: number, end: number, attempt: number, started?: boolean) => ({
     client: 'n',
     input: { run: 'r', attempt },
@@ -239,7 +239,7 @@ test('accepts only histories in which each attempt starts once and in order', ()
 })
 
 describe('the history recorder', () => {
-  test('records answered and unanswered operations, but omits rejected ones', () => {
+  test('records all operations for the linearizability check, except rejected operations', () => {
     const history = recordHistory<string, number>()
     const one = history.call('a', 'one')
     const two = history.call('b', 'two')

@@ -81,7 +81,7 @@ test('agrees with a brute-force linearizability check on random histories', () =
   expect(Math.min(counts.ok, counts.violation), JSON.stringify(counts)).toBeGreaterThan(500)
 })
 
-test('returns a minimal counterexample that is itself not linearizable', () => {
+test('the linearizability checker returns a minimal example of each violation', () => {
   let seen = 0
   for (let seed = 0; seed < 1000; seed++) {
     const { verdict, counterexample } = checkLinearizable(randomHistory(new Rng(seed)), model)
@@ -97,7 +97,7 @@ test('returns a minimal counterexample that is itself not linearizable', () => {
   expect(seen).toBeGreaterThan(100)
 })
 
-test('remembers visited search states and reports when its memory is full', () => {
+test('the linearizability checker caches visited states up to a memory limit', () => {
   const memo = new Configurations(1024 ** 2)
   const key = new Uint32Array(4)
   const add = (n: number) => {

@@ -65,7 +65,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     await expect(images.ensure(Id.slice(7, 19), { signal: AbortSignal.abort() })).rejects.toThrow('aborted')
   })
 
-  test('manages a task normally when its image forges the network holder label', async () => {
+  test('can stop a task even if its image sets the internal label submarine.holds-network', async () => {
     await site.import(
       site.as('mallory'),
       'mallory/holder:1',
@@ -82,7 +82,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     await eventually('its container is gone', async () => !(await engine.docker.listContainers()).length, 30)
   })
 
-  test('runs network holder containers with limits and a verified image despite a forged tag', async () => {
+  test("does not use a forged image for the agent's internal network containers", async () => {
     await load({ ...site.image('planted'), names: [idleImage] })
     const planted = await engine.docker.getImage(idleImage).inspect()
     const owner = { cluster: 'other', node: 'node-1' }

@@ -105,7 +105,7 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
   })
 
   // OpenSSH does not know these aliases' host key, so the fallback cannot hide a failure.
-  it('logs in with the configured port, user, key, agent and proxy', async () => {
+  it('logs in over SSH with the port, user, key, ssh-agent and proxy from the SSH config', async () => {
     await expect(sshLogin('new')).rejects.toMatchObject({ code: 'host_key_unknown' })
     const host = await sshLogin('new', { hostKey: first.hostKey, agentSocket: at('stale') })
     expect((await host.run('echo $USER $SSH_CONNECTION', { asUser: true })).out).toMatch(/^ops .* 2222\n/)

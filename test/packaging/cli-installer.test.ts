@@ -52,7 +52,7 @@ describe('CLI installation from a cluster', commands('curl'), () => {
     )
   })
 
-  it("aborts the installation when the server's key does not match the pin", async () => {
+  it('aborts the CLI installation when the server has an unexpected public key', async () => {
     const forAnotherKey = line.replace(/sha256\/\/[^']+/, `sha256//${Buffer.alloc(32).toString('base64')}`)
     expect((await laptop.run(forAnotherKey)).out).toContain('does not match pinned public key')
     expect(await readdir(laptop.home)).toEqual([])

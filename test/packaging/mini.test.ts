@@ -126,7 +126,7 @@ describe('mini-submarine', needs.engine, () => {
     await remove()
   })
 
-  it('runs tasks as processes without --privileged', async () => {
+  it("runs tasks as plain processes when the agent's container is not privileged", async () => {
     expect(await start(runCommand.replace('--privileged', ''), /Console/)).toContain('no isolation')
     await sh(`${inside} experiment delete penguins --yes`)
     expect(await runDemo()).toBe('process')

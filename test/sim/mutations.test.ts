@@ -83,7 +83,7 @@ describe('the list of known bugs', () => {
     expect(new Set(mutations.map((m) => m.bug)).size).toBe(mutations.length)
   })
 
-  test('applies and compiles every mutation of raft/', async () => {
+  test('every patch that adds a deliberate Raft bug applies and compiles', async () => {
     const { program } = compile(new Map())
     for (const m of mutations) {
       const changed = await mutate(m)

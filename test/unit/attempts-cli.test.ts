@@ -99,7 +99,7 @@ test('`rerun` changes only the specified limits', async () => {
   })
 })
 
-test('`rerun` refuses resources that the roles would override', async () => {
+test('`rerun` rejects --cpu when the resources are set for each role', async () => {
   const input = 'name: two\ntype: distributed-tf\ncommand: "true"\nroles: { ps: {}, worker: {} }'
   await runCli(['experiment', 'submit', '-f', '-'], { env, input })
   expect((await cli('experiment', 'rerun', 'two', '--cpu', '2')).stderr).toContain('set for each role')

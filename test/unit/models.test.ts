@@ -99,7 +99,7 @@ describe('a local model', () => {
     )
   })
 
-  test('registers ignored weights but no credentials, and uses the README as the model card', async () => {
+  test('registering a model includes weights listed in .gitignore, but not .env files', async () => {
     await writeFiles({
       'm/.gitignore': '*.bin',
       'm/w.bin': 'weights',
@@ -143,7 +143,7 @@ describe('a local model', () => {
     expect(modelOf(state(), 'ana/net')).toBeUndefined()
   })
 
-  test('counts a model against the quota once, before and after its upload is pruned', async () => {
+  test('counts an uploaded model only once against the storage quota', async () => {
     await writeFiles({ 'w.bin': 'x'.repeat(5000) })
     await json('register', 'net', '--from', './w.bin')
     const { uploads, models } = storageParts(state(), 'ana')
@@ -311,7 +311,7 @@ describe('a mounted model', () => {
     await expect(submit(scoped, { models })).rejects.toMatchObject({ code: 'forbidden' })
   })
 
-  test("refuses to delete a mounted model until the job's owner loses access", async () => {
+  test("refuses to delete a model that a job uses, unless the job's owner has lost access", async () => {
     await share('read')
     await submit(ben, { name: 'private-name', models: ['ana/net@2'] })
     expect((await json<Model>('get', 'net')).used_by).toEqual([{ workload: '', name: 'a job of ben' }])

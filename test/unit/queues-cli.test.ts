@@ -193,7 +193,7 @@ describe('CLI confirmations, warnings and hints', () => {
     await cli('node', 'uncordon', 'host-2')
   })
 
-  it('names the default compute cluster', async () => {
+  it('`cluster compute list` shows the default compute cluster', async () => {
     expect((await cli('cluster', 'compute', 'list')).stderr).toBe('Default compute cluster: local\n')
   })
 
@@ -251,7 +251,7 @@ describe('CLI confirmations, warnings and hints', () => {
     await cli('node', 'uncordon', 'host-2')
   })
 
-  it('hints at an unsatisfiable queue constraint and at --share-gpu', async () => {
+  it('prints a hint when a queue constraint or a shared GPU request cannot be satisfied', async () => {
     await cli('cluster', 'queue', 'set', 'far', '--constraint', 'label.pool = a')
     const far = await cli('run', '--no-upload', '--queue', 'far', '--dry-run', '--', 'true')
     expect(far.stderr).toContain('hint: Queue far sets this constraint')

@@ -76,7 +76,7 @@ describe('retention', () => {
     })
   })
 
-  it('expires the oldest data by size after a day, without counting pinned data', async () => {
+  it('deletes the oldest unpinned outputs above the size limit once they are a day old', async () => {
     const ids = ['a', 'b', 'c', 'd']
     for (const [at, id] of ids.entries()) {
       const [task = ''] = world.submit(id, { owner: 'ana' })
@@ -118,9 +118,7 @@ describe('retention', () => {
     expect([await expired('source'), await expired(id)]).toEqual(['logs,metrics,outputs', ''])
   })
 
-  it('retains the step outputs of an active or pinned pipeline, and its pending inputs', async ({
-    onTestFinished,
-  }) => {
+  it('does not delete outputs that a running or pinned pipeline needs', async ({ onTestFinished }) => {
     const runner = new ControllerRunner({
       cluster: world.cluster,
       controllers: [services.flowController],
@@ -154,7 +152,7 @@ describe('retention', () => {
     expect(await expired(first)).toBe('logs,metrics,outputs')
   })
 
-  it('reduces the history of ended runs to the last value, unless they are pinned', async () => {
+  it('retains only the last metric values of old finished runs that are not pinned', async () => {
     const { tracking } = sources
     const points = encodePoints(Array.from({ length: 500 }, (_, step) => [step, step, world.now]))
     finished('exp-a')

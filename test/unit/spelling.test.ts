@@ -56,21 +56,21 @@ function trials(name: string, document = stored(name)?.flow?.document as Documen
 const grid = (name: string, values: string[], runs = '"command": ["echo", "{{x}}"]') =>
   `{"name": "${name}", ${runs}, "sweep": {"algorithm": "grid", "parameters": {"x": [${values.join(', ')}]}}}`
 
-it('passes the choices of a YAML sweep as written, also after a rerun', async () => {
+it('does not reformat the parameter values of a YAML sweep, even after a rerun', async () => {
   await submit(grid('yaml', inYaml))
   expect(trials('yaml')).toEqual(inYaml)
   const { id } = JSON.parse(await cli('experiment rerun yaml --detach -o json')) as { id: string }
   expect(trials(id)).toEqual(inYaml)
 })
 
-it('passes the choices in raw JSON and in flags as written', async () => {
+it('does not reformat sweep parameter values from JSON or CLI options', async () => {
   await post('v2/experiments', grid('json', inJson))
   expect(trials('json')).toEqual(inJson)
   await cli(`sweep --name flags -d --no-upload --algorithm grid -p x=choice:${inYaml.join()} -- echo {{x}}`)
   expect(trials('flags')).toEqual(inYaml)
 })
 
-it('stores the choices of a scheduled sweep as written', async () => {
+it('does not reformat the parameter values of a scheduled sweep', async () => {
   await cli('schedule set nightly --cron @daily -f in.yaml', grid('nightly', inYaml))
   const { experiment } = JSON.parse(await cli('schedule get nightly -o json')) as { experiment: Document }
   expect(trials('nightly', experiment)).toEqual(inYaml)
@@ -90,7 +90,7 @@ it('formats a sampled float with a decimal point', () => {
   expect(trialDocument(sweep, { a: 1e-7, b: 1, c: 1 }).document.command).toBe('echo 1.0e-7 1.0 1')
 })
 
-it('passes arguments and variables as written, also through aliases and top-level roles', async () => {
+it('does not reformat numbers such as 3.10 in arguments and environment variables', async () => {
   await submit(`name: plain
 resources: { cpu: &one 1.0 }
 command: [echo, ${inYaml.join(', ')}]
@@ -112,7 +112,7 @@ it.each(['json', 'yaml'])('passes values as written through the Apache Submarine
   expect(worker(`v1-${type}`)?.env).toEqual({ A: '3.10', B: '\\"1.0' })
 })
 
-it('passes the defaults and values of an exported template as written, and still checks their types', async () => {
+it('does not reformat numbers such as 3.10 when a template is exported and run', async () => {
   const template = `parameters:
   - { name: a, default: 1.0, choices: [0.5, 1.0] }
   - { name: b, type: string, default: 3.10 }
@@ -156,7 +156,7 @@ it('refuses a YAML tag instead of dropping it', async () => {
   )
 })
 
-it('refuses circular and very deep documents', async () => {
+it('rejects a spec with circular YAML aliases or more than 64 levels of nesting', async () => {
   await expect(submit('env: &a [*a, *a]')).rejects.toThrow('not valid YAML')
   await expect(post('v2/experiments', '['.repeat(80) + ']'.repeat(80))).rejects.toThrow('64 levels')
 })

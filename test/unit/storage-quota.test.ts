@@ -91,7 +91,7 @@ describe('storage usage', () => {
 })
 
 describe('the storage quota', () => {
-  it("falls back from a user's storage quota to that of user:*, then to 1 TiB", async () => {
+  it('uses the user\'s storage quota if set, otherwise the "user:*" quota, otherwise 1 TiB', async () => {
     const limit = () => storageOf(served.world.log.state, 'ana').limit
     await cli('admin', 'cluster', 'quota', 'set', 'user:ana', '--gpu', '2')
     expect(limit()).toBe(2 ** 40)
@@ -179,7 +179,7 @@ describe('pruning', () => {
   })
 
   it.each(['live', 'archived'])(
-    'counts pruned code against the quota of the user whose %s experiment uses it',
+    'counts code that its uploader deleted against the quota of the user whose %s job uses it',
     async (where) => {
       const { storage, experiments } = served.services
       finished('rerun', 'ben', 3, await uploadTree(ana, { a: 'code' }))

@@ -132,7 +132,7 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
 describe('host installation', () => {
-  it('creates a cluster on the first host and joins the others before its password is saved', async () => {
+  it('adds hosts to a new cluster without waiting for the user to save the admin password', async () => {
     const hosts = open()
     for (const target of ['lab@a', 'lab@b', 'lab@c']) hosts.add({ target })
     await settle(hosts, 'ready', 'ready', 'ready')
@@ -188,7 +188,7 @@ describe('host installation', () => {
     await settle(hosts, 'done', 'done')
   })
 
-  it('installs a host whose failed check is ignored, even after an app restart', async () => {
+  it('remembers after an app restart that the user ignored a failed host check', async () => {
     double.broken.add('lab@a')
     double.fails.add('lab@a')
     const hosts = open()
@@ -221,7 +221,7 @@ describe('host installation', () => {
     expect(after.list.host('lab@a')?.cluster?.name).toBe('lab-a')
   })
 
-  it('cleans a partial installation, then removes the host or checks it again', async () => {
+  it('cleans up a host after a failed installation', async () => {
     for (const target of ['lab@a', 'lab@b']) double.fails.add(target)
     const hosts = open()
     for (const target of ['lab@a', 'lab@b']) hosts.add({ target })

@@ -20,7 +20,7 @@ test('preserves hidden and unchanged fields when an endpoint is edited', () => {
   })
 })
 
-test('structured values are shown as text, and an emptied field is removed', () => {
+test('the endpoint form shows the command and resources as text, and omits cleared fields', () => {
   const form = formOf(before)
   expect(form).toMatchObject({ command: "serve 'two words'", resources: 'cpu=2, gpu=1, gpu.model=A100' })
   expect(bodyOf({ ...form, command: ' ', image: '' }, before)).toMatchObject({

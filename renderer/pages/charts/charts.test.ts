@@ -26,7 +26,7 @@ const xs = ({ points }: Curve) => points.map(([x]) => x)
 const ys = ({ points }: Curve) => points.map(([, y]) => y)
 
 describe('curves', () => {
-  test('smooths a curve from its first value and shows NaN as a single gap', () => {
+  test('smooths a chart curve and shows a NaN value as a gap', () => {
     const curves = curvesOf([line([0, 1, 2], [4, 'NaN', 1])], 'step', 1, 0.5)
     expect(curves.map(ys)).toEqual([
       [4, null, 1],

@@ -47,7 +47,7 @@ describe('settings comparison', () => {
 })
 
 describe('metrics comparison', () => {
-  test('the best value is the lowest loss or the highest score, unless the user reverses it', () => {
+  test('picks the lowest loss or the highest score as the best result by default', () => {
     const subjects = [
       run({ metrics: { valLoss: metricSummary(3, 1, 2), f1: metricSummary(0.5) } }),
       run({ metrics: { valLoss: { ...metricSummary(3, 2), last: 'NaN' }, f1: metricSummary(0.7) } }),

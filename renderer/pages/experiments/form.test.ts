@@ -138,7 +138,7 @@ describe('conversion between the form and a spec', () => {
     expect(form && toInput({ ...form, gpus: '0' }).resources).toMatchObject({ gpu: 0 })
   })
 
-  test('fills the form from an invalid spec and shows invalid values unchanged', () => {
+  test('fills the experiment form from a spec even if some values are invalid', () => {
     const written = { name: 'a b', envv: 3, resources: { cpu: 'many', gpu: 2 }, tags: ['x'], env: { A: '1' } }
     expect(fromPartial(written)).toEqual({
       ...emptyForm(),

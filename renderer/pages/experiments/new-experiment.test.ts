@@ -27,7 +27,7 @@ test('discards an outdated dry-run result and checks the edited spec', async () 
   expect(form.plan).toBeNull()
 })
 
-test('editing the URL in the YAML drops the pinned upload, and other edits retain it', () => {
+test('discards the previously uploaded code only when the code URL in the YAML changes', () => {
   const form = new NewExperiment({} as Api, {} as Uploads, new Drafts('ana', ''))
   const code = { url: 'https://git.lab/a.git', upload: 'a'.repeat(64), git: { commit: 'c', dirty: false } }
   form.beginWith({ name: 'a', command: 'true', code })

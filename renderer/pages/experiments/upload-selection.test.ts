@@ -142,20 +142,20 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
     await expectSelected(root, expected, { browser: false })
   })
 
-  test('leaves out virtual environments of any name, unless .submarineignore names them', async () => {
+  test('does not upload virtual environments unless .submarineignore includes them with "!"', async () => {
     const root =
       prepare(`files py/pyvenv.cfg py/bin/pip a/gpu/conda-meta/history a/gpu/x env/maze.py test/pyvenv.cfg
       git add py; put .submarineignore '!test/'`)
     await expectSelected(root, ['.submarineignore', 'env/maze.py', 'test/pyvenv.cfg'])
   })
 
-  test('retains the code of a directory that is itself a virtual environment', async () => {
+  test('uploads only the source files when the project root is a virtual environment', async () => {
     await expectSelected(prepare('files pyvenv.cfg bin/pip lib/python3/six.py src/lib/a.py'), [
       'src/lib/a.py',
     ])
   })
 
-  test('uploads only the file that .submarineignore restores from an ignored repository', async () => {
+  test('a "!" rule in .submarineignore includes one file from an ignored git repository', async () => {
     const root = prepare(
       `put .gitignore data/; put .submarineignore '!data/a/b'; git init -q data; files data/a/b data/a/c data/d`,
     )

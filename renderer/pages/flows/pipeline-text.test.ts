@@ -5,7 +5,7 @@ const text =
   'experiment:\n  steps:\n    - name: a # first\n      env: { V: 3.10, A: 007, B: 1.0e-7, C: 12345678901234567891, D: True }\n'
 const graphOf = (yaml: string) => readPipeline(yaml).steps.map(({ name, needs }) => [name, ...needs])
 
-test('adding, linking and removing a step preserves the rest of the text', () => {
+test('adding and then removing a pipeline step leaves the YAML unchanged', () => {
   const added = addStep(text, { name: 'b' })
   const linked = setLink(added, readPipeline(added).steps[0]!, 'b', true)
   expect(graphOf(linked)).toEqual([['a', 'b'], ['b']])

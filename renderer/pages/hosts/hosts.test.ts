@@ -28,7 +28,7 @@ test('does not count a host with a failed check as ready, unless the check is ig
   expect(countHosts({ hosts: ignored })).toMatchObject({ ready: 2, open: 1 })
 })
 
-test('treats a stopped host as partly installed unless it created the cluster', () => {
+test('marks a host as partly installed after a failure, unless the host created the cluster', () => {
   const steps = [{ id: 'member', state: 'failed' }]
   const host = { target: 'lab@a', phase: 'stopped', steps, cluster: null } as unknown as HostView
   const withCluster = { ...host, cluster: { id: 'c1', name: 'lab' } }

@@ -17,7 +17,7 @@ test('sorts pending jobs by queue position, then by submission time', () => {
   expect(pendingOf(all, known).map(({ id }) => id)).toEqual(['new', 'old', 'next'])
 })
 
-test('lists each blocking job once, and only the owner of a hidden one', () => {
+test('lists the jobs that block a pending job, showing only the owner of private jobs', () => {
   const holder = (workload: string, owner: string) => ({
     task: '',
     workload,

@@ -22,7 +22,7 @@ describe('the run table', () => {
       expect(filterOf(filter)).toBe(filter)
   })
 
-  test('the default columns prefer validation results, and only their keys are loaded', () => {
+  test('the runs table shows validation metrics first and omits system metrics by default', () => {
     const fields = defaultFields({ params: ['lr'], metrics: ['system/cpu', 'epoch', 'loss', 'val_loss'] })
     expect(keysFor(fields).filter((key) => !key.startsWith('mlflow.'))).toEqual([
       'val_loss',

@@ -22,7 +22,7 @@ test('previews SVG and HTML as text, and does not preview binary or huge files',
   expect(await preview('a.csv', '')).toEqual({ kind: 'empty' })
 })
 
-test('tables are parsed with their quotes and delimiters', async () => {
+test('previews CSV and TSV files as tables, including quoted values', async () => {
   const table = (...rows: string[][]) => ({ kind: 'table', rows, partial: false })
   expect(await preview('a.csv', 'a,b\r\n"x, ""y""","1\n2"\r\n')).toEqual(
     table(['a', 'b'], ['x, "y"', '1\n2']),

@@ -40,7 +40,7 @@ describe('accessibility of the desktop setup pages', allOf(needs.chromium, needs
     return faults
   }
 
-  it('reaches the host checks with only the keyboard, and without axe violations', { retry: 0 }, async () => {
+  it('the cluster setup pages work with only the keyboard and pass axe checks', { retry: 0 }, async () => {
     const { page } = app
     await page.getByRole('heading', { name: 'Choose a cluster' }).waitFor()
     const faults = await faultsOf('connect')

@@ -74,7 +74,7 @@ describe('desktop integration (Electron double)', needs.chromium, () => {
     await new Shell(app.page).settled('short')
   })
 
-  it('shows its window when it is started a second time', async () => {
+  it('shows the existing window when the desktop app is started a second time', async () => {
     await startAndLogIn()
     const shown = app.told('shown')
     app.person('second-instance')
@@ -98,7 +98,7 @@ describe('desktop integration (Electron double)', needs.chromium, () => {
     await app.gone()
   })
 
-  it('asks before leaving a busy page, and still closes to the tray after a cancelled quit', async () => {
+  it('the desktop app asks for confirmation before leaving a page with unfinished work', async () => {
     app = await DesktopApp.start({ home, env: { XDG_CURRENT_DESKTOP: 'KDE' } })
     const { page } = app
     // Chromium shows a beforeunload prompt only after a user interaction.

@@ -37,7 +37,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     proxy?.stop()
   })
 
-  it('packs a conda kernel with its image, and runs it read-only on every offline host', async () => {
+  it('packs a conda environment and its image, and runs jobs with them on offline hosts', async () => {
     const DOCKER_HOST = `unix://${cluster.hosts.machine('gpu-1').engine.socket}`
     await pack(['-f', outside('science.yml'), '--image', pythonImage, '--to', outside('science.tar')], {
       DOCKER_HOST,
@@ -62,7 +62,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     )
   })
 
-  it("packs a requirements.txt, and adds it to the image's Python offline", async () => {
+  it('packs the packages of a requirements.txt so that an offline job can import them', async () => {
     await requirements('markupsafe\nidna==3.10\n')
     const DOCKER_HOST = `unix://${cluster.hosts.machine('gpu-1').engine.socket}`
     await pack(
@@ -96,7 +96,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     ).toBe('/opt/submarine/kernels/science\n')
   })
 
-  it("builds a project's requirements once on top of its environment, and saves a lock file", async () => {
+  it("installs a project's requirements.txt only once for two jobs in one environment", async () => {
     await setting('--proxy', proxy.url)
     await requirements('python-dateutil==2.9.0.post0\n')
     const before = (await builds()).length
@@ -163,7 +163,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
       })
   })
 
-  it("round-trips Apache Submarine's example environments, and explains a failed build", async () => {
+  it("imports and exports Apache Submarine's example environments without changes", async () => {
     const [whole = '', conda = ''] = ['environment', 'conda-export'].map((name) =>
       path.join(import.meta.dirname, `documents/${name}.yaml`),
     )

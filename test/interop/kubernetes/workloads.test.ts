@@ -121,7 +121,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     await expect.poll(() => cluster.cli('experiment', 'files', 'stopped'), slow).toContain('last')
   })
 
-  it('retries with the outputs of the failed attempt', async () => {
+  it('a retried Kubernetes job can read the outputs of its failed attempt', async () => {
     const script = 'cat /output/checkpoint || { echo epoch $((3 + 4)) >/output/checkpoint; exit 3; }'
     expect(await cluster.cli(...run('retried', script, '--retries', '1'))).toContain('epoch 7')
     expect((await experiment('retried')).tasks).toMatchObject([{ attempt: 2 }])
@@ -164,7 +164,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     ])
   })
 
-  it('serves an endpoint through every gateway', async () => {
+  it('an endpoint on Kubernetes is reachable through every node', async () => {
     await writeFile(path.join(cluster.shared, 'weights.txt'), 'one')
     await cluster.cli('model', 'register', 'app', '--from', path.join(cluster.shared, 'weights.txt'))
     await cluster.cli(

@@ -139,7 +139,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
       }),
   )
 
-  test('limits root on the host network to unprivileged ports, and warns that no rules apply', async () => {
+  test('a root task on the host network cannot connect to NFS from a port below 1024', async () => {
     await expectAnswers(inTask({ user: 'root', network: 'host' }), {
       'read SERVER secure 701': 'EACCES',
       'read SERVER insecure': 'original',
@@ -209,7 +209,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     })
   })
 
-  test("adds IPv4 and IPv6 rules to an older agent's networks, and removes its spare namespaces", async () => {
+  test('adds firewall rules to Docker networks that an older agent version created', async () => {
     await hosts.killAgent('gpu-2')
     const labels = Object.entries((await taskNetwork('gpu-2')).Labels ?? {}).map(
       (pair) => `--label=${pair.join('=')}`,

@@ -139,7 +139,7 @@ describe(
       },
     )
 
-    it("presents the site's certificate on every port, but not to clients that pin the cluster's CA", async () => {
+    it('serves a custom TLS certificate, while clients that trust the cluster CA still work', async () => {
       expect([
         await status('https://alias.example.org:7461/v1/models'),
         await status('https://alias.example.org:17000'),
@@ -151,7 +151,7 @@ describe(
       await expect(logIn(proxy, true)).rejects.toThrow("not signed by this cluster's CA")
     })
 
-    it('sends no saved token to a public server that merely presents the CA certificate', async () => {
+    it('requires a new login instead of sending the saved token to a new proxy address', async () => {
       await expect(site.sh(`$submarine context add ${proxy}; $submarine node list`)).rejects.toThrow(
         'submarine login',
       )
@@ -166,7 +166,7 @@ describe(
       await runCell(await newPage(String(await once(stdout, 'data'))))
     })
 
-    it("opens a notebook behind nginx, and never on the console's port", async () => {
+    it("serves a notebook through nginx on its own subdomain, not on the console's port", async () => {
       await cli('environment', 'settings', '--session-url', 'https://*.nb.example.org')
       const page = await openConsole(`${proxy}/notebooks`)
       const [opened] = await Promise.all([

@@ -76,7 +76,7 @@ describe('models and training on one GPU', needs.engine, () => {
     expect((await turns()).filter((name) => name === 'training')).toHaveLength(1)
   })
 
-  it("gives an idle model's GPU to training, and holds requests or returns 503 meanwhile", async () => {
+  it("delays a model's requests or returns 503 while a training job uses its GPU", async () => {
     for (const name of ['a', 'b']) await cluster.cli('endpoint', 'scale', name, '--yield-busy', '1h')
     await cluster.cli('endpoint', 'scale', 'a', '--hold-timeout', '3s')
     await train('long', 600)

@@ -191,7 +191,7 @@ describe('scripts', outside(!!bin, 'Python and PyPI'), () => {
     }
   })
 
-  it('stays healthy during a prediction, serializes calls and finishes them on SIGTERM', async () => {
+  it('the model server runs one prediction at a time, and finishes it after SIGTERM', async () => {
     const option = await script(
       'calls = []',
       'def predict(_, x):',

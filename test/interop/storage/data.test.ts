@@ -209,7 +209,7 @@ print(psycopg.connect().execute("SELECT current_user").fetchone())`
     expect(await ana.ok(run('native'))).toContain('writer 7\n')
   })
 
-  it('mounts an NFS storage as the container policy allows', async () => {
+  it('mounts an NFS storage only for users that the container policy allows', async () => {
     mkdirSync(at('results'))
     chmodSync(at('results'), 0o777)
     await ana.ok(sh(`touch ${at('results/done')}`, '--storage', 'admin/nfs'))

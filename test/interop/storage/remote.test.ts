@@ -165,7 +165,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await check(s3.url.replace('http', 'https'))).toContain('uses another protocol')
     })
 
-    test('does not connect to loopback, by address or by name', async () => {
+    test('refuses to connect to a storage on localhost or a loopback address', async () => {
       const listener = vi.fn<RequestListener>((_, response) => response.end())
       const url = await serve('127.0.0.1', listener)
       for (const host of ['127.0.0.1', 'localhost', '[::ffff:127.0.0.1]']) {

@@ -163,7 +163,7 @@ describe('tracking in the console', needs.chromium, () => {
     await expect.poll(names).toEqual(['sgd-25'])
   })
 
-  it('compares 50 runs', async () => {
+  it('compares the charts and parameters of 50 runs in the console', async () => {
     await visit.goto('/projects')
     await page.getByRole('cell', { name: '50', exact: true }).waitFor()
     await link('admin/digits').click()

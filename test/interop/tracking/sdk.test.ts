@@ -92,7 +92,7 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
     )
   })
 
-  test('does not trust an agent without its CA', async () => {
+  test("the Python SDK rejects an agent's certificate when no CA is configured", async () => {
     const env = { SUBMARINE_CONFIG: 'none', SUBMARINE_API: api, SUBMARINE_TOKEN: lab.token }
     await start(`${oldest}/bin`, 'submarine.Client().nodes.list()', env).printed(`Cannot verify ${api}`)
   })
@@ -127,7 +127,7 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
     expect(await predict(sklearn!, 'tree', [[1], [0]])).toEqual({ predictions: [9, 4] })
   })
 
-  test("logs tensors, also in a DataLoader's workers, and saves a module that can be served", async () => {
+  test('the Python SDK logs PyTorch tensors and saves PyTorch models', async () => {
     const { stderr } = await start(
       `${torch}/bin`,
       `
@@ -155,7 +155,7 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
     expect(await predict(`${torch}/bin`, 'sum', [[1.5, 2]])).toEqual({ predictions: [3.5] })
   })
 
-  test('fails over when the leader is killed, and stores every point once', async () => {
+  test('the Python SDK stores every metric value exactly once when the leader is killed', async () => {
     const script = start(
       `${oldest}/bin`,
       `

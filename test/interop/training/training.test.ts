@@ -43,7 +43,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
   }
 
   it(
-    'shows progress live, and resumes from the last sync when its node is destroyed',
+    'a training job resumes from its last synced checkpoint after its node is destroyed',
     { timeout: 420_000 },
     async () => {
       const options = ['--loss-policy', 'lease 10s', '--sync-interval', '5s']
@@ -92,7 +92,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
     expect((await readdir(path.join(results, 'checkpoints'))).sort()).toEqual(names)
   })
 
-  it('evaluates the model in a second run, which reads it with --input', async () => {
+  it('a second job reads the trained model with --input and evaluates the model', async () => {
     const options = ['--name', 'evaluate', '--input', 'circle/checkpoints:/model']
     const { code, stdout, stderr } = await runCli(run(options, 'evaluate.py', '/model/model.pt'), {
       env: hosts.env,

@@ -67,7 +67,7 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     await expect(search('-f', secrets)).rejects.toMatchObject({ code: 1 })
   })
 
-  it.concurrent('fails a job whose image the NodeManager ignores', async () => {
+  it.concurrent('fails a job when YARN does not use the requested container image', async () => {
     await expect(site.run('big', 'image', 'echo step 1', '--image', 'no/such-image:1')).rejects.toThrow(
       'big ignored the image',
     )

@@ -166,7 +166,7 @@ describe('attack: the credentials of a removed node', () => {
     expect(answer).toEqual({ refused: 'member 3 is not in the cluster' })
   })
 
-  it('closes all connections of a removed node, even before their hello message', async () => {
+  it('closes all connections of a removed node, including those that sent no data yet', async () => {
     const [stream, idle, peer] = [await speakRaft(), await dial(alpn.raft), await dial(alpn.peer)]
     await scene.messages.first()
     expect((await peerRequest('/blobs/abc'))[0]).toBe(200)

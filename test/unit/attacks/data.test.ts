@@ -36,7 +36,7 @@ describe('attack: a decompression bomb', () => {
     const images = createImages(world.deps(undefined, { maxUpload: 1024 * 1024 }))
     await expect(images.import(admin, Readable.from([bomb]), {})).rejects.toMatchObject({ code: 'too_large' })
   })
-  it("applies the size limit to the sum of an archive's files", async () => {
+  it('rejects an archive whose files together exceed the size limit', async () => {
     const files = { a: Buffer.alloc(600), b: Buffer.alloc(600) }
     const store = (maxBytes: number) =>
       storeArchive(Readable.from([gzipSync(tarOf(files))]), world.blobs, maxBytes)

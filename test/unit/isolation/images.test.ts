@@ -30,7 +30,7 @@ test.each([
   await send(lab.mallory, proposed, own)
 })
 
-test("rejects a member's import under a shared name, even with the original manifest", async () => {
+test('a member cannot overwrite a shared image with an archive that includes the original', async () => {
   await expect(send(lab.mallory, 'lab/vision:12', own, real)).rejects.toMatchObject({ status: 403 })
 })
 
@@ -46,7 +46,7 @@ test('rejects an image index with two manifests for one platform', async () => {
   })
 })
 
-test("pins a digest to its manifest, not to a member's index that contains it", async () => {
+test("resolves a digest to the exact image, not to another user's multi-platform image", async () => {
   const arm = { ...real, architecture: 'arm64' }
   await send(lab.mallory, 'mallory/x:1', own, arm)
   lab.served.world.report('node-2', { arch: 'arm64' })
@@ -57,7 +57,7 @@ test("pins a digest to its manifest, not to a member's index that contains it", 
   expect(spec.roles['worker']).toMatchObject({ image_digest: manifestDigest(arm), image_arch: ['arm64'] })
 })
 
-test("lets team members import team images, but only team admins replace another's", async () => {
+test("lets a team admin, but not a team member, replace a teammate's image", async () => {
   const { world } = lab.served
   const [lead, guest] = [memberOf(lab.served, 'lead'), memberOf(lab.served, 'guest')]
   world.addTeam('vision', { ana: 'member', mallory: 'member', lead: 'admin', guest: 'viewer' })
@@ -91,7 +91,7 @@ test.each([
   await expect(send(memberOf(lab.served, user), name, own)).rejects.toMatchObject({ status: 403 })
 })
 
-test('two members import the same image, and each controls only their own name for it', async () => {
+test("a user cannot delete another user's tag by importing the same image", async () => {
   await send(lab.mallory, 'mallory/torch:2', real)
   await send(lab.ana, 'ana/torch:2', real)
   for (const image of ['ana/torch:2', manifestDigest(real)])

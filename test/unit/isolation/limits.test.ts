@@ -33,7 +33,7 @@ test.each([
   [110, 1024, 413],
   [2, 64, 400],
 ])(
-  'a spec of %d large variables and %d roles is refused before it is expanded',
+  'rejects an oversized spec with %d large environment variables and %d roles',
   async (count, roles, status) => {
     const spec = { env: variables(count), roles: numbered(roles, 'r', {}) }
     await expect(submit(lab.mallory, spec, { dry_run: '1' })).rejects.toMatchObject({ status })
@@ -161,7 +161,7 @@ test('secrets are limited per user', async () => {
   await put(lab.ana, 's0')
 })
 
-test('can-i does not reveal that a private secret exists', async () => {
+test("`can-i` does not reveal that another user's secret exists", async () => {
   await lab.ana.call('secrets.put', { params: { secret: 'token' }, body: { value: 'x' } })
   const body = { action: 'node:read', object: { kind: 'secret', id: 'ana/token' } } as const
   expect(await lab.mallory.call('auth.can_i', { body })).toEqual({ allowed: false })

@@ -43,7 +43,7 @@ describe('an uploaded tree', () => {
     await submit(ana, { code: { upload: tree } })
   })
 
-  test('retains the blobs of an uploaded tree', async () => {
+  test('does not list the files inside an uploaded directory as separate unused uploads', async () => {
     const { tree } = await upload()
     expect(unusedUploads(served.world.log.state, '9999')).toEqual([tree])
   })
@@ -88,7 +88,7 @@ describe('outputs', () => {
       expect((await submit(ana, evaluation)).spec.inputs?.[0]?.experiment).toBe('exp-a')
   })
 
-  test('serves the outputs of the previous sync and reports a conflict for older ones', async () => {
+  test('serves the previous version of an output file, but not older versions', async () => {
     const { artifacts } = served.services
     sync({ model: 'one' })
     const [{ sha256 } = {}] = (await artifacts.list(ana, 'exp-a', { page_size: 10 })).items
@@ -110,7 +110,7 @@ describe('outputs', () => {
   test.each([
     [['node-1'], true],
     [['node-1', 'node-2'], false],
-  ])('retains the last sync only for unreplicated final outputs (nodes %j: %s)', (holders, isRetained) => {
+  ])('retains older outputs until the final ones are replicated (nodes %j: %s)', (holders, isRetained) => {
     const last = sync({ model: 'synced' })
     served.world.finish(task, { artifacts: { ...served.world.keep({ model: 'final' }), holders } })
     expect(served.world.log.state.tasks.get(task)?.artifacts?.previous?.sha256 === last).toBe(isRetained)

@@ -112,7 +112,7 @@ it('returns the expected status for every gateway route and caller', async () =>
   }
 })
 
-it('has a permission row for every gateway route below /v1', () => {
+it('the permission tests cover every OpenAI-compatible route', () => {
   for (const route of Object.values(openAiRoutes))
     expect(Object.keys(expected)).toContainEqual(expect.stringMatching(route))
 })

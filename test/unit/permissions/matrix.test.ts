@@ -128,7 +128,7 @@ describe('permission matrix', () => {
     60_000,
   )
 
-  it('has no permission row for a route that does not exist', () => {
+  it('the permission tests list only routes that exist', () => {
     expect(Object.keys(expected).filter((name) => !Object.hasOwn(routes, name))).toEqual([])
   })
 })
