@@ -37,7 +37,7 @@ describe.each([
   { api: 'MLflow', routes: mlflowRoutes, rows: mlflowRows },
   { api: 'Apache Submarine', routes: submarineRoutes, rows: submarineRows },
 ])('permission matrix of the $api API', ({ api, routes, rows }) => {
-  it('the permission tests cover every route of the Apache Submarine API', () => {
+  it('the permission tests cover every route of the MLflow and Apache Submarine APIs', () => {
     expect(rows.map(([route]) => route).sort()).toEqual(Object.keys(routes).sort())
   })
 
