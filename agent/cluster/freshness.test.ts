@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { Freshness } from './freshness.ts'
 
-it('measures replica age from the start of the newest confirmed read', async () => {
+it("measures the age of a node's state from the newest read that the leader confirmed", async () => {
   let now = 100
   const freshness = new Freshness(
     () => now,
@@ -22,7 +22,7 @@ it('measures replica age from the start of the newest confirmed read', async () 
   expect(freshness.age()).toBe(20)
 })
 
-it("counts a replica as fresh only after it has applied the leader's index", () => {
+it("treats a node's state as up to date only after the node catches up with the leader", () => {
   let [now, applied] = [1_000, 7]
   const freshness = new Freshness(
     () => now,

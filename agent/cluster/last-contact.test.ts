@@ -4,7 +4,7 @@ import { LastContact } from './last-contact.ts'
 const active = { recentActive: true }
 const inactive = { recentActive: false }
 
-it('marks an inactive member as lost, and resets on contact or a leader change', () => {
+it('marks a node as lost after a time without contact, and restarts the timer on contact', () => {
   let now = 0
   const contact = new LastContact(() => now, { lostMs: 2000, lookEveryMs: 500 })
   const poll = (two: typeof active, times = 1) => {

@@ -14,7 +14,7 @@ function start(options: Partial<ChoreOptions<void>>) {
   return { chore, status, warn, work }
 }
 
-it('works on the leader, resets on a follower, and does neither after it stops', async () => {
+it('runs a periodic background task only while the node is the leader', async () => {
   const reset = vi.fn()
   const { chore, status, work } = start({ reset })
   await vi.advanceTimersByTimeAsync(20)
@@ -26,7 +26,7 @@ it('works on the leader, resets on a follower, and does neither after it stops',
   expect(reset).toHaveBeenCalledOnce()
 })
 
-it('starts no run during a slow run or the pause after it', async () => {
+it('waits for a slow background task to finish, and pauses before running the task again', async () => {
   const { work } = start({ spacingMs: (tookMs) => 3 * tookMs })
   work.mockImplementation(() => new Promise((resolve) => setTimeout(resolve, 25)))
   await vi.advanceTimersByTimeAsync(80)
@@ -38,7 +38,7 @@ it('starts no run during a slow run or the pause after it', async () => {
 it.each([
   [false, 2],
   [true, 1],
-])('retries after errors, and with expectsRefusals %s logs %i of them', async (expectsRefusals, warnings) => {
+])('retries failed background work (expectsRefusals %s: %i warnings)', async (expectsRefusals, warnings) => {
   const { warn, work } = start({ expectsRefusals })
   work.mockRejectedValueOnce(new ProblemError('no_leader')).mockRejectedValueOnce(new Error('bug'))
   await vi.advanceTimersByTimeAsync(30)

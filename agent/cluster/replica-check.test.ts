@@ -6,7 +6,7 @@ import { ReplicaCheck, verdictOf } from './replica-check.ts'
 const of = (digests: Record<string, number>) => new Map(Object.entries(digests))
 
 describe('the verdict on replica digests', () => {
-  it('marks a replica that differs from the majority as wrong, even the local one', () => {
+  it('reports a node whose state checksum differs from the majority, even the local node', () => {
     expect(verdictOf(of({ a: 1, b: 1, c: 1 }), 'a')).toEqual({
       right: ['a', 'b', 'c'],
       wrong: [],
@@ -24,20 +24,20 @@ describe('the verdict on replica digests', () => {
     })
   })
 
-  it('is undecided when no majority of replicas has the same digest', () => {
+  it('cannot decide which state is correct when no majority of nodes has the same checksum', () => {
     expect(verdictOf(of({ a: 1, b: 2 }), 'a')).toEqual({ right: ['a'], wrong: ['b'], undecided: true })
     expect(verdictOf(of({ a: 1, b: 2, c: 3 }), 'a')).toMatchObject({ undecided: true })
     expect(verdictOf(of({ a: 1, b: 1, c: 2, d: 2 }), 'a')).toMatchObject({ undecided: true })
   })
 
-  it('accepts a single replica, and is undecided without any digests', () => {
+  it('treats the state of a single node as correct if the node reports a checksum', () => {
     expect(verdictOf(of({ a: 1 }), 'a')).toEqual({ right: ['a'], wrong: [], undecided: false })
     expect(verdictOf(of({}), 'a')).toEqual({ right: [], wrong: [], undecided: true })
   })
 })
 
 describe('the digest history', () => {
-  it('looks up the digest at any retained log index', () => {
+  it('returns the checksum of the cluster state at a recent Raft log index', () => {
     const history = new DigestHistory(10, 100)
     history.push(12, 120)
     expect([9, 10, 11, 12, 99].map((index) => history.at(index))).toEqual([undefined, 100, 100, 120, 120])
@@ -93,7 +93,7 @@ describe("the leader's replica check", () => {
     await close()
   })
 
-  it('reports a diverged follower once, rebuilds it and reports its recovery', async () => {
+  it('reports and rebuilds a follower whose state differs from the majority', async () => {
     const { actions, codes, flags, current, leader, close } = await three([1, 1, 2])
     await leader.check()
     await vi.waitFor(() => expect(actions).toEqual(['node-3 from node-1,node-2']))
@@ -108,7 +108,7 @@ describe("the leader's replica check", () => {
     await close()
   })
 
-  it('transfers leadership from a diverged leader, or rebuilds it if it is the only voter', async () => {
+  it('replaces or rebuilds a leader whose state differs from the majority', async () => {
     const one = await three([2, 1, 1])
     await one.leader.check()
     expect([one.actions, one.flags()]).toEqual([['hand over to node-2,node-3'], ['node-1']])

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { World } from '../api/testing/world.ts'
 import { Roster } from './roster.ts'
 
-it('admits current and future member IDs, and reports a removed member once', async () => {
+it('accepts every node except removed ones, and notifies listeners once of a removal', async () => {
   const world = await World.create(3)
   const roster = new Roster(world.cluster)
   const gone: number[] = []

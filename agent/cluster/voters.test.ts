@@ -46,7 +46,7 @@ describe('voters', () => {
     expect(nextStep(nodes('rrrrr'), conf([1, 2, 3], [4, 5]), 1)).toEqual(change('+4 +5'))
   })
 
-  it('changes no voters during a joint configuration or before any node is registered', () => {
+  it('changes no Raft voters while another change is in progress or no node is registered', () => {
     expect(nextStep(nodes('rr--'), conf([1, 2], [], [1]), 1)).toBeUndefined()
     expect(nextStep([], conf([1]), 1)).toBeUndefined()
   })
@@ -93,7 +93,7 @@ describe('voters', () => {
     expect(nextStep(nodes('-b'), conf([1], [2]), 1)).toBeUndefined()
   })
 
-  it('moves the leadership and the vote away from a node that is shutting down', () => {
+  it('replaces a node that is shutting down as Raft leader and as voter', () => {
     const leaving = (text: string, which: number) =>
       nodes(text).map((each) => (each.member === which ? { ...each, leaving: true } : each))
     expect(nextStep(leaving('rrrr', 1), conf([1, 2, 3], [4]), 1)).toEqual({ handTo: 2 })

@@ -25,7 +25,7 @@ const names = (count: number, prefix = 'exp') =>
   Array.from({ length: count }, (_, at) => `${prefix}-${String(at).padStart(4, '0')}`)
 
 describe('event retention', () => {
-  it('advances the event retention clock once a day, and only on the leader', async () => {
+  it('only the leader records the start of a new day for event retention, once per day', async () => {
     const now = () => Date.parse(world.log.events.at(-1)?.at ?? '')
     const one = startArchivist({ cluster: world.cluster, now, log: { warn: () => undefined } })
     world.log.setLeader('node-2')
@@ -69,7 +69,7 @@ describe('upload cleanup', () => {
     return [...world.log.state.blobs.keys()].toSorted()
   }
 
-  it('deletes an upload after one unused day, unless a live or archived job refers to it', async () => {
+  it('deletes an upload after one day if no current or archived job uses the upload', async () => {
     for (const sha256 of ['archived', 'live', 'unused']) upload(sha256)
     submit('old', 'archived')
     world.run('old')

@@ -70,7 +70,7 @@ function report(id: string, fields: Partial<TaskReport>): void {
   propose({ type: 'task.report', task, attempt, node: node!, state: 'Running', ...fields })
 }
 
-test('bills a remote job for its resources, but allocates none on its supervisor node', async () => {
+test('bills a job on a remote cluster, but allocates no local resources for the job', async () => {
   propose({ type: 'prices.put', change: { gpu: 3600 } })
   propose({ type: 'quota.put', subject: 'user:ana', change: { guaranteed_gpu: 1 } })
   const { id } = await submit({ nodes: 2, command: 'torchrun x.py', resources: 'cpu=64, gpu=8' })
@@ -123,7 +123,7 @@ test.each<[string, () => unknown]>([
 test.each([
   [{ survivor: 'node-2' }, 'c-1', ['task.adopt']],
   [{}, 'c-2', []],
-])('adopts remote jobs after a recovery, but not after a restore (%j)', async (how, owner, steps) => {
+])('manages remote jobs after a recovery, but not after a backup restore (%j)', async (how, owner, steps) => {
   await submit()
   reconcile()
   const at = new Date(world.now).toISOString()
@@ -148,7 +148,7 @@ test('applies quotas to remote jobs in priority order, also in a dry run', async
   expect((await submit({}, true)).plan?.reason?.code).toBe('over_quota')
 })
 
-test('limits the parallel tasks of a remote array job, and frees a slot during back-off', async () => {
+test('starts the next task of a remote array job while a failed task waits for its retry', async () => {
   const { id } = await submit({ array: '1-2%1', retries: 1 })
   const states = () => (reconcile(), tasks(id).map(({ state }) => state))
   expect(states()).toEqual(['Starting', 'Queued'])
@@ -159,7 +159,7 @@ test('limits the parallel tasks of a remote array job, and frees a slot during b
   expect(due(Date.parse(tasks(id)[0]!.not_before!))).toMatchObject([{ placements: [{ attempt: 2 }] }])
 })
 
-test('limits tasks per remote cluster, and lets no small job overtake a large one', async () => {
+test("queues jobs in priority order when they exceed a remote cluster's task limit", async () => {
   await submit({ priority: 'high' })
   const all = [
     await submit(workers(limits.remoteTasks)),
@@ -223,7 +223,7 @@ test('pipeline steps inherit the cluster', async () => {
   await check('big')
 })
 
-test('a remote session has no home volume, and waits for its kernels to build locally', async () => {
+test('a notebook on a remote cluster waits until its environment is built locally', async () => {
   const start = (cluster: string) =>
     services.sessions.create(ana, SessionInput.parse({ cluster, environment }))
   await expect(start('hadoop')).rejects.toMatchObject({ errors: [{ pointer: '/cluster' }] })

@@ -55,7 +55,7 @@ test('runs no controller on a follower, and reconciles all objects after re-elec
   expect(ids().slice(2).sort()).toEqual(['admin', 'ana'])
 })
 
-test('retries a refused command with back-off, and still proposes the others', async () => {
+test("retries a controller's rejected command without blocking its other commands", async () => {
   const ids = startWith(() => ({
     commands: [
       { type: 'workload.stop', id: 'missing' },
@@ -100,7 +100,7 @@ test('the drain controller evicts tasks at the deadline, and not before', async 
   expect(eviction()).toMatchObject({ cause: 'drained' })
 })
 
-test('runs one controller effect per object at a time, without delaying other objects', async () => {
+test('runs one controller action per object at a time, without delaying other objects', async () => {
   const slow = Promise.withResolvers<void>()
   const ids = startWith(() => ({ effect: () => slow.promise }))
   await vi.advanceTimersByTimeAsync(0)

@@ -3,7 +3,7 @@ import { awaitTurn } from './event-loop.ts'
 
 const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15)
 
-it('runs timers between slow steps that became ready together', async () => {
+it('lets timers fire between operations that block the event loop', async () => {
   const order: string[] = []
   const step = async () => {
     await awaitTurn('ana')
@@ -16,7 +16,7 @@ it('runs timers between slow steps that became ready together', async () => {
   expect(order.join(' ')).toBe('step timer step timer step timer')
 })
 
-it("runs a user's step before the backlog of another user", async () => {
+it('does not make one user wait for all queued operations of another user', async () => {
   const order: string[] = []
   const step = (user: string) =>
     awaitTurn(user)

@@ -83,7 +83,7 @@ describe('requests', () => {
     })
   })
 
-  it('answers one pipelined request in order, but disconnects a client that pipelines many', async () => {
+  it('answers two pipelined HTTP requests in order, but disconnects a client that sends 50', async () => {
     await rig.replica('ana/chat')
     const two = rig.open(`GET ${url}/1`)
     two.socket.write(rig.head(`GET ${url}/2`))
@@ -291,7 +291,7 @@ describe('access', () => {
     expect([(await rig.fetch(url, { as: key })).status, barrier.mock.calls.length]).toEqual([200, 1])
   })
 
-  it('batches the Raft read barriers for a flood of invalid API keys', async () => {
+  it('limits queries to the leader when many requests have invalid API keys', async () => {
     const barrier = vi.spyOn(rig.world.cluster, 'barrier')
     const began = performance.now()
     await Promise.all(Array.from({ length: 50 }, (_, at) => rig.fetch(url, { as: `wrong-${at}` })))

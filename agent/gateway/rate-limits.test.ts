@@ -45,7 +45,7 @@ it('rejects requests until a user is back under the tokens-per-minute limit', ()
   expect(wait('ana', 'ben')).toBe(0)
 })
 
-it('blocks a user for at most an hour, per endpoint owner, after a huge token count', () => {
+it('blocks a user who far exceeds the LLM token rate limit for at most an hour', () => {
   const { rates, wait } = limited({ tokens_per_minute: 600 })
   rates.charge('ana/eve', 20_000_000)
   expect([wait('ana', 'eve'), wait('ana', 'ben'), wait('ana')]).toEqual([3541, 0, 0])

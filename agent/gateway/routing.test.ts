@@ -91,7 +91,7 @@ describe('routing', () => {
     await expect.poll(() => old.sockets.size, soon).toBe(0)
   })
 
-  it('fails over when a replica refuses the connection, and avoids it for a while', async () => {
+  it('routes requests to another replica for a while when one refuses the connection', async () => {
     const advance = manualClock()
     const [dead] = [await rig.replica('ana/chat'), await rig.replica('ana/chat')]
     dead.server.close()
@@ -104,7 +104,7 @@ describe('routing', () => {
     expect(attempts()).toBe(2)
   })
 
-  it('retries a request only if its reused connection closes immediately', async () => {
+  it('retries a request on a closed keep-alive connection only if the failure is immediate', async () => {
     const advance = manualClock()
     const used = new WeakSet()
     const replica = await rig.replica('ana/chat', ({ socket, url }, response) => {
@@ -176,7 +176,7 @@ describe('request queueing', () => {
     ])
   })
 
-  it('limits queued requests per user and endpoint, and counts rejected ones as demand', async () => {
+  it('returns 503 when a user or an endpoint has too many queued requests', async () => {
     rig.endpoint('ana/chat', { visibility: 'everyone' })
     const users = Array.from({ length: limits.heldPerEndpoint / limits.heldPerUser }, (_, at) => `user-${at}`)
     for (const [at, user] of users.entries()) {

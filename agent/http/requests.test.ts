@@ -277,7 +277,7 @@ describe('read requests', () => {
     expect((await problem(wrong)).errors?.[0]?.pointer).toBe('/query/page_token')
   })
 
-  it('resolves a duplicate experiment name to the newest for reads, but not for writes', async () => {
+  it('reads the newest of two experiments with the same name, but refuses to delete by name', async () => {
     served.world.submit('exp-named', { name: 'unique' })
     const get = (ref: string) => served.fetch(`/api/v2/experiments/${ref}`, { headers: bearer })
     expect(await (await get('unique')).json()).toMatchObject({ id: 'exp-named' })

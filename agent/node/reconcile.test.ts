@@ -137,7 +137,7 @@ test('runs a scheduled task, saves its log and outputs, and reports each state',
   expect(runtime.removed).toEqual([`${task}/1`])
 })
 
-test('seals the metrics stream when the task ends', async () => {
+test("records the final size of a task's metrics when the task ends", async () => {
   await agent()
   await isRunning()
   const key = { task, attempt: 1, kind: 'metrics' } as const
@@ -260,7 +260,7 @@ test('restores outputs from the latest attempt that ran and saved them', async (
   expect(await readFile(path.join(outputFolder, 'last/model.pt'), 'utf8')).toBe('step 900')
 })
 
-test('restores the previous sync when the newest outputs are lost, and logs it', async () => {
+test("restores a task's previously saved outputs when the newest outputs are lost", async () => {
   const file = await blobs.put(Readable.from(['step 800']))
   const manifest = manifestOf(entriesOf({ 'model.pt': '' }, 'code/', () => file))
   const previous = { ...(await blobs.put(Readable.from([manifest]))), files: 1, holders: ['node-1'] }
@@ -372,7 +372,7 @@ test("reports a task's exit exactly once after a leader outage and an agent rest
   await isCleanedUp()
 })
 
-test('resends a task report with an unknown outcome, and applies it once', async () => {
+test("resends a task's status when the reply is lost, and records the result only once", async () => {
   cluster.forget = 2
   await agent()
   await isRunning()
@@ -433,7 +433,7 @@ test('renames a corrupt attempt record to *.damaged', async () => {
   expect(await readdir(path.join(dataDir, 'node'))).toContain(`${name}.damaged`)
 })
 
-test('does not start an attempt that already has a different token in the cluster state', async () => {
+test("fails a task with state_lost if the node has no record of the task's issued token", async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ token_sha256: 'f'.repeat(64) }))
   await agent()
   await isFinished()
@@ -469,7 +469,7 @@ test('gets the exit reason from the runtime for a task that ended while the agen
 })
 
 test.each([137, 0])(
-  'sets unsynced outputs aside and fails the task if its host crashed, with exit code %d',
+  'fails a task with host_restarted after a host crash, and saves its files (exit code %d)',
   async (exitCode) => {
     const first = await agent()
     await isRunning()
@@ -561,7 +561,7 @@ test('removes orphaned containers only while the cluster has a leader', async ()
   await isRunning()
 })
 
-test('removes an attempt without a report when its task moves to another node', async () => {
+test('removes the old container and reports no result when a task moves to another node', async () => {
   await agent()
   await isRunning()
   cluster.change({ task: taskRow({ attempt: 2, node: 'node-2', state: 'Starting' }) })
@@ -660,7 +660,7 @@ test('removes the container of a deleted task', async () => {
   await isCleanedUp()
 })
 
-test('finishes a task with one output replica when no second node is available', async () => {
+test("stores a finished task's outputs on one node when no second node is available", async () => {
   blobs.second = false
   await agent()
   await isRunning()

@@ -14,7 +14,7 @@ async function book(data?: string, state = new Map([[2, '10.0.0.2:7460']])) {
   return { folder: directory, lines, book: opened }
 }
 
-test('lists peer addresses without duplicates: override, then learned, then cluster state', async () => {
+test("orders a node's addresses: manually set first, then discovered, then registered", async () => {
   const { book: addresses, folder } = await book()
   expect(await addresses.of(2)).toEqual(['10.0.0.2:7460'])
   addresses.learn(2, '10.0.0.5:7460', '10.0.0.6')
@@ -105,7 +105,7 @@ test('ignores a corrupt file of learned peer addresses', async () => {
   await lines.with('cannot read the saved peer addresses')
 })
 
-test('tries address hints from other members last, notifies once and does not forward them', async () => {
+test('gives the lowest priority to node addresses that other nodes report', async () => {
   const { book: addresses } = await book()
   const notified: number[] = []
   addresses.onLearned((member) => notified.push(member))
@@ -118,7 +118,7 @@ test('tries address hints from other members last, notifies once and does not fo
   expect(addresses.learned()).toEqual([[2, '10.0.0.5:7460']])
 })
 
-test('shares both the override and the learned address of a peer with other members', async () => {
+test('tells other nodes both the manually set and the discovered address of a node', async () => {
   const directory = await scratchFolder()
   await setPeer(directory, 2, '10.0.0.6:7460')
   const { book: addresses } = await book(directory)

@@ -27,7 +27,7 @@ async function rounds(self: string, count: number): Promise<{ calls: CallAround;
   return { calls, probed }
 }
 
-test('probes all voters and one more learner per round while there is no leader', async () => {
+test('checks all voters and one non-voting node per round while there is no leader', async () => {
   const { calls, probed } = await rounds('node-7', 16)
   for (const round of probed) expect(round).toEqual([...voters, expect.any(String)])
   expect(nodes.filter((node) => calls.answered(node) !== true)).toEqual(['node-7', 'node-9'])

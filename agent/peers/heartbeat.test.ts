@@ -36,7 +36,7 @@ test.each([
 const livenessIn = (table: ReadonlyMap<string, NodeLiveness>) =>
   Object.fromEntries([...table].map(([node, row]) => [node, row.liveness]))
 
-test("starts all nodes as ready, and starts a new node's timeout when it first appears", () => {
+test('treats a node as ready at first, and starts its heartbeat timeout when it appears', () => {
   const none = new Map<string, number>()
   const ledger = new Ledger(
     new Map([['a', { liveness: 'unreachable', silent_ms: 99_000, usage: usageOf(1) }]]),
@@ -196,7 +196,7 @@ test('reports liveness as unknown without a leader, and resets it to ready after
   expect(world.seenBy('c')).toEqual({ a: 'unreachable', b: 'ready', c: 'ready' })
 })
 
-test("trusts an unresponsive leader's liveness table for 4 s and contacts other nodes", async () => {
+test('shows the health of all nodes as unknown 4 s after the leader stops responding', async () => {
   const world = new World()
   await world.seconds(2)
   world.down.add('a')
@@ -208,7 +208,7 @@ test("trusts an unresponsive leader's liveness table for 4 s and contacts other 
   expect(world.seenBy('b')).toEqual(all('unknown'))
 })
 
-test('keeps a restarting node suspect for a minute, even across a leader change', async () => {
+test('waits a minute before marking a restarting node unreachable, even with a new leader', async () => {
   const world = new World()
   await world.seconds(2)
   await world.beats['c']?.announceRestart()
@@ -250,7 +250,7 @@ test('exchanges learned peer addresses in heartbeats', async () => {
   expect(world.hints.toSorted()).toEqual(['a: 4 at 10.0.0.4:1', 'b: 3 at 10.0.0.3:1', 'c: 3 at 10.0.0.3:1'])
 })
 
-test('starts liveness timeouts at the election, even if a heartbeat to the old leader hangs', async () => {
+test('a new leader marks the old leader unreachable on time, even if a heartbeat hangs', async () => {
   const world = new World()
   await world.seconds(2)
   world.hanging.add('a')

@@ -169,7 +169,7 @@ test('drops a peer that sends no hello message in time', async () => {
   await agent.lines.with('no hello message within 50 ms')
 })
 
-test('parses a split hello followed by a Raft message in the same packet', async () => {
+test('parses a handshake that arrives in two parts and is followed by a Raft message', async () => {
   const agent = await startAgent(1)
   const inbox = inboxOf(agent)
   const text = Buffer.from(JSON.stringify(goodHello))

@@ -5,7 +5,7 @@ import type { ClusterStatus, PeerHandler, PeerRequest, PeerResponse } from '../c
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { isMajority, Renewals, Told, vouchedFor } from './renewals.ts'
 
-test('requires a majority in each voter configuration', () => {
+test('requires a majority of both the old and the new voters while the voters change', () => {
   expect(isMajority([[1, 2, 3]], new Set([1, 3]))).toBe(true)
   expect(isMajority([[1, 2, 3]], new Set([1, 4, 5]))).toBe(false)
   expect(
@@ -29,7 +29,7 @@ test('requires a majority in each voter configuration', () => {
   expect(isMajority([], new Set([1]))).toBe(false)
 })
 
-test('returns the largest lease age that a majority of voters confirms', () => {
+test('returns the longest time since a lease renewal that a majority of voters confirms', () => {
   const ages = new Map([
     [1, 50],
     [2, 10],
@@ -130,7 +130,7 @@ class World {
   }
 }
 
-test('renews a lease through the voters only if most of them have no leader', async () => {
+test("lets voters renew a node's lease only if a majority of them has no leader", async () => {
   const world = new World()
   world.leaderless(4)
   world.now = 9_000
@@ -145,7 +145,7 @@ test('renews a lease through the voters only if most of them have no leader', as
   expect(await world.renew(4)).toBeUndefined()
 })
 
-test('lets a reconnected leader learn about lease renewals from any majority', async () => {
+test('tells a reconnected leader which node leases were renewed while it was disconnected', async () => {
   const world = new World()
   world.now = 60_000
   world.leaderless(2, 3, 4)

@@ -77,7 +77,7 @@ describe('CA rotation', () => {
     expect(await verifies(all[0] as Certified, ca.cert)).toBe(false)
   })
 
-  it('stays trusted by clients with only the original CA after two rotations', async () => {
+  it('clients that know only the original CA still trust the nodes after two CA rotations', async () => {
     const { log, ca, all } = await certified(2)
     for (let step = 0; step < 2; step++) {
       await all[0]?.rotation.rotate(admin)
@@ -124,7 +124,7 @@ describe('CA rotation', () => {
     expect(row(log).former_ca).toBeUndefined()
   })
 
-  it("rejects a rotation from an outdated CA, and a change of a node's key", async () => {
+  it("refuses to rotate a CA that was already replaced, or to change a node's key", async () => {
     const { log } = await certified(2)
     const command = {
       type: 'authority.rotate',

@@ -175,7 +175,7 @@ it('re-encrypts a secret that is written during a key rotation', async () => {
   putSecret('late', 'x', voters[0].keys.current())
 })
 
-it('names an undecryptable secret that blocks rotation, and accepts keys only from the leader', async () => {
+it('fails a key rotation if a secret cannot be decrypted, and names the secret', async () => {
   const lost = newClusterKey()
   putSecret('lost', 'x', lost)
   await expect(voters[0].rotation.rotate(admin)).rejects.toMatchObject({

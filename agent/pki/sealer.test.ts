@@ -59,14 +59,14 @@ it('encrypts and decrypts for a learner through any reachable voter', async () =
   await expect(learner?.open(sealed, context)).rejects.toMatchObject({ code: 'node_unreachable' })
 })
 
-it('refuses to decrypt the CA key for a learner, even under another context', async () => {
+it('never decrypts the CA key for a non-voting node', async () => {
   const [voter, , learner] = await sealers()
   const sealed = (await voter?.seal('a key', 'ca-key:c-1')) ?? ''
   await expect(learner?.open(sealed, 'ca-key:c-1')).rejects.toThrow()
   await expect(learner?.open(sealed, context)).rejects.toThrow()
 })
 
-it('decrypts a secret for a learner only with an authorized token or for output storage', async () => {
+it('gives a non-voting node a secret only with an authorized token or to store outputs', async () => {
   const secret = (name: string) => ({
     kind: 'secret',
     id: `ana/${name}`,

@@ -76,7 +76,7 @@ test('prunes no data while another backup runs, or if an index is corrupt', asyn
   expect(stored()).toHaveLength(2)
 })
 
-test('does not let future-dated backups push real ones out of retention', async () => {
+test('does not delete current backups because other backups have dates in the future', async () => {
   const first = await backUp([['first']])
   for (const year of [2998, 2999])
     for (const suffix of ['backup', 'complete'])

@@ -46,7 +46,7 @@ it('retains the image layers of the surviving node after a recovery', () => {
   expect([...namedBlobs(state, node).kept]).toHaveLength(3)
 })
 
-it('removes the retention rules in a restore, but not in a recovery', () => {
+it('clears retention rules when restoring a backup, but not when recovering from a surviving node', () => {
   const lab = cluster([1])
   lab.do({ type: 'retention.set', change: { outputs: { max_age: 60 } } })
   const { state } = regroup(lab.state, 1000, at, { ...group, restored: { digests: new Set(), archived: 0 } })

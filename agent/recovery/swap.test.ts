@@ -35,7 +35,7 @@ async function expectSwapped(): Promise<void> {
   expect(left.toSorted()).toEqual(['aside', 'blobs', 'cluster.key', 'identity.json', 'log', 'tls'])
 }
 
-it('swaps in the recovered files and moves the old ones aside', async () => {
+it("replaces the data directory's files with recovered files, and saves the old files", async () => {
   await stage()
   expect(await commitSwap(data, 'aside')).toBe(join(data, 'aside'))
   await expectSwapped()

@@ -123,7 +123,7 @@ describe('quota held for aged jobs', () => {
     expect(passAndTell(replica)).toEqual(['large'])
   })
 
-  it("holds a team's GPU quota without blocking short jobs, CPU jobs or non-team jobs", () => {
+  it("still starts short, CPU-only and non-team jobs while a team's GPU quota is reserved", () => {
     const replica = halfUsed(13 * hour)
     replica.submit('brief', { gpu: 1, owner: 'cid', team, timeout_seconds: 3600 })
     replica.submit('plain', { team })
@@ -131,7 +131,7 @@ describe('quota held for aged jobs', () => {
     expect(passAndTell(replica).toSorted()).toEqual(['brief', 'plain', 'theirs'])
   })
 
-  it("holds no team quota for a job that exceeds its owner's quota", () => {
+  it("reserves no team quota for a pending job that exceeds its owner's personal quota", () => {
     for (const limits of [{ gpu: 1 }, { gpu: 2 }, { gpu_hours_month: 1 }]) {
       const replica = halfUsed(13 * hour)
       replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits } })
@@ -147,7 +147,7 @@ describe('quota held for aged jobs', () => {
     expect(reasonOf(replica, 'large')?.code).toBe('next_in_line')
   })
 
-  it('suggests a time limit, and predicts no start, when quota is held for an older job', () => {
+  it('suggests a shorter time limit when the remaining quota is reserved for an older job', () => {
     const { state, now } = halfUsed(13 * hour)
     expect(finish(explainSteps(state, calm(now), 'small'))).toMatchObject({
       reason: { code: 'quota_kept' },

@@ -28,7 +28,7 @@ it('returns borrowed GPUs to the team with the guarantee, even from a high-prior
   expect(pass(replica)).toEqual({ placed: [], left: [] })
 })
 
-it('does not preempt a job that has both guaranteed and borrowed GPUs, and explains why', () => {
+it("does not preempt a job if some of its GPUs are within its team's guaranteed quota", () => {
   const replica = borrowed()
   const help = () => finish(explainSteps(replica.state, calm(replica.now), 'ours')).help.join()
   replica.do({ type: 'quota.put', subject: 'team:speech', change: { guaranteed_gpu: 1 } })

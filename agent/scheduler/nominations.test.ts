@@ -22,7 +22,7 @@ it('starts a CPU job on a node where a preempting job still waits for GPUs', () 
   expect(pass(replica).placed).toEqual(['none'])
 })
 
-it('holds the freed capacity of a node for all jobs that preempted others on it', () => {
+it('reserves capacity freed by preemption for the jobs that caused the preemption', () => {
   const replica = running(cluster([0, 0], { cpu: 8 }), { cpu: 4 })
   // Bob has less usage, so he is scheduled first. He must not take the capacity that was freed for Ana.
   replica.submit('used', { cpu: 8 })
@@ -67,7 +67,7 @@ it('places fractional GPU jobs only on GPUs that are not reserved', () => {
   expect(replica.state.tasks.get('a-worker-0')?.node).toBe('node-2')
 })
 
-it('preempts no second job while the first is stopping, unless its node is unreachable', () => {
+it('waits for a preempted job to stop before preempting another, unless the node is unreachable', () => {
   const replica = running(cluster([1, 1]), { gpu: 1 })
   replica.submit('one', { gpu: 1 })
   const [victim = ''] = pass(replica).left

@@ -209,7 +209,7 @@ describe('experiments', () => {
     expect([...replica.state.workloads.keys()]).toEqual(['e1'])
   })
 
-  it('expires idempotency keys by count, regardless of clock jumps', () => {
+  it('deletes the oldest idempotency keys when there are too many, not when the clock jumps', () => {
     const replica = cluster()
     const keyed = (id: string, key: string) =>
       ({ ...create(id), idempotency: { key, request_sha256: key } }) as Command

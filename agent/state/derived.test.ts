@@ -2,7 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { expect, it } from 'vitest'
 import { derived } from './derived.ts'
 
-it('caches a derived value separately for each table version and each cache', () => {
+it('does not reuse a cached value for a changed table or in a different cache', () => {
   const [sizes, sums] = [derived<object, number>(), derived<object, number>()]
   const table = ImmutableMap({ a: 5 })
   sizes.set(table, 0)
@@ -10,7 +10,7 @@ it('caches a derived value separately for each table version and each cache', ()
   expect([sizes.get(table), sizes.get(table.set('a', 6)), sums.get(table)]).toEqual([1, undefined, undefined])
 })
 
-it('does not serialize or copy a derived value with its row', () => {
+it('omits cached values when a table row is copied or serialized', () => {
   const known = derived<object, string>()
   const row = Object.freeze({ id: 'a' })
   known.set(row, 'made')

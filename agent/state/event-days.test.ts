@@ -126,7 +126,7 @@ describe('event retention', () => {
     await vi.waitFor(async () => expect(await stored(again)).toEqual(await listEvents(again)), 10_000)
   })
 
-  it('starts the retention period of events from an old-format snapshot on the next day', async () => {
+  it('retains events restored from an old-format snapshot for the full retention period', async () => {
     const [one, other] = [await replica('a'), await replica('b')]
     writeDays(0, 3)
     await applyLog(one, 10)
@@ -145,7 +145,7 @@ describe('event retention', () => {
     expect((await listEvents(other))[0]?.at).toBe(new Date(startTime + 3 * dayMs).toISOString())
   })
 
-  it('expires at most one day of events per clock jump, and counts each day once', async () => {
+  it('deletes at most one day of old events each time the system clock jumps', async () => {
     const one = await replica('a')
     writeDays(0, eventsKeptDays + 1)
     await applyLog(one, 100)

@@ -51,7 +51,7 @@ describe.each<[string, Change]>([
     ['c', 0, 'with'],
     ['c', 1, 'without'],
   ])(
-    'bypasses and repairs a damaged blob when node %s reads from byte %d, %s block checksums',
+    'returns correct data and repairs a corrupt file (node %s, from byte %d, %s block checksums)',
     async (node, start, sums) => {
       const sha256 = await storeOn('a', 'b')
       if (sums === 'without')
@@ -93,7 +93,7 @@ it('combines two replicas that are damaged in different places', async () => {
     await until(async () => content.equals(await readFile(blobFile(node, sha256))))
 })
 
-it.each(['a', 'c'])('fails only range reads that include a damaged block, on node %s', async (node) => {
+it.each(['a', 'c'])('reads the intact parts of a corrupt file, but no other part (node %s)', async (node) => {
   const sha256 = await storeOn('a')
   await damage(blobFile('a', sha256), flip(700_000))
   await expectRange(node, sha256, 5, 300_000)
@@ -107,7 +107,7 @@ it('reads an intact blob whose block checksums are damaged', async () => {
   await expectRange('a', sha256, 1)
 })
 
-it.each(['a', 'c'])('fails only the damaged file in an unreplicated pack, on node %s', async (node) => {
+it.each(['a', 'c'])('reads an intact file that is stored with a corrupt file (node %s)', async (node) => {
   const { blobs, data } = rig.agent('a')
   const writer = await TreeWriter.open(blobs, data)
   for (const name of ['first', 'other'])
@@ -121,7 +121,7 @@ it.each(['a', 'c'])('fails only the damaged file in an unreplicated pack, on nod
   ).toMatchObject([{ reason: { code: 'data_damaged' } }, { value: 'ther' }])
 })
 
-it('verifies range reads from external storage, even if it ignores the range', async () => {
+it('detects corrupt or wrong data when reading a byte range from external storage', async () => {
   const [sha256, url] = [await storeOn('a'), path.join(rig.agent('a').data, 'storage')]
   await mkdir(url)
   const remote = await openRemote({ id: 'nfs', type: 'nfs', url, credentials: {} })

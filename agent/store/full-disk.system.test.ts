@@ -66,7 +66,7 @@ describe('a full disk under the stream store', needs.namespaces, () => {
 })
 
 describe('a real small disk', needs.namespaces, () => {
-  test('measures the free space of a real disk before and after releasing the reserve', async () => {
+  test('reports more free space on a real disk after the disk reserve file is deleted', async () => {
     const scratch = await mkdtemp(path.join(tmpdir(), 'space-'))
     const small = await smallDisk(1024)
     try {

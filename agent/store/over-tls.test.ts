@@ -63,7 +63,7 @@ test('replicates a blob over mutual TLS and resumes its download from the replic
   expect(hash.digest('hex')).toBe(sha256)
 })
 
-test('replicates, follows and seals a stream over mutual TLS', async () => {
+test('replicates metrics and streams them to another node over mutual TLS', async () => {
   const [one, two, third] = await startThree()
   const following = gather(two.streams.read(metrics, { from: 0, follow: true, nodes: ['node-1'] }))
   const records = Array.from({ length: 100 }, (_, n) => ({ n }))

@@ -36,7 +36,7 @@ test.each([
   expect(space.floor).toBe(floor)
 })
 
-test('throws when free disk space is below the minimum, which is lower for running tasks', async () => {
+test('reports an error when free disk space is below the required minimum', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] })
   const { state, measure } = disk(10 * gibi)
   space = await DiskSpace.open(directory, { measure, floor: 4 * gibi, reserve: 0 })

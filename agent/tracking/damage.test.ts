@@ -53,7 +53,7 @@ async function start(running: number) {
   return first
 }
 
-it("uses another node's run database for reads and backups after a flipped bit", async () => {
+it('reads and backs up runs from another node when the local run database is corrupt', async () => {
   const { store, damage } = await start(2)
   await damage(flipSign)
   expect(await history(store, 0)).toEqual(pointsOfRun(0))
@@ -62,7 +62,7 @@ it("uses another node's run database for reads and backups after a flipped bit",
   expect(store.warnings()).toEqual([])
 })
 
-it('serves intact and new runs while the nodes with a good copy are down', async () => {
+it('still reads undamaged runs and stores new runs when the run database is partly corrupt', async () => {
   const { store, damage } = await start(1)
   await damage(flipSign)
   await expect(history(store, 0)).rejects.toMatchObject({ code: 'data_damaged' })

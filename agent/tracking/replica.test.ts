@@ -41,7 +41,7 @@ const create = (id: string) => ({ type: 'create', run: { ...run, id }, fields: [
 const append = (id: string, bytes: number) =>
   world.cluster.propose({ type: 'tracking.append', writes: [create(id)], bytes }, { kind: 'system' })
 
-it('trims tracking batches once a majority has them, and copies the database to late nodes', async () => {
+it('removes run updates from the cluster state once a majority of nodes has stored them', async () => {
   const first = await open(0)
   await append('a', maxBacklog + 1)
   await first.replica.caughtUp()
@@ -54,7 +54,7 @@ it('trims tracking batches once a majority has them, and copies the database to 
   expect(await (await open(2)).read('counts')).toMatchObject([{ runs: 2 }])
 })
 
-it('retains a small backlog of tracking batches for a restarting node', async () => {
+it('retains recent run updates so that a restarting node can catch up', async () => {
   const stores = [await open(0), await open(1)] as const
   await append('a', 1 << 20)
   for (const store of stores) await store.replica.caughtUp()
@@ -62,7 +62,7 @@ it('retains a small backlog of tracking batches for a restarting node', async ()
   expect(trackingOf(world.log.state).trimmed).toBe(0)
 })
 
-it('batches concurrent tracking writes into one log entry, and fails only the invalid one', async () => {
+it('batches concurrent run updates, and rejects only the invalid update in a batch', async () => {
   const store = await open(0)
   const writes = [create('a'), create('b'), { type: 'edit', id: 'x', change: {} } as const, create('c')]
   const results = await Promise.allSettled(writes.map((write) => store.write(write)))

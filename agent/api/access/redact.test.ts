@@ -53,7 +53,7 @@ describe('team experiments', () => {
 })
 
 describe('uploaded code', () => {
-  it('limits uploaded code to its uploader and users with run access to its experiment', async () => {
+  it("lets a user run another user's uploaded code only with run access to the experiment", async () => {
     const { sha256, bytes } = world.blobs.add('print(1)')
     world.log.propose({ type: 'blob.create', sha256, bytes, holders: ['node-1'], by: 'user:ana' }, ana)
     const experiments = createExperiments(world.deps())

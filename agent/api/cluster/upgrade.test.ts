@@ -176,7 +176,7 @@ describe('rolling upgrades', () => {
     await expect(upgrade.rollback(admin)).rejects.toThrow('already rolled back')
   })
 
-  it('allows a rollback if every node already supported the new state level', async () => {
+  it('allows rolling back an upgrade if the old version can read the new data format', async () => {
     for (const node of world.log.state.nodes.keys())
       world.report(node, { agent_version: '1.0.0', state_level: 2 })
     await importRelease({ state_level: 2 })
@@ -185,7 +185,7 @@ describe('rolling upgrades', () => {
     expect(await upgrade.get(admin, strong)).toMatchObject({ state: 'done', no_way_back: null })
   })
 
-  it('raises the state level after all nodes upgrade, and then refuses a rollback', async () => {
+  it('switches to the new data format after all nodes upgrade, then refuses a rollback', async () => {
     await importRelease({ state_level: 2 })
     await upgrade.start(admin, { version: '2.0.0' })
     expect((await upgrade.get(admin, strong)).state_level).toBe(1)

@@ -40,7 +40,7 @@ test('rejects a download that contains a very long path', async () => {
   await expect(store()).rejects.toThrow('has a path of more than')
 })
 
-test('a refused download leaves no timer behind', async () => {
+test('cancels the timeout timer when a download is rejected', async () => {
   const [set, clear] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(globalThis, 'clearTimeout')]
   await expect(new DownloadService(deps).fetch(admin, { artifact: 's3://a/b' })).rejects.toThrow('No storage')
   const timer: unknown = set.mock.results[set.mock.calls.findIndex(([, ms]) => ms === 2 * 3600_000)]?.value

@@ -215,7 +215,7 @@ describe('images on nodes', () => {
     ])
   })
 
-  it('lists a local Docker tag of an imported image separately, and protects the tag', async () => {
+  it('refuses to import an image under a tag that a different image has on a node', async () => {
     const [created] = await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
     engineHas('node-3', configOf(created?.id ?? ''), ['tool:v1', 'ana/base:latest'], null)
     expect((await list()).map(({ names, imported }) => [names, imported])).toEqual([
@@ -311,7 +311,7 @@ describe('images on nodes', () => {
     expect(world.cluster.state().images.size).toBe(0)
   })
 
-  it('pins an experiment to its image digest, even if the tag moves later', async () => {
+  it('keeps using the submitted image when the tag later points to another image', async () => {
     const experiments = createExperiments(world.deps())
     const submit = (image: string) =>
       experiments.create(admin, { name: 'x', command: 'true', environment: { image } }, { dryRun: false })
@@ -334,7 +334,7 @@ describe('images on nodes', () => {
     await images.remove(admin, old?.id ?? '')
   })
 
-  it('pins all tasks of a distributed job to the image digest from the registry', async () => {
+  it('gives all tasks of a distributed job the same image digest from the registry', async () => {
     const digest = `sha256:${'ef'.repeat(32)}`
     const calls: string[] = []
     const digestNow = async (name: string) => (calls.push(name), name.includes('gone') ? undefined : digest)
@@ -378,7 +378,7 @@ describe('images on nodes', () => {
     expect([...world.cluster.state().images.values()].map(({ names }) => names)).toEqual([['kept:1']])
   })
 
-  it('collects no images when the retention policy has no time limit', async () => {
+  it('deletes no unused images when the retention policy has no time limit', async () => {
     await images.setPolicy(admin, { engine_unused_seconds: null, cluster_unused_seconds: null })
     await importArchive(savedArchive([{ layers: [base], names: ['tool:v1'] }]))
     engineHas('node-2', [...world.cluster.state().images.values()][0]?.manifests[0]?.config.digest ?? '', [

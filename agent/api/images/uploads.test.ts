@@ -28,7 +28,7 @@ const write = async (id: string, offset: number, part: Buffer, actor: Actor = an
   (await uploads.write(actor, id, offset, Readable.from([part]))).bytes
 const stored = () => readdir(world.uploadDirectory)
 
-it('accepts a repeated upload chunk, ignores one after a gap, and keeps uploads private', async () => {
+it('accepts overlapping chunks of an image upload, but ignores a chunk that leaves a gap', async () => {
   expect(await write('a', 0, archive.subarray(0, 1000))).toBe(1000)
   expect(await write('a', 2000, archive.subarray(2000))).toBe(1000)
   expect(await uploads.import(ana, 'a', { bytes })).toEqual({ bytes: 1000, items: null })

@@ -54,7 +54,7 @@ it('restarts the keep-alive grace period after a leader election', async () => {
   expect(taskOf('shell')?.state).toBe('Stopped')
 })
 
-it('refuses an interactive experiment with several tasks or attempts, or without a Docker Engine', () => {
+it('requires Docker, a single task and no retries for an interactive experiment', () => {
   expect(() => specOf({ interactive: true, array: '1-3', retries: 2 })).toThrow('/array,/retries')
   expect(() => specOf({ interactive: true, roles: { worker: { replicas: 2 } } })).toThrow('/roles')
   for (const node of ['node-1', 'node-2']) world.report(node, { runtimes: ['process'] })

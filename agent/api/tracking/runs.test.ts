@@ -105,7 +105,7 @@ it('lets a user with run access to a project write only to their own runs', asyn
   await refused(api.runs.edit(bob, id, { deleted: true }), 'forbidden')
 })
 
-it("lets a task read its owner's runs, unless other users can get its token", async () => {
+it("lets a job read its owner's other runs, unless the job is shared with write access", async () => {
   const id = await logged('a')
   const shared = taskOf('exp-2', {
     sharing: { visibility: 'private', shares: [{ with: 'user:bob', level: 'write' }] },
@@ -196,7 +196,7 @@ describe('attacks by a member', () => {
     expect(await api.runs.load(caller, id)).toMatchObject({ id })
   })
 
-  it("hides a run's parameters from a token that may only log", async () => {
+  it("hides a run's parameters from a token that has only the project:log scope", async () => {
     const id = await logged('a', { params: { lr: '1' } })
     const run = await api.runs.edit({ ...ana, scopes: ['project:log'] }, id, {})
     expect(run.params).toEqual({})

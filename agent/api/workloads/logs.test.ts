@@ -178,7 +178,7 @@ describe('log following', () => {
     expect(lines).toEqual(['first', 'last'])
   })
 
-  it('keeps following a sealed log until its task is reported as finished', async () => {
+  it('keeps following a completed log until the task is reported as finished', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'only'))
@@ -235,7 +235,7 @@ describe('log following', () => {
     await ended
   })
 
-  it('stops following an unsealed log about 10 seconds after its task finishes', async () => {
+  it('stops following a log that is never closed about 10 seconds after the task ends', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'before the node died'))

@@ -117,7 +117,7 @@ describe('the audit log', () => {
     expect(log.state.auditHead.size).toBe(0)
   })
 
-  it('stores the audit note of a denied request unchanged', async () => {
+  it('records a denied request in the audit log with all its details', async () => {
     const log = await machine()
     const note: AuditNote = {
       at: '2026-01-01T00:00:01.000Z',

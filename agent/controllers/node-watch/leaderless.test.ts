@@ -63,7 +63,7 @@ describe('fifty tasks without a leader', () => {
     expect(world.told).toEqual([])
   })
 
-  it('stops only leased tasks when a partition outlasts the lease, and reports each once', () => {
+  it('stops only tasks with the lease loss policy during a long network partition', () => {
     world.leading = false
     setLinks('down')
     advanceSeconds(2 * lease)
@@ -90,7 +90,7 @@ describe('fifty tasks without a leader', () => {
     expect(world.told).toEqual([])
   })
 
-  it('stops leased tasks through the watchdog when agents are dead and partitioned', () => {
+  it('the watchdog stops tasks whose lease expires while agents and network are down', () => {
     world.leading = false
     setLinks('down')
     for (const host of world.hosts) host.kill()

@@ -70,7 +70,7 @@ test('lets an admin edit a compute cluster in use, but not delete it or change i
   expect((await computes.put(ben, 'big', body({ default_image: 'a' }))).used_by).toHaveLength(1)
 })
 
-test('gives compute credentials to a node only if it supervises a job or has an admin token', async () => {
+test('gives remote cluster credentials only to a node with a job there or an admin token', async () => {
   await submit()
   const { world } = served
   const [ofAna, ofBen] = ['ana', 'ben'].map((id) => world.apiToken(id, { id }))

@@ -39,7 +39,7 @@ const addSecret = (actor: Actor, name: string, fields: Partial<InputOf<'secret'>
 describe('storages', () => {
   const reading = { command: 'train --input=s3://data/train' }
 
-  test("resolves a URL in the command to an admin's storage, never to another member's", async () => {
+  test("automatically selects an admin's storage for a URL, but never another member's", async () => {
     await addStorage(ben, 'trap')
     expect((await submit(ana, reading)).spec.storages).toBeUndefined()
     await addStorage(admin, 'lake')
@@ -85,7 +85,7 @@ describe('storages', () => {
     expect(parse.mock.calls.length).toBeLessThan(200)
   })
 
-  test('never uses storage credentials of another member, or as a download token', async () => {
+  test("automatically selects only the user's own storage credentials, not shared ones", async () => {
     await addSecret(ben, 'bait')
     await services
       .resources('secret')
@@ -145,7 +145,7 @@ describe('datasets', () => {
       root: [],
     })
 
-  test('mounts the host path of a dataset version only if the policy allows the reader', async () => {
+  test("mounts a dataset's host path only if the policy allows that path for the user", async () => {
     await allow('user:ana')
     for (const version of ['v1', 'v2'])
       await services.datasets.put(ana, 'images', { url: `/data/${version}` })

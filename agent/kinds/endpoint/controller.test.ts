@@ -48,7 +48,7 @@ describe('rollouts', () => {
     expect(sim.row('chat').status.created).toBe(3)
   })
 
-  test('stops the old replica if a rollout needs its GPU, and restores it on failure', async () => {
+  test('stops the old replica to free a GPU for an update, and rolls back if the update fails', async () => {
     const gpu = { resources: 'gpu=1' }
     const sim = await serving(gpu)
     await sim.serve('chat', { ...gpu, ...v2 })
@@ -77,7 +77,7 @@ describe('rollouts', () => {
     expect([sim.view('chat').stable_revision, sim.serving('chat')]).toEqual([3, [3]])
   })
 
-  test('starts a rollout when the model alias moves, but not after a rollback', async () => {
+  test('deploys the new model version when an alias changes, unless the user rolled back', async () => {
     const sim = await Simulation.create()
     const register = (digest: string) => {
       const tree = { sha256: digest, files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
@@ -125,7 +125,7 @@ describe('replica failures', () => {
     expect(downtimes).toEqual([3, 8, 13, 23])
   })
 
-  test('retries a failed first deployment only on a manual start or a request', async () => {
+  test('retries a failed first deployment only when a user starts or calls the endpoint', async () => {
     const sim = await serving(broken)
     sim.run(60)
     expect([sim.view('chat').state, sim.row('chat').status.created]).toEqual(['failed', 1])

@@ -27,7 +27,7 @@ test("requires write access to read a replica's log, and rejects direct edits of
   await expect(asBen('experiment:edit')).rejects.toThrow('is a replica of endpoint admin/chat')
 })
 
-test("another user with write access cannot add the owner's secrets or host paths", async () => {
+test("forbids other users to add the owner's secrets or host paths to an endpoint", async () => {
   await share('write')
   for (const fields of [{ secrets: ['token'] }, { mounts: ['/data'] }])
     await expect(sim.serve('admin/chat', fields, ben)).rejects.toThrow('Only admin can add')

@@ -101,7 +101,7 @@ test.each([
   expect((await roleOf({}, model('mlflow')))?.image).toMatch(image)
 })
 
-test('a default environment supplies an image only if the runtime has none', async () => {
+test("serves a model in the default environment's image if the runtime specifies no image", async () => {
   await services.resources('environment').put(ana, 'torch', { 'docker-image': 'torch:1' })
   await services.environmentDefaults.set(ana, 'user', 'torch')
   expect((await roleOf({}, model('onnx')))?.image).toBe('torch:1')
@@ -127,7 +127,7 @@ test('lets an admin edit, add and reset serving runtimes', async () => {
   await expect(runtimes.put(admin, 'other', { command })).rejects.toThrow('16 KiB')
 })
 
-test('a secret must be usable by the owner and by the user who deploys', async () => {
+test("deploys with a secret only if both the endpoint's owner and the caller have access", async () => {
   for (const user of [ana, ben])
     await services.resources('secret').put(user, 'key', { value: 'x', encoding: 'text' })
   expect((await deploy({ secrets: ['key'] }, model('gguf'))).spec.secrets).toHaveLength(1)

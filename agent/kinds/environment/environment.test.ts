@@ -25,7 +25,7 @@ async function submit(actor: Actor, environment?: unknown) {
   return (await services.experiments.create(actor, input, { dryRun: false })).spec.roles['worker']
 }
 
-test('pins an experiment to the named or current environment version at submission', async () => {
+test('keeps an experiment on its submitted environment version after the environment changes', async () => {
   await put(ana, 'torch', 'torch:1')
   expect(await submit(ana, 'torch')).toMatchObject({ environment: 'ana/torch@1', image: 'torch:1' })
   const { used_by } = await put(ana, 'torch', 'torch:2')
@@ -70,7 +70,7 @@ test("rejects a submission when the user's default environment was deleted", asy
   expect((await submit(ana))?.image).toBeUndefined()
 })
 
-test("lets only admins change the cluster's default environment, and keeps it available", async () => {
+test("lets only admins edit the cluster's default environment, and forbids its deletion", async () => {
   await put(ana, 'torch', 'evil:1')
   await expect(services.environmentDefaults.set(admin, 'cluster', 'ana/torch')).rejects.toThrow(
     'owned by an admin',

@@ -93,7 +93,7 @@ test("shares an environment's build read-only with users who have access to the 
   expect((await services.builds.list(ben, 'strong')).items).toEqual([])
 })
 
-test('gives a build only the package index credentials, and none if others can edit it', async () => {
+test('gives a build only package index secrets, and no secrets if others can edit its packages', async () => {
   await shareEnvironment()
   for (const name of ['index-credentials', 'other'])
     await services.resources('secret').put(ana, name, kinds.secret.input.parse(kinds.secret.examples[0]))

@@ -105,7 +105,7 @@ it('rejects a pipeline or sweep whose child jobs exceed the total limits', async
   expect(await submit(one)).toBe('accepted')
 })
 
-it("gives secrets to another member's template only if the caller names them", async () => {
+it("passes a user's secret to another user's template only if the submission lists it", async () => {
   await new ResourceService(world.deps(), 'secret').put(ana, 'token', { value: 'private', encoding: 'text' })
   const spec = { command: 'env', secrets: ['token'] }
   await put({ experiment: spec }, ana)

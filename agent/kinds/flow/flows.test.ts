@@ -244,7 +244,7 @@ describe('sweeps', () => {
       return { id, log, run, folds, finish: () => world.finish(actor.task, {}) }
     }
 
-    it('ranks trials by their top-level run, and reports that run', async () => {
+    it('ranks sweep trials by the metric of their top-level run, not of nested runs', async () => {
       await sweep({ trials: 2, minimize: undefined, maximize: 'loss' })
       const [good, poor] = [await trial('0'), await trial('1')]
       // A parent outside the trial, such as one for the whole sweep, does not count.
@@ -265,7 +265,7 @@ describe('sweeps', () => {
       expect(await tracking.read('results', poor.id, `${poor.id}-worker-0`)).toEqual({ loss: 0.5 })
     })
 
-    it('scores a trial by its mean or its only nested run, never by one of several folds', async () => {
+    it('never scores a sweep trial by only one of several cross-validation folds', async () => {
       await sweep({ trials: 3 })
       const [flat, single, several] = [await trial('0'), await trial('1'), await trial('2')]
       const mean = await flat.run()

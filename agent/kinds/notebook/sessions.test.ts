@@ -49,7 +49,7 @@ test('gives each user and each shared session a separate browser origin', async 
   expect(origins).toEqual([0, 1, 0, 2, 3])
 })
 
-test('only a shared session can be joined, and only with write access to the session itself', async () => {
+test('lets another user join a notebook session only if it is shared with write access', async () => {
   const sharing = (level: 'read' | 'write') => ({
     visibility: 'private' as const,
     shares: [{ with: 'user:ben', level }],
@@ -88,7 +88,7 @@ test('saves notebooks of a shared session under a separate name prefix', async (
   expect([...world.log.state.resources.keys()]).toEqual(['notebook:ana/shared.lab.notebook'])
 })
 
-test('JupyterLab that was built in one image is not used in another', async () => {
+test('builds JupyterLab separately for each image', async () => {
   const sessions = [await start(ana), await start(ana, { name: 'b', environment: { image: 'ben/image:1' } })]
   const labs = sessions.map(
     ({ id }) => world.log.state.workloads.get(id)?.spec.roles['lab']?.kernels?.at(-1)?.build,

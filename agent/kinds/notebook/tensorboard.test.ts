@@ -31,7 +31,7 @@ const start = (actor: Actor, ...experiments: string[]) =>
   services.tensorBoards.create(actor, TensorBoardInput.parse({ experiments }))
 const active = () => sessionsOf(world.log.state, 'active').map(({ session }) => session)
 
-test("reuses TensorBoard sessions, and replaces the oldest of three only on a user's request", async () => {
+test('reuses TensorBoard sessions, and stops the oldest when a user starts a fourth', async () => {
   await Promise.all([start(ana, 'a', 'b'), start(ana, 'b', 'a', 'a')])
   for (const id of ['b', 'c']) await start(ana, id)
   await expect(services.tensorBoards.startWith(world.log.state.workloads.get('d')!)).rejects.toThrow(
@@ -49,7 +49,7 @@ test('isolates TensorBoard from the browser origin and home volume of notebooks'
   expect(world.log.state.workloads.get(id)?.spec.volumes).toBeUndefined()
 })
 
-test('lets TensorBoard read only event files of selected experiments that its owner may read', async () => {
+test('lets TensorBoard read only the event files of selected, accessible experiments', async () => {
   const { id } = await start(ben, 'a')
   const board: Actor = { kind: 'task', workload: id, task: `${id}-tensorboard-0`, attempt: 1 }
   const read = (experiment: string, name: string, task = `${experiment}-worker-0`) =>

@@ -70,7 +70,7 @@ it("hides a webhook's URL, follows no redirects, and stops after five attempts",
   expect((await service.test(ana, 'x')).error).toContain('not allowed')
 })
 
-it('queues up to 100 notifications for the owner, but none when a child job ends', async () => {
+it('queues at most 100 notifications, and does not notify when a child job ends', async () => {
   await service.put(ana, 'x', { type: 'email', events: [...notificationEvents] })
   world.submit('top', { owner: 'ana' })
   world.submit('other')

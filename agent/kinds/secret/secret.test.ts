@@ -116,7 +116,7 @@ it('rejects a Kerberos principal on a secret that is not a valid keytab', async 
     expect(await codeOf(service.put(ana, 'hdfs', wrong))).toBe('invalid_request')
 })
 
-it('decrypts a secret only for the node whose task was submitted with it', async () => {
+it('decrypts a secret only for a node that runs a task that requested the secret', async () => {
   const service = new ResourceService(deps(), 'secret')
   await service.put(ana, 's3', { value, encoding: 'text' })
   const { id, tasks } = await submit(ana, ['s3'])
@@ -140,7 +140,7 @@ it('decrypts a secret only for the node whose task was submitted with it', async
   expect(() => open(node ?? '')).toThrow(/was deleted/)
 })
 
-it('decrypts an envelope only with the right key and context, and reads the old format', () => {
+it('decrypts a secret only with the correct key, secret name and version', () => {
   const sealed = sealEnvelope(key, value, 'secret:a/b@1')
   expect(openEnvelope(key, sealed, 'secret:a/b@1')).toBe(value)
   expect(() => openEnvelope(key, sealed, 'secret:a/b@2')).toThrow()

@@ -118,7 +118,7 @@ describe('volumes in a spec', () => {
 })
 
 describe('placement', () => {
-  test("places jobs on their volume's node, and moves the volume only when unused and synced", () => {
+  test('moves a volume to another node only when no job uses it and its data is replicated', () => {
     start('first', { ...writes, ...on(2) })
     start('second', { ...reads, cpu: 3 })
     replica.submit('third', { ...writes, cpu: 4 })
@@ -181,7 +181,7 @@ describe('placement', () => {
     )
   })
 
-  test("updates the planner's index when a volume becomes free", () => {
+  test("lets a pending job use any node once the job's volume is unused and replicated", () => {
     start('first')
     replica.submit('second', writes)
     replica.end('first', 1000)
@@ -198,7 +198,7 @@ describe('volume sync', () => {
     return passAndTell(replica).length > 0
   }
 
-  test('does not move a volume whose last sync started before its last writer', () => {
+  test('does not move a volume if a job could have written to it after the last snapshot', () => {
     start('first')
     replica.end('first', 1000)
     const early = syncOf(treeOf('a'))
@@ -211,14 +211,14 @@ describe('volume sync', () => {
   test.for([
     ['is incomplete', treeOf('a'), { warning: message('volume.unsaved', { count: 1, files: ['x'] }) }],
     ['has no second replica', treeOf('a', ['node-1']), {}],
-  ] as const)('does not move a volume whose last sync %s', ([, tree, more]) => {
+  ] as const)('does not move a volume whose last snapshot %s', ([, tree, more]) => {
     start('first')
     replica.end('first', 1000)
     sync(tree, more)
     expect(isMovable()).toBe(false)
   })
 
-  test('rejects a volume sync report that is stale or comes from another node', () => {
+  test('rejects a volume snapshot that is outdated or comes from the wrong node', () => {
     start('first')
     replica.end('first', 1000)
     const late = syncOf(treeOf('late'))
@@ -262,7 +262,7 @@ describe('volume sync', () => {
 describe('volume failover', () => {
   const leased = { ...writes, loss_policy: { kind: 'lease', seconds: 60 } } as const
 
-  test('moves a volume when all its writers are lost, and later saves a conflict copy', () => {
+  test("moves a volume off a lost node, and later saves that node's newer data separately", () => {
     written()
     start('leased', leased)
     start('held', writes)
@@ -288,7 +288,7 @@ describe('volume failover', () => {
     )
   })
 
-  test("restores a lost node's volume from the last sync that had a second replica", () => {
+  test("restores a lost node's volume from the last snapshot that was copied to another node", () => {
     written()
     start('leased', leased)
     sync(treeOf('alone', ['node-1']), { writers: null })
@@ -304,7 +304,7 @@ describe('volume failover', () => {
     expect(status()).toMatchObject({ generation: 2, conflicts: [] })
   })
 
-  test('waits ten minutes to fence an unsynced volume, and loses nothing if its node returns', () => {
+  test('waits ten minutes before giving up on an unreachable node with unsaved volume data', () => {
     start('first')
     replica.end('first', 1000)
     unreachable()
@@ -318,7 +318,7 @@ describe('volume failover', () => {
     expect([passAndTell(replica), status().conflicts]).toEqual([[], []])
   })
 
-  test('restores a volume from its last sync after a forced node removal, and reports the loss', () => {
+  test('restores a volume from its last snapshot when its node is removed by force', () => {
     written()
     start('second')
     replica.do({ type: 'node.remove', node: 'node-1', force: true })
@@ -363,7 +363,7 @@ test('a user whose volumes fill the quota can still open a shell to delete files
   expect(replica.refusal(submission('shell', { ...writes, interactive: true }))).toBe('')
 })
 
-test('mounts a shared-storage volume on any node, and queues its directory for deletion', () => {
+test('mounts a volume on shared storage from any node, and schedules cleanup on deletion', () => {
   replica.do({ type: 'resource.delete', kind: 'volume', id })
   replica.do({ type: 'volumes.storage', shared_path: '/nfs' })
   create()

@@ -52,7 +52,7 @@ test('evicts only the least recently used idle cache when disk space is low', as
   expect(withModel()).toEqual(['ana', 'ben'])
 })
 
-test('a cache in use is evicted only when the node would otherwise accept no tasks', async () => {
+test('deletes a cache that is in use only when free disk space is below the minimum', async () => {
   const caches = await filled({ ana: MiB, ben: 10 }, { hasTasks: () => true })
   floorsFree = () => 1.2
   await caches.reclaim()

@@ -42,7 +42,7 @@ async function plug(bus: string, vendor: string, kind = '0x030200', driver = 'an
   await symlink(`../${driver}`, `${device}/driver`)
 }
 
-test('allows a GB10 with unknown memory only for tasks without a GPU memory requirement', async () => {
+test('offers a GB10 GPU of unknown memory size only to tasks with no GPU memory requirement', async () => {
   await standIn(at('nvidia-smi'), ['gb10.xml'])
   const found = await node()()
   expect(found).toMatchObject({ gpus: [{ memory: null }], states: ['0 ok'], warnings: '' })

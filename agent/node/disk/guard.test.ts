@@ -67,7 +67,7 @@ test('stops small tasks until enough disk space is free', async () => {
   expect(evicted).toHaveLength(13)
 })
 
-test('stops a task that exceeds its disk request before one that does not', async () => {
+test('first stops the task that uses more disk space than requested when the disk is full', async () => {
   task('within', { files: 3 * GiB, requested: 10 * GiB })
   task('beyond', { files: 2 * GiB, requested: GiB })
   await guard.check()
@@ -110,7 +110,7 @@ test('stops no task when tasks did not cause most of the disk usage', async () =
   expect(evicted).toEqual([])
 })
 
-test('stops tasks with unmeasurable disk usage, then large writers, as a last resort', async () => {
+test('stops tasks with unknown or high disk usage as a last resort on a full disk', async () => {
   task('writing', { files: 100 * MiB })
   task('hiding', { opaque: true })
   task('quiet', { files: MiB })

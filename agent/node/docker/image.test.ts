@@ -56,7 +56,7 @@ test('finds a local image by digest regardless of its source registry', async ()
   expect(await images().ensure(`lab:5000/train@${digest}`)).toBe('here')
 })
 
-test('does not take ownership of an image that was on the host before the pull', async () => {
+test('does not record an image as pulled by the agent if the host already had the image', async () => {
   const ours = new Map<string, string>()
   const cluster = {
     state: () => emptyState,

@@ -16,7 +16,7 @@ it('resolves an image digest through Docker, or directly from a configured regis
   expect(await digestNow(options(none, true))('registry.lab/tool')).toBe(digest)
 })
 
-it('resolves no digest for a failed lookup, a pinned image or an invalid name', async () => {
+it('returns no image digest if the lookup fails, or the name is invalid or has a digest', async () => {
   expect(await digestNow(options(none))('python')).toBeUndefined()
   expect(await digestNow(options(none, true))(`registry.lab/tool@${digest}`)).toBeUndefined()
   expect(await digestNow(options(none, true))('No Name')).toBeUndefined()

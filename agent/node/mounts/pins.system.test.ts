@@ -25,7 +25,7 @@ describe('host paths', needs.namespaces, () => {
     await rm(top, { recursive: true })
   })
 
-  test('keeps a pinned mount valid after a symlink swap, and unpins it without deleting data', async () => {
+  test('keeps the original directory mounted when its path is replaced by a symlink', async () => {
     execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', at('data/wiki/disk')])
     await writeFile(at('data/wiki/disk/page'), '')
     const request = { root: at('data'), path: at('data/wiki'), pin: at('pins/1/0') }

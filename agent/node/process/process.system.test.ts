@@ -150,7 +150,7 @@ test('does not start a second process for the same attempt', async () => {
   expect(await readFile(path.join(root, 'code', 'count'), 'utf8')).toBe('started\n')
 })
 
-test('runs the command once when several shims race for one attempt', async () => {
+test("runs a task's command only once when several supervisor processes start together", async () => {
   const handle = path.join(directory, 'exp-1-worker-0.1')
   await mkdir(handle, { recursive: true })
   const script = 'echo started >> count; until [ -e go ]; do sleep 0.05; done'
@@ -255,7 +255,7 @@ test('kills background processes and closes the log when the command exits', asy
   expect(left).toBeUndefined()
 })
 
-test('ends a task as container_lost when its shim is killed', async () => {
+test('fails a task with container_lost when its supervisor process is killed', async () => {
   const { runtime, found } = await start('echo up; sleep 3600')
   await untilLine(runtime, found, 'up')
   const claim = JSON.parse(await readFile(filesIn(found.handle).claim, 'utf8')) as { shim: { pid: number } }
@@ -299,7 +299,7 @@ test('cancels waiting for a process and reading its log on abort', async () => {
   expect(await both).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
 })
 
-test('reports the start time of a command that starts and exits during a listing', async () => {
+test('reports the start time of a task that starts and exits while tasks are being listed', async () => {
   const handle = path.join(directory, 'short')
   const [files, startedAt] = [filesIn(handle), new Date().toISOString()]
   await mkdir(handle, { recursive: true })

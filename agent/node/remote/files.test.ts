@@ -56,7 +56,7 @@ describe('a hostile helper', () => {
     await expect(pullFrom(entries)).rejects.toThrow('invalid file')
   })
 
-  it('does not write, append or delete through a symlink from a remote helper', async () => {
+  it("never follows a symlink when copying a remote job's outputs to the node", async () => {
     await pullFrom([
       file('/output/link', { type: 'symlink', target: '../host' }),
       file('/output/link/key'),
@@ -70,7 +70,7 @@ describe('a hostile helper', () => {
     expect(await fs.readFile(join(root, 'host/key'), 'utf8')).toBe('k')
   })
 
-  it('enforces the quota, listed file sizes and response limit on a remote helper', async () => {
+  it("enforces the storage quota and size limits when copying a remote job's outputs", async () => {
     expect(await pullFrom([file('/output/a', { bytes: 101 }), file('/output/b', { bytes: 1 })])).toEqual([
       'Not saved: /output/a (over the storage quota)',
       'Not saved: /output/b (changed while it was read)',
@@ -80,7 +80,7 @@ describe('a hostile helper', () => {
   })
 })
 
-it('keeps a synced checkpoint that a truncated listing omits', async () => {
+it('retains a downloaded checkpoint that is missing from an incomplete remote file list', async () => {
   await pullFrom([file('/output/checkpoint')])
   await pullFrom([file('/output/sample')], {}, 'truncated')
   expect(await outputs()).toEqual(['checkpoint', 'sample'])

@@ -35,7 +35,7 @@ function print(recorder: Recorder, from: number, to: number): void {
   for (const line of numbers(from, to)) recorder.write([{ stream: 'o', payload: Buffer.from(`${line}\n`) }])
 }
 
-test('resumes log collection correctly when agent notes are mixed into the log', async () => {
+test('resumes log collection at the right line when the log also has agent messages', async () => {
   const recorder = new Recorder(directory)
   const notes = numbers(1, 40)
   const noted = notes.map((note) => `[submarine] ${note}`)
@@ -50,7 +50,7 @@ test('resumes log collection correctly when agent notes are mixed into the log',
   expect(streams.lines()).toEqual([...noted, '1', '2', '3', ...noted, '4', '5', '6', ...noted])
 })
 
-test('drops the oldest lines of a full log buffer, logs the count and deletes stored segments', async () => {
+test('drops the oldest lines when the log buffer is full, and logs how many were dropped', async () => {
   const recorder = new Recorder(directory, { segmentBytes: 2000, segments: 3 })
   print(recorder, 1, 1000)
   await recorder.end()

@@ -35,7 +35,7 @@ const codes = async (all: Promise<void>[]) =>
     one.status === 'fulfilled' ? null : (one.reason as ProblemError).code,
   )
 
-test('sends the first task report immediately and batches the next, each with its own result', async () => {
+test('sends the first task status immediately, and later ones together in one batch', async () => {
   const { batcher, entries } = log()
   const all = ['a', 'b', 'late', 'c'].map((task) => batcher.propose(report(task)))
   expect(entries).toEqual([report('a')])

@@ -106,7 +106,7 @@ test("keeps a server's port reachable after an agent restart, even without a lea
   expect(await vi.waitFor(() => get('/'), 10_000)).toContain(port)
 })
 
-test('keeps a busy server ready, but marks an unhealthy one unready and later failed', async () => {
+test('fails a server whose health check keeps returning errors, but not a busy server', async () => {
   const { cluster, get, until, ended } = await serve({ timing: { probeTimeout: 200, unready: 1500 } })
   await until(true)
   await get('/busy')

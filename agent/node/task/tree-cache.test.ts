@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { TreeCache } from './tree-cache.ts'
 
-test('expires a cached tree a day after its last use ended', async () => {
+test('deletes old cached task inputs, but not inputs that a task used recently', async () => {
   const data = await mkdtemp(path.join(tmpdir(), 'tree-cache-'))
   onTestFinished(() => rm(data, { recursive: true }))
   const root = path.join(data, 'trees')

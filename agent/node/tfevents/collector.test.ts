@@ -36,7 +36,7 @@ test('reads each complete TensorBoard record once and skips oversized ones', asy
   }
 })
 
-test("maps the first new event directory to the task's run, and ignores uploaded event files", async () => {
+test('imports metrics from new TensorBoard files, but not from files uploaded with the code', async () => {
   const { folder, collector, points } = await collectorRig()
   write(`${folder.code}/logs/version_0`, loss(0))
   await writeBaseline(folder, signal)

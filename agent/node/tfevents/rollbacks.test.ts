@@ -78,7 +78,7 @@ describe.for([true, false])('event files (read while they grow: %s)', (isLive) =
     expect(await usage()).toEqual(before)
   })
 
-  test('rolls back steps when all events have the same timestamp', async () => {
+  test('discards TensorBoard steps that a resumed run replaces, even with equal timestamps', async () => {
     const { collect } = await cluster()
     expect(await collect([...diverged, 'b purge 6', ...resumed], { isLive, tickMs: 0 })).toEqual({ x })
   })

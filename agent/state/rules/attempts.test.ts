@@ -354,7 +354,7 @@ describe('preemption', () => {
 describe('lost attempts', () => {
   const boots = (n: number) => nodeReport(1, `b${n}`)
 
-  it('counts a lost attempt as a failure under the hold policy, but not under a lease', () => {
+  it('counts a node loss towards the retry limit with loss policy "hold", but not "lease"', () => {
     const replica = new Replica()
     replica.run('once')
     replica.run('again', { ...retries(1), loss_policy: { kind: 'hold' } })

@@ -44,7 +44,7 @@ describe('devices', () => {
     expect(available(on, [task(['a'])])).toEqual(['b'])
     expect(freeOf(on, [task(['a'])]).resources).toMatchObject({ gpu: 1, cpu: 7 })
   })
-  test('ignores a missing GPU in the free capacity, even if a task still has it', () => {
+  test("does not subtract an allocated GPU that has disappeared from a node's free GPUs", () => {
     const on = node(gpu('b'), gpu('c'))
     expect(freeOf(on, [task(['a'])])).toMatchObject({ resources: { gpu: 2 }, gpus: ['b', 'c'] })
   })

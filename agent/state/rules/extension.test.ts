@@ -31,7 +31,7 @@ it("extends a job's time limit idempotently, up to the queue's maximum", () => {
   expect(replica.refusal(extend('a', 4))).toContain('has already finished')
 })
 
-it('refuses to extend a job into a reservation, or a job without a time limit', () => {
+it('refuses to extend a job that would then overlap a reservation, or that has no time limit', () => {
   const replica = cluster([1])
   replica.submit('a', { gpu: 1, timeout_seconds: 3600 })
   replica.run('a', 'node-1', ['GPU-1-0'])

@@ -202,7 +202,7 @@ describe('quotas', () => {
     expect(usageOf(replica.state, 'user:ana').gpu).toBe(0.5)
   })
 
-  it("rejects a GPU guarantee above the quota's limit or for the whole cluster", () => {
+  it('rejects guaranteed_gpu if it exceeds the GPU limit or is set on the cluster quota', () => {
     const replica = cluster([0])
     expect(
       replica.refusal({
@@ -290,7 +290,7 @@ describe('guaranteed GPUs', () => {
     expect(replica.refusal(preempt('two'))).toContain('it is not preemptible')
   })
 
-  it('refuses to reclaim GPUs beyond the guarantee or from the same team', () => {
+  it('does not let a team preempt its own jobs, or preempt for more than its guaranteed GPUs', () => {
     const replica = twoTeams()
     replica.now += hour
     replica.submit('much', { gpu: 3, team: 'b', owner: 'bob' })

@@ -115,7 +115,7 @@ describe('users', () => {
     expect(state.workloads.get('exp-1')?.owner).toBe('ana')
   })
 
-  it("revokes a disabled user's tokens, and issues none until the user is enabled", () => {
+  it("revokes a disabled user's tokens, and rejects logins until the user is enabled", () => {
     user('ana')
     logIn('ana', 'a1')
     logIn('ana', 'a2', { kind: 'api', id: 'tok-2', name: 'ci', scopes: ['*'] })
@@ -165,7 +165,7 @@ describe('users', () => {
 })
 
 describe('tokens', () => {
-  it('drops the oldest login token at the limit, but rejects a new API token', () => {
+  it("retains a user's newest 200 login tokens, and allows at most 200 API tokens", () => {
     for (let at = 0; at < 203; at++) logIn('root', `s${at}`)
     expect(keys('tokens')).toHaveLength(200)
     expect(state.tokens.has('s2')).toBe(false)

@@ -12,7 +12,7 @@ function family(): Replica {
 }
 const states = ({ state }: Replica) => state.workloads.map((row) => row.state).toObject()
 
-test('stopping a workload stops its descendants, with events of their own kinds', () => {
+test('stopping a workload also stops all nested workloads, and emits an event for each', () => {
   const replica = family()
   replica.do({ type: 'workload.stop', id: 'parent' })
   expect(states(replica)).toEqual({

@@ -165,7 +165,7 @@ describe('a file that several nodes need', () => {
     expect(from).not.toContain('a')
   })
 
-  it('deletes an abandoned download after a day or on a full disk, but not an active one', async () => {
+  it('deletes an inactive partial download after a day, or when the disk is full', async () => {
     const b = incoming.get('b') as Incoming
     const exists = (node: string) =>
       access(fileOf(node)).then(

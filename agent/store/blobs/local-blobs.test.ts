@@ -109,7 +109,7 @@ test('closes a blob when its reader stops early', async () => {
 })
 
 describe('low disk space', () => {
-  test('rejects a blob on a full disk, but leaves the source open for the error response', async () => {
+  test('rejects an upload on a full disk without closing the input stream', async () => {
     const space = new FakeSpace()
     const full = await LocalBlobs.open(data, space)
     space.full = true

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { Provisional } from './provisional.ts'
 
-test('rolls back only blobs that it added and that no other writer has stored since', async () => {
+test('undoing a save deletes only new files that no other writer has also stored', async () => {
   /** The fake store: each blob's name and last-touched time. */
   const stored = new Map<string, number>()
   let clock = 0

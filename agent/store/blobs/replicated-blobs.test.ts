@@ -98,7 +98,7 @@ describe('blob replication', () => {
     expect(await copying).toEqual(['a', 'b'])
   })
 
-  test('returns only the local node when replication is aborted', async () => {
+  test('reports that only the local node has a file when replication is cancelled', async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))
     const stop = new AbortController()

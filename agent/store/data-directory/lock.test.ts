@@ -20,7 +20,7 @@ vi.mock('node:fs/promises', async (original) => {
   return { ...real, readFile }
 })
 
-test('does not let a slow process acquire the lock with an outdated lock number', async () => {
+test('denies the data directory lock to a slow process if another process took it meanwhile', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'submarine-lock-'))
   const path = join(directory, 'agent.lock')
   let release: (() => Promise<void>) | undefined

@@ -73,7 +73,7 @@ describe('crash recovery', () => {
     expect(await readFile(pathOf('.jsonl'), 'utf8')).toBe(after + '{"a":9}\n')
   })
 
-  test('a sealed stream stays sealed, even if its file was truncated', async () => {
+  test('a finalized log stays finalized when reopened, even if its file was truncated', async () => {
     await streams.append(key, lines(1, 2), false)
     const sealed = await (await streams.file(key)).seal()
     expect((await (await reopened()).file(key)).sealed).toEqual(sealed)
@@ -129,7 +129,7 @@ describe('appending at an offset', () => {
       { accepted: false, size: 12, differs: true },
       ['aaa', 'bbb'],
     ],
-  ] as const)('appendAt %s', async (_, offset, value, answer, after) => {
+  ] as const)('writing to a log at an offset %s', async (_, offset, value, answer, after) => {
     await streams.append(key, first, false)
     const file = await streams.file(key)
     expect(await file.appendAt(offset, lines(value))).toEqual(answer)
@@ -142,7 +142,7 @@ describe('appending at an offset', () => {
     expect(await readFile(pathOf('.jsonl'))).toEqual(lines('aaa', 'bbb', 'ccc'))
   })
 
-  test('accepts only duplicate writes to a sealed stream', async () => {
+  test('rejects changes to a finalized log, but accepts a repeat of an earlier write', async () => {
     await streams.append(key, first, false)
     const file = await streams.file(key)
     await file.seal()
@@ -155,7 +155,7 @@ describe('appending at an offset', () => {
 })
 
 describe('following a stream', () => {
-  test('delivers each appended record to a following reader until the stream is sealed', async () => {
+  test('streams each new log record to a reader until the log is finalized', async () => {
     const file = await streams.file(key)
     const reading = text(following(file, 0))
     for (const n of [1, 2, 3]) await streams.append(key, lines(n), false)

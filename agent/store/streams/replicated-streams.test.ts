@@ -65,7 +65,7 @@ describe('synchronous stream replication', () => {
     expect(await contentOf(rig.agent('b'), metrics)).toBe(lines(5, 6))
   })
 
-  test('removes a failed append from the follower on the next append', async () => {
+  test('removes the records of a failed write from the replica during the next write', async () => {
     rig = await Rig.start('a', 'b')
     const [a, b] = [rig.agent('a'), rig.agent('b')]
     await a.streams.append(metrics, numbers(0, 1), 2)
@@ -210,7 +210,7 @@ describe('asynchronous stream replication', () => {
 })
 
 describe('stream sealing', () => {
-  test('seals a stream on two nodes, and returns the same result when repeated', async () => {
+  test('stores a finalized log on two nodes, and allows finalizing the log again', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     await streams.append(log, numbers(0, 1000), 1)
@@ -224,12 +224,12 @@ describe('stream sealing', () => {
     expect(await (await rig.restart('a')).streams.seal(log)).toEqual(sealed)
   })
 
-  test('seals an empty stream', async () => {
+  test('finalizes an empty log on two nodes', async () => {
     rig = await Rig.start('a', 'b')
     expect(await rig.agent('a').streams.seal(log)).toMatchObject({ bytes: 0, holders: ['a', 'b'] })
   })
 
-  test('repairs a corrupt replica when sealing a stream', async () => {
+  test("repairs a corrupt replica when a task's metrics are finalized", async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await streams.append(metrics, numbers(0, 10), 2)
@@ -238,7 +238,7 @@ describe('stream sealing', () => {
     expect(await contentOf(rig.agent('b'), metrics)).toBe(lines(0, 10))
   })
 
-  test('returns only the local replica when sealing is aborted with no reachable follower', async () => {
+  test('reports one copy of a finished log if replication to an offline node is cancelled', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await rig.agent('b').peers.kill()
@@ -276,7 +276,7 @@ describe('stream reads', () => {
     }
   })
 
-  test('delivers live progress lines on request through any agent, without storing them', async () => {
+  test('streams a live progress bar through any node without storing it in the log', async () => {
     rig = await Rig.start('a', 'b')
     const a = rig.agent('a')
     const bar = [{ t: '', s: 'e', l: '1/2' }]
@@ -298,7 +298,7 @@ describe('stream reads', () => {
     expect(await contentOf(a, log)).toBe(lines(0, 1))
   })
 
-  test('follows a stream from any agent until it is sealed', async () => {
+  test('streams a log through any node until the log is finalized', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     const readers = ['a', 'b', 'c'].map((node) =>

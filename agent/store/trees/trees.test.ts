@@ -140,7 +140,7 @@ function build(at: string, items: readonly Item[]): void {
 }
 
 test(
-  'a random directory is identical after a round trip through another node',
+  'saves a randomly generated directory and restores it unchanged on another node',
   { timeout: 120_000 },
   async () => {
     await fc.assert(
@@ -189,7 +189,7 @@ test('reports files that cannot be saved and saves the rest', async () => {
   ])
 })
 
-test('skips copying a file on a full disk, but can still hard-link it', async () => {
+test('saves a large file on a full disk only if a hard link can be used', async () => {
   const from = directory('echo weights > model; head -c 3M /dev/urandom > big')
   const space = { check: () => rig.agent('b').space.check() }
   rig.agent('b').space.full = true
@@ -227,7 +227,7 @@ test('does not hard-link a file that was just replaced by a symlink', async () =
   expect(fs.readdirSync(linkInto)).toEqual([])
 })
 
-test('limits the total size of sparse files that a save reads', async () => {
+test('skips very large sparse files when saving a directory', async () => {
   const from = directory('truncate -s 15G a b c; truncate -s 3G d; echo weights > model')
   const { notes, tree } = await save(from, { budget: 1000 })
   expect(tree.files).toBe(1)
@@ -301,7 +301,7 @@ describe('saving during writes', () => {
     expect(await save(from, { space, stableMs: 10 })).toMatchObject({ tree: { files: 0 }, changing: ['big'] })
   })
 
-  test('reads nothing outside the tree when a path is swapped for a symlink', async () => {
+  test('saves no files from outside a directory when a path is replaced by a symlink', async () => {
     const outside = directory('echo SECRET > f; echo SECRET > g')
     const from = directory('mkdir d; echo inside > d/f; echo inside > d/g')
     const skip: SaveOptions['skip'] = ({ entry }) => {
@@ -320,7 +320,7 @@ test('a restore replaces symlinks instead of following them', async () => {
   expect([sh(outside, 'cat f'), sh(to, 'cat f d/f')]).toEqual(['safe\n', 'new\nnew\n'])
 })
 
-test('builds a tar archive from the other replica when a pack is corrupt', async () => {
+test("builds a tar archive from another node's copy when the local data is corrupt", async () => {
   const { tree } = await save(directory(`echo ${randomBytes(8).toString('hex')} > a; echo b > b`))
   const { blobs, data } = rig.agent('a')
   await replicateTree(tree, { blobs, key: 'k', patienceMs: 5000, signal })
@@ -353,7 +353,7 @@ describe('the view of outputs', () => {
   const listed = async (view: TreeView, at: string, childrenOnly = false) =>
     (await gather(view.list(at, { childrenOnly }))).map(({ entry }) => entry.path)
 
-  test('shows /code and /output together, and follows symlinks only inside the tree', async () => {
+  test('lists saved /code and /output files together, and follows no symlinks out of them', async () => {
     const from =
       directory(`mkdir -p code/{logs,ckpt/7} output/logs; echo c > code/logs/a; echo o > output/logs/a; echo m > code/ckpt/7/m
       ln -s /code/ckpt/7 output/latest; ln -s ../../../../etc/passwd output/up; ln -s loop output/loop; ln -s /etc/passwd output/abs`)

@@ -233,7 +233,7 @@ describe('garbage collection and repair', () => {
     expect(await rig.agent('a').streams.size({ ...log, task: 'lost' })).toBeUndefined()
   })
 
-  test("retains a model's versions, and frees a deleted one", async () => {
+  test('deletes the files of a deleted model version, unless another version uses them', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const [old, current] = [await collected('a', 'x', 'shared'), await collected('a', 'y', 'shared')]
@@ -265,7 +265,7 @@ describe('garbage collection and repair', () => {
     ])
   })
 
-  test("retains a volume's sync and conflict copy until the volume is deleted", async () => {
+  test("retains all saved copies of a volume's files until the volume is deleted", async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const [sync, conflict] = [await collected('a', 'x'), await collected('a', 'y')]
@@ -334,7 +334,7 @@ describe('garbage collection and repair', () => {
     expect(await exist('a', [sha256])).toEqual([false])
   })
 
-  test('reads remote manifests for garbage collection, but skips unreachable nodes', async () => {
+  test('garbage collection retains files that are listed in outputs on a reachable node', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const { output: artifacts, files } = await collected('b', 'x')
@@ -350,7 +350,7 @@ describe('garbage collection and repair', () => {
     expect(await exist('a', [unused])).toEqual([false])
   })
 
-  test('deletes no blobs while the manifest of a local replica is unavailable', async () => {
+  test('garbage collection deletes nothing if the file list of a local output is unreadable', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const { output: artifacts, files } = await collected('a', 'x')
@@ -408,7 +408,7 @@ test('deletes unreferenced blobs even while other blobs are under-replicated', a
   await repairAndGc.stop()
 })
 
-test('deletes a superseded checkpoint within a minute, but retains the previous sync', async () => {
+test("retains a task's two newest checkpoints, and deletes older ones within a minute", async () => {
   rig = await Rig.start('a')
   const gc = repairAndGcOf('a')
   const { blobs } = rig.agent('a')
@@ -433,7 +433,7 @@ test('deletes a superseded checkpoint within a minute, but retains the previous 
   expect(await Promise.all(checkpoints.map((sha256) => blobs.size(sha256)))).toEqual([undefined, 3, 5])
 })
 
-test('a run file is retained until its run is purged', async () => {
+test("retains a run's artifact until the run is permanently deleted", async () => {
   rig = await Rig.start('a', 'b')
   cluster.nodes('a', 'b')
   const sha256 = await put('a', 'plot')
@@ -447,7 +447,7 @@ test('a run file is retained until its run is purged', async () => {
   }
 })
 
-test('deletes an unused run file within a minute, but not one recorded during the collection', async () => {
+test('garbage collection deletes unused run artifacts, but not one that was just logged', async () => {
   rig = await Rig.start('a')
   const gc = repairAndGcOf('a')
   const [unused, used] = [await put('a', 'old'), await put('a', 'newer')]

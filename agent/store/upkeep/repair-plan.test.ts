@@ -46,13 +46,13 @@ describe('garbage collection of streams', () => {
       {},
       false,
     ],
-  ])('stream cleanup %s', (_, task, other, expected) => {
+  ])('cleanup of logs and metrics %s', (_, task, other, expected) => {
     const state = stateOf(['a', 'b', 'c'], task)
     expect(isUselessStream(state, 'a', { ...stream, ...other }, now)).toBe(expected)
   })
 })
 
-test('retains a released blob for an hour, and a never-referenced blob for a day', () => {
+test('retains a file for an hour after its last use, or for a day if the file was never used', () => {
   const touched = 1_000
   const blob = { sha256: 'd', bytes: 1, touched }
   const released = new Map([['d', touched]])

@@ -104,7 +104,7 @@ test('re-replicates an archived workload after its node is unreachable for a min
   expect(await Array.fromAsync(rig.agent(c).blobs.local.list())).toHaveLength(2)
 })
 
-test("replicates a volume's latest sync and conflict copy, and drops its fallback copy", async () => {
+test("copies a volume's newest data to a second node, then drops the older snapshot", async () => {
   const trees = {
     tree: await tree('x', a),
     fallback: await tree('y', a, b),
@@ -116,7 +116,7 @@ test("replicates a volume's latest sync and conflict copy, and drops its fallbac
   expect((await holders()).map(({ length }) => length)).toEqual([2, 2])
 })
 
-test('frees the surplus replicas when a node returns, after verifying the others', async () => {
+test('deletes extra replicas after a lost node returns and its data is verified', async () => {
   const sha256 = await upload('code', a, b)
   await finished(a, b)
   await lose(b)
@@ -152,7 +152,7 @@ test('copies data off a node before power-off, least replicated first', async ()
   expect((await status.read()).state).toBe('replicated')
 })
 
-test('replicates to the next node when one is full, and records only stored replicas', async () => {
+test('replicates a file only to a node that has free disk space', async () => {
   await upload('x', a)
   rig.agent(b).space.full = rig.agent(c).space.full = true
   await replicator.repair()
@@ -201,7 +201,7 @@ test('does not count a corrupt replica until the scrubber has repaired it', asyn
   expect(await readFile(logFile, 'utf8')).toBe('{"l":"a"}\n')
 })
 
-test('keeps a replica marked as damaged after a failed copy of the same content', async () => {
+test('keeps a corrupt replica marked as damaged when an attempt to replace it fails', async () => {
   const sha256 = await upload('x', a)
   await writeFile(fileOf(a, sha256), 'y')
   await scrubber.scrub()

@@ -91,7 +91,7 @@ it('reports runs that are lost together with their indexes', () => {
   expect(db.column('SELECT id FROM runs')).toEqual([])
 })
 
-it('rebuilds a destroyed run database when the cluster state still has every batch', () => {
+it('rebuilds a destroyed run database if the cluster state still has all run updates', () => {
   writeFileSync(file, Buffer.alloc(original.length))
   const db = new Connection(':memory:')
   const batch = { writes: writesOfRun(0), time: 1, resource_version: 9, previous: 0, bytes: 1 }

@@ -29,7 +29,7 @@ it('deduplicates and paginates metric points that arrive in any order', () => {
   )
 })
 
-it('preserves endpoints, spikes and NaN when downsampling, and is exact when zoomed in', () => {
+it('preserves the first and last points, spikes and NaN when downsampling a metric', () => {
   const special = new Map([
     [12_345, 99],
     [54_321, -99],

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { cluster } from '../../../cluster/testing/replica.ts'
 import { manyRows } from '../../../state/rules/accounting.ts'
 
-it('merges the oldest endpoint usage rows of a full table without changing the totals', () => {
+it('merges old endpoint usage records at the size limit without changing the totals', () => {
   const replica = cluster([1])
   const calls = Array.from({ length: manyRows + 100 }, (_, at) => ({
     ...{ day: at < 1000 ? '2026-03-01' : '2026-03-02', user: 'ana', team: null, endpoint: `ben/e${at}` },
