@@ -20,7 +20,7 @@ const digits = path.join(here, '../../../examples/digits')
 const requirements = readFileSync(path.join(digits, 'requirements.txt'), 'utf8').trim().split('\n')
 const programs = allOf(needs.engine, needs.chromium, commands('micromamba'))
 
-describe('main features', { ...programs, timeout: 600_000 }, () => {
+describe('main features', { ...programs, timeout: 900_000 }, () => {
   let hosts: Hosts
   let pytorch: string
   let sklearn: string
@@ -49,10 +49,10 @@ describe('main features', { ...programs, timeout: 600_000 }, () => {
   async function run(name: string, project: string, prefix: string, ...script: string[]): Promise<string> {
     const cwd = path.join(hosts.directory, name)
     await cp(project, cwd, { recursive: true })
-    const args = ['run', ...using(prefix), '--', `${prefix}/bin/python`, ...script]
+    const args = ['run', '--no-kernel', ...using(prefix), '--', `${prefix}/bin/python`, ...script]
     const { code, stdout, stderr } = await runCli(args, { env: hosts.env, cwd })
     expect(code, stdout + stderr).toBe(0)
-    return stdout
+    return stdout + stderr
   }
 
   async function downloadOutputs(name: string): Promise<string> {

@@ -1,6 +1,8 @@
 import torch
 from torch import nn
 
+torch.manual_seed(0)
+
 
 def make_model():
     return nn.Sequential(nn.Linear(2, 32), nn.Tanh(), nn.Linear(32, 2))
