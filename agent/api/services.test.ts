@@ -47,7 +47,7 @@ describe('cluster status', () => {
     ])
   })
 
-  it('warns that a two-node cluster has only one voter, and names the replica', async () => {
+  it('warns that a two-node cluster has only one Raft voter', async () => {
     await start(2)
     const { warnings } = await services.cluster.get(admin, strong)
     expect(warnings).toHaveLength(1)
@@ -118,7 +118,7 @@ describe('cluster status', () => {
 })
 
 describe('nodes', () => {
-  it('fetches the load history of a node from that node', async () => {
+  it("fetches a node's resource usage history from the agent on that node", async () => {
     await start(2)
     const points: LoadPoint[] = [[1_772_352_000, 40, 25, null]]
     const second = createServices(
@@ -164,7 +164,7 @@ describe('nodes', () => {
     })
   })
 
-  it('shows a node as unreachable if the Raft log says so, despite stale liveness data', async () => {
+  it('shows a node as unreachable once Raft records that, even if older heartbeat data disagrees', async () => {
     await start(2)
     setLiveness('node-2', 'ready')
     const actor = { kind: 'system' } as const
@@ -176,7 +176,7 @@ describe('nodes', () => {
 })
 
 describe('dry runs', () => {
-  it('fails a dry run with no_leader when the cluster has no leader', async () => {
+  it('fails a dry-run job submission when the cluster has no Raft leader', async () => {
     await start(1)
     const dryRun = (input: object) => services.experiments.create(admin, input, { dryRun: true })
     const spec = { name: 'train', command: 'true' }
@@ -267,7 +267,7 @@ describe('experiment visibility', () => {
     workload,
     attempt: 1,
   })
-  it('hides other experiments from a task as if they did not exist', async () => {
+  it("hides all experiments except its own from a task's API token", async () => {
     await start(1)
     world.submit('exp-1', { name: 'secret' })
     world.submit('exp-2', { name: 'own' })
@@ -302,7 +302,7 @@ describe('experiment visibility', () => {
 })
 
 describe('experiment editing', () => {
-  it('lets an admin but not a task edit an experiment, and returns the new version', async () => {
+  it("lets an admin edit an experiment, but rejects edits made with a task's API token", async () => {
     await start(2)
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')

@@ -45,7 +45,7 @@ describe('buffering for slow watch clients', () => {
     expect(Number(first?.id)).toBeLessThan(Number(second?.id))
   })
 
-  it('ends a watch when its buffer overflows, and lets the client resume', async () => {
+  it('ends a watch stream when too many changes are unread, and lets the client resume', async () => {
     const start = world.log.index
     const { next } = reader()
     await next()
@@ -57,7 +57,7 @@ describe('buffering for slow watch clients', () => {
 })
 
 describe('watch history', () => {
-  it('resumes a watch from a recent version, and reports older versions as expired', async () => {
+  it('resumes a watch stream from a recent resource version, but not from an expired one', async () => {
     const versions: number[] = []
     for (let at = 0; at < 300; at++) {
       world.submit(`exp-${at}`)
@@ -83,7 +83,7 @@ describe('watch history', () => {
     }
   })
 
-  it('sends no duplicate changes to a watch client that is ahead of the agent', async () => {
+  it('does not resend changes that a watch client has already seen when its agent lags behind', async () => {
     const { next } = reader('experiment', world.log.index + 1)
     await next()
     world.submit('exp-known')
@@ -94,7 +94,7 @@ describe('watch history', () => {
 })
 
 describe('watch shutdown', () => {
-  it('ends a watch when the client aborts, even before the first read', async () => {
+  it('ends a watch stream when the client aborts, even before the first read', async () => {
     const { next, control } = reader()
     control.abort()
     expect(await next()).toBeUndefined()
@@ -105,7 +105,7 @@ describe('watch shutdown', () => {
     expect(await pending).toBeUndefined()
   })
 
-  it('ends a watch when the agent stops', async () => {
+  it('ends a watch stream when the agent stops', async () => {
     const { next } = reader()
     await next()
     const pending = next()

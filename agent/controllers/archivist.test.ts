@@ -25,7 +25,7 @@ const names = (count: number, prefix = 'exp') =>
   Array.from({ length: count }, (_, at) => `${prefix}-${String(at).padStart(4, '0')}`)
 
 describe('event retention', () => {
-  it('only the leader records the start of a new day for event retention, once per day', async () => {
+  it('advances the day counter for event expiry once per day, and only on the Raft leader', async () => {
     const now = () => Date.parse(world.log.events.at(-1)?.at ?? '')
     const one = startArchivist({ cluster: world.cluster, now, log: { warn: () => undefined } })
     world.log.setLeader('node-2')
@@ -84,7 +84,7 @@ describe('upload cleanup', () => {
     expect(await blobsAfterHours(25)).toEqual(['archived'])
   })
 
-  it('retains an upload that is used between the cleanup scan and the deletion', () => {
+  it('retains an uploaded file that comes into use just after cleanup selected it for deletion', () => {
     upload('code')
     const forget = (unused_since: string) =>
       world.log.propose({ type: 'blobs.forget', sha256s: ['code'], unused_since }, system)
@@ -99,7 +99,7 @@ describe('upload cleanup', () => {
 })
 
 describe('archiving', () => {
-  it('archives the oldest finished jobs above the task limit, but no active jobs', async () => {
+  it('archives the oldest finished jobs when the cluster state holds too many tasks', async () => {
     world.submit('waits')
     world.submit('runs')
     world.run('runs')
@@ -111,7 +111,7 @@ describe('archiving', () => {
     expect(archive.get('self')).toMatchObject({ workloads: 200, holders: { 'node-1,node-2': 200 } })
   })
 
-  it('archives no jobs on a follower', async () => {
+  it('archives no jobs on a Raft follower', async () => {
     for (const id of names(300)) addFinished(id)
     world.log.setLeader('node-2')
     await archivist.reconcile()

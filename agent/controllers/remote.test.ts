@@ -105,7 +105,7 @@ test.each<[string, () => unknown]>([
       }),
   ],
   ['removed', () => propose({ type: 'node.remove', node: 'node-1', force: false })],
-])('keeps a remote attempt running when its supervisor node is %s', async (_, lose) => {
+])('keeps a job running on a remote cluster when the local node that monitors it is %s', async (_, lose) => {
   const { id } = await submit({ retries: 1, ...workers(2) })
   reconcile()
   report(id, { token_sha256: 'abc' })
@@ -123,7 +123,7 @@ test.each<[string, () => unknown]>([
 test.each([
   [{ survivor: 'node-2' }, 'c-1', ['task.adopt']],
   [{}, 'c-2', []],
-])('manages remote jobs after a recovery, but not after a backup restore (%j)', async (how, owner, steps) => {
+])('takes over jobs on remote clusters after quorum recovery, but not a backup restore (%j)', async (how, owner, steps) => {
   await submit()
   reconcile()
   const at = new Date(world.now).toISOString()
@@ -181,7 +181,7 @@ test('checks access to a remote cluster at submission and again at placement', a
   await expect(services.computes.setDefault(ana, 'big')).rejects.toMatchObject({ code: 'not_found' })
 })
 
-test("chooses the cluster from the spec, then the queue, then the user's default", async () => {
+test("takes a job's target cluster from its spec, or else its queue or the user's default", async () => {
   const chosen = async (cluster?: string) => (await submit({ cluster }, true)).spec.cluster
   expect(await chosen()).toBeUndefined()
   await services.computes.setDefault(ana, 'hadoop')
@@ -213,7 +213,7 @@ test.each([
   })
 })
 
-test('pipeline steps inherit the cluster', async () => {
+test('runs pipeline steps on the cluster that the pipeline was submitted to', async () => {
   const pipeline = { name: 'p', environment, steps: [{ name: 'a', command: 'true', resources: 'gpu=8' }] }
   const check = (cluster: string) =>
     services.experiments.create(ana, { ...pipeline, cluster }, { dryRun: true })
@@ -233,7 +233,7 @@ test('a notebook on a remote cluster waits until its environment is built locall
   expect(due()).toEqual([])
 })
 
-test('an endpoint stays on its cluster when the default changes', async () => {
+test('keeps a serving endpoint on its cluster when the default cluster changes', async () => {
   const deploy = (command: string) =>
     services.endpoints.put(
       ana,

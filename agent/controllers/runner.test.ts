@@ -33,7 +33,7 @@ function startWith(reconcile: Controller['reconcile']) {
   return () => spy.mock.calls.map(([, id]) => id)
 }
 
-test('reconciles all objects at startup, then each changed object once', async () => {
+test('runs a controller on all objects at startup, then once on each changed object', async () => {
   const ids = startWith(() => ({}))
   await vi.advanceTimersByTimeAsync(0)
   world.addUser('ana')
@@ -42,7 +42,7 @@ test('reconciles all objects at startup, then each changed object once', async (
   expect(ids()).toEqual(['admin', 'ana'])
 })
 
-test('runs no controller on a follower, and reconciles all objects after re-election', async () => {
+test('runs controllers only on the Raft leader, and rechecks all objects after re-election', async () => {
   const ids = startWith((_state, _id, now) => ({ runAt: now + 1000 }))
   await vi.advanceTimersByTimeAsync(1500)
   expect(ids()).toEqual(['admin', 'admin'])
@@ -55,7 +55,7 @@ test('runs no controller on a follower, and reconciles all objects after re-elec
   expect(ids().slice(2).sort()).toEqual(['admin', 'ana'])
 })
 
-test("retries a controller's rejected command without blocking its other commands", async () => {
+test("retries a controller's rejected Raft command without blocking its other commands", async () => {
   const ids = startWith(() => ({
     commands: [
       { type: 'workload.stop', id: 'missing' },
@@ -77,7 +77,7 @@ test("logs a controller's exception, and continues with the other objects", asyn
   expect(warn).toHaveBeenCalledOnce()
 })
 
-test('the drain controller evicts tasks at the deadline, and not before', async () => {
+test('evicts the tasks of a draining node at the drain deadline, and not before', async () => {
   const id = 'exp-1'
   world.submit(id)
   world.run(id)

@@ -63,7 +63,7 @@ async function setUp(
   return { near, far, target, accepted }
 }
 
-test('a tunnel carries data both ways, and forwards a half-close', async () => {
+test('carries data both ways through a TCP tunnel to a task, and forwards a half-close', async () => {
   const { near, target, accepted } = await setUp()
   const stream = await near.connect(target)
   const data = randomBytes(3_000_000)
@@ -90,7 +90,7 @@ test('applies backpressure to the task when the tunnel client does not read', as
   expect(socket.writableLength).toBeGreaterThan(0)
 })
 
-test('reports an aborted tunnel as ECONNRESET on the other side', async () => {
+test('reports ECONNRESET at one end of a tunnel to a task when the other end aborts', async () => {
   const { near, target, accepted } = await setUp()
   const first = await near.connect(target)
   const reset = once(await accepted.first(), 'error')
@@ -101,7 +101,7 @@ test('reports an aborted tunnel as ECONNRESET on the other side', async () => {
   await expect(text(second)).rejects.toMatchObject({ code: 'ECONNRESET' })
 })
 
-test('reuses one tunnel for several keep-alive HTTP requests', async () => {
+test('reuses one tunnel to a task for several keep-alive HTTP requests', async () => {
   const { near, target, accepted } = await setUp(createHttpServer((_, response) => response.end('hello')))
   const agent = new Agent({ keepAlive: true, timeout: 4000 })
   agent.createConnection = (_, done) => void near.connect(target).then((stream) => done?.(null, stream))
@@ -113,7 +113,7 @@ test('reuses one tunnel for several keep-alive HTTP requests', async () => {
   agent.destroy()
 })
 
-test('explains why a tunnel to a wrong attempt, closed port or dead node fails', async () => {
+test('explains why a tunnel to a task fails: wrong attempt, closed port or unreachable node', async () => {
   const { near, far, target } = await setUp()
   for (const agent of [near, far]) {
     await expect(agent.connect({ ...target, attempt: 2 })).rejects.toThrow('is not running')
@@ -123,7 +123,7 @@ test('explains why a tunnel to a wrong attempt, closed port or dead node fails',
   await expect(near.connect(target)).rejects.toMatchObject({ code: 'node_unreachable' })
 })
 
-test('limits tunnels separately, so that other peer requests still work', async () => {
+test('still serves other requests between agents when their TCP tunnel limit is reached', async () => {
   const { near, target } = await setUp(undefined, { maxTunnels: 6 })
   for (let count = 0; count < 6; count++) await near.connect(target)
   await expect(near.connect(target)).rejects.toMatchObject({ code: 'busy' })
@@ -131,7 +131,7 @@ test('limits tunnels separately, so that other peer requests still work', async 
 })
 
 test.each(['near', 'far'] as const)(
-  'the %s side closes its tunnels to a node that stops responding',
+  'closes a tunnel between agents at its %s end when the other agent stops responding',
   async (side) => {
     const world = await setUp(undefined, { pingMs: 100 })
     const stream = await world.near.connect(world.target)

@@ -98,7 +98,7 @@ test('audits a denied port forward, and returns 404 for a bad port or a finished
   expect(await status(ana)).toBe(404)
 })
 
-test('closes a forwarded connection when its token or access is revoked', async () => {
+test("closes a port-forward connection when the user's token or access is revoked", async () => {
   const { world, open, share, ana, ben } = await setUp()
   share('write')
   const [own, shared] = [await open(ana), await open(ben)]
@@ -108,7 +108,7 @@ test('closes a forwarded connection when its token or access is revoked', async 
   await Promise.all([own, shared].map(({ socket }) => once(socket.resume(), 'end')))
 })
 
-test('limits the number of forwarded connections per user', async () => {
+test('limits the number of port-forward connections per user', async () => {
   const { open, ana } = await setUp()
   const [first] = await Promise.all(Array.from({ length: limits.forwardsPerUser }, () => open(ana)))
   expect((await open(ana)).status).toBe(429)

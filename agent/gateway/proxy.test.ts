@@ -31,7 +31,7 @@ async function stream(init: Parameters<Rig['fetch']>[1] = {}) {
 }
 
 describe('requests', () => {
-  it('strips the path prefix and credentials, and sends the real user name to the replica', async () => {
+  it('forwards a request to a model server with the user name, but no credentials or path prefix', async () => {
     await rig.replica('ana/chat')
     const forged = { 'submarine-user': 'admin', submarine_user: 'admin', 'x-forwarded-prefix': '/x' }
     const secret = { cookie: 'a=b', 'x-api-key': 'k', 'proxy-authorization': 'p' }
@@ -56,7 +56,7 @@ describe('requests', () => {
     expect([rig.metered[0]?.text, rig.demand]).toEqual([text.slice(0, 100), { begun: 1, inFlight: 0 }])
   })
 
-  it('prevents path traversal from one endpoint to another', async () => {
+  it('prevents URL path traversal from one serving endpoint to another', async () => {
     rig.endpoint('ben/secret')
     const [, secret] = [await rig.replica('ana/chat'), await rig.replica('ben/secret')]
     const forwardedPath = async (path: string) => {
@@ -72,7 +72,7 @@ describe('requests', () => {
     expect(secret.requests).toEqual([])
   })
 
-  it('forwards a chunked request body with a Content-Length', async () => {
+  it('adds a Content-Length when forwarding a chunked request to a model server', async () => {
     await rig.replica('ana/chat')
     const parts = Array.from({ length: 40 }, (_, at) => String(at).repeat(5000))
     const body = ReadableStream.from(parts.map((part) => Buffer.from(part)))
@@ -95,7 +95,7 @@ describe('requests', () => {
     }
   })
 
-  it('serves TLS with the renewed certificate after a reload', async () => {
+  it('uses a renewed TLS certificate at the inference gateway after a reload', async () => {
     const [first, renewed] = [await createCa('first'), await createCa('renewed')]
     await rig.listener.listen('127.0.0.1', 0, first)
     const served = async () => {
@@ -115,7 +115,7 @@ describe('requests', () => {
 })
 
 describe('responses', () => {
-  it('sandboxes replica responses, and strips cookie and other host-wide headers', async () => {
+  it('sandboxes model server responses in browsers, and strips cookies and host-wide headers', async () => {
     const hostile = ['set-cookie', 'clear-site-data', 'strict-transport-security', 'alt-svc']
     hostile.push('service-worker-allowed', 'access-control-allow-credentials')
     const overridden = ['content-security-policy', 'x-accel-buffering', 'submarine-revision', 'x-own']
@@ -136,7 +136,7 @@ describe('responses', () => {
     expect([status, headers.location]).toEqual([502, undefined])
   })
 
-  it('streams each server-sent event without buffering', async () => {
+  it('streams each server-sent event from a model server without buffering', async () => {
     const { upstream, reader } = await stream()
     expect(rig.demand.inFlight).toBe(1)
     upstream.end('data: [DONE]\n\n')
@@ -144,14 +144,14 @@ describe('responses', () => {
     expect((await reader.read()).done).toBe(true)
   })
 
-  it("aborts the client's response when the replica disconnects mid-stream", async () => {
+  it("aborts the client's response when the model server disconnects mid-stream", async () => {
     const { upstream, reader } = await stream()
     upstream.destroy()
     await expect(reader.read()).rejects.toThrow()
     expect(rig.metered[0]?.status).toBe(502)
   })
 
-  it('applies backpressure to the replica when the client reads slowly', async () => {
+  it('applies backpressure to a model server when the client reads slowly', async () => {
     let written = 0
     const piece = Buffer.alloc(1024 ** 2)
     const replica = await rig.replica('ana/chat', (_, response) => {
@@ -184,7 +184,7 @@ describe('responses', () => {
       'a header that Node refuses',
       'HTTP/1.1 200 OK\r\ncontent-length: 1\r\ncontent-disposition: \xff\r\n\r\nx',
     ],
-  ])('returns 502 if the replica sends %s', async (_, bytes) => {
+  ])('returns 502 if a model server sends %s', async (_, bytes) => {
     await rig.replica('ana/chat', ({ socket }) => socket.write(bytes, 'latin1'))
     const response = await rig.fetch(url)
     expect([response.status, await response.json()]).toMatchObject([
@@ -195,13 +195,13 @@ describe('responses', () => {
 })
 
 describe('client disconnects', () => {
-  it("cancels the replica's stream when the client disconnects", async () => {
+  it("cancels a model server's streaming response when the client disconnects", async () => {
     const { upstream, reader } = await stream()
     await Promise.all([once(upstream, 'close'), reader.cancel()])
     expect([rig.metered[0]?.status, rig.demand.inFlight]).toEqual([499, 0])
   })
 
-  it('cancels a request without a retry when the client disconnects', async () => {
+  it('cancels an inference request without a retry when the client disconnects', async () => {
     const replica = await rig.replica('ana/chat', manual)
     const { socket } = rig.open(`POST ${url}`, 'content-length: 0')
     const [, upstream] = await nextRequest(replica)
@@ -238,7 +238,7 @@ describe('WebSockets', () => {
     await expect.poll(() => rig.metered[0]?.status, soon).toBe(101)
   })
 
-  it('closes a WebSocket when the replica closes it or the API key is revoked', async () => {
+  it("closes a client's WebSocket when the model server closes it or the API key is revoked", async () => {
     const first = await connected()
     first.upstream.destroy()
     await once(first.client.socket, 'close')
@@ -247,7 +247,7 @@ describe('WebSockets', () => {
     await Promise.all([once(client.socket, 'close'), once(upstream, 'close')])
   })
 
-  it('returns an HTTP error when the replica or the gateway rejects a WebSocket', async () => {
+  it('returns an HTTP error when the model server or the inference gateway rejects a WebSocket', async () => {
     await rig.replica('ana/chat', (_, response) => response.writeHead(403).end('no'))
     for (const [path, status] of [
       [url, 403],
@@ -261,7 +261,7 @@ describe('WebSockets', () => {
 })
 
 describe('access', () => {
-  it('rejects cookie authentication at the gateway', async () => {
+  it('rejects cookie authentication at the inference gateway', async () => {
     const login = rig.world.logIn('ana')
     const byCookie = await rig.raw(url, { authorization: '', cookie: `submarine_login=${login}` })
     expect([byCookie.status, byCookie.headers['www-authenticate']]).toEqual([401, 'Bearer'])
@@ -278,7 +278,7 @@ describe('access', () => {
     expect([await answer(), rig.demand.begun]).toEqual([missing, 0])
   })
 
-  it('accepts a known API key without the leader, and waits for a new key to replicate', async () => {
+  it('asks the Raft leader about an inference API key only if the local node does not know it', async () => {
     await rig.replica('ana/chat')
     const before = rig.world.log.state
     const key = rig.world.apiToken('ana')
@@ -291,14 +291,14 @@ describe('access', () => {
     expect([(await rig.fetch(url, { as: key })).status, barrier.mock.calls.length]).toEqual([200, 1])
   })
 
-  it('limits queries to the leader when many requests have invalid API keys', async () => {
+  it('prevents inference requests with invalid API keys from flooding the Raft leader', async () => {
     const barrier = vi.spyOn(rig.world.cluster, 'barrier')
     const began = performance.now()
     await Promise.all(Array.from({ length: 50 }, (_, at) => rig.fetch(url, { as: `wrong-${at}` })))
     expect(barrier.mock.calls.length).toBeLessThanOrEqual(2 + (performance.now() - began) / 100)
   })
 
-  it('ends a stream when the endpoint is no longer shared', async () => {
+  it('ends a streaming inference response when the caller loses access to the endpoint', async () => {
     rig.endpoint('ana/chat', { visibility: 'everyone' })
     const { reader, upstream } = await stream({ as: 'ben' })
     rig.endpoint('ana/chat')
@@ -325,13 +325,13 @@ describe('limits', () => {
     ['/invocations', /{"error_code":"BAD_REQUEST","message":"The request body is larger than 64 ?MiB/],
     ['/v2/models/m/infer', /{"error":"The request body/],
     ['/v1/completions', /{"error":{"message":"The request.*"type":"invalid_request_error","param":null/],
-  ])("rejects an oversized body to %s in that API's error format", async (path, error) => {
+  ])('rejects an oversized inference request to %s in the error format that its clients expect', async (path, error) => {
     const { received } = rig.open(`POST ${url}${path}`, `content-length: ${maxBytes + 1}`)
     await expect.poll(received, soon).toMatch(error)
     expect(received()).toContain('HTTP/1.1 413')
   })
 
-  it('rejects an oversized chunked body before the replica receives it', async () => {
+  it('rejects an oversized chunked request before the model server receives it', async () => {
     const replica = await rig.replica('ana/chat')
     const { socket, received } = rig.open(`POST ${url}`, 'transfer-encoding: chunked')
     socket.write(`${(maxBytes + 1).toString(16)}\r\n`)
@@ -340,7 +340,7 @@ describe('limits', () => {
     expect(replica.requests).toEqual([])
   })
 
-  it("limits one user's large request bodies without blocking small ones or other users", async () => {
+  it("limits a user's concurrent large inference requests without blocking other requests", async () => {
     rig.endpoint('ana/chat', { visibility: 'everyone' })
     await rig.replica('ana/chat', echo)
     const count = limits.gatewayBufferBytesPerUser / maxBytes
@@ -357,7 +357,7 @@ describe('limits', () => {
     await expect.poll(() => status('ana', 500_000), soon).toBe(200)
   })
 
-  it('closes connections above the limit per IP address', async () => {
+  it('closes inference gateway connections above the limit per IP address', async () => {
     const within = []
     for (let count = 0; count < limits.gatewayConnectionsPerAddress; count++) {
       const socket = connect(rig.port, '127.0.0.1').on('error', manual)
@@ -369,14 +369,14 @@ describe('limits', () => {
     await expect.poll(async () => (await rig.raw('/')).status, soon).toBe(404)
   })
 
-  it('returns 429 with Retry-After at the rate limit, and does not wake the endpoint', async () => {
+  it('returns 429 for a rate-limited request without scaling its endpoint up from zero', async () => {
     rig.limited = new RateLimited('Too many tokens.', 7)
     const { status, headers } = await rig.fetch(url)
     expect([status, headers.get('retry-after'), rig.demand.begun]).toEqual([429, '7', 0])
   })
 })
 
-it('lets active streams finish at shutdown, and returns 503 for queued requests', async () => {
+it('lets active responses finish at gateway shutdown, and returns 503 for queued requests', async () => {
   rig.endpoint('ana/idle')
   const { upstream, reader } = await stream()
   const held = rig.fetch('/endpoints/ana/idle')
@@ -397,7 +397,7 @@ describe('invoke', () => {
       signal,
     )
 
-  it("streams an invocation's status and text without splitting UTF-8 characters", async () => {
+  it("streams a serving endpoint's response without splitting UTF-8 characters", async () => {
     const replica = await rig.replica('ana/chat', manual)
     const events = invoke()
     const first = events.next()
@@ -410,7 +410,7 @@ describe('invoke', () => {
     expect(await Array.fromAsync(events)).toEqual([{ type: 'text', text: '好' }])
   })
 
-  it('fails an invocation when its signal aborts or the response is truncated', async () => {
+  it('fails a call to a serving endpoint if the caller cancels or the response is truncated', async () => {
     const replica = await rig.replica('ana/chat', (_, response) => response.write('a'))
     const abort = new AbortController()
     for (const end of [() => abort.abort(), (upstream: ServerResponse) => upstream.destroy()]) {

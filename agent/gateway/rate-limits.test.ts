@@ -27,7 +27,7 @@ function limited(limits: Partial<Limits>) {
   return { rates, clock, wait, set }
 }
 
-it('allows each user a burst up to the per-minute limit, then a steady rate', () => {
+it('allows a user a burst of inference requests up to the per-minute limit, then a steady rate', () => {
   const { rates, clock, wait } = limited({ requests_per_minute: 3 })
   expect([wait('ana'), wait('ana', 'ben'), wait('ana', 'eve'), wait('ana'), wait('ben')]).toEqual([
     0, 0, 0, 20, 0,
@@ -37,7 +37,7 @@ it('allows each user a burst up to the per-minute limit, then a steady rate', ()
   expect([wait('ana'), wait('ana')]).toEqual([0, 20])
 })
 
-it('rejects requests until a user is back under the tokens-per-minute limit', () => {
+it('rejects inference requests until a user is back under the LLM tokens-per-minute limit', () => {
   const { rates, clock, wait } = limited({ tokens_per_minute: 600 })
   rates.charge('ana/ben', 699)
   expect(wait('ana', 'ben')).toBe(10)
@@ -51,7 +51,7 @@ it('blocks a user who far exceeds the LLM token rate limit for at most an hour',
   expect([wait('ana', 'eve'), wait('ana', 'ben'), wait('ana')]).toEqual([3541, 0, 0])
 })
 
-it('applies a changed rate limit immediately', () => {
+it("applies a serving endpoint's changed rate limit immediately", () => {
   const { wait, set } = limited({ requests_per_minute: 0 })
   expect(wait('ana')).toBe(60)
   set('user:ana', { requests_per_minute: null })

@@ -34,14 +34,14 @@ function manualClock(): (ms: number) => void {
 }
 
 describe('routing', () => {
-  it('routes round-robin among idle replicas, with one connection each', async () => {
+  it('routes requests round-robin among idle serving replicas, with one connection each', async () => {
     manualClock()
     const replicas = [await rig.replica('ana/chat'), await rig.replica('ana/chat')]
     await send(10)
     expect([counts(...replicas), rig.connects.length]).toEqual([[5, 5], 2])
   })
 
-  it('prefers the least busy replica', async () => {
+  it('routes an inference request to the least busy serving replica', async () => {
     const busy = await rig.replica('ana/chat', () => undefined)
     rig.open(`GET ${url}`)
     await once(busy.server, 'request')
@@ -63,7 +63,7 @@ describe('routing', () => {
     expect(named).toBeLessThan(70)
   })
 
-  it('closes an idle connection before the replica would', async () => {
+  it("closes an idle connection to a model server before the server's keep-alive timeout", async () => {
     const advance = manualClock()
     const replica = await rig.replica('ana/chat')
     replica.server.keepAliveTimeout = 0
@@ -72,7 +72,7 @@ describe('routing', () => {
     await expect.poll(() => replica.sockets.size, soon).toBe(0)
   })
 
-  it('drains a replica: idle connections close at once, and a busy one after its response', async () => {
+  it('closes each connection to a draining serving replica as soon as the connection is idle', async () => {
     manualClock()
     const old = await rig.replica(
       'ana/chat',
@@ -91,7 +91,7 @@ describe('routing', () => {
     await expect.poll(() => old.sockets.size, soon).toBe(0)
   })
 
-  it('routes requests to another replica for a while when one refuses the connection', async () => {
+  it('avoids a serving replica for a while after it refuses a connection', async () => {
     const advance = manualClock()
     const [dead] = [await rig.replica('ana/chat'), await rig.replica('ana/chat')]
     dead.server.close()
@@ -104,7 +104,7 @@ describe('routing', () => {
     expect(attempts()).toBe(2)
   })
 
-  it('retries a request on a closed keep-alive connection only if the failure is immediate', async () => {
+  it('retries an inference request on a dropped keep-alive connection only if it failed at once', async () => {
     const advance = manualClock()
     const used = new WeakSet()
     const replica = await rig.replica('ana/chat', ({ socket, url }, response) => {
@@ -118,13 +118,13 @@ describe('routing', () => {
     expect([(await rig.raw(`${url}/crash`)).status, counts(replica)]).toEqual([502, [4]])
   })
 
-  it('never retries a request that failed on a new connection', async () => {
+  it('never retries an inference request that a model server drops on a newly opened connection', async () => {
     const crash = () => rig.replica('ana/chat', ({ socket }) => socket.destroy())
     const replicas = [await crash(), await crash()]
     expect([(await rig.raw(url)).status, counts(...replicas)]).toEqual([502, [1, 0]])
   })
 
-  it('routes to a node with missed heartbeats only if no healthy replica exists', async () => {
+  it('routes to a serving replica on an unresponsive node only if no healthy replica exists', async () => {
     suspect('node-3')
     const doubtful = await rig.replica('ana/chat', echo, { node: 'node-3' })
     await send(1)
@@ -146,7 +146,7 @@ describe('request queueing', () => {
     return [response.status, Number(response.headers.get('retry-after')), error.message]
   }
 
-  it('forwards queued requests when a replica is ready, unless the client has left', async () => {
+  it('forwards queued requests when a serving replica is ready, unless the client disconnected', async () => {
     const held = rig.fetch(url, { json: 'waited' })
     const left = rig.open(`POST ${url}`, 'content-length: 500000')
     left.socket.write(Buffer.alloc(500_000))
@@ -158,7 +158,7 @@ describe('request queueing', () => {
     expect([await (await held).json(), counts(replica)]).toMatchObject([{ body: '"waited"' }, [1]])
   })
 
-  it('queues a request until a new replica is ready if the only one refuses connections', async () => {
+  it('queues an inference request for a new replica if the only replica refuses connections', async () => {
     const stopping = await rig.replica('ana/chat')
     stopping.server.close()
     const held = rig.fetch(url)
@@ -167,7 +167,7 @@ describe('request queueing', () => {
     expect((await held).status).toBe(200)
   })
 
-  it('returns 503 with the pending reason after hold_seconds', async () => {
+  it('returns 503 with the reason when a request waits too long for a serving replica to start', async () => {
     rig.endpoint('ana/chat', { hold_seconds: 0.05 })
     expect(await refusal(rig.fetch(url))).toEqual([
       503,
@@ -203,7 +203,7 @@ describe('request queueing', () => {
     expect((await orphan).status).toBe(404)
   })
 
-  it('returns 503 during the back-off after a failed start, then queues requests again', async () => {
+  it('returns 503 instead of queuing requests while an endpoint waits to retry a failed start', async () => {
     rig.endpoint('ana/chat', { failure: failure(5) })
     const [status, wait, text] = await refusal(rig.fetch(url))
     expect([status, text]).toEqual([503, expect.stringContaining('exited with code 0')])
@@ -225,7 +225,7 @@ describe('/v1', () => {
   }
   const shared = { visibility: 'everyone', hold_seconds: 0 } as const
 
-  it('forwards any POST under /v1 unchanged', async () => {
+  it('forwards any POST to the OpenAI-compatible /v1 API unchanged to the model server', async () => {
     await rig.replica('ana/chat')
     const json = { input: 'hi', model: 'chat' }
     const response = await rig.fetch('/v1/responses?a=1', { json })
@@ -236,7 +236,7 @@ describe('/v1', () => {
     expect((await rig.fetch('/v1/audio/transcriptions', { method: 'POST', body })).status).toBe(200)
   })
 
-  it("resolves a short model name to the user's own model, then an admin's or a team's", async () => {
+  it("resolves a model name without an owner to the caller's endpoint, then an admin's or team's", async () => {
     rig.world.addTeam('nlp', { ana: 'member', ben: 'member' })
     for (const id of ['ana/chat', 'admin/chat', 'admin/big', 'ben/big', 'ben/trap', 'admin/both'])
       rig.endpoint(id, shared)
@@ -273,7 +273,7 @@ describe('/v1', () => {
     ['not JSON', undefined],
     [`{${'"a":1,'.repeat(255)}"model":"a"}`, 'a'],
     [`{${'"a":1,'.repeat(256)}"model":"a"}`, undefined],
-  ])('reads only the top-level model field of a JSON request (case %#)', async (json, model) => {
+  ])('routes an inference request only by the top-level "model" field of its JSON (case %#)', async (json, model) => {
     expect(await modelIn(Buffer.from(json))).toBe(model)
   })
 })

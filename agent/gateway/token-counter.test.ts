@@ -63,16 +63,16 @@ it.each<[string, object | string, number[]]>([
     `{"prompt_tokens":${'9'.repeat(400)},"completion_tokens":99999999999}`,
     [1e7, 1e7],
   ],
-])('counts the tokens of %s', (_, body, tokens) => expect(count(body)).toEqual(tokens))
+])('counts the LLM tokens of %s', (_, body, tokens) => expect(count(body)).toEqual(tokens))
 
-it('finds the token counts at either end of a large response', () => {
+it('finds the LLM token counts at the start or end of a large inference response', () => {
   const data = 'x'.repeat(2_000_000)
   expect(count({ data, usage }, 65_536)).toEqual([12, 5])
   expect(count({ usage, data }, 65_536)).toEqual([12, 5])
   expect(count([messageStart, ...Array<object>(5000).fill(textDelta)], 1000)).toEqual([12, 5000])
 })
 
-it('scans a streamed line once, even if it arrives byte by byte', () => {
+it('scans each line of an LLM response for token counts once, even if it arrives byte by byte', () => {
   const scans = vi.spyOn(String.prototype, 'lastIndexOf')
   const tokens = count([piece('a'.repeat(1000))], 1)
   const scanned = scans.mock.calls.length

@@ -74,7 +74,7 @@ describe('the audit log over HTTP', () => {
     expect(JSON.stringify([failed, anonymousRecords])).not.toMatch(/wrong password|nobody/)
   })
 
-  it('records anonymous denials on the node, not in the replicated audit log', async () => {
+  it('logs denied anonymous requests on the local node, not in the replicated audit log', async () => {
     expect((await agent.fetch('/api/v2/nodes')).status).toBe(401)
     const admin = await logIn()
     expect(anonymousRecords).toMatchObject([

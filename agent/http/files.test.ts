@@ -146,7 +146,7 @@ describe('uploads', () => {
       headers: { ...bearer, 'content-type': 'application/x-tar', ...headers },
     })
 
-  it('records an upload and its replicas before responding', async () => {
+  it('confirms an upload only after recording which nodes store the file', async () => {
     const response = await put(content)
     expect([response.status, await response.json()]).toEqual([
       201,
@@ -156,7 +156,7 @@ describe('uploads', () => {
   })
 
   it.each([{ 'content-type': 'application/json' }, { 'content-type': 'text/plain' }])(
-    'treats an upload with %j as raw bytes',
+    'treats an upload with the headers %j as raw bytes',
     async (headers) => expect((await put('{"a":', '', headers)).status).toBe(201),
   )
 

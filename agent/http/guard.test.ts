@@ -73,7 +73,7 @@ describe('Host header validation', () => {
     expect(await at(host.replace('PORT', port))).toBe('foreign_host'),
   )
 
-  it('checks the Host header for console pages too', async () =>
+  it('checks the Host header of web console requests as well as API requests', async () =>
     expect(await send('GET', { host: `evil.example:${port}` }, '/')).toBe('foreign_host'))
 })
 
@@ -121,7 +121,7 @@ describe('CSRF protection', () => {
   })
 })
 
-it('accepts the host of a public URL, but allows writes only from its exact origin', async () => {
+it("accepts writes through the cluster's public URL only if the Origin header matches exactly", async () => {
   served.world.log.propose({ type: 'publicAccess.update', change: { urls: ['https://ml.lab'] } }, admin)
   expect([await at('ml.lab'), await at('s0.ml.lab')]).toEqual(['200', 'foreign_host'])
   const from = (origin: string) =>

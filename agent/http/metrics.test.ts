@@ -82,7 +82,7 @@ it('serves /metrics to an admin, but not to anonymous clients or tasks', async (
   expect((await read({ authorization: `Bearer ${task}` })).response.status).toBe(403)
 })
 
-it('lets a monitor token read only /metrics, until it is revoked', async () => {
+it('lets a monitoring token read only /metrics, until it is revoked', async () => {
   const token = await monitorToken()
   expect((await read(token)).response.status).toBe(200)
   expect((await served.fetch('/api/v2/nodes', { headers: token })).status).toBe(403)
@@ -94,7 +94,7 @@ it('lets a monitor token read only /metrics, until it is revoked', async () => {
   expect((await read(admin)).response.status).toBe(200)
 })
 
-it('rejects an expired monitor token', async () => {
+it('rejects an expired monitoring token at /metrics', async () => {
   const token = await monitorToken()
   const before = world.now
   world.now += 366 * 24 * 3600_000
@@ -132,7 +132,7 @@ it('exports metrics for HTTP routes, Raft, the node, its GPUs and task allocatio
   expect(text).not.toContain('submarine_gpu_power_watts')
 })
 
-it('counts an HTTP stream in the metrics after its client disconnects', async () => {
+it('counts a streaming HTTP request in the Prometheus metrics after its client disconnects', async () => {
   const reader = new AbortController()
   const headers = { ...admin, accept: 'text/event-stream' }
   const route = '/api/v2/watch'

@@ -75,13 +75,13 @@ describe('private runs and models', () => {
 })
 
 describe('MLflow transport', () => {
-  it('accepts a token as the password of Basic authentication, but not a real password', async () => {
+  it('accepts an API token, but not the account password, in MLflow Basic authentication', async () => {
     const get = (password: string) =>
       send('anonymous', 'GET mlflow/runs/get', ids, { authorization: `Basic ${btoa(`ana:${password}`)}` })
     expect([(await get(tokens.ana)).status, (await get('ana')).status]).toEqual([200, 401])
   })
 
-  it('never lets a browser render an artifact', async () => {
+  it('never lets a browser render an MLflow artifact as a web page', async () => {
     const { headers } = await send('ana', `GET ${proxy}/${root()}/page.html`)
     expect(headers.get('content-type')).toBe('application/octet-stream')
     expect(headers.get('content-disposition')).toMatch(/^attachment/)
@@ -100,24 +100,24 @@ describe('MLflow transport', () => {
     })
   })
 
-  it('serves the console at the URL that MLflow clients print', async () => {
+  it('serves the web console at the link that MLflow clients print', async () => {
     expect((await served.fetch('/mlflow/')).headers.get('content-type')).toContain('text/html')
   })
 })
 
-it('retains all tags that workers set at the same moment', async () => {
+it('retains all MLflow tags that several workers set at the same moment', async () => {
   const keys = ['w1', 'w2', 'w3', 'w4']
   await Promise.all(keys.map((key) => create('experiments/set-experiment-tag', { key, value: 'x' })))
   expect((await send('ana', 'GET mlflow/experiments/get', ids)).text.match(/w\d/g)?.sort()).toEqual(keys)
 })
 
-it('matches a LIKE pattern with many wildcards in linear time', async () => {
+it("matches an MLflow search's LIKE pattern with many wildcards in linear time", async () => {
   await create('experiments/create', { name: 'a'.repeat(400) })
   const filter = `name LIKE '${'%a'.repeat(100)}b'`
   expect((await send('ana', 'POST mlflow/experiments/search', { filter })).text).toBe('{"experiments":[]}')
 })
 
-it('does not let a team job rename a project', async () => {
+it("does not let a team job's token rename a project through the MLflow API", async () => {
   const { world, services } = served
   world.addTeam('crew', { ana: 'member' })
   const [task = ''] = world.submit('team-job', { owner: 'ana', team: 'crew' })
@@ -136,7 +136,7 @@ it('does not let a team job rename a project', async () => {
   ).rejects.toMatchObject({ code: 'forbidden' })
 })
 
-it('lets the event loop run between the searches of one user', async () => {
+it('keeps the agent responsive while one user runs several MLflow searches', async () => {
   const context = { ...served.services.mlflow, actor: ana } as Context
   const search = async () => mlflowRoutes['POST mlflow/experiments/search']?.handle({}, context)
   const [first, ...others] = [search(), search(), search(), search()]

@@ -14,7 +14,7 @@ const start = () => {
   }
 }
 
-it('returns recent log lines with their level, message, context and stack', () => {
+it("returns the agent's recent log lines with their level, message, context and stack", () => {
   const { log, read } = start()
   log.debug('not written, not kept')
   log.warn({ err: new Error('no route'), task: 't-1', gpus: 2 }, 'trying again')
@@ -37,7 +37,7 @@ it('redacts credentials in recent log lines', () => {
   expect(JSON.stringify(read())).not.toMatch(/hunter2|sdc_\w/)
 })
 
-it('filters recent log lines by cursor, level and tail', () => {
+it("filters the agent's recent log lines by cursor, level and tail", () => {
   const { log, read, messages } = start()
   log.info('one')
   log.error('two')
@@ -53,7 +53,7 @@ it('filters recent log lines by cursor, level and tail', () => {
   expect(messages({ after: 'another:2' })).toEqual(['one', 'two', 'three'])
 })
 
-it('drops the oldest log lines above the count limit or the size limit', () => {
+it("drops the oldest lines when the agent's in-memory log exceeds its line or size limit", () => {
   const { log, read, messages } = start()
   const { next } = read()
   for (let at = 0; at < mostAgentLines + 5; at++) log.info(`line ${at}`)

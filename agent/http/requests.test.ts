@@ -119,7 +119,7 @@ describe('invalid requests', () => {
     '/api/v2/nodes/a%0Ab',
     `/api/v2/nodes/${'a'.repeat(300)}`,
     '/api/v2/nodes/%E0%A4%A',
-  ])('rejects the invalid path %s', async (path) =>
+  ])('rejects an API request with the invalid URL path %s', async (path) =>
     expect((await problem(await served.fetch(path, { headers: bearer }))).code).toBe('invalid_request'),
   )
 
@@ -236,7 +236,7 @@ describe('experiment submission', () => {
 })
 
 describe('read requests', () => {
-  it('reads with strong consistency by default, and marks local reads with headers', async () => {
+  it('requires a Raft leader for API reads unless the client asks for consistency=local', async () => {
     served.world.log.setLeader(null)
     const strong = await served.fetch('/api/v2/nodes', { headers: bearer })
     expect((await problem(strong)).code).toBe('no_leader')
@@ -277,7 +277,7 @@ describe('read requests', () => {
     expect((await problem(wrong)).errors?.[0]?.pointer).toBe('/query/page_token')
   })
 
-  it('reads the newest of two experiments with the same name, but refuses to delete by name', async () => {
+  it('returns the newer of two experiments with the same name, but refuses to delete by name', async () => {
     served.world.submit('exp-named', { name: 'unique' })
     const get = (ref: string) => served.fetch(`/api/v2/experiments/${ref}`, { headers: bearer })
     expect(await (await get('unique')).json()).toMatchObject({ id: 'exp-named' })
@@ -301,7 +301,7 @@ describe('read requests', () => {
 })
 
 describe('the console', () => {
-  it('shows build instructions when the console is not built', async () => {
+  it('shows build instructions in the browser when the web console has not been built', async () => {
     const response = await served.fetch('/')
     expect([response.status, await response.text()]).toEqual([200, expect.stringContaining('npm run build')])
   })

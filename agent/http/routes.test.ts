@@ -314,7 +314,7 @@ describe('API routes', () => {
   })
 
   it.each(all.filter(([, route]) => !isOpen(route.access)))(
-    'limits a task token on %s to its permissions and its own experiment',
+    "limits a task's API token to its permissions and its own experiment on the route %s",
     async (id, route) => {
       if (['login.delete', 'me.get', 'me.set_password'].includes(id)) {
         expect(await codeOf(await callRoute(id, route, taskToken, 'exp-own'))).toBe('forbidden')

@@ -42,7 +42,7 @@ beforeEach(async () => {
 })
 afterEach(() => served.close())
 
-it('audits denials and failed logins', async () => {
+it('audits denied requests and failed logins on the Apache Submarine v1 API', async () => {
   const refused = vi.spyOn(served.services.audit, 'refused')
   await send('readOnly', 'POST /v1/environment', environment)
   expect((await send('anonymous', 'POST /auth/token', { username: 'ana', password: 'wrong' })).code).toBe(401)
@@ -52,7 +52,7 @@ it('audits denials and failed logins', async () => {
   ])
 })
 
-it('accepts YAML bodies, but rejects aliases and large documents', async () => {
+it('accepts YAML request bodies, but rejects YAML aliases and large documents', async () => {
   const post = async (rest: string) =>
     (
       await send('ana', 'POST /v1/environment', `name: &a env\nimage: python\n${rest}`, {
@@ -64,14 +64,14 @@ it('accepts YAML bodies, but rejects aliases and large documents', async () => {
   expect([await post(''), await post('')]).toEqual([200, 409])
 })
 
-it("does not store a repository's password", async () => {
+it('rejects a job spec that contains a Git password, and suggests a secret instead', async () => {
   const code = { git: { url: 'https://git.example/a.git', password: 'secret' } }
   expect((await send('ana', 'POST /v1/experiment', { ...spec, code })).message).toContain(
     'store it in a secret',
   )
 })
 
-it('links the repository to $CODE_PATH/current', () => {
+it("makes a job's Git checkout available at $CODE_PATH/current", () => {
   const root = mkdtempSync(`${tmpdir()}/code-`)
   onTestFinished(() => rmSync(root, { recursive: true }))
   mkdirSync(`${root}/repo`)

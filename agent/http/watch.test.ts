@@ -45,7 +45,7 @@ const keyOf = (received: Received | undefined) =>
 const has = (name: string) => (received: Received[]) => received.some((event) => nameOf(event) === name)
 
 describe('watch streams', () => {
-  it('starts a watch with a bookmark and current usage, then sends every change', async () => {
+  it('starts a watch stream with the current state version and usage, then sends every change', async () => {
     const { world } = served
     world.log.liveness.set('node-1', { liveness: 'ready', silent_ms: 0, usage: null })
     const received = await watch({}, (all) => {
@@ -90,7 +90,7 @@ describe('watch streams', () => {
     }
   })
 
-  it('returns 410 for a watch from an expired version', async () => {
+  it('returns 410 when a watch stream resumes from a resource version that is too old', async () => {
     const headers = { authorization: `Bearer ${token}` }
     const old = await served.fetch('/api/v2/watch?resource_version=0', { headers })
     expect([old.status, await old.json()]).toMatchObject([410, { code: 'watch_expired' }])
@@ -100,7 +100,7 @@ describe('watch streams', () => {
     expect(restored.status).toBe(410)
   })
 
-  it('ends all watches when a snapshot replaces the state', async () => {
+  it('ends all watch streams when the agent installs a Raft snapshot', async () => {
     const watching = watch({}, (received) => {
       if (received.length === 2) served.world.log.restore()
       return false
@@ -114,7 +114,7 @@ describe('watch streams', () => {
     expect(await response.json()).toMatchObject({ errors: [{ pointer: '/query/kinds' }] })
   })
 
-  it("limits a task's watch to its own experiment", async () => {
+  it("limits a watch stream opened with a task's API token to that task's experiment", async () => {
     const { world } = served
     world.submit('exp-own')
     const taskToken = world.run('exp-own')[0] ?? ''
@@ -126,7 +126,7 @@ describe('watch streams', () => {
     expect(received.map(nameOf)).toEqual(['MODIFIED exp-own', 'bookmark'])
   })
 
-  it("sends a DELETED event with the object's last state and a newer version", async () => {
+  it("sends watch clients a deleted object's last state with a newer resource version", async () => {
     const { world } = served
     const [task = ''] = world.submit('exp-gone')
     world.run('exp-gone')
@@ -151,7 +151,7 @@ describe('watch streams', () => {
     expect(received[1]?.data).toMatchObject({ kind: 'bookmark', object: { leader: 'node-2' } })
   })
 
-  it('sends usage events at most once per second', async () => {
+  it('sends resource usage updates to watch clients at most once per second', async () => {
     const control = abort()
     const usages: number[] = []
     const response = await served.fetch('/api/v2/watch?kinds=usage', {
@@ -201,7 +201,7 @@ describe('idle watch streams', () => {
     await reader.cancel()
   })
 
-  it('ends a watch with an error when the user logs out', async () => {
+  it('ends a watch stream with an error when the user logs out', async () => {
     const watching = watch({}, (received) => {
       if (received.length === 1)
         void served.services.account.logOut({ kind: 'user', name: 'admin', role: 'admin' }, token)

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { admin } from '../api/testing/world.ts'
 import { YamlParser } from './yaml.ts'
 
-it('stops parsing YAML at the time limit', async () => {
+it('aborts parsing a YAML request body that takes too long', async () => {
   const keys = Array.from({ length: 100_000 }, (_, at) => `k${at}`)
   await expect(new YamlParser(0.2).parse(admin, `{${keys.join()}}`)).rejects.toThrow('took over 0.2 seconds')
 })

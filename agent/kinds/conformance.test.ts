@@ -151,7 +151,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     expect(await asBen()).toEqual(isAdminOnly ? [200, 403, 403, 403] : statuses)
   })
 
-  test('refuses a write that was authorized just before the share was revoked', async () => {
+  test("rejects an in-flight write to a resource if the user's access was just revoked", async () => {
     await put()
     const ben = { kind: 'user', name: 'ben', role: 'member' } as const
     const late = { type: 'resource.share', kind, id: 'ana/x', sharing: sharedWithBen('admin') } as const
@@ -199,7 +199,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     if (!isAdminOnly) expect((await send('ben', 'PUT', '/x', first, key)).body).toMatchObject({ id: 'ben/x' })
   })
 
-  test('paginates resources, and enforces the limit per user', async () => {
+  test('paginates lists of API resources, and limits how many each user can create', async () => {
     const length = kind === 'notification' ? notificationLimits.perUser : resourcesPerUser
     const names = Array.from({ length }, (_, at) => `r${at}`)
     for (const name of names) await put(name)
@@ -286,7 +286,7 @@ describe.each(Object.values(kinds))('$kind', ({ kind, plural, versioned, example
     if (plaintext) expect(() => open(old)).toThrow()
   })
 
-  test("protects a resource's blobs from garbage collection, and rejects other users' blobs", async () => {
+  test("retains the uploaded files that a resource refers to, and rejects other users' uploads", async () => {
     const { log } = served.world
     const sha256 = 'a'.repeat(64)
     log.propose({ type: 'blob.create', sha256, bytes: 1, holders: ['node-1'], by: 'user:ana' }, admin)

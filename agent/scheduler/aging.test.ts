@@ -33,7 +33,7 @@ describe('capacity held for aged jobs', () => {
     return replica
   }
 
-  it('lets a user with less usage overtake a job that has waited only two hours', () => {
+  it("schedules a light user's new job before a heavy user's job that has waited only two hours", () => {
     expect(passAndTell(overtaken(hour))).toEqual(['small'])
   })
 
@@ -113,7 +113,7 @@ describe('quota held for aged jobs', () => {
     expect(passAndTell(halfUsed(hour))).toEqual(['small'])
   })
 
-  it('holds the remaining quota for a job that has waited over 12 hours', () => {
+  it("reserves a team's remaining quota for a job that has waited over 12 hours", () => {
     const replica = halfUsed(13 * hour)
     expect(passAndTell(replica)).toEqual([])
     expect(reasonOf(replica, 'small')?.message).toMatch(
@@ -123,7 +123,7 @@ describe('quota held for aged jobs', () => {
     expect(passAndTell(replica)).toEqual(['large'])
   })
 
-  it("still starts short, CPU-only and non-team jobs while a team's GPU quota is reserved", () => {
+  it('starts short, CPU-only and non-team jobs while team GPU quota is held for an older job', () => {
     const replica = halfUsed(13 * hour)
     replica.submit('brief', { gpu: 1, owner: 'cid', team, timeout_seconds: 3600 })
     replica.submit('plain', { team })
@@ -139,7 +139,7 @@ describe('quota held for aged jobs', () => {
     }
   })
 
-  it('keeps holding quota for the oldest job when later jobs have also waited long', () => {
+  it('keeps quota reserved for the oldest pending job when newer jobs have also waited long', () => {
     const replica = halfUsed(13 * hour)
     passAndTell(replica)
     replica.now += 30 * hour
@@ -159,7 +159,7 @@ describe('quota held for aged jobs', () => {
     })
   })
 
-  it('holds only as much quota as a long-waiting job needs', () => {
+  it('reserves only as much team quota as a long-pending job needs', () => {
     const replica = cluster([8])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 6 } } })
     replica.submit('long', { gpu: 4 })
@@ -170,7 +170,7 @@ describe('quota held for aged jobs', () => {
     expect(passAndTell(replica)).toEqual(['one'])
   })
 
-  it('holds no quota for a job whose only suitable node is unreachable', () => {
+  it('reserves no quota for a pending job whose only suitable node is unreachable', () => {
     const replica = cluster([1, 1, 2])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 2 } } })
     replica.submit('long', { gpu: 1 })
@@ -183,7 +183,7 @@ describe('quota held for aged jobs', () => {
     expect(pass(replica, { liveness }).placed).toEqual(['small'])
   })
 
-  it('holds quota for a long-waiting job even if a later job fits on another node', () => {
+  it('reserves quota for a long-pending job even if a newer job could start on another node', () => {
     const replica = cluster([2, 1])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 2 } } })
     replica.submit('theirs', { gpu: 1, owner: 'eve' })

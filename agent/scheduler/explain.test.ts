@@ -37,15 +37,15 @@ function reservedIn(hours: number): Replica {
 }
 
 describe('explanations with a reservation', () => {
-  it('does not suggest a reserved node to a pending job', () => {
+  it('omits reserved nodes from the suggestions for getting a pending job started', () => {
     expect(explain(reservedIn(2), 'pinned').help).toEqual([])
   })
 
-  it('suggests a time limit that ends before a reservation starts', () => {
+  it('suggests a shorter time limit so that a pending job ends before a node reservation starts', () => {
     expect(explain(reservedIn(2), 'any').help).toEqual([expect.stringContaining('at most 1h 59m')])
   })
 
-  it('names the blocking reservation in the pending reason and on its node', () => {
+  it("names the node reservation that blocks a job in the job's scheduling explanation", () => {
     const { reason, nodes } = explain(reservedIn(2), 'any')
     expect(reason?.message).toBe(
       'The free capacity is held for reservation course. With a time limit, this job could be backfilled.',
@@ -56,12 +56,12 @@ describe('explanations with a reservation', () => {
     })
   })
 
-  it('suggests no time limit after a reservation has started', () => {
+  it('does not suggest a shorter time limit for a job blocked by an active node reservation', () => {
     const { reason, help } = explain(reservedIn(0), 'any')
     expect([reason?.message, ...help]).toEqual(['The free capacity is held for reservation course.'])
   })
 
-  it('suggests --team to a member of the team that holds a reservation', () => {
+  it("suggests submitting with --team when a job is blocked by a reservation of the user's team", () => {
     const replica = reservedIn(0)
     replica.do({ type: 'team.put', name: 'vision', change: {} })
     replica.do({ type: 'team.member', team: 'vision', user: 'admin', role: 'member' })
@@ -83,7 +83,7 @@ it('suggests uncordoning a node only if it has free capacity', () => {
   expect(explain(replica, 'second').help).toEqual([expect.stringContaining('node uncordon host-1')])
 })
 
-it('explains that a pending job alone exceeds a lowered quota', () => {
+it("explains that a job is pending because its quota was lowered below the job's request", () => {
   const replica = cluster([1])
   replica.submit('large', { cpu: 4 })
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 2 } } })
@@ -107,7 +107,7 @@ describe('preemption hints', () => {
   const preemptionHints = (replica: Replica, id: string) =>
     explain(replica, id).help.filter((one) => /can be preempted/.test(one))
 
-  it('mentions upcoming preemption only to jobs that could use the freed GPU', () => {
+  it("mentions upcoming preemption in a pending job's hints only if it could use the freed GPU", () => {
     const replica = withLowPriorityJob()
     replica.submit('here', { gpu: 1, constraints: on('host-1') })
     replica.submit('there', { gpu: 1, constraints: on('host-2') })
@@ -117,14 +117,14 @@ describe('preemption hints', () => {
     expect(preemptionHints(replica, 'there')).toEqual([])
   })
 
-  it('does not mention preemption to a job that is blocked by its quota', () => {
+  it('omits preemption from the scheduling hints of a job that is blocked by its quota', () => {
     const replica = withLowPriorityJob()
     replica.submit('second', { gpu: 1, owner: 'bob' })
     replica.do({ type: 'quota.put', subject: 'user:bob', change: { limits: { gpu: 2 } } })
     expect(preemptionHints(replica, 'second')).toEqual([])
   })
 
-  it('mentions that jobs on borrowed GPUs can be preempted', () => {
+  it('explains that jobs using GPUs above their guaranteed quota can be preempted', () => {
     const replica = withLowPriorityJob()
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { guaranteed_gpu: 1 } })
     replica.submit('there', { gpu: 1, constraints: on('host-2') })
@@ -183,7 +183,7 @@ describe('faulty GPUs', () => {
     },
   )
 
-  it('rejects a job that needs lost GPUs, and names the fault', () => {
+  it('rejects a job that needs GPUs that their node no longer detects, and names the fault', () => {
     expect(() => submit(withFault('gpu_lost'))).toThrow(/Unschedulable: .*2 faulty: it is not well/)
   })
 })

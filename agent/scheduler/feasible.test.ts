@@ -60,7 +60,7 @@ describe('feasibility checks', () => {
     )
   })
 
-  it('suggests resource limits from the single best-matching node', () => {
+  it('suggests a resource request that fits the best-matching node when a job fits no node', () => {
     world.report('node-1', { allocatable: { cpu: 32, disk: 50 * GiB } })
     const hint = (resources: string) => validate({ resources })?.hint
     expect(hint('cpu=20, mem=60gb')).toBe(
@@ -123,7 +123,7 @@ describe('feasibility checks', () => {
     expect(validate({})).toBeUndefined()
   })
 
-  it('skips the capacity check while a new node has not reported its resources', () => {
+  it('does not reject a job as too large while a new node has yet to report its resources', () => {
     world.join('host-4', '10.0.0.4:7460')
     expect(validate({ resources: 'cpu=4000' })).toBeUndefined()
   })

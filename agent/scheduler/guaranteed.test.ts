@@ -16,7 +16,7 @@ function borrowed(): Replica {
   return replica
 }
 
-it('returns borrowed GPUs to the team with the guarantee, even from a high-priority job', () => {
+it('preempts even a high-priority job to give another team its guaranteed GPUs', () => {
   const replica = borrowed()
   replica.submit('ours', { gpu: 2, team: 'vision', priority: 'low' })
   expect(pass(replica).left).toEqual(['theirs'])
@@ -40,7 +40,7 @@ it("does not preempt a job if some of its GPUs are within its team's guaranteed 
   expect(pass(replica).left).toEqual(['theirs'])
 })
 
-it('gives reclaimed GPUs to a higher-priority job of the same team', () => {
+it("gives GPUs freed for a team's guaranteed quota to that team's higher-priority job first", () => {
   const replica = borrowed()
   replica.submit('ours', { gpu: 2, team: 'vision' })
   pass(replica)
@@ -49,7 +49,7 @@ it('gives reclaimed GPUs to a higher-priority job of the same team', () => {
   expect(pass(replica).placed).toEqual(['urgent'])
 })
 
-it('reclaims a guaranteed GPU for one array task, even if the whole array needs more', () => {
+it('preempts one job for a user with one guaranteed GPU, even if their array job wants three', () => {
   const replica = cluster([2])
   replica.do({ type: 'quota.put', subject: 'user:bob', change: { guaranteed_gpu: 1 } })
   for (const id of ['one', 'two']) replica.submit(id, { gpu: 1 })

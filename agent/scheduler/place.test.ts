@@ -41,7 +41,7 @@ it('avoids only the node that failed when retrying a distributed job', () => {
   expect(placed(replica)).toEqual(['node-1', 'node-3'])
 })
 
-it("prefers the node with a job's code, and on a retry the node with its checkpoint", () => {
+it("prefers the node that stores a job's code, or for a retry the node with its checkpoint", () => {
   const replica = cluster([1, 1, 1])
   replica.do({ type: 'blob.create', sha256: 'code', bytes: 5 * GiB, holders: ['node-2'] })
   replica.submit('a', { gpu: 1, retries, code: { upload: 'code' } })

@@ -136,7 +136,7 @@ describe('plan', () => {
     ])
   })
 
-  it("lists suitable nodes first in a job's pending reason", () => {
+  it('lists nodes that could run a job before other nodes when explaining why it is pending', () => {
     const nodes = [node(1, 8), node(2, 8, ['GPU-a'])]
     const { wait } = plan(state(nodes, [experiment('a', [{ gpu: 1 }]), experiment('b', [{ gpu: 1 }])]), ready)
     expect(reasonView(wait[0]?.reason)?.message).toBe(

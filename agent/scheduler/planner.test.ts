@@ -13,7 +13,7 @@ afterEach(async () => {
   await world.close()
 })
 
-it('replans after a state change, but not after a rejected placement', async () => {
+it('reruns the scheduler when the cluster state changes, but not when a placement is rejected', async () => {
   const [starts_at, ends_at] = ['2026-03-01T10:00:00.000Z', '2026-03-01T12:00:00.000Z']
   const course = {
     id: 'r',

@@ -30,7 +30,7 @@ function preempts(replica: Replica, id: string): boolean {
   return left.length > 0
 }
 
-it('applies the preemption limit to each array task, not to the whole array', () => {
+it('limits the number of preemptions per task of an array job, not for the whole job', () => {
   const replica = sweep(4)
   for (const id of ['first', 'second', 'third', 'fourth']) expect(preempts(replica, id)).toBe(true)
 })

@@ -7,7 +7,7 @@ import { calm } from './surroundings.ts'
 import type { UpdateScope } from './reason-updates.ts'
 import { begin, pass, passAndTell } from './testing/pass.ts'
 
-it("keeps an array's pending reason stable when its tasks wait for different causes", () => {
+it("keeps an array job's pending reason stable when its tasks wait for different causes", () => {
   const replica = cluster([1])
   const retries = { limit: 1, backoff_seconds: 60, max_backoff_seconds: 60 }
   replica.submit('sweep', { gpu: 1, replicas: 2, array: { indices: [0, 1] }, retries })
@@ -54,24 +54,24 @@ function updatedReasons({ state, now }: Replica, updateReasons: UpdateScope): st
   return wait.filter(({ workload }) => workload !== 'large').map(({ reason }) => reason.code)
 }
 
-it('updates all pending reasons immediately in a short queue', () => {
+it("updates every job's pending reason immediately when few jobs are queued", () => {
   expect(updatedReasons(queueBehindLargeJob(3), 'cause')).toEqual(['behind', 'behind', 'behind'])
 })
 
-it('defers pending reason updates in a long queue until the next full refresh', () => {
+it('updates the pending reasons of jobs only periodically when many jobs are queued', () => {
   const replica = queueBehindLargeJob(100)
   expect(updatedReasons(replica, 'cause')).toEqual([])
   expect(updatedReasons(replica, 'all')).toEqual(Array(100).fill('behind'))
 })
 
-it('defers over_quota pending reasons in a long queue until the next full refresh', () => {
+it('marks pending jobs as over quota only periodically when many jobs are queued', () => {
   const replica = queueBehindLargeJob(100)
   replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { gpu: 1 } } })
   expect(updatedReasons(replica, 'cause')).toEqual([])
   expect(updatedReasons(replica, 'all')).toEqual(Array(100).fill('over_quota'))
 })
 
-it('sets the pending reason immediately for a new job or an exhausted budget', () => {
+it('shows why a job is pending immediately if the job is new or its budget is exhausted', () => {
   const replica = queueBehindLargeJob(100)
   replica.submit('small-new', { gpu: 1 })
   expect(updatedReasons(replica, 'cause')).toEqual(['behind'])
@@ -102,7 +102,7 @@ it('backfills a short job from a long queue in which most jobs do not fit', () =
   expect(place.map(({ workload }) => workload)).toEqual(['brief'])
 })
 
-it('reports an exhausted budget immediately, even for jobs that do not fit', () => {
+it("shows an exhausted budget as a job's pending reason at once, even if no node is free", () => {
   const replica = full()
   replica.submit('other', { gpu: 4, priority: 'high', owner: 'ben' })
   passAndTell(replica)

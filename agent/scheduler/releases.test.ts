@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { cluster, hour } from '../cluster/testing/replica.ts'
 import { ClusterIndex } from './cluster-index.ts'
 
-it('expects an overdue task to release its resources in one minute', () => {
+it('assumes for scheduling that a task past its time limit will end in one minute', () => {
   const replica = cluster([3])
   const limits = { overdue: 60, soon: 3610, late: 7200 }
   for (const [at, [id, timeout_seconds]] of Object.entries(limits).entries()) {

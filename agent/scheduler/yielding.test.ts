@@ -15,7 +15,7 @@ async function serving(names: readonly string[], fields: object = {}, nodes = 1)
 const yields = (sim: Simulation) =>
   sim.world.log.events.filter(({ code }) => code === 'endpoint.yielded').length
 
-test("gives an idle replica's GPU to a job, and queues new requests until the job ends", async () => {
+test("gives an idle serving replica's GPU to a job, and queues inference requests until it ends", async () => {
   const sim = await serving(['chat'])
   sim.train('job')
   expect(sim.until(() => sim.stateOf('job') === 'Running')).toBe(12)
@@ -29,7 +29,7 @@ test("gives an idle replica's GPU to a job, and queues new requests until the jo
 test.for([
   ['normal', 40],
   ['low', 240],
-] as const)('a busy replica is drained for a %s-priority job after %i s', async ([priority, seconds]) => {
+] as const)('drains a busy serving replica to free its GPU for a %s-priority job after %i s', async ([priority, seconds]) => {
   const sim = await serving(['chat'])
   sim.requests.set('chat', 3)
   sim.train('job', { priority })
@@ -65,7 +65,7 @@ test('never scales an endpoint below min_replicas to free GPUs for a job', async
   expect([yields(sim), sim.serving('chat')]).toEqual([0, [1]])
 })
 
-test('stops only as many idle replicas as a job needs, least recently used first', async () => {
+test('stops only as many idle serving replicas as a job needs, least recently used first', async () => {
   const sim = await serving(['a', 'b', 'c'], {}, 3)
   for (const name of ['a', 'c']) sim.requests.set(name, 1)
   sim.run(5)
@@ -81,7 +81,7 @@ test('stops only as many idle replicas as a job needs, least recently used first
   sim.until(() => sim.stateOf('gang') === 'Running')
 })
 
-test("stops an idle replica to free its owner's GPU quota for a job", async () => {
+test("stops an idle serving replica to free its owner's GPU quota for a job", async () => {
   const sim = await serving(['chat'], {}, 2)
   sim.propose({ type: 'quota.put', subject: 'user:admin', change: { limits: { gpu: 1 } } }, admin)
   sim.train('job')

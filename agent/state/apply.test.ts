@@ -119,7 +119,7 @@ const logCopied = (sha256: string): Command => ({
 })
 
 describe('experiments', () => {
-  it('moves an experiment from Accepted to Succeeded, with one event per step', () => {
+  it('emits one event for each state change of an experiment from Accepted to Succeeded', () => {
     const replica = cluster()
     replica.events.length = 0
     replica.do(create('e1'))
@@ -142,7 +142,7 @@ describe('experiments', () => {
     })
   })
 
-  it('creates one task per array index, with the index in its name', () => {
+  it('creates one task per index of an array job, with the index in its name', () => {
     const replica = cluster()
     const command = create('e1', 1, 1, 1) as Extract<Command, { type: 'workload.create' }>
     const { worker } = command.spec.roles
@@ -157,7 +157,7 @@ describe('experiments', () => {
     })
   })
 
-  it('ignores late reports for a finished task', () => {
+  it("ignores a node's late status reports for a finished task", () => {
     const replica = cluster()
     replica.do(create('e1'))
     replica.do(place('e1', [[0, 'node-1']]))
@@ -171,7 +171,7 @@ describe('experiments', () => {
     })
   })
 
-  it('accepts or rejects each task report of a batch independently', () => {
+  it("accepts or rejects each task status report in a node's batch independently", () => {
     const replica = cluster()
     for (const id of ['e1', 'e2']) {
       replica.do(create(id))
@@ -188,7 +188,7 @@ describe('experiments', () => {
     expect(['e1', 'e2'].map((id) => replica.state.workloads.get(id)?.state)).toEqual(['Running', 'Succeeded'])
   })
 
-  it('rejects a task report with the wrong attempt or node', () => {
+  it('rejects a task status report from the wrong node or for the wrong attempt', () => {
     const replica = cluster()
     replica.do(create('e1'))
     replica.do(place('e1', [[0, 'node-1']]))
@@ -209,7 +209,7 @@ describe('experiments', () => {
     expect([...replica.state.workloads.keys()]).toEqual(['e1'])
   })
 
-  it('deletes the oldest idempotency keys when there are too many, not when the clock jumps', () => {
+  it('expires API idempotency keys when too many are stored, not when the clock jumps', () => {
     const replica = cluster()
     const keyed = (id: string, key: string) =>
       ({ ...create(id), idempotency: { key, request_sha256: key } }) as Command
@@ -265,7 +265,7 @@ describe('experiments', () => {
     })
   })
 
-  it('edits an experiment by merge patch, checks its version, and ignores no-op edits', () => {
+  it('applies a JSON merge patch to an experiment only if the expected version matches', () => {
     const replica = cluster()
     replica.do(create('e1'))
     const edit = (patch: ExperimentPatch, if_version?: number): Command => ({
@@ -295,7 +295,7 @@ describe('experiments', () => {
     expect(replica.refused({ ...edit({}), id: 'none' } as Command)).toBe('not_found')
   })
 
-  it('includes task changes in the version check of an experiment edit', () => {
+  it('rejects an experiment edit as outdated if one of its tasks changed since it was read', () => {
     const replica = cluster()
     replica.do(create('e1'))
     replica.do(place('e1', [[0, 'node-1']]))
@@ -378,7 +378,7 @@ describe('placement', () => {
     expect(replica.refused(place('z', [[0, 'node-1', ['GPU-a']]]))).toBe('accepted')
   })
 
-  it('assigns a GPU to the node that reported it first', () => {
+  it('assigns a GPU that two nodes detect to the node that reported it first', () => {
     const replica = cluster(2, 8, [['GPU-a'], ['GPU-a', 'GPU-b']])
     expect(replica.state.nodes.get('node-2')?.gpus).toEqual(['GPU-b'])
     expect(replica.events).toContain('node.gpu_refused')

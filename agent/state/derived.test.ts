@@ -2,7 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { expect, it } from 'vitest'
 import { derived } from './derived.ts'
 
-it('does not reuse a cached value for a changed table or in a different cache', () => {
+it('keeps values cached from cluster state separate for each table version and each cache', () => {
   const [sizes, sums] = [derived<object, number>(), derived<object, number>()]
   const table = ImmutableMap({ a: 5 })
   sizes.set(table, 0)
@@ -10,7 +10,7 @@ it('does not reuse a cached value for a changed table or in a different cache', 
   expect([sizes.get(table), sizes.get(table.set('a', 6)), sums.get(table)]).toEqual([1, undefined, undefined])
 })
 
-it('omits cached values when a table row is copied or serialized', () => {
+it('omits cached values when a cluster state record is copied or serialized', () => {
   const known = derived<object, string>()
   const row = Object.freeze({ id: 'a' })
   known.set(row, 'made')

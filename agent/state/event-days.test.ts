@@ -76,7 +76,7 @@ const stored = async ({ db }: Replica) =>
   (await Array.fromAsync(db.events.between('', '\uffff'))).map(({ event }) => event)
 
 describe('event retention', () => {
-  it('expires the same events on every replica, even one restored from an old snapshot', async () => {
+  it('expires the same cluster events on every node, even one restored from an old Raft snapshot', async () => {
     const [a, b, old, late] = [await replica('a'), await replica('b'), await replica('c'), await replica('d')]
     writeDays(0, 10)
     await applyLog(a, 7)
@@ -126,7 +126,7 @@ describe('event retention', () => {
     await vi.waitFor(async () => expect(await stored(again)).toEqual(await listEvents(again)), 10_000)
   })
 
-  it('retains events restored from an old-format snapshot for the full retention period', async () => {
+  it('retains events from an old-format Raft snapshot for the full retention period', async () => {
     const [one, other] = [await replica('a'), await replica('b')]
     writeDays(0, 3)
     await applyLog(one, 10)

@@ -6,7 +6,7 @@ import { calm } from '../scheduler/surroundings.ts'
 import { apply } from './apply.ts'
 import type { Command } from './commands.ts'
 
-it('stores message keys instead of English text in rows, events and audit records', () => {
+it('stores translation keys instead of English text in cluster state, events and audit records', () => {
   const replica = cluster([1])
   const results: ReturnType<typeof apply>[] = []
   let { state, index } = replica

@@ -108,7 +108,7 @@ describe('explanations of pending jobs', () => {
 })
 
 describe('usage', () => {
-  it('shows users only their own usage and that of the teams they administer', async () => {
+  it('shows users only their own compute usage and that of the teams they administer', async () => {
     for (const [id, more] of [
       ['own', { owner: 'ana' }],
       ['team', { owner: 'ana', team: 'bio' }],
@@ -153,14 +153,14 @@ describe('watch streams', () => {
   const share = (visibility: 'private' | 'everyone') =>
     world.log.propose({ type: 'workload.share', id: 'one', sharing: { visibility, shares: [] } }, ana)
 
-  it('sends ADDED when an experiment is shared, and DELETED when it becomes private', async () => {
+  it('tells a watch client when an experiment is shared with its user or becomes private', async () => {
     world.submit('one', { owner: 'ana' })
     expect(await watchedChanges(otto, () => share('everyone'))).toEqual(['ADDED one'])
     expect(await watchedChanges(otto, () => share('private'))).toEqual(['DELETED one'])
     expect(await watchedChanges(ana, () => share('everyone'))).toEqual(['MODIFIED one'])
   })
 
-  it("expires a user's watch when the user joins a team", async () => {
+  it('makes a client restart its watch stream when its user joins a team', async () => {
     const watch = new Watch(world.deps())
     const before = world.cluster.status().applied
     world.addTeam('nlp', { otto: 'member' })

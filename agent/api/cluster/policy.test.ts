@@ -36,7 +36,7 @@ describe('container policy', () => {
     })
   })
 
-  it('updates a policy that still names a deleted team', async () => {
+  it('allows updating the container policy while one of its rules names a deleted team', async () => {
     const [system, service] = [{ kind: 'system' } as const, policy()]
     world.log.propose({ type: 'team.put', name: 'guests', change: {} }, system)
     const both = { ...nothing, mounts: [], root: ['team:guests'], host_network: ['team:guests'] }
@@ -58,7 +58,7 @@ describe('container policy', () => {
     expect(created.spec.mounts).toEqual([{ path: '/data', target: '/data', read_only: true }])
   })
 
-  it('derives a distinct high UID from the name of a user that no longer exists', () => {
+  it('gives a deleted user a distinct Unix UID above the range of existing users', () => {
     expect(uidOf(world.log.state, 'admin')).toBe(20_000)
     expect(uidOf(world.log.state, 'somebody')).toBeGreaterThan(1_000_000_000)
     expect(uidOf(world.log.state, 'somebody')).not.toBe(uidOf(world.log.state, 'somebody-else'))

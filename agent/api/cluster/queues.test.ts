@@ -51,7 +51,7 @@ describe('queues, quotas, prices and reservations', () => {
     expect(await problem(queues.deleteQueue(admin, 'a-night'))).toContain('not_found')
   })
 
-  it("copies the default guarantee and weight into a user's first quota", async () => {
+  it("fills a user's first quota with the default guaranteed GPUs and fair-share weight", async () => {
     await queues.putQuota(admin, 'user:*', { limits: { gpu: 4 }, guaranteed_gpu: 2, weight: 3 })
     const first = await queues.putQuota(admin, 'user:admin', { limits: { cpu: 2 } })
     expect(first).toMatchObject({ limits: { gpu: 4, cpu: 2 }, guaranteed_gpu: 2, weight: 3 })
@@ -60,7 +60,7 @@ describe('queues, quotas, prices and reservations', () => {
     expect(await queues.putQuota(admin, 'user:admin', {})).toMatchObject({ guaranteed_gpu: 1, weight: 5 })
   })
 
-  it('lists quotas with their usage, rejects invalid subjects, and sets prices', async () => {
+  it('lets an admin manage quotas and compute prices through the API', async () => {
     const created = await queues.putQuota(admin, 'user:admin', {
       limits: { gpu: 4, memory: 64 * GiB },
       guaranteed_gpu: 1,
@@ -89,7 +89,7 @@ describe('queues, quotas, prices and reservations', () => {
     })
   })
 
-  it('reserves nodes by name, and deletes a reservation by name only if it is unique', async () => {
+  it('deletes a node reservation by name only if no other reservation has that name', async () => {
     const input = {
       name: 'course',
       holders: ['user:admin'],

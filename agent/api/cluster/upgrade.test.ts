@@ -46,7 +46,7 @@ function upgradeAll(version: string): string[] {
 }
 
 describe('release import', () => {
-  it('stores a release and its files if the trusted key signed it', async () => {
+  it('stores an agent release for upgrades if the trusted release key signed it', async () => {
     expect(
       await importRelease({ files: { 'agent-x64.tar.gz': 'a', 'console.AppImage': 'bc' } }),
     ).toMatchObject({
@@ -90,12 +90,12 @@ describe('release import', () => {
       { changed: { 'manifest.json': '{}' } },
       'not signed with the key',
     ],
-  ])('rejects a release %s', async (_, options, error) => {
+  ])('refuses to import an agent release %s', async (_, options, error) => {
     await expect(importRelease(options)).rejects.toThrow(error)
     expect((await upgrade.releases(admin, strong)).items).toEqual([])
   })
 
-  it('rejects a release if the agent has no public key or the version is taken', async () => {
+  it('rejects an agent release if no key can verify it or its version number is already used', async () => {
     const keyless = createUpgrade(world.deps(world.cluster, { releaseKey: async () => undefined }))
     await expect(keyless.import(admin, Readable.from([releaseBundle()]), {})).rejects.toThrow(
       'has no public key',
@@ -125,7 +125,7 @@ describe('rolling upgrades', () => {
     )
   })
 
-  it('upgrades no node while a voter is not responding or the upgrade is paused', async () => {
+  it('upgrades no node while a Raft voter is not responding or the upgrade is paused', async () => {
     await importRelease()
     await upgrade.start(admin, { version: '2.0.0' })
     world.log.liveness.set('node-3', { liveness: 'suspect', silent_ms: 5000, usage: null })

@@ -27,7 +27,7 @@ afterEach(async () => {
 
 const store = () => storeDirectory(deps, admin, root, { signal: AbortSignal.timeout(2000) })
 
-test('hard links count towards the size of a download', async () => {
+test('counts hard-linked files towards the size limit of a download from a URL', async () => {
   const file = path.join(root, 'file')
   await writeFile(file, '')
   await truncate(file, limits.fetchBytes / 4)
@@ -35,19 +35,19 @@ test('hard links count towards the size of a download', async () => {
   await expect(store()).rejects.toThrow('The download has more than 16')
 })
 
-test('rejects a download that contains a very long path', async () => {
+test('rejects a directory downloaded from a URL if it contains a very long file path', async () => {
   await mkdir(path.join(root, `${'a'.repeat(200)}/`.repeat(11)), { recursive: true })
   await expect(store()).rejects.toThrow('has a path of more than')
 })
 
-test('cancels the timeout timer when a download is rejected', async () => {
+test('leaves no timer running after a download from a URL is rejected', async () => {
   const [set, clear] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(globalThis, 'clearTimeout')]
   await expect(new DownloadService(deps).fetch(admin, { artifact: 's3://a/b' })).rejects.toThrow('No storage')
   const timer: unknown = set.mock.results[set.mock.calls.findIndex(([, ms]) => ms === 2 * 3600_000)]?.value
   expect(clear.mock.calls.some(([cleared]) => cleared === timer)).toBe(true)
 })
 
-test("unread files of a dataset cannot fill the agent's memory", async () => {
+test("limits open dataset downloads, so that stalled clients cannot fill the agent's memory", async () => {
   const base64 = Buffer.alloc(limits.previewBytes).toString('base64')
   vi.spyOn(deps.sandboxes, 'query').mockResolvedValue({ base64 })
   const datasets = new DatasetService(deps)

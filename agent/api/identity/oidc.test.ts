@@ -72,7 +72,7 @@ describe.each([
     expect(await finish(ben.returned, ben.checks)).toEqual({ id: 'ben', name: 'ben', groups: ['ml'] })
   })
 
-  it('uses a new PKCE challenge, state and nonce for each login', async () => {
+  it('uses a new PKCE challenge, state and nonce for each OIDC login', async () => {
     const [one, two] = await Promise.all([1, 2].map(() => clients.begin(access(issuer.url), callback)))
     for (const name of ['state', 'nonce', 'code_challenge']) {
       const [a, b] = [one, two].map((started) => started?.url.searchParams.get(name) ?? '')
@@ -83,7 +83,7 @@ describe.each([
     expect(one?.url.href).not.toContain(one?.checks.verifier)
   })
 
-  it('rejects a login with a wrong nonce, state or verifier, or with a reused code', async () => {
+  it('rejects an OIDC login with a wrong nonce, state or PKCE verifier, or a reused code', async () => {
     const nonce = await logInUntilCallback('ana', (url) => url.searchParams.set('nonce', 'another'))
     expect((await problemOf(finish(nonce.returned, nonce.checks))).message).toMatch(/nonce/)
     const state = await logInUntilCallback('ana')
@@ -98,7 +98,7 @@ describe.each([
     expect((await problemOf(finish(twice.returned, twice.checks))).message).toMatch(/invalid_grant/)
   })
 
-  it('rejects a login whose user name is missing or belongs to another domain', async () => {
+  it('rejects an OIDC login whose user name is missing or belongs to another domain', async () => {
     const none = await logInUntilCallback('nameless')
     expect((await problemOf(finish(none.returned, none.checks))).message).toBe(
       'The identity provider did not send the claim preferred_username.',
@@ -109,7 +109,7 @@ describe.each([
     )
   })
 
-  it('fails one login after the provider rotates its keys, and accepts the next', async () => {
+  it('fails only the first login after the OIDC provider rotates its signing keys', async () => {
     const before = await logInUntilCallback('ana')
     await finish(before.returned, before.checks)
     issuer.rotate()
@@ -120,7 +120,7 @@ describe.each([
     expect((await finish(again.returned, again.checks)).name).toBe('ana')
   })
 
-  it('logs a user in with the device flow', async () => {
+  it('logs a user in with the OIDC device flow', async () => {
     const started = await clients.beginDevice(access(issuer.url))
     expect(await clients.pollDevice(access(issuer.url), started.device_code)).toBe('pending')
     const visitor = new Visitor('ben')
@@ -130,13 +130,13 @@ describe.each([
     expect(twice.message).toMatch(/invalid_grant/)
   })
 
-  it("builds the provider's logout URL", async () => {
+  it("builds the OIDC provider's logout URL", async () => {
     const url = await clients.end(access(issuer.url), 'http://127.0.0.1:9/')
     expect(url?.href.startsWith(`${issuer.url}/session/end?`)).toBe(true)
     expect(url?.searchParams.get('post_logout_redirect_uri')).toBe('http://127.0.0.1:9/')
   })
 
-  it('explains a wrong client secret, an unreachable provider and a wrong issuer URL', async () => {
+  it('explains OIDC failures from a wrong client secret, wrong issuer or unreachable provider', async () => {
     const { returned, checks } = await logInUntilCallback('ana')
     const freshClients = new OidcClients(() => 0)
     const wrong = await problemOf(freshClients.finish(access(issuer.url, {}, 'wrong'), returned, checks))
@@ -211,7 +211,7 @@ describe('ID token validation', () => {
       verifier: 'v'.repeat(43),
     })
 
-  it('accepts a valid ID token', async () => {
+  it('accepts a valid OIDC ID token', async () => {
     token = () => signed({})
     expect((await exchange()).name).toBe('ana')
   })

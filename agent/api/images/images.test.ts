@@ -77,7 +77,7 @@ describe('image import', () => {
     expect(again).toMatchObject({ id: first?.id, names: ['one:1', 'two:1'] })
   })
 
-  it('replicates all layers to the same two nodes, even if one is briefly unreachable', async () => {
+  it('replicates all layers of an image to the same two nodes, even if one is briefly unreachable', async () => {
     const peers = ['node-2', 'node-3']
     let calls = 0
     world.blobs.replicate = async () => ['node-1', peers[calls++ === 1 ? 1 : 0] ?? '']
@@ -114,7 +114,7 @@ describe('image import', () => {
     expect(await images.get(admin, 'ana/tool:1', { consistency: 'strong' })).toMatchObject({ layers: 2 })
   })
 
-  it('rejects an import if another user takes the tag during replication', async () => {
+  it('rejects an image import if another user takes its tag before the import finishes', async () => {
     world.addTeam('lab')
     const ana = { kind: 'user', name: 'ana', role: 'member', teams: { lab: 'member' } } as const
     const replicate = world.blobs.replicate.bind(world.blobs)
@@ -167,7 +167,7 @@ describe('image import', () => {
     await expect(importArchive(damaged)).rejects.toThrow('is corrupt')
   })
 
-  it('rejects a single name for an archive with several images', async () => {
+  it('refuses to import an archive of several images under a single image name', async () => {
     const two = savedArchive([
       { layers: [base], names: ['a:1'] },
       { layers: [tool], names: ['b:1'] },
@@ -259,7 +259,7 @@ describe('images on nodes', () => {
     })
   })
 
-  it('keeps an image removal pending when an earlier pull finishes', async () => {
+  it('does not cancel a request to remove an image from a node when an earlier pull finishes', async () => {
     for (const kind of ['pull', 'remove'] as const)
       await images.ask(admin, kind, { image: 'tool:v1', nodes: ['node-2'] })
     const done = (kind: 'pull' | 'remove') =>
@@ -281,7 +281,7 @@ describe('images on nodes', () => {
     await images.remove(admin, 'tool:v1')
   })
 
-  it('removes an image with its last tag, but not while a pending job needs it', async () => {
+  it('deletes an image when its last tag is removed, unless a pending job needs the image', async () => {
     const [created] = await importArchive(savedArchive([{ layers: [base], names: ['tool:v1', 'tool:v2'] }]))
     const resources = { cpu: 1, memory: 1, gpu: 0, disk: 0 }
     const image = 'docker.io/library/tool:v1'

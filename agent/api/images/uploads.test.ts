@@ -42,13 +42,13 @@ it('accepts overlapping chunks of an image upload, but ignores a chunk that leav
   expect(await stored()).toEqual([])
 })
 
-it('deletes an upload that is not an image', async () => {
+it('deletes a file uploaded for an image import if it is not a container image', async () => {
   await write('a', 0, Buffer.from('hello'.repeat(500)))
   await expect(uploads.import(ana, 'a', { bytes: 2500 })).rejects.toThrow('Invalid image archive')
   expect(await stored()).toEqual([])
 })
 
-it("limits the number, total size and age of a user's uploads", async () => {
+it("limits the number, total size and age of a user's image uploads", async () => {
   await write('other', 0, archive, admin)
   for (let id = 0; id < 20; id++) await write(String(id), 0, archive)
   expect(await stored()).toHaveLength(limits.uploadsPerUser + 1)

@@ -44,7 +44,7 @@ it('stops an interactive experiment only after its client disconnects', async ()
   expect([taskOf('attended')?.state, taskOf('batch')?.state]).toEqual(['Accepted', 'Accepted'])
 })
 
-it('restarts the keep-alive grace period after a leader election', async () => {
+it("gives an interactive job's client a new grace period to reconnect after a leader election", async () => {
   submit('shell')
   await advanceSeconds(keepAliveGraceSeconds)
   world.log.setLeader('node-2')

@@ -70,7 +70,7 @@ describe('shell sessions', () => {
     )
   }
 
-  it('ignores duplicate requests to open a shell and duplicate input', async () => {
+  it('ignores retried requests to open a remote shell or to send it the same input', async () => {
     const { runIn, typed } = setUp()
     await sessions.open(order('a'))
     await sessions.open(order('a'))
@@ -123,7 +123,7 @@ describe('shell sessions', () => {
     }
   })
 
-  it('attaches only one terminal to the main command, and applies no idle timeout', async () => {
+  it("lets only one terminal attach to a job's main process, with no idle timeout", async () => {
     setUp({ idleMs: 1000 })
     const request = { ...order('a').request, program: 'main' as const }
     await sessions.open(order('a', { request }))
@@ -133,7 +133,7 @@ describe('shell sessions', () => {
     expect(ended).not.toHaveBeenCalled()
   })
 
-  it("pauses a command's output until the reader catches up", async () => {
+  it('pauses the output of a remote shell until a slow client catches up', async () => {
     let printed = 0
     const { runIn, execution } = setUp()
     const output = (async function* () {

@@ -63,13 +63,13 @@ describe('run search', () => {
     ["params.net LIKE '%''s*'", 'a'],
     ['params.net IS NULL', 'cd'],
     ["state IN ('Running', 'Succeeded')", 'abcd'],
-  ])('filters runs by %s', async (filter, found) => expect(await names({ filter })).toBe(found))
+  ])('filters tracked runs by %s', async (filter, found) => expect(await names({ filter })).toBe(found))
 
   it.each([
     ['metrics.loss', 'badc'],
     ['metrics.loss DESC', 'abdc'],
     ['params.size', 'bacd'],
-  ])('sorts runs by %s', async (order, found) => expect(await names({ order_by: [order] })).toBe(found))
+  ])('sorts tracked runs by %s', async (order, found) => expect(await names({ order_by: [order] })).toBe(found))
 
   it.each([
     'loss < 1',
@@ -80,21 +80,21 @@ describe('run search', () => {
   ])('rejects the invalid run filter %s', (filter) => refused(names({ filter }), 'invalid_request'))
 })
 
-it("rejects the whole log request if it changes a run's parameter", async () => {
+it('stores nothing from a tracking request that changes an already logged run parameter', async () => {
   const id = await logged('a', { params: { lr: '1' } })
   await refused(api.runs.log(ana, id, { params: { seed: '1', lr: '2' }, metrics: loss(1) }), 'conflict')
   const { params, metrics } = await api.runs.get(ana, id)
   expect([params, metrics]).toEqual([{ lr: '1' }, {}])
 })
 
-it('stores no duplicate metric points when one of many ranks retries a request', async () => {
+it('stores no duplicate metric points when a distributed training process retries a request', async () => {
   const ofRank = (rank: number) => ({ metrics: loss(...Array<number>(100).fill(rank)) })
   const id = await logged('a')
   for (const rank of [...Array(50).keys(), 0]) await api.runs.log(ana, id, ofRank(rank))
   expect((await api.runs.get(ana, id)).metrics['loss']?.count).toBe(5000)
 })
 
-it('lets a user with run access to a project write only to their own runs', async () => {
+it('lets a user with the Run permission on a project log only to their own tracked runs', async () => {
   const id = await logged('a')
   expect(await names({}, bob)).toBe('')
   await api
@@ -105,7 +105,7 @@ it('lets a user with run access to a project write only to their own runs', asyn
   await refused(api.runs.edit(bob, id, { deleted: true }), 'forbidden')
 })
 
-it("lets a job read its owner's other runs, unless the job is shared with write access", async () => {
+it("lets a job read its owner's other tracked runs, unless other users can edit the job", async () => {
   const id = await logged('a')
   const shared = taskOf('exp-2', {
     sharing: { visibility: 'private', shares: [{ with: 'user:bob', level: 'write' }] },
@@ -117,7 +117,7 @@ it("lets a job read its owner's other runs, unless the job is shared with write 
   expect(await names({}, taskOf('exp-3', { owner: 'admin' }))).toBe('')
 })
 
-it('marks a run as finished when its task finishes', async () => {
+it('marks a tracked run as finished when the task that logs to it finishes', async () => {
   const task = taskOf('exp-1')
   const { id } = await api.runs.get(task, 'self')
   await endRuns(world.cluster, store)
@@ -127,7 +127,7 @@ it('marks a run as finished when its task finishes', async () => {
   expect(await api.runs.get(ana, id)).toMatchObject({ status: 'FINISHED', project: 'ana/default' })
 })
 
-it('paginates the files of a run, and registers a directory as a model', async () => {
+it('lists the files of a tracked run, and registers one of its directories as a model', async () => {
   const id = await logged('a')
   for (const path of ['m/x/a.onnx', 'm.txt', 'm0', 'm/b']) await upload(id, path)
   await refused(upload(id, 'm0/c'), 'conflict')
@@ -177,7 +177,7 @@ describe('attacks by a member', () => {
     await refused(api.resources('project').put(bob, 'ana/vision', { title: 'default' }), 'forbidden')
   })
 
-  it("hides the owner's runs from the task token of a job that was once shared", async () => {
+  it("denies a once-shared job access to its owner's other runs, even after it is made private", async () => {
     const id = await logged('a')
     const task = taskOf('exp-1', { sharing: { visibility: 'private', shares } })
     world.log.propose(
@@ -212,7 +212,7 @@ describe('attacks by a member', () => {
     expect((await store.read('header', id))?.file_bytes).toBeLessThan(10_000)
   })
 
-  it('reads a large run without blocking the writer thread', async () => {
+  it('reads a run with many metrics without blocking writes to the tracking database', async () => {
     const id = await logged('a', {
       metrics: Array.from({ length: 1000 }, (_, step) => ({ key: `k${step}`, value: 1, step, time: 1 })),
     })
@@ -221,7 +221,7 @@ describe('attacks by a member', () => {
     expect(read).not.toHaveBeenCalledWith('run', id)
   })
 
-  it('enforces the search time limit on a run with many datasets', async () => {
+  it('times out a slow search of tracked runs, even if one run has many datasets', async () => {
     const datasets = Array.from({ length: 50 }, (_, at) => ['dataset', `d${at}`, '{"name":"a"}'] as const)
     await api.runs.append(api.runs.writer(ana), await logged('a'), [], datasets)
     let now = performance.now()
@@ -254,12 +254,12 @@ describe('model registration from an experiment', () => {
     ['kernel.lock.yml', 'model', 'mlflow'],
     ['model.joblib', undefined, 'sklearn'],
     ['weights', 'weights', 'other'],
-  ])('registers the output %s with the path %s as a model of format %s', async (output, path, format) => {
+  ])('registers the training output %s with the path %s as a model of format %s', async (output, path, format) => {
     await train(output)
     expect(await register(path)).toMatchObject({ format })
   })
 
-  it("prefers the top-level run's model to a newer model from a nested run", async () => {
+  it("registers the model of a job's top-level run, even if a nested run logged a newer one", async () => {
     const task = taskOf('exp-1')
     const caller = api.runs.writer(task)
     const project = await ensureProject(world.deps(), caller, 'ana/vision')

@@ -102,7 +102,7 @@ describe('login', () => {
 })
 
 describe('task tokens', () => {
-  it('accepts a task token only while its attempt runs', async () => {
+  it("accepts a task's API token only while the attempt it was issued for is running", async () => {
     const [task = ''] = world.submit('exp-1')
     const [token = ''] = world.run('exp-1')
     const actor: Actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 }

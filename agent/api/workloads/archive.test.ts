@@ -57,7 +57,7 @@ describe('archived experiments', () => {
     await expect(services.experiments.get(eve, 'e3', strong)).rejects.toMatchObject({ code: 'not_found' })
   })
 
-  it('restores an archived experiment with the same version to edit or delete it', async () => {
+  it('brings an experiment back from the archive when a user edits or deletes it', async () => {
     const { resource_version } = await services.experiments.get(ana, 'e3', strong)
     await services.experiments.edit(ana, 'e3', { description: 'the good one' }, resource_version)
     expect(world.log.state.workloads.get('e3')?.description).toBe('the good one')

@@ -36,7 +36,7 @@ async function codeOf(sha256: string): Promise<string[]> {
   return names
 }
 
-it('builds the demo image only once, and uploads the matching Python code', async () => {
+it("builds the demo job's image only once, and uploads the demo's Python code", async () => {
   const api = services()
   const [first, second] = await Promise.all([api.demo.run(admin), api.demo.run(admin)])
   const third = await api.demo.run(admin)
@@ -51,7 +51,7 @@ it('builds the demo image only once, and uploads the matching Python code', asyn
   await api.close()
 })
 
-it('recognizes a retried demo submission even if the file timestamps differ', async () => {
+it('creates no second demo job when its submission is retried with different file timestamps', async () => {
   const api = services()
   const { id } = await api.demo.run(admin, 'key')
   await utimes(`${shippedFiles.demo}/penguins.csv`, new Date(), new Date())
@@ -59,7 +59,7 @@ it('recognizes a retried demo submission even if the file timestamps differ', as
   await api.close()
 })
 
-it('runs the demo without an image when tasks run as processes', async () => {
+it('runs the demo job without an image when tasks run as host processes', async () => {
   for (const node of world.cluster.state().nodes.keys()) world.report(node, { runtimes: ['process'] })
   const api = services()
   const { spec } = await api.demo.run(admin)
@@ -68,7 +68,7 @@ it('runs the demo without an image when tasks run as processes', async () => {
   await api.close()
 })
 
-it('builds no demo image for a token that may not import images', async () => {
+it("builds no image for the demo job if the caller's token may not import images", async () => {
   const api = services()
   const scoped: Actor = { kind: 'user', name: 'ana', role: 'member', scopes: ['experiment:*'] }
   await expect(api.demo.run(scoped)).rejects.toMatchObject({ code: 'forbidden' })

@@ -51,7 +51,7 @@ it('lets an admin extend a backfilled job even if that delays a pending job', as
 })
 
 it.each([{ owner: 'bob' }, { priority: 'low' as const }, { cpu: 7 }])(
-  'allows a time limit extension despite a pending job with %o',
+  "extends a running job's time limit although a job with %o is pending",
   async (more) => {
     submitPending(more)
     expect(await extend(bob, day)).toBe(1800 + day)

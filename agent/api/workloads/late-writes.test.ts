@@ -32,7 +32,7 @@ function replace(): void {
 
 const points = [{ key: 'loss', value: 666, step: 1 }]
 
-test('rejects the token of a replaced attempt', () => {
+test("rejects the API token of a task's old attempt after the task is restarted", () => {
   const reader = new TokenReader(
     () => world.now,
     () => undefined,
@@ -42,7 +42,7 @@ test('rejects the token of a replaced attempt', () => {
   expect(reader.read(world.log.state, token)).toBeUndefined()
 })
 
-test('rejects metrics from a replaced attempt on every agent, even if already authorized', async () => {
+test("rejects metrics from a restarted task's old attempt on every agent, even mid-request", async () => {
   const zombie: Actor = { kind: 'task', task, workload: 'exp-1', attempt: 1 }
   const [first] = services as [Services]
   const authorized = first.runs.writer(zombie)
@@ -60,7 +60,7 @@ test('rejects metrics from a replaced attempt on every agent, even if already au
   expect(series.map((each) => each.points.map(([step, value]) => [step, value]))).toEqual([[[1, 1]]])
 })
 
-test('rejects status reports and outputs from a replaced attempt', () => {
+test("rejects status reports and outputs from a restarted task's old attempt", () => {
   replace()
   const before = world.log.state
   const output = world.keep({ 'model.bin': 'of the first attempt' })

@@ -101,7 +101,7 @@ describe('log reading', () => {
     })
   })
 
-  it('resumes the logs of several tasks from the last event ID', async () => {
+  it('resumes the merged log stream of several tasks from the last event the client received', async () => {
     const [a = '', b = ''] = world.submit('exp-1', { replicas: 2 })
     world.run('exp-1')
     await write(a, 1, record(1, 'a1'), record(3, 'a3'))
@@ -132,7 +132,7 @@ describe('log reading', () => {
     expect(await read('exp-1')).toEqual([])
   })
 
-  it('returns the available logs, then fails if one log has no reachable replica', async () => {
+  it("streams a job's reachable task logs before it reports an error for an unreachable one", async () => {
     const [a = '', b = ''] = world.submit('exp-1', { replicas: 2 })
     world.run('exp-1')
     await write(b, 1, record(1, 'b1'))
@@ -178,7 +178,7 @@ describe('log following', () => {
     expect(lines).toEqual(['first', 'last'])
   })
 
-  it('keeps following a completed log until the task is reported as finished', async () => {
+  it('keeps a followed log stream open after its last line until the task is reported finished', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'only'))
@@ -235,7 +235,7 @@ describe('log following', () => {
     await ended
   })
 
-  it('stops following a log that is never closed about 10 seconds after the task ends', async () => {
+  it('stops following a task log about 10 seconds after the task ends if the log stays open', async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     await write(task, 1, record(1, 'before the node died'))

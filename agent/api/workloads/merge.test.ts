@@ -55,7 +55,7 @@ describe('interleave', () => {
     )
   })
 
-  it('throws the error of one stream after the other streams finish', async () => {
+  it('reports the error of one merged stream only after the other streams finish', async () => {
     const received: number[] = []
     const reading = (async () => {
       const all = [from([1], new Error('lost')), from([2, 3])]
@@ -65,7 +65,7 @@ describe('interleave', () => {
     expect(received.toSorted()).toEqual([1, 2, 3])
   })
 
-  it('buffers a limited number of items for a slow reader', async () => {
+  it('buffers a limited number of items when the reader of merged streams is slow', async () => {
     let produced = 0
     async function* fast() {
       for (;;) yield ++produced
@@ -77,7 +77,7 @@ describe('interleave', () => {
     expect(produced).toBeLessThan(70)
   })
 
-  it('stops interleaving streams when the signal aborts', async () => {
+  it('stops merging streams when the caller cancels', async () => {
     const control = new AbortController()
     async function* waiting() {
       yield 1

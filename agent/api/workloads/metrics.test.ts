@@ -37,7 +37,7 @@ describe('metric points', () => {
     expect(series[0]?.points[0]?.[2]).toBe('2026-03-01T08:00:00.000Z')
   })
 
-  it("does not reveal a parameter's value to a write-only token", async () => {
+  it('does not reveal a logged run parameter to a token that may only write', async () => {
     world.submit('exp-1')
     world.run('exp-1')
     const log = (actor: Actor, url: string) =>
@@ -63,7 +63,7 @@ describe('metric points', () => {
     expect(await keys({ key: 'system/cpu_cores' })).toEqual(['system/cpu_cores'])
   })
 
-  it('caches system metrics, and reads only new records', async () => {
+  it("reads only new records when a task's system metrics are requested again", async () => {
     const [task = ''] = world.submit('exp-1')
     world.run('exp-1')
     const [first] = services as [Services]
@@ -144,7 +144,7 @@ describe('Downsampler', () => {
   const numbers = (points: readonly Point[]) =>
     points.map((each) => Number(each[1])).filter((n) => !Number.isNaN(n))
 
-  it('preserves the first, last, minimum and maximum points when downsampling', () => {
+  it('preserves the first, last, minimum and maximum points when downsampling a metric', () => {
     fc.assert(
       fc.property(
         fc.array(value, { minLength: 1, maxLength: 400 }),

@@ -73,7 +73,7 @@ const idleEvents = (): string[] =>
 const task = () => world.log.state.tasks.get('e-worker-0')
 
 describe('idle detection', () => {
-  it('never reports an endpoint replica as idle', async () => {
+  it('exempts serving replicas from idle task warnings', async () => {
     run(['GPU-a'])
     const { state } = world.log
     world.log.state = { ...state, workloads: state.workloads.map((row) => ({ ...row, kind: 'replica' })) }
@@ -127,7 +127,7 @@ describe('idle detection', () => {
     expect(task()?.evict).toMatchObject({ cause: 'idle' })
   })
 
-  it('retries an idle report after a failed Raft proposal', async () => {
+  it('tries again to record that a task is idle after the Raft write fails', async () => {
     run(['GPU-a'], { idle_stop_seconds: 600 })
     await after(0, { 'GPU-a': 0 })
     vi.spyOn(world.cluster, 'propose').mockRejectedValueOnce(new ProblemError('busy'))
@@ -136,7 +136,7 @@ describe('idle detection', () => {
     expect(task()?.evict).toMatchObject({ cause: 'idle' })
   })
 
-  it('stops a distributed job only when all its GPUs are idle', async () => {
+  it('stops a distributed job for idleness only when all its GPUs are idle', async () => {
     const one = (gpu: number) => ({
       ...{ replicas: gpu + 1, resources: { cpu: 1, memory: GiB, gpu, disk: 0 }, command: ['true'], env: {} },
     })
@@ -177,7 +177,7 @@ describe('idle detection', () => {
     expect(await after(10, { 'GPU-a': null }, use(0.001))).toEqual(['e-worker-0: GPUs idle for 10m 0s.'])
   })
 
-  it('restarts idle timers after a leader change, and ignores tasks without measurements', async () => {
+  it('restarts task idle timers after a leader change, and skips tasks without utilization data', async () => {
     run(['GPU-a'])
     await after(0, { 'GPU-a': 0 })
     await after(9, { 'GPU-a': 0 })

@@ -41,7 +41,7 @@ function advanceSeconds(seconds: number): void {
 const setLinks = (link: 'up' | 'down') => world.hosts.forEach((host) => (host.link = link))
 
 describe('fifty tasks without a leader', () => {
-  it('keeps all tasks running for an hour while a majority confirms there is no leader', () => {
+  it('keeps all tasks running through an hour without a Raft leader if most nodes stay connected', () => {
     world.leading = false
     submit('held99')
     advanceSeconds(hour)
@@ -52,7 +52,7 @@ describe('fifty tasks without a leader', () => {
     expect(running()).toHaveLength(51)
   })
 
-  it('keeps all tasks running during a network partition shorter than the lease', () => {
+  it('keeps all tasks running if a network partition ends before their leases expire', () => {
     world.leading = false
     setLinks('down')
     advanceSeconds(lease - 30)
@@ -63,7 +63,7 @@ describe('fifty tasks without a leader', () => {
     expect(world.told).toEqual([])
   })
 
-  it('stops only tasks with the lease loss policy during a long network partition', () => {
+  it('stops only tasks configured with loss_policy "lease" during a long network partition', () => {
     world.leading = false
     setLinks('down')
     advanceSeconds(2 * lease)

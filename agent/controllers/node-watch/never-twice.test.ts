@@ -23,7 +23,7 @@ describe('the never-twice check', () => {
       afflicted((host) => (host.link = 'down')),
     ],
   ])(
-    'detects that a task runs twice at once %s',
+    'the failure simulation detects two copies of a task running at once %s',
     (_, faults, scenario) => {
       const found = Array.from({ length: 400 }, (__, seed) => seed + 1).find(
         (seed) => run(seed, faults, scenario).overlaps.length > 0,

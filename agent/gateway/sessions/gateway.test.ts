@@ -59,7 +59,7 @@ async function start() {
   return { world, get, link, cookie, own: { cookie, 'sec-fetch-site': 'same-origin' } }
 }
 
-test('accepts a session link only once, and forwards no cookies in either direction', async () => {
+test("accepts a notebook session's login link only once, and proxies no cookies to or from it", async () => {
   const { get, link, own, cookie } = await start()
   expect([link.origin, (await get(link.pathname)).statusCode]).toEqual(['https://s0.nb.lab', 401])
   const answer = await get('/sessions/ses-lab/api', {
@@ -76,7 +76,7 @@ test('accepts a session link only once, and forwards no cookies in either direct
   expect(received).not.toHaveProperty('cookie')
 })
 
-test('attack: rejects session requests from another origin or without a valid cookie', async () => {
+test('attack: rejects notebook session requests from another origin or without a valid cookie', async () => {
   const { get, own, cookie } = await start()
   const socket = { cookie, connection: 'upgrade', upgrade: 'websocket' }
   const attempts = [
@@ -91,7 +91,7 @@ test('attack: rejects session requests from another origin or without a valid co
   expect(answers.map(({ statusCode }) => statusCode)).toEqual([403, 403, 403, 403, 401, 200])
 })
 
-test("aborts a session's open response when the login expires", async () => {
+test("aborts a streaming response from a notebook session when the user's login expires", async () => {
   const { world, get, own } = await start()
   const answer = await get('/sessions/ses-lab/stream', own)
   world.now += 2 * 3600_000

@@ -20,7 +20,7 @@ beforeEach(async () => {
 })
 afterEach(() => served.close())
 
-test('keeps a shared compute cluster read-only for members, and hides its credentials', async () => {
+test('lets members view a shared remote cluster, but not edit it or read its credentials', async () => {
   await expect(computes.get(ana, 'big', strong)).rejects.toMatchObject({ code: 'not_found' })
   const { sharing } = await computes.share(ben, 'big', {
     visibility: 'private',
@@ -39,7 +39,7 @@ test('keeps a shared compute cluster read-only for members, and hides its creden
   for (const result of results) expect(result).toMatchObject({ reason: { code: 'forbidden' } })
 })
 
-test("keeps a compute cluster's name unique across admins, even after its owner is deleted", async () => {
+test("keeps a remote cluster's name unique, even after the admin who added it is deleted", async () => {
   for (const name of ['admin/big', 'local', 'docker'])
     await expect(computes.put(admin, name, body())).rejects.toMatchObject({ code: 'conflict' })
   served.world.log.propose({ type: 'user.delete', name: 'ben' }, admin)
@@ -63,14 +63,14 @@ async function submit() {
   expect(response.ok, await response.text()).toBe(true)
 }
 
-test('lets an admin edit a compute cluster in use, but not delete it or change its namespace', async () => {
+test('lets an admin edit a remote cluster in use, but not delete it or change its namespace', async () => {
   await submit()
   await expect(computes.delete(ben, 'big')).rejects.toThrow('in use')
   await expect(computes.put(ben, 'big', body({ namespace: 'other' }))).rejects.toThrow('in use')
   expect((await computes.put(ben, 'big', body({ default_image: 'a' }))).used_by).toHaveLength(1)
 })
 
-test('gives remote cluster credentials only to a node with a job there or an admin token', async () => {
+test("gives a node a remote cluster's credentials only for a job there or an admin's request", async () => {
   await submit()
   const { world } = served
   const [ofAna, ofBen] = ['ana', 'ben'].map((id) => world.apiToken(id, { id }))

@@ -39,7 +39,7 @@ const addSecret = (actor: Actor, name: string, fields: Partial<InputOf<'secret'>
 describe('storages', () => {
   const reading = { command: 'train --input=s3://data/train' }
 
-  test("automatically selects an admin's storage for a URL, but never another member's", async () => {
+  test('automatically matches a data URL to storage that an admin added, never another member', async () => {
     await addStorage(ben, 'trap')
     expect((await submit(ana, reading)).spec.storages).toBeUndefined()
     await addStorage(admin, 'lake')
@@ -49,7 +49,7 @@ describe('storages', () => {
     ])
   })
 
-  test('chooses the storage that lists the bucket when several storages match', async () => {
+  test("uses the S3 storage whose settings list a job's bucket when several storages are available", async () => {
     for (const name of ['a', 'b']) await addStorage(admin, name)
     await expect(submit(ana, reading)).rejects.toThrow(
       'only one s3 storage, but the spec matches admin/a and admin/b',
@@ -58,7 +58,7 @@ describe('storages', () => {
     expect((await submit(ana, reading)).spec.storages).toEqual([{ storage: 'admin/b' }])
   })
 
-  test("a teammate cannot take over a user's bucket or credentials", async () => {
+  test("prevents a teammate's storage settings from hijacking a user's bucket or credentials", async () => {
     world.addTeam('lab', { ana: 'member', ben: 'member' })
     const teammate = { ...ben, teams: { lab: 'member' } } as const
     const other = 'https://ben.lab.example'
@@ -73,7 +73,7 @@ describe('storages', () => {
     expect((await submit(ana, reading)).spec.storages).toEqual([{ storage: 'ben/trap' }])
   })
 
-  test('matches many URLs to storages and secrets without parsing every combination', async () => {
+  test('matches many data URLs to storages and credentials without parsing every combination', async () => {
     for (let at = 0; at < 20; at++) {
       await addStorage(ben, `s${at}`)
       await addSecret(ben, `s${at}`, { url: `${url}/${at}` })
@@ -97,7 +97,7 @@ describe('storages', () => {
     expect(loginFor(world.log.state, 'ana', `${url}/bucket/file`)).toBeUndefined()
   })
 
-  test("a storage's owner cannot redirect the credentials of a submitted task", async () => {
+  test("withholds a task's storage credentials if the storage's URL changes after submission", async () => {
     await addStorage(ben, 'lake')
     await addSecret(ana, 'key')
     const { id } = await submit(ana, { storages: ['ben/lake'] })
@@ -128,7 +128,7 @@ describe('storages', () => {
     [{ type: 'nfs', url: '/etc' }, 'expected a path such as'],
     [{ type: 'postgres', url: 'postgres://db.lab.example' }, 'expected a URL such as'],
     [{ type: 'hdfs', region: 'eu' }, 'does not apply to the type hdfs'],
-  ] as const)('rejects a storage with the fields %j', async (fields, cause) => {
+  ] as const)('rejects an external storage configuration with the fields %j', async (fields, cause) => {
     await expect(addStorage(ana, 'bad', fields)).rejects.toMatchObject({
       errors: [{ message: expect.stringContaining(cause) }],
     })
@@ -162,7 +162,7 @@ describe('datasets', () => {
     expect(parseSpec(specToInput(spec))).toHaveProperty('spec')
   })
 
-  test('lineage includes a model that was saved through a run', async () => {
+  test('links a model registered from a tracked run to the datasets that its job used', async () => {
     await services.datasets.put(ana, 'raw', { url: 'https://data.lab.example/raw.csv' })
     const { id } = await submit(ana, { datasets: ['raw'] })
     world.run(id)

@@ -15,7 +15,7 @@ const live = (sim: Simulation) =>
   sim.view('chat').replicas.filter(({ state }) => ['pending', 'starting', 'ready'].includes(state))
 
 describe('rollouts', () => {
-  test('rolls out one replica at a time without reducing the number of ready replicas', async () => {
+  test('updates a serving endpoint one replica at a time without reducing its ready replicas', async () => {
     const sim = await serving({ min_replicas: 3 })
     await sim.serve('chat', v2)
     sim.until(
@@ -28,7 +28,7 @@ describe('rollouts', () => {
     expect(sim.serving('chat')).toEqual([2, 2, 2])
   })
 
-  test("starts no rollout when only the endpoint's settings change", async () => {
+  test("replaces no replicas when only a serving endpoint's settings change", async () => {
     const sim = await serving()
     const before = live(sim)
     await sim.serve('chat', { concurrency: 9 })
@@ -36,7 +36,7 @@ describe('rollouts', () => {
     expect([sim.view('chat').revision, live(sim)]).toEqual([1, before])
   })
 
-  test('keeps the old revision serving after a failed rollout, and retries only on redeploy', async () => {
+  test("keeps an endpoint's old revision serving after a failed rollout until a user redeploys", async () => {
     const sim = await serving()
     await sim.serve('chat', broken)
     sim.requests.set('chat', 1)
@@ -48,7 +48,7 @@ describe('rollouts', () => {
     expect(sim.row('chat').status.created).toBe(3)
   })
 
-  test('stops the old replica to free a GPU for an update, and rolls back if the update fails', async () => {
+  test("stops an endpoint's old replica to free a GPU for an update, and rolls back on failure", async () => {
     const gpu = { resources: 'gpu=1' }
     const sim = await serving(gpu)
     await sim.serve('chat', { ...gpu, ...v2 })
@@ -58,7 +58,7 @@ describe('rollouts', () => {
     expect([sim.serving('chat'), sim.view('chat').reason?.code]).toEqual([[2], 'update_failed'])
   })
 
-  test('splits traffic with a canary until it is promoted or rolled back', async () => {
+  test("splits an endpoint's traffic with a canary until the canary is promoted or rolled back", async () => {
     const sim = await serving()
     await sim.serve('chat', { ...v2, canary_percent: 10 })
     sim.run(60)
@@ -77,7 +77,7 @@ describe('rollouts', () => {
     expect([sim.view('chat').stable_revision, sim.serving('chat')]).toEqual([3, [3]])
   })
 
-  test('deploys the new model version when an alias changes, unless the user rolled back', async () => {
+  test('redeploys an endpoint when its model alias moves, unless the user rolled the endpoint back', async () => {
     const sim = await Simulation.create()
     const register = (digest: string) => {
       const tree = { sha256: digest, files: 1, bytes: 1, stored: 1, holders: ['node-1'], as_of: '' }
@@ -97,7 +97,7 @@ describe('rollouts', () => {
     expect([served(), sim.view('chat').model]).toEqual(['admin/net@1', 'admin/net@1'])
   })
 
-  test('rolls back to the last working revision, even after many failed revisions', async () => {
+  test('rolls an endpoint back to its last working revision, even after many failed revisions', async () => {
     const sim = await serving()
     for (const fields of [v2, ...[1, 2, 3, 4, 5, 6].map((n) => ({ command: `broken ${n}` }))]) {
       await sim.serve('chat', fields)
@@ -116,7 +116,7 @@ describe('rollouts', () => {
 })
 
 describe('replica failures', () => {
-  test('restarts a replica that exits, with back-off if it exits repeatedly', async () => {
+  test('restarts a serving replica that exits, with back-off if it exits repeatedly', async () => {
     const sim = await serving()
     const downtimes = [1, 2, 3, 4].map(() => {
       sim.exit(live(sim)[0]?.id ?? '', 'Succeeded')
@@ -137,7 +137,7 @@ describe('replica failures', () => {
     expect(sim.view('chat').state).toBe('starting')
   })
 
-  test('reports and retries a failure to create a replica', async () => {
+  test('reports and retries a failure to create a serving replica', async () => {
     const sim = await serving()
     const queue = (open: boolean) =>
       sim.propose({ type: 'queue.put', name: 'default', change: { open } }, admin)
@@ -153,7 +153,7 @@ describe('replica failures', () => {
 describe('autoscaling', () => {
   const elastic = { min_replicas: 0, max_replicas: 4, concurrency: 2, idle_seconds: 60 }
 
-  test('scales up to max_replicas under load, and down to zero after the idle time', async () => {
+  test('scales a serving endpoint up to max_replicas under load, and down to zero when idle', async () => {
     const sim = await serving(elastic)
     for (const [requests, replicas] of [
       [2, 1],
@@ -174,7 +174,7 @@ describe('autoscaling', () => {
     expect(sim.until(() => !sim.serving('chat').length)).toBe(60)
   })
 
-  test('waits a full idle period after a leader change before scaling to zero', async () => {
+  test('waits a full idle period after a Raft leader change before scaling an endpoint to zero', async () => {
     const sim = await serving(elastic)
     sim.run(50)
     sim.changeLeader()

@@ -5,7 +5,7 @@ import { Simulation } from './testing/simulation.ts'
 
 afterEach(() => vi.useRealTimers())
 
-test('reports the start and end of endpoint demand from a follower to the leader', async () => {
+test('tells the Raft leader when a follower starts and stops receiving requests for an endpoint', async () => {
   const sim = await Simulation.create(2)
   await sim.serve('chat', { min_replicas: 0 })
   onTestFinished(() => sim.world.log.close())

@@ -16,7 +16,7 @@ beforeEach(async () => {
 const share = (level: Sharing['shares'][number]['level']) =>
   sim.service.share(admin, 'chat', { visibility: 'everyone', shares: [{ with: 'user:ben', level }] })
 
-test("requires write access to read a replica's log, and rejects direct edits of a replica", async () => {
+test("requires write access to read a serving replica's log, and rejects edits of the replica", async () => {
   const id = sim.view('chat').replicas[0]?.id ?? ''
   const asBen = (action: 'log:read' | 'experiment:edit') =>
     findExperiment(sim.world.cluster, ben, action, id, 'local')
@@ -38,7 +38,7 @@ test.each([
   [{ template: { source: { mounts: ['/data'] } } }, 'Only admin can add mounts'],
   [{ model: { id: 'admin/private', version: 1, file: null } }, 'is not shared with you'],
 ])(
-  "refuses another user's rollback to a removed secret, mount or private model (%#)",
+  "forbids a non-owner's endpoint rollback to restore a secret, mount or private model (%#)",
   async (removed, refusal) => {
     await sim.serve('chat', { command: 'second' })
     sim.run(10)
@@ -67,7 +67,7 @@ test('requires the experiment:create scope to deploy an endpoint that runs code'
   )
 })
 
-test('the code of an earlier revision is retained for a rollback', async () => {
+test("retains the code of an endpoint's earlier revision for a rollback", async () => {
   const upload = 'a'.repeat(64)
   sim.propose({ type: 'blob.create', sha256: upload, bytes: 1, holders: ['node-1'], by: 'user:admin' }, admin)
   await sim.serve('chat', { code: { upload } })

@@ -64,7 +64,7 @@ describe('runtime selection', () => {
     expect(await deploy({ environment, resources: 'gpu=1' }, model(format))).toMatchObject({ runtime })
   })
 
-  test('chooses the runtime by the script or command before the model format', async () => {
+  test("serves a model with the user's script or command instead of its format's default server", async () => {
     const code = { upload: world.uploadTree({ 'serve.py': '' }) }
     expect((await deploy({ environment, script: 'serve.py', code }, model('gguf'), admin)).runtime).toBe(
       'python',
@@ -85,7 +85,7 @@ describe('runtime selection', () => {
     [{ resources: { cpu: 'many' } }, 'gguf', '/resources/cpu'],
     [{ queue: 'none' }, 'gguf', '/queue'],
     [{ mounts: ['/etc'] }, 'gguf', '/mounts/0'],
-  ])('rejects the deployment %j with model format %s at the field %s', async (source, format, pointer) => {
+  ])('rejects the endpoint spec %j for model format %s, and names the field %s', async (source, format, pointer) => {
     await expect(deploy(source, format ? model(format) : undefined)).rejects.toMatchObject(pointerOf(pointer))
   })
 })
@@ -93,7 +93,7 @@ describe('runtime selection', () => {
 test.each([
   ['mlflow>=3', /^ml:1$/],
   ['mlflow-skinny', /latest-full$/],
-])('with %s in the default environment, an MLflow model runs in %s', async (requirement, image) => {
+])('with the package %s in the default environment, serves an MLflow model in the image %s', async (requirement, image) => {
   await services
     .resources('environment')
     .put(ana, 'ml', { 'docker-image': 'ml:1', kernel: { pip: [requirement] } })
@@ -137,7 +137,7 @@ test("deploys with a secret only if both the endpoint's owner and the caller hav
     )
 })
 
-test("builds a deterministic replica template with the queue's maximum time limit", async () => {
+test("gives serving replicas a deterministic job spec with their queue's maximum time limit", async () => {
   world.log.propose({ type: 'queue.put', name: 'default', change: { max_runtime_seconds: 600 } }, admin)
   const template = await deploy({}, model('gguf'))
   expect(template.spec.timeout_seconds).toBe(600)
@@ -145,7 +145,7 @@ test("builds a deterministic replica template with the queue's maximum time limi
 })
 
 describe('memory estimates', () => {
-  test("requests a model's estimated memory by default, split across its GPUs", async () => {
+  test("sizes a serving replica's default memory request from its model, split across its GPUs", async () => {
     expect((await roleOf({ resources: 'cpu=2' }, model('gguf', 10)))?.resources.memory).toBe(13.5 * GiB)
     expect((await roleOf({ resources: 'gpu=2' }, model('transformers', 30)))?.gpu).toEqual({
       memory: 19 * GiB,
@@ -161,7 +161,7 @@ describe('memory estimates', () => {
     )
   })
 
-  test('uses an explicit memory request unless it is too small for the model weights', async () => {
+  test('uses the memory that a user requests for an endpoint unless the model weights need more', async () => {
     const resources = 'mem=4Gi, gpu.memory=20Gi'
     expect(await roleOf({ resources }, model('gguf', 30))).toMatchObject({
       resources: { memory: 4 * GiB },
@@ -178,7 +178,7 @@ describe('the spec of a replica', () => {
     return { models: spec.models, ...spec.roles['server'] }
   }
 
-  test('passes the model, endpoint names and CPU limit to a replica', async () => {
+  test('passes the model, endpoint names and CPU limit to a serving replica', async () => {
     const replica = replicaOf(await deploy({ resources: 'cpu=2.5', args: ['-v'] }, model('gguf')), 'v 2.gguf')
     expect(replica.models).toEqual([{ model: 'ana/m@2', target: '/model' }])
     expect(replica.command?.join('|')).toMatch(
@@ -187,12 +187,12 @@ describe('the spec of a replica', () => {
     expect(replica.env).toMatchObject({ LLAMA_ARG_THREADS: '2', LLAMA_ARG_ENDPOINT_SLOTS: '0' })
   })
 
-  test('limits the size of a command after placeholder expansion', async () => {
+  test('limits the size of a serving command after its placeholders are expanded', async () => {
     const template = await deploy({ environment, command: ['serve', '{model}'.repeat(1000)] }, model('other'))
     expect(() => replicaOf(template, 'a'.repeat(200))).toThrow('expand to more than')
   })
 
-  test('never lets a shell interpret a file name', async () => {
+  test("prevents shell injection through a model's file name in a serving command", async () => {
     const file = `a b'"; echo $(id) $& {name}`
     const template = await deploy(
       { environment, command: 'printf "%s|" {model} ${name}', args: ['c d'] },

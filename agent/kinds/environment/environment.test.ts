@@ -36,7 +36,7 @@ test('keeps an experiment on its submitted environment version after the environ
   expect(await submit(ana, 'torch@1')).toMatchObject({ image: 'torch:1' })
 })
 
-test("chooses the image from the spec, then the user's, cluster's or node's default", async () => {
+test("takes a job's image from its spec, or else the user's, cluster's or node's default", async () => {
   expect((await submit(ana))?.image).toBeUndefined()
   await put(admin, 'base', 'base:1')
   await services.environmentDefaults.set(admin, 'cluster', 'base')
@@ -49,7 +49,7 @@ test("chooses the image from the spec, then the user's, cluster's or node's defa
   expect([explicit?.image, explicit?.environment]).toEqual(['other:1', undefined])
 })
 
-test("uses another user's environment only if it is shared and named with its owner", async () => {
+test("lets a job use another user's environment only if it is shared and given as owner/name", async () => {
   await put(ben, 'torch', 'evil:1')
   await expect(submit(ana, 'ben/torch')).rejects.toMatchObject({ code: 'invalid_spec' })
   await environments().share(ben, 'torch', { visibility: 'everyone', shares: [] })

@@ -54,7 +54,7 @@ async function shareEnvironment(fields: object = {}): Promise<void> {
   })
 }
 
-test('builds a kernel once for two jobs, and starts them only after the build succeeds', async () => {
+test('builds a Python environment once for two jobs, and starts them after the build succeeds', async () => {
   const [first, second] = await Promise.all([submit(ana), submit(ana)])
   expect(second.builds).toEqual([first.build])
   expect(() => world.run(first.id)).toThrow('is not pending')
@@ -63,7 +63,7 @@ test('builds a kernel once for two jobs, and starts them only after the build su
   expect(row((await submit(ana)).id)?.awaits).toBeUndefined()
 })
 
-test('a build is not reused for another user, image or architecture', async () => {
+test('does not reuse a built Python environment for another user, image or CPU architecture', async () => {
   world.report('node-2', { arch: 'arm64' })
   await submit(ana)
   await submit(ben)
@@ -74,7 +74,7 @@ test('a build is not reused for another user, image or architecture', async () =
   expect(row(build)?.spec.constraints).toEqual(spec.constraints)
 })
 
-test('fails the jobs that depend on a stopped build, and rebuilds on the next submission', async () => {
+test('fails jobs whose environment build is stopped, and rebuilds on the next submission', async () => {
   await shareEnvironment()
   const { id, builds } = await submit(ben, { environment: 'ana/lab', kernel })
   await services.experiments.stop(ana, builds[0] ?? '')
@@ -93,7 +93,7 @@ test("shares an environment's build read-only with users who have access to the 
   expect((await services.builds.list(ben, 'strong')).items).toEqual([])
 })
 
-test('gives a build only package index secrets, and no secrets if others can edit its packages', async () => {
+test('gives an environment build only package index secrets, and none if others can edit it', async () => {
   await shareEnvironment()
   for (const name of ['index-credentials', 'other'])
     await services.resources('secret').put(ana, name, kinds.secret.input.parse(kinds.secret.examples[0]))
@@ -104,7 +104,7 @@ test('gives a build only package index secrets, and no secrets if others can edi
   ])
 })
 
-test('a kernel is deleted after 30 days without use, but not while a run needs it', async () => {
+test('deletes a built Python environment after 30 days without use, unless a job needs it', async () => {
   const { id, build } = await submit(ana)
   succeed(build)
   reconcile(build, 31)
@@ -116,12 +116,12 @@ test('a kernel is deleted after 30 days without use, but not while a run needs i
   expect(row(build)).toBeUndefined()
 })
 
-test('limits the number of kernels per user', async () => {
+test('limits the number of built Python environments per user', async () => {
   for (let at = 0; at < limits.kernelsPerUser; at++) await submit(ana, { kernel: { pip: [`p${at}`] } })
   await expect(submit(ana)).rejects.toMatchObject({ code: 'limit_exceeded' })
 })
 
-test('CUDA and driver versions constrain only tasks with GPUs', async () => {
+test("applies an environment's CUDA and driver requirements only to tasks with GPUs", async () => {
   await shareEnvironment({ driver: '550', kernel: { dependencies: ['cuda-version=12.4'] } })
   const { spec } = await submit(ana, { environment: 'lab' })
   expect(spec.constraints).toBeUndefined()

@@ -43,18 +43,18 @@ describe('CPU cost of malicious requests', () => {
   const putWith = (type: string, experiment: object = { command: ['a', '{{v}}'] }) =>
     put({ parameters: [{ name: 'v', type }], experiment })
 
-  it('quickly rejects many parameter values nested under a long key', async () => {
+  it('quickly rejects an oversized job spec with many parameter values under a long key', async () => {
     await putWith('string')
     const parameters = { ['k'.repeat(100_000)]: Object.fromEntries(times(1000, (at) => [at, 1])) }
     await expectCheapRefusal({ template: 't', parameters })
   })
 
-  it('quickly rejects a data parameter with thousands of URLs', async () => {
+  it("quickly rejects a job template's data parameter with thousands of URLs", async () => {
     await putWith('data')
     await expectCheapRefusal({ template: 't', parameters: { v: times(3000, (at) => `s3://b/${at}`) } })
   })
 
-  it('quickly rejects many long, slightly misspelled parameter names', async () => {
+  it('quickly rejects many long, slightly misspelled template parameter names', async () => {
     const names = times(84, (at) => String(at).padStart(100, 'a'))
     const declared = names.slice(20)
     await put({
@@ -67,7 +67,7 @@ describe('CPU cost of malicious requests', () => {
     })
   })
 
-  it('quickly rejects a sweep with a long entrypoint and many commands', () =>
+  it('quickly rejects an oversized sweep that combines a long entrypoint with many commands', () =>
     expectCheapRefusal({
       sweep,
       entrypoint: times(9000, () => 'a'),
@@ -75,7 +75,7 @@ describe('CPU cost of malicious requests', () => {
     }))
 })
 
-it('limits the length of a list parameter that is passed as a JSON string', async () => {
+it("limits the length of a job template's list parameter, even if passed as a JSON string", async () => {
   await put({ parameters: [{ name: 'v', type: 'list' }], experiment: { command: 'echo {{v}}' } })
   const v = JSON.stringify(times(5000, () => 1))
   expect(await submit({ template: 't', parameters: { v } })).toContain('at most 4096')
@@ -105,7 +105,7 @@ it('rejects a pipeline or sweep whose child jobs exceed the total limits', async
   expect(await submit(one)).toBe('accepted')
 })
 
-it("passes a user's secret to another user's template only if the submission lists it", async () => {
+it("lets another user's job template use a secret only if the submitter explicitly lists it", async () => {
   await new ResourceService(world.deps(), 'secret').put(ana, 'token', { value: 'private', encoding: 'text' })
   const spec = { command: 'env', secrets: ['token'] }
   await put({ experiment: spec }, ana)

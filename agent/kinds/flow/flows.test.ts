@@ -84,7 +84,7 @@ describe('templates', () => {
     experiment: { command: ['train', '{{training.epochs}}', '{{lr}}'], resources: 'vcore=2, mem=2Gi' },
   }
 
-  it('expands nested templates and applies overrides', async () => {
+  it('expands nested job templates and applies overrides', async () => {
     await put('train', train)
     await put('short', { experiment: { template: 'train', parameters: { training: { epochs: '3' } } } })
     const { spec } = await submit({ template: 'short', resources: { cpu: 4 } })
@@ -196,7 +196,7 @@ describe('pipelines', () => {
     expect(await errorOf(get('job.a.b'))).toContain('not found')
   })
 
-  it("limits a pipeline to its token's scopes, and stops it when its owner is disabled", async () => {
+  it("gives a pipeline only its submitter's token scopes, and stops it if that user is disabled", async () => {
     const register = { name: 'b', type: 'register', from: 'a', model: 'm' }
     expect(
       await errorOf(submit({ steps: [step('a'), register] }, { ...ana, scopes: ['experiment:*'] })),

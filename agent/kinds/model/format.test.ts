@@ -44,14 +44,14 @@ describe('detectFormat', () => {
     await expect(detect(files)).rejects.toThrow(error)
   })
 
-  it('follows symlinks only within the model directory', async () => {
+  it("follows symlinks only within a model's directory when detecting its format", async () => {
     expect(await detect({ 'blobs/1': 'GGUF' }, [link('m.gguf', 'blobs/1')])).toMatchObject({ file: 'm.gguf' })
     await expect(detect({}, [link('m.gguf', '../../blobs/1')])).rejects.toMatchObject({
       hint: expect.stringContaining('cp -rL'),
     })
   })
 
-  it('finds the model next to a directory with very many files', async () => {
+  it("detects a model's format even if it lies next to a directory with very many files", async () => {
     const data = Object.fromEntries(Array.from({ length: 3000 }, (_, n) => [`data/${n}`, 'x']))
     expect(await detect({ ...data, 'model.onnx': 'x' })).toEqual({ format: 'onnx', file: 'model.onnx' })
   })

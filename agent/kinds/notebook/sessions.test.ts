@@ -33,7 +33,7 @@ function runLab(): void {
   world.run('ses-lab')
 }
 
-test('gives each user and each shared session a separate browser origin', async () => {
+test("serves each user's notebooks and each shared notebook session from a separate web origin", async () => {
   const origins = []
   for (const [actor, name, shared] of [
     [ana, 'a', false],
@@ -70,7 +70,7 @@ test('lets another user join a notebook session only if it is shared with write 
   await expect(services.sessions.open(ben, id, 'other')).rejects.toMatchObject({ code: 'forbidden' })
 })
 
-test("a shared session gets no home volume, personal secrets or the owner's other notebooks", async () => {
+test("denies a shared notebook session its owner's home volume, secrets and other notebooks", async () => {
   runLab()
   await save('private.ipynb', '{}')
   await services.resources('secret').put(ana, 'key', kinds.secret.input.parse(kinds.secret.examples[0]))
@@ -88,7 +88,7 @@ test('saves notebooks of a shared session under a separate name prefix', async (
   expect([...world.log.state.resources.keys()]).toEqual(['notebook:ana/shared.lab.notebook'])
 })
 
-test('builds JupyterLab separately for each image', async () => {
+test('builds a separate JupyterLab installation for each notebook container image', async () => {
   const sessions = [await start(ana), await start(ana, { name: 'b', environment: { image: 'ben/image:1' } })]
   const labs = sessions.map(
     ({ id }) => world.log.state.workloads.get(id)?.spec.roles['lab']?.kernels?.at(-1)?.build,
@@ -96,7 +96,7 @@ test('builds JupyterLab separately for each image', async () => {
   expect(new Set(labs).size).toBe(2)
 })
 
-test('tracks a notebook when its file moves, and retains it when the file is deleted', async () => {
+test("retains a notebook's saved copy when its .ipynb file is moved or deleted", async () => {
   runLab()
   await save('a/Untitled.ipynb', 'one')
   await save('b/Untitled.ipynb', 'other')
@@ -118,7 +118,7 @@ test('retains the first and the newest versions of a notebook after many saves',
   expect([versions.length, versions[49], versions.at(-1)]).toEqual([limits.notebookVersions, 101, 1])
 })
 
-test("knowing a digest or a name gives no access to another user's notebook", async () => {
+test("denies access to another user's private notebook by name or by content hash", async () => {
   runLab()
   await save('a.ipynb', 'private')
   const { content } = await services.notebooks.get(ana, 'a', query)

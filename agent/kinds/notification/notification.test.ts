@@ -38,7 +38,7 @@ it('allows webhooks only to listed hosts and ports', () => {
     expect(check(url)).toThrow('not allowed')
 })
 
-it("hides a webhook's URL, follows no redirects, and stops after five attempts", async () => {
+it("hides a webhook's secret URL, and tries delivery five times without following redirects", async () => {
   const paths: unknown[] = []
   const server = createServer(({ url }, response) => {
     paths.push(url)
@@ -70,7 +70,7 @@ it("hides a webhook's URL, follows no redirects, and stops after five attempts",
   expect((await service.test(ana, 'x')).error).toContain('not allowed')
 })
 
-it('queues at most 100 notifications, and does not notify when a child job ends', async () => {
+it('queues at most 100 notifications, and sends none for jobs nested in another job', async () => {
   await service.put(ana, 'x', { type: 'email', events: [...notificationEvents] })
   world.submit('top', { owner: 'ana' })
   world.submit('other')

@@ -34,7 +34,7 @@ it.each([
   ['skip', ['Accepted']],
   ['allow', ['Accepted', 'Accepted']],
   ['replace', ['Accepted', 'Stopped']],
-])('applies the overlap policy %s, and merges missed scheduled runs into one', async (overlap, expected) => {
+])("starts a schedule's missed runs as a single run under the overlap policy %s", async (overlap, expected) => {
   await put({ overlap })
   for (const day of [1, 2, 9, 9]) await tick(day)
   expect(states()).toEqual(expected)
@@ -55,7 +55,7 @@ it('submits a scheduled run once, even with two leaders or a crash after submiss
   expect((await get()).last_runs).toMatchObject([{ outcome: 'submitted' }, { outcome: 'submitted' }])
 })
 
-it("runs a schedule with the scopes of its owner's token, and records errors", async () => {
+it("submits scheduled jobs with the permissions of their owner's token, and records errors", async () => {
   await put({ overlap: 'replace' }, { ...ana, scopes: ['schedule:create', 'experiment:create'] })
   for (const day of [2, 3]) await tick(day)
   expect((await get()).last_runs).toMatchObject([{ outcome: 'failed' }, { outcome: 'submitted' }])

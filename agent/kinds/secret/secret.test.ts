@@ -33,7 +33,7 @@ const submit = (actor: Actor, secrets: readonly unknown[]) =>
     { dryRun: false },
   )
 
-it("never exposes a secret's value in the state, events or responses", async () => {
+it("never exposes a secret's value in the cluster state, events or API responses", async () => {
   const service = new ResourceService(deps(), 'secret')
   const responses = [
     await service.put(ana, 's3', { value, encoding: 'text', kind: 's3' }),
@@ -73,7 +73,7 @@ it('lists the active jobs that use a secret, but hides the names of private jobs
   expect(await users(ana)).toEqual([{ workload: '', name: 'a job of ben' }])
 })
 
-it('provides a keytab as a Kerberos ticket or a file, and rejects an unknown realm', async () => {
+it('gives a job a keytab secret as a Kerberos ticket or a file, and rejects an unknown realm', async () => {
   const service = new ResourceService(deps(), 'secret')
   const keytab = Buffer.from([5, 2, 0, 0, 0, 0]).toString('base64')
   const given = { value: keytab, encoding: 'base64', kind: 'keytab' } as const

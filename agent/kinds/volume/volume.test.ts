@@ -198,7 +198,7 @@ describe('volume sync', () => {
     return passAndTell(replica).length > 0
   }
 
-  test('does not move a volume if a job could have written to it after the last snapshot', () => {
+  test('keeps a volume on its node if a job could have written to it after its last snapshot', () => {
     start('first')
     replica.end('first', 1000)
     const early = syncOf(treeOf('a'))
@@ -211,7 +211,7 @@ describe('volume sync', () => {
   test.for([
     ['is incomplete', treeOf('a'), { warning: message('volume.unsaved', { count: 1, files: ['x'] }) }],
     ['has no second replica', treeOf('a', ['node-1']), {}],
-  ] as const)('does not move a volume whose last snapshot %s', ([, tree, more]) => {
+  ] as const)('does not move a volume to another node if its last snapshot %s', ([, tree, more]) => {
     start('first')
     replica.end('first', 1000)
     sync(tree, more)
@@ -262,7 +262,7 @@ describe('volume sync', () => {
 describe('volume failover', () => {
   const leased = { ...writes, loss_policy: { kind: 'lease', seconds: 60 } } as const
 
-  test("moves a volume off a lost node, and later saves that node's newer data separately", () => {
+  test("saves a lost node's newer volume data separately if the node returns after the volume moved", () => {
     written()
     start('leased', leased)
     start('held', writes)
@@ -297,7 +297,7 @@ describe('volume failover', () => {
     expect([passAndTell(replica), status().tree?.sha256]).toEqual([['leased'], 'a'])
   })
 
-  test('moves a synced volume off a lost node immediately, without a conflict copy', () => {
+  test('moves a fully replicated volume off a lost node immediately, without a conflict copy', () => {
     written()
     unreachable()
     start('next', writes)
@@ -332,7 +332,7 @@ describe('volume failover', () => {
     ['node-2', { node: null, tree: { holders: ['node-4'] } }, false],
     [undefined, { node: null, tree: null, bytes: 0 }, true],
   ] as const)(
-    'recovers a volume from the data on the surviving node (%s)',
+    "recovers a volume from the surviving node's data during disaster recovery (%s)",
     ([survivor, expected, isLost]) => {
       written()
       const group: NewGroup = {

@@ -123,7 +123,7 @@ const lost = (id: string, more: Partial<Extract<Command, { type: 'task.lost' }>>
   ...more,
 })
 
-it('emits one queued event for each pending reason code', () => {
+it('emits a new event for a queued job only when the type of its pending reason changes', () => {
   const replica = new Replica()
   replica.do(create('e'))
   replica.events = []
@@ -177,7 +177,7 @@ describe('task failures', () => {
     expect(replica.events.filter((code) => code === 'experiment.failed')).toHaveLength(1)
   })
 
-  it('corrects the retry time of a failure reported by a node whose clock is ahead', () => {
+  it("does not delay a failed task's retry because its node's clock is ahead", () => {
     const replica = new Replica()
     replica.run('e', retries(3))
     replica.do(report('e', 'Failed'), 7200)
@@ -231,7 +231,7 @@ describe('task failures', () => {
     expect(states).toEqual(['Queued', 'Queued', 'Queued', 'Queued', 'Failed'])
   })
 
-  it('retains the attempt with the latest checkpoint when it trims the attempt history', () => {
+  it("retains the attempt with the latest checkpoint when a task's old attempts are deleted", () => {
     const replica = new Replica()
     replica.run('e', retries(99))
     const artifacts = { files: 1, bytes: 1, sha256: 'a', holders: ['node-1'] }
@@ -244,7 +244,7 @@ describe('task failures', () => {
     expect([past?.length, past?.slice(0, 2), past?.at(-1)]).toEqual([20, [1, 6], 24])
   })
 
-  it('does not retry after a timeout, and rejects reports for an ended attempt', () => {
+  it('does not retry a task that exceeded its time limit, and rejects its late status reports', () => {
     const replica = new Replica()
     replica.run('slow', retries(3))
     replica.do(report('slow', 'Failed', { reason: because('timeout', 'too long') }))
@@ -294,7 +294,7 @@ describe('task failures', () => {
   })
 })
 
-it('limits the parallel tasks of an array, and lets them fail independently', () => {
+it('limits the parallel tasks of an array job, and lets them fail independently', () => {
   const replica = new Replica()
   replica.do(create('a', { array: { indices: [3, 5, 9], limit: 2 } }))
   expect([3, 5, 9].map((n) => replica.task(`a-worker-${n}`)?.array_index)).toEqual([3, 5, 9])
@@ -354,7 +354,7 @@ describe('preemption', () => {
 describe('lost attempts', () => {
   const boots = (n: number) => nodeReport(1, `b${n}`)
 
-  it('counts a node loss towards the retry limit with loss policy "hold", but not "lease"', () => {
+  it('uses up one retry when a task loses its node, unless its loss_policy is "lease"', () => {
     const replica = new Replica()
     replica.run('once')
     replica.run('again', { ...retries(1), loss_policy: { kind: 'hold' } })
@@ -436,7 +436,7 @@ describe('lost attempts', () => {
   })
 })
 
-it('cordons a node after a reboot notice, and uncordons it after the reboot', () => {
+it('stops scheduling on a node that announces a reboot, and resumes after the reboot', () => {
   const replica = new Replica()
   replica.do(create('e'))
   replica.do({
@@ -482,7 +482,7 @@ describe('a task with a server', () => {
     ready,
   })
 
-  it("tracks the readiness of a task's server until the attempt ends", () => {
+  it('records whether the server in a task is ready for requests until the attempt ends', () => {
     const replica = new Replica()
     replica.run('e', { roles, restart: 'always' })
     for (const [seconds, ready] of [true, true, false, true].entries()) replica.do(probed(ready), seconds)
@@ -498,7 +498,7 @@ describe('a task with a server', () => {
     expect(replica.refused(probed(true))).toContain('is not running')
   })
 
-  it('holds capacity for a preempting job until the preempted server has drained', () => {
+  it('reserves capacity for a preempting job while the preempted server finishes its requests', () => {
     const replica = new Replica()
     replica.run('e', { roles, priority: 'low' })
     replica.do(create('urgent', { priority: 'high' }, 1))

@@ -39,16 +39,16 @@ const available = (on: NodeRow, holders: TaskRow[], need?: GpuNeed) =>
   devicesFor(on, task([], need, 1), freeOf(on, holders))
 
 describe('devices', () => {
-  test('does not offer a GPU that is already allocated', () => {
+  test('does not count an allocated GPU as available for scheduling', () => {
     const on = node(gpu('a'), gpu('b'))
     expect(available(on, [task(['a'])])).toEqual(['b'])
     expect(freeOf(on, [task(['a'])]).resources).toMatchObject({ gpu: 1, cpu: 7 })
   })
-  test("does not subtract an allocated GPU that has disappeared from a node's free GPUs", () => {
+  test("keeps a node's free GPU count correct when one of its allocated GPUs disappears", () => {
     const on = node(gpu('b'), gpu('c'))
     expect(freeOf(on, [task(['a'])])).toMatchObject({ resources: { gpu: 2 }, gpus: ['b', 'c'] })
   })
-  test('offers only GPUs with the requested model and enough memory', () => {
+  test('matches a task only to GPUs of the requested model with enough memory', () => {
     const on = node(gpu('a'), gpu('t', { model: 'Tesla T4', memory: 15 * GiB }))
     expect(available(on, [], { model: 'a100' })).toEqual(['a'])
     expect(available(on, [], { memory: 15 * GiB })).toEqual(['a', 't'])

@@ -30,7 +30,7 @@ const row = (n: number, part: Partial<NodeRow> = {}): NodeRow => ({
 })
 const nodes = (...rows: NodeRow[]) => rows.reduce((all, one) => all.set(one.id, one), emptyState.nodes)
 
-test('a device belongs to the node that reported it first', () => {
+test('gives a GPU that is visible to two nodes to the node that reported it first', () => {
   const state = { ...emptyState, nodes: nodes(row(1, { gpus: ['a'] }), row(2, { gpus: ['b'] })) }
   expect(ownedOf({ state }, 'node-2', ['a', 'b', 'c'])).toEqual({
     owned: ['b', 'c'],
@@ -51,7 +51,7 @@ test('reassigns a GPU to another node only after the task on it ends', () => {
   expect(ownedOf({ state: ended }, 'node-2', ['a']).owned).toEqual(['a'])
 })
 
-test('describes GPU faults, and clears an ownership conflict when the GPU is released', () => {
+test('describes GPU faults, and clears a conflict between two nodes when one releases the GPU', () => {
   const second = row(2, { inventory: inventory(gpu('b', 'gpu_lost'), gpu('c')), refused_gpus: ['a'] })
   const faults = deviceFaults({ ...emptyState, nodes: nodes(row(1, { gpus: ['a'] }), second) }, second).map(
     (text) => render(text),
@@ -63,7 +63,7 @@ test('describes GPU faults, and clears an ownership conflict when the GPU is rel
   expect(deviceFaults({ ...emptyState, nodes: nodes(row(1), second) }, second)).toHaveLength(1)
 })
 
-test("emits one event for each change of a GPU's health or ownership", () => {
+test("emits one event each time a GPU's health or owning node changes", () => {
   const eventsFor = (before: NodeRow, now: Inventory, refused: { uuid: string; owner: string }[] = []) => {
     const tx = new Transaction(emptyState, 1, '2026-01-01T00:00:00.000Z', 'node-2')
     recordDeviceEvents(tx, before, now, refused)

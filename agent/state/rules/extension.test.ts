@@ -52,7 +52,7 @@ it('refuses to extend a job that would then overlap a reservation, or that has n
   expect(replica.refusal(extend('endless', 1))).toContain('has no time limit')
 })
 
-it('extends a job on a partly reserved node only if enough GPUs and time remain', () => {
+it("extends a job's time limit on a partly reserved node only if the reservation still fits", () => {
   const replica = cluster([2])
   replica.submit('a', { gpu: 1, timeout_seconds: 3600 })
   replica.run('a', 'node-1', ['GPU-1-0'])

@@ -98,7 +98,7 @@ describe('identity providers', () => {
 })
 
 describe('external users', () => {
-  it('creates an external user at first login, and keeps the account after a rename', () => {
+  it("creates an account at a user's first SSO login, and reuses it after the user is renamed", () => {
     expect(logIn('ana', { display_name: 'Ana M', email: 'ana@lab.example' })).toEqual({ name: 'ana' })
     expect(user('ana')).toMatchObject({ role: 'member', source: 'lab', password_hash: '' })
     expect(user('ana')?.uid).toBeGreaterThanOrEqual(20_000)
@@ -109,26 +109,26 @@ describe('external users', () => {
     expect(eventCodes).toEqual(['user.created'])
   })
 
-  it('never maps an external user to a local account, regardless of letter case', () => {
+  it('never logs an SSO user in to a local account of the same name, regardless of letter case', () => {
     refused(syncCommand('root'), 'conflict')
     refused(syncCommand('ROOT'), 'conflict')
     expect(user('root')).toMatchObject({ password_hash: 'hash' })
   })
 
-  it('rejects an external user whose name belongs to another external user', () => {
+  it('rejects an SSO user whose name belongs to another SSO user', () => {
     provider('other', oidc)
     logIn('ana')
     refused(syncCommand('ana', { provider: 'other' }), 'conflict')
     refused(syncCommand('ana', { external_id: 'another ana' }), 'conflict')
   })
 
-  it('links an external user to the account that an admin created for them', () => {
+  it('links an SSO user to the account that an admin created for them', () => {
     run({ type: 'user.create', name: 'ana', role: 'viewer', password_hash: '', source: 'lab', uid: 30_000 })
     logIn('ana')
     expect(user('ana')).toMatchObject({ role: 'viewer', uid: 30_000, external_id: 'id of ana' })
   })
 
-  it('rejects an external login for a disabled or deleted user, or a disabled provider', () => {
+  it('rejects an SSO login for a disabled or deleted user, or a disabled identity provider', () => {
     logIn('ana')
     run({ type: 'user.edit', name: 'ana', change: { disabled: true } })
     refused(syncCommand('ana'), 'forbidden')
@@ -139,13 +139,13 @@ describe('external users', () => {
     refused(syncCommand('chris'), 'forbidden')
   })
 
-  it('rejects an external user who is not in allowed_groups', () => {
+  it("rejects an SSO user who is not in the identity provider's allowed_groups", () => {
     provider('lab', { ...ldap, allowed_groups: ['ML'] })
     refused(syncCommand('ana', { groups: ['staff'] }), 'forbidden')
     expect(logIn('ana', { groups: ['ml'] })).toEqual({ name: 'ana' })
   })
 
-  it('grants the admin role only while an external user is in admin_groups', () => {
+  it("grants an SSO user the admin role only while they are in the provider's admin_groups", () => {
     provider('lab', { ...ldap, admin_groups: ['admins'] })
     logIn('ana', { groups: ['admins'] })
     expect(user('ana')?.role).toBe('admin')
@@ -154,14 +154,14 @@ describe('external users', () => {
     expect(eventCodes).toContain('user.changed')
   })
 
-  it("keeps an external user's assigned role when admin_groups is not set", () => {
+  it("keeps an SSO user's assigned role when the identity provider has no admin_groups", () => {
     logIn('ana')
     run({ type: 'user.edit', name: 'ana', change: { role: 'admin' } })
     logIn('ana')
     expect(user('ana')?.role).toBe('admin')
   })
 
-  it("syncs an external user's teams with their groups, and keeps manual memberships", () => {
+  it("syncs an SSO user's teams with their provider groups, and keeps manual memberships", () => {
     team('vision', ['ml', 'lab:robots'])
     team('speech', ['elsewhere:ml'])
     team('guests', [])

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { nodeFor } from '../../api/cluster/nodes.ts'
 import { cluster, hour } from '../../cluster/testing/replica.ts'
 
-it("resolves a node by name first, even if the name is another node's ID", () => {
+it("prefers a match by name when one node's name equals another node's ID", () => {
   const replica = cluster([0])
   const join = (name: string) => {
     replica.do({ type: 'joinToken.create', sha256: name, expires_at: '2027-01-01T00:00:00.000Z' })

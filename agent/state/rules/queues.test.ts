@@ -92,7 +92,7 @@ describe('queues', () => {
     ).toContain('/default_runtime')
   })
 
-  it('closes the default queue, and resets it when it is deleted', () => {
+  it('lets the default queue be closed to new jobs, and restores its defaults on deletion', () => {
     const replica = cluster([0])
     replica.do({ type: 'queue.put', name: 'default', change: { open: false } })
     expect(replica.refusal(submission('a'))).toContain('is closed')
@@ -142,7 +142,7 @@ describe('quotas', () => {
     expect(usageOf(replica.state, 'cluster')).toMatchObject({ gpu: 2, cpu: 2000, running: 2 })
   })
 
-  it('counts the CPUs of all tasks against a quota, and an array as one running job', () => {
+  it('counts an array job as one running job in a quota, but counts the CPUs of all its tasks', () => {
     const replica = cluster([0])
     replica.do({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 1.5, running: 1 } } })
     replica.submit('gang', { cpu: 0.6, replicas: 3 })
@@ -273,7 +273,7 @@ describe('guaranteed GPUs', () => {
     victims: victims.map((workload) => ({ workload })),
   })
 
-  it('reclaims only as many GPUs from a team as it borrowed', () => {
+  it("preempts only as many of a team's GPUs as the team uses above its guaranteed quota", () => {
     const replica = twoTeams()
     expect(replica.refusal(preempt('four'))).toContain('less than 10 minutes')
     replica.now += hour
@@ -290,7 +290,7 @@ describe('guaranteed GPUs', () => {
     expect(replica.refusal(preempt('two'))).toContain('it is not preemptible')
   })
 
-  it('does not let a team preempt its own jobs, or preempt for more than its guaranteed GPUs', () => {
+  it('lets a team reclaim GPUs only from others, and only up to its guaranteed quota', () => {
     const replica = twoTeams()
     replica.now += hour
     replica.submit('much', { gpu: 3, team: 'b', owner: 'bob' })
@@ -309,7 +309,7 @@ describe('guaranteed GPUs', () => {
 })
 
 describe('usage accounting', () => {
-  it('records usage, cost and wasted GPU time for each day of an attempt', () => {
+  it('records usage, cost and wasted GPU time for each day that a task runs', () => {
     const replica = cluster([2], { model: 'NVIDIA A100-SXM4-40GB' })
     replica.do({
       type: 'prices.put',
@@ -374,7 +374,7 @@ describe('usage accounting', () => {
     ).toBeCloseTo(2 * (30 * 60 + 10 * 60 + 10 * 3600))
   })
 
-  it('merges the oldest rows of a full usage ledger without changing the totals', () => {
+  it('merges the oldest compute usage records at the size limit without changing the totals', () => {
     const replica = cluster([1])
     const row = (name: number): LedgerRow => ({
       day: name < 300 ? '2026-01-01' : '2026-01-02',
@@ -403,7 +403,7 @@ describe('usage accounting', () => {
     expect(monthUseOf(replica.state, 'user:ana', Date.parse('2026-01-31')).gpu_hours).toBe(manyRows)
   })
 
-  it("caps the recorded usage when a node's clock jumps", () => {
+  it("caps a task's recorded compute usage when its node's clock jumps", () => {
     const replica = cluster([1])
     replica.submit('a', { gpu: 1 })
     replica.place('a', [['a-worker-0', 'node-1', gpus(1, 0)]])
@@ -451,7 +451,7 @@ describe('usage accounting', () => {
     expect(share()).toBeCloseTo(before / 2)
   })
 
-  it("never counts a running job's usage from before its submission", () => {
+  it("counts no usage before a job's submission, even if its node reports an earlier start", () => {
     const replica = cluster([1])
     replica.submit('a', { gpu: 1 })
     replica.place('a', [['a-worker-0', 'node-1', gpus(1, 0)]])
@@ -461,7 +461,7 @@ describe('usage accounting', () => {
     expect(monthUseOf(replica.state, 'user:ana', replica.now).gpu_hours).toBe(1)
   })
 
-  it('halves fair-share usage after a week, and divides it by the quota weight', () => {
+  it("halves a user's past fair-share usage after a week, and divides it by the user's weight", () => {
     const replica = cluster([2])
     replica.do({ type: 'quota.put', subject: 'team:heavy', change: { weight: 4 } })
     replica.submit('a', { gpu: 1, team: 'light' })
@@ -558,7 +558,7 @@ describe('reservations', () => {
     replica.run('more', 'node-1', gpus(1, 3))
   })
 
-  it('rejects a reservation that overlaps a running job, unless over_running is set', () => {
+  it('refuses to reserve a node while a job would still run there, unless explicitly overridden', () => {
     const replica = cluster([4])
     replica.submit('long', { gpu: 2 })
     replica.run('long', 'node-1', gpus(1, 0, 1))

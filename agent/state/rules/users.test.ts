@@ -48,7 +48,7 @@ beforeEach(() => {
 })
 
 describe('users', () => {
-  it('rejects the name of an existing or deleted user, regardless of letter case', () => {
+  it("refuses to create a user with an existing or deleted user's name, in any letter case", () => {
     user('ana')
     refused(
       { type: 'user.create', name: 'ANA', role: 'member', password_hash: 'h' },
@@ -261,7 +261,7 @@ describe('sharing', () => {
   })
 })
 
-it('records every user who uploaded a file', () => {
+it('records every uploader when several users upload the same file', () => {
   const blob = { type: 'blob.create', sha256: 'f'.repeat(64), bytes: 1, holders: ['node-1'] } as const
   run({ ...blob, by: 'ana' })
   run({ ...blob, by: 'bea' })
@@ -270,7 +270,7 @@ it('records every user who uploaded a file', () => {
   expect(state.blobs.get('f'.repeat(64))?.uploaders).toEqual(['ana', 'bea'])
 })
 
-it('writes the same audit record for a user deletion regardless of team order', async () => {
+it("writes the same audit record for a user deletion however the user's teams are ordered", async () => {
   const world = await World.create(1)
   world.addUser('ana')
   for (const team of ['zeta', 'alpha']) world.addTeam(team, { ana: 'member' })

@@ -26,7 +26,7 @@ test('stopping a workload also stops all nested workloads, and emits an event fo
   )
 })
 
-test('stopping a child leaves its parent running', () => {
+test('keeps a parent job running when one of its child jobs is stopped', () => {
   const replica = family()
   replica.do({ type: 'workload.stop', id: 'child' })
   expect(states(replica)).toMatchObject({ parent: 'Accepted', grandchild: 'Stopped' })
@@ -40,14 +40,14 @@ test('deleting a workload deletes its descendants and their tasks', () => {
   expect([...replica.state.tasks.keys()]).toEqual(['other-worker-0'])
 })
 
-test('a stopped or missing workload gets no new children', () => {
+test('refuses to create a child job under a stopped or missing parent job', () => {
   const replica = family()
   replica.do({ type: 'workload.stop', id: 'parent' })
   expect(replica.refusal({ ...submission('late', {}), parent: 'parent' })).toMatch(/^conflict/)
   expect(replica.refusal({ ...submission('late', {}), parent: 'none' })).toMatch(/^not_found/)
 })
 
-test("one user's flood of idempotency keys does not displace another user's", () => {
+test("retains a user's idempotency keys when another user floods the API with new ones", () => {
   const replica = new Replica()
   const submit = (id: string, key: string) =>
     replica.do({ ...submission(id, {}), idempotency: { key, request_sha256: '' } })

@@ -93,7 +93,7 @@ describe('importing a model from the hub', () => {
     }
   }
 
-  it('imports a hub model with its commit, and downloads it once for all users', async () => {
+  it('downloads a Hugging Face model once for all users, and records its commit', async () => {
     const [first, second] = await Promise.all([imported(ana, { aliases: ['best'] }), imported(bob)])
     expect(first).toMatchObject({
       model: 'ana/tiny',
@@ -108,7 +108,7 @@ describe('importing a model from the hub', () => {
     expect(storageOf(world.log.state, 'bob').used).toBeGreaterThan(weights.length)
   })
 
-  it('gives a gated model only to users whose own token the hub accepts', async () => {
+  it('gives a gated Hugging Face model only to users whose own token the hub accepts', async () => {
     hub.token = 'hf_private'
     await imported(ana, { token: hub.token })
     expect(hub.downloads[0]?.headers.authorization).toBeUndefined()
@@ -132,7 +132,7 @@ describe('importing a model from the hub', () => {
     ['corrupt content', (response, rest) => void response.end(rest.toUpperCase()), 'size and checksum'],
     ['too many bytes', (response, rest) => void response.end(`${rest}w`), 'size and checksum'],
     ['an empty file', (response) => void response.end(), 'was interrupted'],
-  ])('registers no model if the hub sends %s', async (_, send, error) => {
+  ])('registers no model if the Hugging Face hub sends %s', async (_, send, error) => {
     hub.send = send
     await expect(imported(ana)).rejects.toThrow(error)
     expect(world.log.state.resources.size).toBe(0)
@@ -140,7 +140,7 @@ describe('importing a model from the hub', () => {
   })
 
   it.each(['../../etc/cron.d/x', '/etc/passwd', 'a//b', 'tiny.gguf/x', 'x'.repeat(300), 'a\u001b[2J'])(
-    'rejects a hub model with the unsafe file name %j',
+    'rejects a Hugging Face model with the unsafe file name %j',
     async (name) => {
       hub.files[name] = 'x'
       await expect(imported(ana)).rejects.toMatchObject({ code: 'hub_failed' })
@@ -161,7 +161,7 @@ describe('importing a model from the hub', () => {
     expect(hub.downloads).toEqual([])
   })
 
-  it('reports import progress, limits imports per user, and cancels abandoned imports', async () => {
+  it('reports model import progress, limits imports per user, and cancels abandoned imports', async () => {
     await start({ leaseMs: 1500 })
     let closed: Promise<unknown> | undefined
     hub.send = (response, rest) => {

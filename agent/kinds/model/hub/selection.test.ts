@@ -19,13 +19,13 @@ describe('hf:// sources', () => {
   })
 
   it.each(['hf://a', 'hf://../b', 'hf://a/..', 'hf://a/b@..', 'hf://a/b?x', 'hf://a:1/b', 'http://a/b'])(
-    'rejects the invalid hub source %s',
+    'rejects the invalid Hugging Face model reference %s',
     (source) => expect(HubSource.safeParse(source).success).toBe(false),
   )
 })
 
 describe('selectFiles', () => {
-  it('selects one weight format when a repository has several', () => {
+  it('downloads only one weight format when a Hugging Face repository has several', () => {
     expect(
       select(`.gitattributes config.json model-1.safetensors model.safetensors.index.json consolidated.safetensors
         pytorch_model.bin pytorch_model.bin.index.json tf_model.h5 onnx/model.onnx original/a.pth a.gguf b.gguf
@@ -37,7 +37,7 @@ describe('selectFiles', () => {
     expect(select('config.json onnx/model.onnx')).toBe('config.json onnx/model.onnx')
   })
 
-  it('selects repository files by name, directory or glob pattern', () => {
+  it('selects files of a Hugging Face repository by name, directory or glob pattern', () => {
     const all = 'config.json model.safetensors onnx/model.onnx onnx/model.onnx_data onnx2/a'
     expect(select(all, 'onnx/model.onnx')).toBe('model.onnx')
     expect(select(all, 'onnx')).toBe('model.onnx model.onnx_data')
@@ -45,7 +45,7 @@ describe('selectFiles', () => {
     expect(() => select(all, 'onnx*onnx*onnx')).toThrow('No file of org/repo matches')
   })
 
-  it('requires a choice among GGUF quantizations, and selects all its shards', () => {
+  it('requires the user to choose one GGUF quantization of a model, then selects all its shards', () => {
     const all = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf m-Q4_K_M.gguf mmproj-f16.gguf'
     expect(() => select(all)).toThrow('several GGUF models: m-Q8_0*.gguf, m-Q4_K_M.gguf')
     const shards = 'm-Q8_0-00001-of-00002.gguf m-Q8_0-00002-of-00002.gguf'
