@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { Freshness } from './freshness.ts'
 
-it("measures the age of a node's state from the newest read that the leader confirmed", async () => {
+it('a node measures how stale its cluster state is from its last leader-confirmed read', async () => {
   let now = 100
   const freshness = new Freshness(
     () => now,

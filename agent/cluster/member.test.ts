@@ -36,7 +36,7 @@ function member() {
 const command = { type: 'token.delete', sha256: 's' } as const
 const system = { kind: 'system' } as const
 
-it('waits during an election, but fails fast with no_leader after a long outage', async () => {
+it('requests fail at once with no_leader only after the cluster has long had no leader', async () => {
   const { follower, timeouts, lead, pass } = member()
   void follower.propose(command, system)
   void follower.barrier()

@@ -30,7 +30,7 @@ describe('the verdict on replica digests', () => {
     expect(verdictOf(of({ a: 1, b: 1, c: 2, d: 2 }), 'a')).toMatchObject({ undecided: true })
   })
 
-  it('treats the state of a single node as correct if the node reports a checksum', () => {
+  it('the state checksum comparison treats the only node of a cluster as correct', () => {
     expect(verdictOf(of({ a: 1 }), 'a')).toEqual({ right: ['a'], wrong: [], undecided: false })
     expect(verdictOf(of({}), 'a')).toEqual({ right: [], wrong: [], undecided: true })
   })
@@ -85,7 +85,7 @@ describe("the leader's replica check", () => {
     }
   }
 
-  it('does nothing when all replica digests match', async () => {
+  it('repairs no node when all nodes have the same cluster state checksum', async () => {
     const { actions, codes, leader, other, close } = await three([1, 1, 1])
     await leader.check()
     await other.check()
@@ -108,7 +108,7 @@ describe("the leader's replica check", () => {
     await close()
   })
 
-  it('replaces or rebuilds a leader whose state differs from the majority', async () => {
+  it('a leader whose state differs from the majority steps down, or else rebuilds its state', async () => {
     const one = await three([2, 1, 1])
     await one.leader.check()
     expect([one.actions, one.flags()]).toEqual([['hand over to node-2,node-3'], ['node-1']])
@@ -119,7 +119,7 @@ describe("the leader's replica check", () => {
     await two.close()
   })
 
-  it('rebuilds no replica when no majority has the same digest', async () => {
+  it("rebuilds no node's cluster state when no majority has the same checksum", async () => {
     const { actions, flags, leader, close } = await three([1, 2, 3])
     await leader.check()
     expect([actions, flags()]).toEqual([[], ['node-2', 'node-3']])

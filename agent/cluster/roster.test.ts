@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { World } from '../api/testing/world.ts'
 import { Roster } from './roster.ts'
 
-it('accepts every node except removed ones, and notifies listeners once of a removal', async () => {
+it('an agent accepts connections from every node except removed ones', async () => {
   const world = await World.create(3)
   const roster = new Roster(world.cluster)
   const gone: number[] = []
@@ -19,7 +19,7 @@ it('accepts every node except removed ones, and notifies listeners once of a rem
   await world.close()
 })
 
-it('admits a removed member while it is still in the Raft configuration', async () => {
+it('accepts connections from a removed node until it has left the Raft configuration', async () => {
   const world = await World.create(3)
   const usual = world.cluster.status()
   const roster = new Roster(world.cluster)

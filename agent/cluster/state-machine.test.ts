@@ -72,7 +72,7 @@ const codes = async (of: ClusterStateMachine, subject?: string) =>
   (await of.events({ limit: 100, newest: false, ...(subject ? { subject } : {}) })).map((event) => event.code)
 
 describe('the state machine on LevelDB', () => {
-  it('closes database iterators when a snapshot is only partly read', async () => {
+  it('closes database iterators when a Raft snapshot is only partly read', async () => {
     const db = await StateDb.open(join(directory, 'a'))
     const newestFirst = db.archive.newestFirst.bind(db.archive)
     let openIterators = 0
@@ -91,7 +91,7 @@ describe('the state machine on LevelDB', () => {
     expect(openIterators).toBe(0)
   })
 
-  it('loads the flushed state and client sessions after a restart', async () => {
+  it('the Raft state machine loads its saved state and client sessions after a restart', async () => {
     const first = await machine()
     run(first, createCluster, submit('e1'))
     await first.flush(first.applied, [{ key: 'client', value: Buffer.from([1, 2, 3]) }], false)
@@ -104,7 +104,7 @@ describe('the state machine on LevelDB', () => {
     expect(await second.sessions()).toEqual([{ key: 'client', value: Buffer.from([1, 2, 3]) }])
   })
 
-  it('returns the error of a rejected command and leaves the state unchanged', async () => {
+  it('a rejected Raft command returns its error and leaves the cluster state unchanged', async () => {
     const one = await machine()
     run(one, createCluster)
     const before = one.state
@@ -112,7 +112,7 @@ describe('the state machine on LevelDB', () => {
     expect(one.state).toBe(before)
   })
 
-  it('lists flushed and unflushed events without duplicates, in either order or by subject', async () => {
+  it('lists each cluster event once, whether or not it has been written to disk', async () => {
     const one = await machine()
     run(one, createCluster)
     await one.flush(one.applied, [], false)
@@ -152,7 +152,7 @@ describe('the state machine on LevelDB', () => {
     expect(await codes(again, 'e2')).toEqual(['experiment.accepted'])
   })
 
-  it('restores a large snapshot from chunks of any size', async () => {
+  it('restores a large Raft snapshot from chunks of any size', async () => {
     const one = await machine('a')
     run(one, createCluster, ...Array.from({ length: 500 }, (_, i) => submit(`grün-${i}`)))
     const { index, data } = one.snapshot()
@@ -173,7 +173,7 @@ describe('the state machine on LevelDB', () => {
     }
   })
 
-  it('notifies listeners of changed tables and of a snapshot restore', async () => {
+  it('notifies listeners when the cluster state changes or is restored from a snapshot', async () => {
     const one = await machine('a')
     const seen: unknown[] = []
     one.onApplied(({ index, changed, restored }) =>
@@ -221,7 +221,7 @@ describe('the archive', () => {
     expect(one.state.archive.get('self')?.workloads).toBe(0)
   })
 
-  it('lists archived workloads in order before and after a flush', async () => {
+  it('lists archived workloads in order, whether or not they have been written to disk', async () => {
     const one = await machine()
     run(
       one,
@@ -244,7 +244,7 @@ describe('the archive', () => {
     expect(ids(await Array.fromAsync(earlierIterator))).toEqual(['d', 'c', 'b', 'a'])
   })
 
-  it('writes no empty values, which leak memory in the LevelDB binding', async () => {
+  it("the state database stores no empty values, because they leak memory in LevelDB's binding", async () => {
     const one = await machine()
     run(one, createCluster, submit('e1'), stop('e1'), archive('e1'))
     const audited = {
@@ -264,7 +264,7 @@ describe('the archive', () => {
     expect(rows.filter(([, value]) => !value)).toEqual([])
   })
 
-  it('rejects restoring a workload from a stale archive record', async () => {
+  it('does not restore an archived workload that was deleted in the meantime', async () => {
     const one = await machine()
     run(one, createCluster, submit('e1'), stop('e1'), archive('e1'))
     const [record] = await one.archive.find('id', 'e1')
@@ -277,7 +277,7 @@ describe('the archive', () => {
     expect(one.state.workloads.size).toBe(0)
   })
 
-  it('preserves the archive across a restart and a snapshot restore', async () => {
+  it('preserves archived workloads across a restart and a Raft snapshot restore', async () => {
     const one = await machine('a')
     run(
       one,

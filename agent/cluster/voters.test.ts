@@ -28,7 +28,7 @@ describe('voters', () => {
     expect([1, 2, 3, 4, 5, 20].map((nodes) => wantedVoters(nodes))).toEqual([1, 1, 3, 3, 5, 5])
   })
 
-  it('follows a configured maximum of 7 or 3 voters', () => {
+  it('limits the number of Raft voters to a configured maximum of 7 or 3', () => {
     expect([6, 7, 20].map((nodes) => wantedVoters(nodes, 7))).toEqual([5, 7, 7])
     expect(nextStep(nodes('rrrrrrr'), conf([1, 2, 3, 4, 5], [6, 7]), 1, 7)).toEqual(change('+6 +7'))
     expect(nextStep(nodes('rrrrr'), conf([1, 2, 3, 4, 5]), 1, 3)).toEqual(change('~4 ~5'))
@@ -39,7 +39,7 @@ describe('voters', () => {
     expect(nextStep(nodes('rr'), conf([1], [2]), 1)).toBeUndefined()
   })
 
-  it('promotes two learners in one step when both are ready', () => {
+  it('promotes two Raft learners to voters in one step when both are ready', () => {
     expect(nextStep(nodes('rrb'), conf([1], [2, 3]), 1)).toBeUndefined()
     expect(nextStep(nodes('rrr'), conf([1], [2, 3]), 1)).toEqual(change('+2 +3'))
     expect(nextStep(nodes('rrrrb'), conf([1, 2, 3], [4, 5]), 1)).toBeUndefined()
@@ -85,7 +85,7 @@ describe('voters', () => {
     expect(nextStep(nodes('rbb-'), conf([1, 2, 3, 4]), 1)).toBeUndefined()
   })
 
-  it('transfers leadership before removing the leader', () => {
+  it('transfers Raft leadership before removing the leader from the cluster', () => {
     expect(nextStep(nodes('-br'), conf([1, 2, 3]), 1)).toEqual({ handTo: 3 })
     expect(nextStep(nodes('-r'), conf([1], [2]), 1)).toEqual(change('+2'))
     expect(nextStep(nodes('-r'), conf([1, 2]), 1)).toEqual({ handTo: 2 })
@@ -93,7 +93,7 @@ describe('voters', () => {
     expect(nextStep(nodes('-b'), conf([1], [2]), 1)).toBeUndefined()
   })
 
-  it('replaces a node that is shutting down as Raft leader and as voter', () => {
+  it('a node that is shutting down hands its Raft leader and voter roles to other nodes', () => {
     const leaving = (text: string, which: number) =>
       nodes(text).map((each) => (each.member === which ? { ...each, leaving: true } : each))
     expect(nextStep(leaving('rrrr', 1), conf([1, 2, 3], [4]), 1)).toEqual({ handTo: 2 })

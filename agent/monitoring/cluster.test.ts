@@ -3,7 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { cluster, day, hour } from '../cluster/testing/replica.ts'
 import { clusterFamilies } from './cluster.ts'
 
-it('measures the wait of a retried job from its last attempt, not from its submission', () => {
+it("measures a retried job's queue time from its last attempt, not from its submission", () => {
   const lab = cluster([1])
   const wait = () => {
     const view = {

@@ -3,7 +3,7 @@ import { expose, formatFor } from './exposition.ts'
 import { counter, family, histogram } from './family.ts'
 
 describe('Prometheus exposition format', () => {
-  it('writes HELP and TYPE lines, and one line per metric sample', () => {
+  it('the Prometheus output has HELP and TYPE lines, and one line per sample', () => {
     const jobs = counter('jobs_total', 'Jobs.')
     jobs.add({ kind: 'a' })
     jobs.add({ kind: 'a' }, 2)
@@ -20,7 +20,7 @@ describe('Prometheus exposition format', () => {
     )
   })
 
-  it('writes cumulative histogram buckets', () => {
+  it('the Prometheus output has cumulative histogram buckets', () => {
     const took = histogram('took_seconds', 'Time.', [0.1, 1])
     for (const seconds of [0.05, 0.1, 0.5, 3]) took.observe(seconds)
     expect(expose([took.family()], 'text').split('\n').slice(2)).toEqual([
@@ -33,7 +33,7 @@ describe('Prometheus exposition format', () => {
     ])
   })
 
-  it('omits metrics that have no value', () => {
+  it('the Prometheus output omits metrics that have no value', () => {
     const none = family('gauge', 'none', 'None.', [{ labels: {}, value: null }])
     expect(expose([none], 'text')).toBe('')
   })

@@ -137,7 +137,7 @@ test('runs a scheduled task, saves its log and outputs, and reports each state',
   expect(runtime.removed).toEqual([`${task}/1`])
 })
 
-test("records the final size of a task's metrics when the task ends", async () => {
+test("records the final size of a task's metrics file when the task ends", async () => {
   await agent()
   await isRunning()
   const key = { task, attempt: 1, kind: 'metrics' } as const
@@ -162,7 +162,7 @@ test.each([
   expect(reasonView(cluster.task()?.reason)?.message).toMatch(message)
 })
 
-test('fails an attempt that cannot start, and gives the reason', async () => {
+test('fails a task attempt that cannot start, and gives the reason', async () => {
   runtime.startError = new StartFailure('image_missing', because('', 'No such image; load it.').text)
   await agent()
   await isFinished()
@@ -237,7 +237,7 @@ test('fails a task whose uploaded code is not an archive', async () => {
   expect(cluster.task()?.reason?.code).toBe('code_invalid')
 })
 
-test('restores outputs from the latest attempt that ran and saved them', async () => {
+test('a retried task gets the outputs of its latest attempt that ran and saved them', async () => {
   const file = await blobs.put(Readable.from(['step 900']))
   const manifest = await blobs.put(
     Readable.from([manifestOf(entriesOf({ 'last/model.pt': '' }, 'output/', () => file))]),
@@ -402,14 +402,14 @@ test('reattaches to a task after an agent crash, with no duplicate start, log li
   expect(finals()).toMatchObject([{ state: 'Failed', exit_code: 7 }])
 })
 
-test('starts an already created container after an agent restart', async () => {
+test('a restarted agent starts a container that it had created but not yet started', async () => {
   runtime.hold(task, 1, null)
   runtime.started.length = 0
   await agent()
   await until(() => runtime.started.length === 1)
 })
 
-test('reattaches to a running task after the local attempt records are lost', async () => {
+test('an agent reattaches to a running task even after losing its local task records', async () => {
   const first = await agent()
   await isRunning()
   await kill(first)
@@ -421,7 +421,7 @@ test('reattaches to a running task after the local attempt records are lost', as
   expect(runtime.started).toHaveLength(1)
 })
 
-test('renames a corrupt attempt record to *.damaged', async () => {
+test('an agent renames the corrupt state file of a task attempt to *.damaged', async () => {
   const first = await agent()
   await isRunning()
   await kill(first)
@@ -433,7 +433,7 @@ test('renames a corrupt attempt record to *.damaged', async () => {
   expect(await readdir(path.join(dataDir, 'node'))).toContain(`${name}.damaged`)
 })
 
-test("fails a task with state_lost if the node has no record of the task's issued token", async () => {
+test('fails a task with state_lost if its node began starting it but has lost all record of it', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ token_sha256: 'f'.repeat(64) }))
   await agent()
   await isFinished()
@@ -441,7 +441,7 @@ test("fails a task with state_lost if the node has no record of the task's issue
   expect(cluster.task()?.reason?.code).toBe('state_lost')
 })
 
-test('does not start an attempt that was marked as failed during preparation', async () => {
+test('does not start a task that the cluster marked as failed while the node prepared it', async () => {
   cluster.setLeader(false)
   await agent()
   await until(async () => (await taskDirectories()).length > 0)
@@ -511,7 +511,7 @@ test('fails a running task whose container has disappeared', async () => {
   expect(cluster.task()).toMatchObject({ state: 'Failed', reason: { code: 'container_lost' } })
 })
 
-test('starts a first attempt without waiting for the list of existing containers', async () => {
+test('a starting agent runs a new task without waiting for the list of existing containers', async () => {
   const listing = Promise.withResolvers<never[]>()
   runtime.list = () => listing.promise
   const ready = agent()
@@ -521,7 +521,7 @@ test('starts a first attempt without waiting for the list of existing containers
   await ready
 })
 
-test('reattaches to a locally recorded task even when the cluster state is stale', async () => {
+test('a restarted agent reattaches to its running task even when its cluster state is stale', async () => {
   const first = await agent()
   await isRunning()
   await kill(first)
@@ -533,7 +533,7 @@ test('reattaches to a locally recorded task even when the cluster state is stale
   expect(runtime.started).toHaveLength(1)
 })
 
-test('waits for an unresponsive runtime instead of marking its tasks as lost', async () => {
+test('waits for an unresponsive container runtime instead of marking its tasks as lost', async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ state: 'Running' }))
   runtime.hold(task, 1)
   runtime.hold('old-task', 1)
@@ -561,7 +561,7 @@ test('removes orphaned containers only while the cluster has a leader', async ()
   await isRunning()
 })
 
-test('removes the old container and reports no result when a task moves to another node', async () => {
+test('a node removes its container and reports no result for a task that moved to another node', async () => {
   await agent()
   await isRunning()
   cluster.change({ task: taskRow({ attempt: 2, node: 'node-2', state: 'Starting' }) })
@@ -591,7 +591,7 @@ test("stops an evicted task with the eviction's grace period", async () => {
   expect(cluster.task()).toMatchObject({ state: 'Stopped', reason: { code: 'evicted' } })
 })
 
-test('reports peer_failed for a task that was stopped because its peer failed', async () => {
+test('reports peer_failed for a task that was stopped because another task of its job failed', async () => {
   await agent()
   await isRunning()
   const peer = taskRow({ id: 'exp-1-worker-1', node: 'node-2', state: 'Failed' })
@@ -600,7 +600,7 @@ test('reports peer_failed for a task that was stopped because its peer failed', 
   expect(cluster.task()).toMatchObject({ state: 'Stopped', reason: { code: 'peer_failed' } })
 })
 
-test('starts an attempt only after the previous attempt on the same host has ended', async () => {
+test("starts a task's retry only after its previous attempt on the same host has ended", async () => {
   cluster = new DoubleCluster(workloadRow(), taskRow({ attempt: 2 }))
   runtime.hold(task, 1)
   let release = () => {}
@@ -682,7 +682,7 @@ test('neither loses nor duplicates log lines after transient write errors', asyn
   expect(streams.lines()).toEqual(['one', 'two', 'three'])
 })
 
-test('outputs that cannot be saved stay on the node until the task is deleted', async () => {
+test('task outputs that cannot be saved to storage stay on the node until the task is deleted', async () => {
   await agent()
   await isRunning()
   await writeFile(path.join(runtime.started[0]?.outputFolder ?? '', 'model.bin'), 'weights')
@@ -697,7 +697,7 @@ test('outputs that cannot be saved stay on the node until the task is deleted', 
   await until(async () => (await readdir(path.dirname(directory))).length === 0)
 })
 
-test('leaves tasks running when the reconciler stops', async () => {
+test('leaves tasks running when the agent stops managing them at shutdown', async () => {
   const reconciler = await agent()
   await isRunning()
   await kill(reconciler)

@@ -26,7 +26,7 @@ test("orders a node's addresses: manually set first, then discovered, then regis
   expect(await addresses.of(9)).toEqual([])
 })
 
-test('loads learned and seeded peer addresses after a restart', async () => {
+test('an agent remembers the initial and discovered addresses of other nodes after a restart', async () => {
   const { book: addresses, folder } = await book()
   addresses.learn(3, '[2001:db8::3]:7460', '2001:db8::4')
   addresses.learn(4, 'host-4:7460', '::ffff:10.0.0.4')
@@ -40,7 +40,7 @@ test('loads learned and seeded peer addresses after a restart', async () => {
   expect(await (await book(fresh)).book.of(1)).toEqual(['10.0.0.1:7460'])
 })
 
-test('notifies listeners only of new peer addresses', async () => {
+test("notifies listeners of a node's address only if the address is new", async () => {
   const { book: addresses } = await book()
   const notified: number[] = []
   const stop = addresses.onLearned((member) => notified.push(member))
@@ -57,7 +57,7 @@ test('notifies listeners only of new peer addresses', async () => {
   expect(notified).toHaveLength(3)
 })
 
-test('retains only the four newest learned addresses of a peer', async () => {
+test('retains only the four most recently discovered addresses of another node', async () => {
   const { book: addresses } = await book()
   for (let i = 1; i < 20; i++) addresses.learn(2, `10.0.0.${i}:7460`, `10.0.1.${i}`)
   expect(await addresses.of(2)).toEqual([
@@ -79,7 +79,7 @@ test.each(['', 'nonsense', '10.0.0.1', '10.0.0.1:0', '10.0.0.1:99999', 'a b:1', 
   },
 )
 
-test('set-peer rejects an invalid member ID', async () => {
+test('the set-peer command rejects an invalid Raft member ID', async () => {
   const { folder } = await book()
   for (const member of [0, -1, 1.5, NaN])
     await expect(setPeer(folder, member, 'a:1')).rejects.toMatchObject({ code: 'invalid_request' })
@@ -97,7 +97,7 @@ test('warns once about a corrupt peers.json and uses its previous contents', asy
   expect(await readFile(join(folder, 'peers.json'), 'utf8')).toBe('{"2": 5}')
 })
 
-test('ignores a corrupt file of learned peer addresses', async () => {
+test('an agent ignores a corrupt file of discovered node addresses', async () => {
   const directory = await scratchFolder()
   await writeFile(join(directory, 'peers-learned.json'), 'x')
   const { book: addresses, lines } = await book(directory)
@@ -105,7 +105,7 @@ test('ignores a corrupt file of learned peer addresses', async () => {
   await lines.with('cannot read the saved peer addresses')
 })
 
-test('gives the lowest priority to node addresses that other nodes report', async () => {
+test("an agent tries a node's address last if it learned the address from a third node", async () => {
   const { book: addresses } = await book()
   const notified: number[] = []
   addresses.onLearned((member) => notified.push(member))

@@ -27,7 +27,7 @@ async function rounds(self: string, count: number): Promise<{ calls: CallAround;
   return { calls, probed }
 }
 
-test('checks all voters and one non-voting node per round while there is no leader', async () => {
+test('a node without a leader pings all Raft voters and one learner at each interval', async () => {
   const { calls, probed } = await rounds('node-7', 16)
   for (const round of probed) expect(round).toEqual([...voters, expect.any(String)])
   expect(nodes.filter((node) => calls.answered(node) !== true)).toEqual(['node-7', 'node-9'])
@@ -36,7 +36,7 @@ test('checks all voters and one non-voting node per round while there is no lead
   expect(calls.answered('node-9')).toBeUndefined()
 })
 
-test('spreads probes so that at most three nodes probe the same learner in a round', async () => {
+test('without a leader, at most three nodes ping the same Raft learner at a time', async () => {
   const first = await Promise.all(nodes.map(async (self) => (await rounds(self, 1)).probed.flat()))
   for (const learner of nodes.slice(3))
     expect(first.filter((probed) => probed.includes(learner)).length).toBeLessThanOrEqual(3)

@@ -37,7 +37,7 @@ async function resettingServer() {
 }
 
 test.each([{ method: 'GET' }, { method: 'DELETE' }, { method: 'PUT', body: 'all of it' }] as const)(
-  'retries $method when a keep-alive connection is reset',
+  'retries a $method request between agents when a keep-alive connection is reset',
   async (request) => {
     const { send, requests } = await resettingServer()
     expect([await send(request), await send(request)]).toEqual(['answer', 'answer'])
@@ -48,14 +48,14 @@ test.each([{ method: 'GET' }, { method: 'DELETE' }, { method: 'PUT', body: 'all 
 test.each([
   ['a POST', () => ({ method: 'POST', body: 'add one' }) as const],
   ['a PUT with a streamed body', () => ({ method: 'PUT', body: Readable.from(['x']) }) as const],
-])('does not retry %s after a connection reset', async (_, request) => {
+])('does not retry %s between agents after a connection reset', async (_, request) => {
   const { send, requests } = await resettingServer()
   await send(request())
   await expect(send(request())).rejects.toMatchObject({ code: 'node_unreachable' })
   expect(requests).toHaveLength(2)
 })
 
-test('reads a response body until its end, the size limit, a timeout or an error', async () => {
+test("reads another agent's response until its end, the size limit, a timeout or an error", async () => {
   const streamOf = (...parts: string[]) => {
     const body = new PassThrough()
     for (const part of parts) body.write(part)

@@ -36,7 +36,7 @@ test.each([
 const livenessIn = (table: ReadonlyMap<string, NodeLiveness>) =>
   Object.fromEntries([...table].map(([node, row]) => [node, row.liveness]))
 
-test('treats a node as ready at first, and starts its heartbeat timeout when it appears', () => {
+test('the leader assumes that a newly seen node is ready until its heartbeat times out', () => {
   const none = new Map<string, number>()
   const ledger = new Ledger(
     new Map([['a', { liveness: 'unreachable', silent_ms: 99_000, usage: usageOf(1) }]]),
@@ -77,7 +77,7 @@ test('marks nodes unreachable after 30 s in a mass outage, and a single node aft
   expect([lost[29], lost[30], lost[47], lost[48]]).toEqual([0, 15, 15, 16])
 })
 
-test('uses the normal 8 s timeout when only half of the nodes stop responding', () => {
+test('marks nodes unreachable after the usual 8 s when only half of them stop responding', () => {
   expect(lostOfTwenty(8, (node) => node < 10).slice(7)).toEqual([0, 10])
 })
 
@@ -153,7 +153,7 @@ class World {
 
 const all = (liveness: string) => ({ a: liveness, b: liveness, c: liveness })
 
-test("distributes the leader's liveness and usage table to every node", async () => {
+test('the leader sends the health and resource usage of all nodes to every node', async () => {
   const world = new World((node) => usageOf(node.charCodeAt(0)))
   await world.seconds(3)
   for (const node of ['a', 'b', 'c']) expect(world.seenBy(node)).toEqual(all('ready'))
@@ -176,7 +176,7 @@ test('marks a node without heartbeats as suspect, then unreachable, and ready on
   expect(world.seenBy('b')).toEqual(all('ready'))
 })
 
-test('reports liveness as unknown without a leader, and resets it to ready after an election', async () => {
+test('node health is unknown without a leader, and resets to ready after an election', async () => {
   const world = new World()
   await world.seconds(3)
   world.leader = null
@@ -234,7 +234,7 @@ test('does not mark nodes unreachable after the leader itself was paused', async
   expect(world.seenBy('a')).toEqual(all('ready'))
 })
 
-test('sends heartbeats even when measuring usage fails', async () => {
+test('a node sends heartbeats even when measuring its resource usage fails', async () => {
   const world = new World(() => {
     throw new Error('no tool')
   })
@@ -243,7 +243,7 @@ test('sends heartbeats even when measuring usage fails', async () => {
   expect(world.tables.get('c')?.get('b')?.usage).toBeNull()
 })
 
-test('exchanges learned peer addresses in heartbeats', async () => {
+test('agents exchange discovered node addresses in heartbeats', async () => {
   const world = new World()
   world.learned.set('a', new Map([[3, '10.0.0.3:1']])).set('b', new Map([[4, '10.0.0.4:1']]))
   await world.second()

@@ -47,14 +47,14 @@ function linkWith(connect: LinkOptions['connect']) {
 
 const settled = () => vi.advanceTimersByTimeAsync(0)
 
-test('doubles the reconnect backoff from 50 ms to 2 s, with up to 50 % jitter', () => {
+test('doubles the reconnect delay between agents from 50 ms to 2 s, with up to 50 % jitter', () => {
   expect([0, 1, 2, 5, 6, 100].map((n) => backoffMs(n, () => 0.999_999))).toEqual([
     50, 100, 200, 1600, 2000, 2000,
   ])
   expect([0, 6].map((n) => backoffMs(n, () => 0))).toEqual([25, 1000])
 })
 
-test('reconnects to an unreachable member with backoff until the link is closed', async () => {
+test('an agent keeps reconnecting to an unreachable node, with backoff, until told to stop', async () => {
   const tries: number[] = []
   const { link, downs } = linkWith(async () => {
     tries.push(Date.now())
@@ -70,7 +70,7 @@ test('reconnects to an unreachable member with backoff until the link is closed'
   expect(tries).toHaveLength(10)
 })
 
-test('resets the reconnect backoff on a new address, but not on a new message', async () => {
+test('resets the delay to reconnect to a node when its address changes, not on each message', async () => {
   let tries = 0
   const { link } = linkWith(async () => {
     tries++
@@ -90,7 +90,7 @@ test('resets the reconnect backoff on a new address, but not on a new message', 
   link.close()
 })
 
-test('queues at most 64 messages while disconnected and sends them on connect', async () => {
+test('queues at most 64 Raft messages for a disconnected node and sends them on connect', async () => {
   const gate = Promise.withResolvers<TLSSocket>()
   const { link } = linkWith(() => gate.promise)
   for (let i = 0; i < 1000; i++) link.send(message(i))
@@ -108,7 +108,7 @@ const pulse = () => {
   return frame(payload.length, (w) => w.raw(payload))
 }
 
-test('closes a connection after 5 s without a keep-alive from the peer', async () => {
+test('closes a connection between agents after 5 s without a keep-alive', async () => {
   const sockets: FakeSocket[] = []
   const { link, downs } = linkWith(async () => {
     const socket = new FakeSocket()
@@ -128,7 +128,7 @@ test('closes a connection after 5 s without a keep-alive from the peer', async (
   link.close()
 })
 
-test('shortens the keep-alive timeout to 2 s when a member announces a new address', async () => {
+test("shortens a connection's timeout to 2 s when the other node announces a new address", async () => {
   const sockets: FakeSocket[] = []
   const { link } = linkWith(async () => {
     const socket = new FakeSocket()

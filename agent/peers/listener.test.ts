@@ -56,7 +56,7 @@ async function dial(port: number, options: ConnectionOptions, data = 'x'): Promi
   return socket
 }
 
-test("routes a member's connection by its ALPN protocol", async () => {
+test('routes a connection from another agent by its TLS protocol name (ALPN)', async () => {
   const { port, arrivals, bytes } = await openPort()
   await dial(port, { ...(await credentialsOf(7)), ALPNProtocols: [alpn.snapshot] })
   expect(await arrivals.first()).toEqual({ member: 7, protocol: 'snapshot' })
@@ -86,7 +86,7 @@ test.each([
     },
     '',
   ],
-])('rejects a peer with %s on every protocol before reading data', async (_, credentials, reason) => {
+])('rejects a node with %s on every agent-to-agent protocol before reading data', async (_, credentials, reason) => {
   const { port, arrivals, bytes, lines } = await openPort()
   const presented = await credentials()
   for (const protocol of Object.values(alpn))
@@ -95,7 +95,7 @@ test.each([
   expect([arrivals.all, bytes.all]).toEqual([[], []])
 })
 
-test('rejects Raft and snapshot connections from a removed member, but not peer requests', async () => {
+test("an agent drops a removed node's connections only if they are for Raft messages or snapshots", async () => {
   const { port, arrivals, lines } = await openPort({ admits: (member) => member !== 3 })
   await closed(await dial(port, { ...(await credentialsOf(3)), ALPNProtocols: [alpn.raft] }))
   await lines.with('member 3 is not in the cluster')
@@ -105,7 +105,7 @@ test('rejects Raft and snapshot connections from a removed member, but not peer 
   await arrivals.count(1)
 })
 
-test('limits the number of open connections per member', async () => {
+test('an agent limits the number of open connections from each other node', async () => {
   const { port, arrivals, lines } = await openPort({ maxSocketsPerMember: 2 })
   const options = { ...(await credentialsOf(3)), ALPNProtocols: [alpn.peer] }
   const [first] = [await dial(port, options), await dial(port, options)]
@@ -173,7 +173,7 @@ test('includes the CA in the TLS certificate chain', async () => {
   expect(fingerprint(String(issuer))).toBe(fingerprint((await theCa()).cert))
 })
 
-test('presents a renewed certificate to new connections', async () => {
+test('an agent presents its renewed TLS certificate to new connections', async () => {
   const { port, listener } = await openPort()
   const renewed = await credentialsOf(1)
   listener.reload(renewed)
@@ -181,7 +181,7 @@ test('presents a renewed certificate to new connections', async () => {
   expect(fingerprint(String(socket.getPeerX509Certificate()))).toBe(fingerprint(renewed.cert))
 })
 
-test('rejects TLS 1.2', async () => {
+test('an agent rejects TLS 1.2 connections', async () => {
   const { port } = await openPort()
   await expect(dial(port, { maxVersion: 'TLSv1.2' })).rejects.toThrow(/protocol version/)
 })
@@ -196,7 +196,7 @@ test('drops clients that do not finish the TLS handshake or the HTTP headers in 
   await closed(slow)
 })
 
-test('fails on a port that is in use, and closes all connections on shutdown', async () => {
+test("the agent's server fails to start on a busy port, and closes all connections on shutdown", async () => {
   const agent = await startAgent(1)
   await expect(startAgent(2, { port: agent.port })).rejects.toThrow(/EADDRINUSE/)
   const socket = await dial(agent.port, { ALPNProtocols: ['http/1.1'] })

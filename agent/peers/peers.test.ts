@@ -21,7 +21,7 @@ const echo: PeerHandler = async (from, request, response) => {
   response.end(`${request.method} ${request.url} ${await text(request)}`)
 }
 
-test('serves a peer request and identifies the caller by its certificate', async () => {
+test('identifies the sender of a request between agents by its certificate', async () => {
   const { one, two } = await pair()
   two.peers.serve('/echo', echo)
   for (const body of ['hello', Buffer.from('hello'), Readable.from(['hel', 'lo'])]) {
@@ -36,7 +36,7 @@ test('serves a peer request and identifies the caller by its certificate', async
   }
 })
 
-test('rejects requests from a removed member and ends its open responses', async () => {
+test("an agent rejects a removed node's new requests and ends those in progress", async () => {
   const members = new Set([1, 2])
   const two = await startAgent(2, { admits: (member) => members.has(member) })
   const one = await startAgent(1, { state: new Map([[2, `127.0.0.1:${two.port}`]]) })
@@ -58,7 +58,7 @@ test('rejects requests from a removed member and ends its open responses', async
   await expect(send()).rejects.toMatchObject({ code: 'removed' })
 })
 
-test.each(['GET', 'HEAD'] as const)('reuses one connection for consecutive %s requests', async (method) => {
+test.each(['GET', 'HEAD'] as const)('reuses one connection for consecutive %s requests between agents', async (method) => {
   const { one, two } = await pair()
   const ports = new Set<number | undefined>()
   two.peers.serve('/port', async (_, request, response) => {
@@ -69,14 +69,14 @@ test.each(['GET', 'HEAD'] as const)('reuses one connection for consecutive %s re
   expect(ports.size).toBe(1)
 })
 
-test("learns the sender's address from a peer request", async () => {
+test("an agent learns another node's address from that node's request", async () => {
   const { one, two } = await pair()
   two.peers.serve('/echo', echo)
   await one.peers.request('node-2', { method: 'GET', path: '/echo' })
   expect(await two.book.of(1)).toEqual([`127.0.0.1:${one.port}`])
 })
 
-test('routes a peer request by the longest prefix of whole path segments', async () => {
+test('routes a request between agents by the longest prefix of whole path segments', async () => {
   const { one, two } = await pair()
   const respondWith =
     (body: string): PeerHandler =>
@@ -95,7 +95,7 @@ test('routes a peer request by the longest prefix of whole path segments', async
   expect(() => two.peers.serve('/a', respondWith('c'))).toThrow(/already has a handler/)
 })
 
-test("passes a peer's error code, hint and field errors to the caller", async () => {
+test('a failed request between agents returns the error code, hint and field errors', async () => {
   const { one, two } = await pair()
   two.peers.serve('/stale', async () => {
     throw new ProblemError('stale_attempt', 'attempt 2 runs', {
@@ -115,7 +115,7 @@ test("passes a peer's error code, hint and field errors to the caller", async ()
   })
 })
 
-test('returns "internal" for an unexpected handler error and logs it on the server', async () => {
+test('an agent logs an unexpected error and returns the code "internal" to the calling agent', async () => {
   const { one, two } = await pair()
   two.peers.serve('/bug', async () => {
     throw new TypeError('oops')
@@ -126,7 +126,7 @@ test('returns "internal" for an unexpected handler error and logs it on the serv
   expect(await two.lines.with('request from another agent failed')).toContain('oops')
 })
 
-test('aborts an upload and returns the error when the peer rejects it', async () => {
+test('aborts an upload and returns the error when the receiving agent rejects it', async () => {
   const { one, two } = await pair()
   two.peers.serve('/full', async () => {
     throw new ProblemError('disk_low')
@@ -142,7 +142,7 @@ test('aborts an upload and returns the error when the peer rejects it', async ()
   expect(endless.destroyed).toBe(true)
 })
 
-test('aborts the response body when a handler fails after sending the headers', async () => {
+test('aborts a response to another agent when the handler fails after sending the headers', async () => {
   const { one, two } = await pair()
   two.peers.serve('/half', async (_, _request, response) => {
     response.write('half')
@@ -153,7 +153,7 @@ test('aborts the response body when a handler fails after sending the headers', 
   await expect(text(body)).rejects.toThrow()
 })
 
-test('applies backpressure when the caller stops reading a response', async () => {
+test('an agent pauses its response when the calling agent stops reading', async () => {
   const { one, two } = await pair()
   let produced = 0
   two.peers.serve('/much', async (_, _request, response) => {
@@ -173,7 +173,7 @@ test('applies backpressure when the caller stops reading a response', async () =
   expect(bytes).toBe(2000 * 65_536)
 })
 
-test('aborts a peer request on both sides, before or after the response headers', async () => {
+test('cancelling a request between agents aborts it on both sides, even during the response', async () => {
   const { one, two } = await pair()
   const ended = new Inbox<string>()
   const began = new Inbox<string>()
@@ -201,7 +201,7 @@ test('aborts a peer request on both sides, before or after the response headers'
   expect(began.all).toEqual(['/before', '/after'])
 })
 
-test("closes the server's response when the caller destroys the body", async () => {
+test('an agent closes its response when the calling agent discards the response body', async () => {
   const { one, two } = await pair()
   const ended = new Inbox<null>()
   two.peers.serve('/log', async (_, _request, response) => {
@@ -214,7 +214,7 @@ test("closes the server's response when the caller destroys the body", async () 
   await ended.first()
 })
 
-test('throws node_unreachable for a timeout, an unknown node or a stopped node', async () => {
+test('a request to an unknown, stopped or unresponsive node fails with node_unreachable', async () => {
   const { one, two } = await pair()
   two.peers.serve('/slow', () => new Promise(() => undefined))
   const send = (node: string, timeoutMs = 5_000) =>
@@ -229,7 +229,7 @@ test('throws node_unreachable for a timeout, an unknown node or a stopped node',
   await expect(send('node-2')).rejects.toMatchObject({ code: 'node_unreachable' })
 })
 
-test('sends no request when the address belongs to a different member', async () => {
+test('sends no request to a node whose address now belongs to a different node', async () => {
   const two = await startAgent(2)
   const seen = new Inbox<string>()
   two.peers.serve('/', async (from, _request, response) => {
@@ -244,7 +244,7 @@ test('sends no request when the address belongs to a different member', async ()
   expect(seen.all).toEqual([])
 })
 
-test('retries an idempotent request after the peer restarts', async () => {
+test('retries an idempotent request after the receiving agent restarts', async () => {
   const { one, two } = await pair()
   two.peers.serve('/echo', echo)
   const get = async () => text((await one.peers.request('node-2', { method: 'GET', path: '/echo' })).body)
@@ -256,7 +256,7 @@ test('retries an idempotent request after the peer restarts', async () => {
   expect(await get()).toBe('GET /echo ')
 })
 
-test('publishes the liveness table and notifies listeners of updates', async () => {
+test('an agent exposes the health of all nodes and notifies listeners of updates', async () => {
   const { one } = await pair()
   let notifications = 0
   const stop = one.peers.onLiveness(() => notifications++)

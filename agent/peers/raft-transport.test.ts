@@ -109,7 +109,7 @@ test.each([
   expect(inbox.all).toEqual([])
 })
 
-test('accepts a newer agent only if it still supports this protocol version', async () => {
+test('accepts a Raft connection from a newer agent only if both share a protocol version', async () => {
   const agent = await startAgent(1)
   const inbox = inboxOf(agent)
   const socket = await call(agent, { ...goodHello, protocol: 3, since: 1 })
@@ -126,7 +126,7 @@ test.each([
   ['of another cluster', () => credentialsOf(2, { cluster: 'c2' }), 'another cluster (c2)'],
   ['from another CA', async () => credentialsOf(2, { ca: await createCa('lab') }), 'self-signed'],
   ['that has expired', () => credentialsOf(2, { now: yearAgo }), 'expired'],
-])('sends nothing to a peer with a certificate %s', async (_, credentials, reason) => {
+])('sends no Raft messages to a node with a certificate %s', async (_, credentials, reason) => {
   const other = await startAgent(2, { credentials: await credentials() })
   const one = await startAgent(1, { state: new Map([[2, `127.0.0.1:${other.port}`]]) })
   const [messages, snapshots] = [inboxOf(other), new Inbox<SnapshotMessage>()]
@@ -157,13 +157,13 @@ test("rejects a known peer that reconnects with another member's certificate", a
 test.each([
   ['that is too long', Buffer.alloc(5000, 0xff)],
   ['that is damaged', Buffer.from([2, 0, 0, 0, 0, 0, 0, 0, 0x7b, 0x7d])],
-])('closes the connection on a hello message %s', async (_, bytes) => {
+])('closes a Raft connection on a handshake message %s', async (_, bytes) => {
   const agent = await startAgent(1)
   await closed(await call(agent, bytes))
   await agent.lines.with('dropped a connection from a member')
 })
 
-test('drops a peer that sends no hello message in time', async () => {
+test('closes a Raft connection when the other node sends no handshake in time', async () => {
   const agent = await startAgent(1, { transport: { timeouts: { helloMs: 50 } } })
   await closed(await call(agent, Buffer.from([1])))
   await agent.lines.with('no hello message within 50 ms')
@@ -201,7 +201,7 @@ test("learns a restarted member's new port from its incoming connection", async 
   expect((await one.book.of(2))[0]).toBe(`127.0.0.1:${again.port}`)
 })
 
-test('reconnects after all addresses change when set-peer runs on one node', async () => {
+test('Raft reconnects after all node addresses change once set-peer is run on one node', async () => {
   const { one, two } = await pair()
   const before = inboxOf(two)
   one.transport.send([heartbeat(1, 2)])
@@ -229,7 +229,7 @@ test('reconnects after all addresses change when set-peer runs on one node', asy
   expect(await atOne.first()).toEqual(heartbeat(2, 1))
 })
 
-test('streams a snapshot alongside messages, and completes only after it is stored', async () => {
+test('a Raft snapshot transfer runs alongside messages and ends only once the snapshot is stored', async () => {
   const { one, two } = await pair()
   const atTwo = inboxOf(two)
   const during = Promise.withResolvers<void>()
@@ -282,7 +282,7 @@ async function* oneOf(bytes: Uint8Array) {
   yield bytes
 }
 
-test('fails a snapshot that the receiver rejects or that has a forged sender', async () => {
+test('a Raft snapshot transfer fails if the receiver rejects it or the sender is forged', async () => {
   const { one: sender, two } = await pair()
   const seen = new Inbox<SnapshotMessage>()
   two.transport.onSnapshot(async (m) => {
@@ -317,7 +317,7 @@ test('times out a snapshot transfer when the receiver stalls', async () => {
   await expect(stalling.transport.sendSnapshot(snapshot(), () => oneOf(new Uint8Array(10)))).rejects.toThrow()
 })
 
-test('bounds the send queue for a stalled receiver, and delivers the newest messages later', async () => {
+test('limits the Raft messages queued for a stalled node, and delivers the newest ones later', async () => {
   const limits = { maxQueuedBytes: 4 << 20, maxBufferedBytes: 1 << 20 }
   const sockets = new Inbox<TLSSocket>()
   const two = await startAgent(2)

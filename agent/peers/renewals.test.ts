@@ -5,7 +5,7 @@ import type { ClusterStatus, PeerHandler, PeerRequest, PeerResponse } from '../c
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { isMajority, Renewals, Told, vouchedFor } from './renewals.ts'
 
-test('requires a majority of both the old and the new voters while the voters change', () => {
+test('a quorum needs a majority of both old and new voters during a Raft membership change', () => {
   expect(isMajority([[1, 2, 3]], new Set([1, 3]))).toBe(true)
   expect(isMajority([[1, 2, 3]], new Set([1, 4, 5]))).toBe(false)
   expect(
@@ -29,7 +29,7 @@ test('requires a majority of both the old and the new voters while the voters ch
   expect(isMajority([], new Set([1]))).toBe(false)
 })
 
-test('returns the longest time since a lease renewal that a majority of voters confirms', () => {
+test("the age of a node's lease to run tasks is the highest that a majority of voters confirms", () => {
   const ages = new Map([
     [1, 50],
     [2, 10],
@@ -48,7 +48,7 @@ test('returns the longest time since a lease renewal that a majority of voters c
   expect(vouchedFor([[1]], ages)).toBe(50)
 })
 
-test('assumes that every lease was renewed at the time of a restart', () => {
+test("a restarted Raft voter assumes that it just renewed every node's lease to run tasks", () => {
   const confirmations = new Told(1_000)
   expect(confirmations.age('node-4', 5_000)).toBe(4_000)
   confirmations.tell('node-4', 4_500)
@@ -130,7 +130,7 @@ class World {
   }
 }
 
-test("lets voters renew a node's lease only if a majority of them has no leader", async () => {
+test("Raft voters renew a node's lease to run tasks only if most of them have no leader", async () => {
   const world = new World()
   world.leaderless(4)
   world.now = 9_000
@@ -160,7 +160,7 @@ test('tells a reconnected leader which node leases were renewed while it was dis
   expect(await world.sinceRenewed(1, 'node-4')).toBe(0)
 })
 
-test('requires majorities of old and new voters to renew a lease during a voter change', async () => {
+test("renewing a node's lease during a Raft voter change needs both old and new majorities", async () => {
   const world = new World()
   world.now = 60_000
   world.setStatus(1, { voters: [1, 2, 4] })
@@ -173,7 +173,7 @@ test('requires majorities of old and new voters to renew a lease during a voter 
   expect(await world.renew(3)).toBeUndefined()
 })
 
-test('does not confirm a lease renewal on a voter that has seen no leader since startup', async () => {
+test("a Raft voter renews no node's lease to run tasks until it has seen a leader since startup", async () => {
   const world = new World([1, 2, 4])
   world.leaderless(2, 4)
   expect(await world.renew(4)).toBeUndefined()

@@ -64,7 +64,7 @@ describe('CA rotation', () => {
     })
   })
 
-  it('rotates the CA repeatedly from any agent, and retains four cross-signed certificates', async () => {
+  it('any agent can rotate the CA repeatedly, and four cross-signed CA certificates are retained', async () => {
     const { log, ca, all } = await certified(3)
     for (const one of [...all, ...all]) {
       await one.rotation.rotate(admin)
@@ -124,7 +124,7 @@ describe('CA rotation', () => {
     expect(row(log).former_ca).toBeUndefined()
   })
 
-  it("refuses to rotate a CA that was already replaced, or to change a node's key", async () => {
+  it('rejects a CA rotation based on an outdated CA, and a node certificate with a changed key', async () => {
     const { log } = await certified(2)
     const command = {
       type: 'authority.rotate',
@@ -170,7 +170,7 @@ describe('a node that was offline during a CA rotation', () => {
     return { log, first, second, third }
   }
 
-  it.each([1, 2])('readmits a node by its key after it missed %i CA rotation(s)', async (times) => {
+  it.each([1, 2])('a node that missed %i CA rotation(s) rejoins by authenticating with its key', async (times) => {
     const { log, first, second, third } = await missRotations(times)
     expect(await reaches(first, third)).toBe(false)
     // The node trusts its peer but is rejected, so it requests a new certificate.
@@ -186,7 +186,7 @@ describe('a node that was offline during a CA rotation', () => {
     expect(row(log).former_ca).toBeUndefined()
   })
 
-  it('obtains a certificate from the new CA even when one voter has stale state', async () => {
+  it('after a CA rotation, a node gets a new certificate even when one voter has stale state', async () => {
     const { log, first, second, third } = await missRotations(1)
     // Both voters have the cluster key, but the second does not know the new CA either.
     second.behind = third.behind
@@ -231,7 +231,7 @@ describe('attack: a stolen key of the old CA', () => {
     await retired(log)
   }
 
-  it('accepts a certificate forged with the CA key before rotation (control case)', async () => {
+  it('a certificate forged with a stolen CA key is accepted as long as the CA is not rotated', async () => {
     const { first, fake } = await thief()
     expect(await isAccepted(first, fake)).toBe(true)
     expect(JSON.parse(await text(await dial(first, fake, alpn.renew)))).toHaveProperty('certificate')

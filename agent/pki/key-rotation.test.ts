@@ -123,7 +123,7 @@ it('re-encrypts all secrets with a new cluster key and deletes the old key on al
   expect(log.audit.at(-1)).toMatchObject({ action: 'clusterKey.rotate', decision: 'allowed' })
 })
 
-it('rotates the cluster key repeatedly from any agent', async () => {
+it("any agent can rotate the cluster's encryption key repeatedly", async () => {
   await voters[2].rotation.rotate(admin)
   const first = voters[1].keys.current()
   await voters[1].rotation.rotate(admin)
@@ -131,7 +131,7 @@ it('rotates the cluster key repeatedly from any agent', async () => {
   expect(voters[1].keys.current()?.equals(first ?? old)).toBe(false)
 })
 
-it('refuses to rotate the cluster key while a voter is unreachable', async () => {
+it("refuses to rotate the cluster's encryption key while a Raft voter is unreachable", async () => {
   voters[2].cluster.peers.unreachable = true
   const before = log.state
   await expect(voters[0].rotation.rotate(admin)).rejects.toMatchObject({
@@ -188,7 +188,7 @@ it('fails a key rotation if a secret cannot be decrypted, and names the secret',
   await expectRotated()
 })
 
-it('does not fall back to an old cluster key when the current key is missing', () => {
+it('does not fall back to an old cluster encryption key when the current key is missing', () => {
   const key = newClusterKey()
   const keys = new KeyRing(
     [old],

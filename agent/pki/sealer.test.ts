@@ -48,7 +48,7 @@ async function sealers(tables: object = {}): Promise<Sealer[]> {
   return created
 }
 
-it('encrypts and decrypts for a learner through any reachable voter', async () => {
+it('a non-voting node encrypts and decrypts secrets through any reachable Raft voter', async () => {
   const [first, , learner] = await sealers()
   const sealed = (await learner?.seal('a password', context)) ?? ''
   expect(openEnvelope(key, sealed, context)).toBe('a password')
@@ -66,7 +66,7 @@ it('never decrypts the CA key for a non-voting node', async () => {
   await expect(learner?.open(sealed, context)).rejects.toThrow()
 })
 
-it('gives a non-voting node a secret only with an authorized token or to store outputs', async () => {
+it('a non-voting node gets a secret only for an authorized user or to access output storage', async () => {
   const secret = (name: string) => ({
     kind: 'secret',
     id: `ana/${name}`,

@@ -22,7 +22,7 @@ const recovered = ({ state }: Replica) => regroup(state, 1000, at, group)
 const digest = (of: string) => `sha256:${of.repeat(64)}`
 const blob = (of: string) => ({ digest: digest(of), media_type: 'x', bytes: 1 })
 
-it('retains the image layers of the surviving node after a recovery', () => {
+it("recovering a cluster from one surviving node retains that node's image layers", () => {
   const lab = cluster([1, 1, 1])
   const manifest = {
     ...blob('1'),
@@ -46,7 +46,7 @@ it('retains the image layers of the surviving node after a recovery', () => {
   expect([...namedBlobs(state, node).kept]).toHaveLength(3)
 })
 
-it('clears retention rules when restoring a backup, but not when recovering from a surviving node', () => {
+it('restoring a backup clears data retention rules, but recovering from a surviving node does not', () => {
   const lab = cluster([1])
   lab.do({ type: 'retention.set', change: { outputs: { max_age: 60 } } })
   const { state } = regroup(lab.state, 1000, at, { ...group, restored: { digests: new Set(), archived: 0 } })
@@ -54,7 +54,7 @@ it('clears retention rules when restoring a backup, but not when recovering from
   expect(retentionOf(recovered(lab).state).outputs.max_age).toBe(60)
 })
 
-it("counts only the surviving node's replicas of model versions after a recovery", () => {
+it("a cluster recovered from one node counts only that node's copies of model versions", () => {
   const lab = cluster([1, 1, 1])
   const version = (holders: string[]) => ({ tree: { holders } })
   const status = { versions: [version(['node-1', 'node-2']), version(['node-2', 'node-3'])] }
@@ -64,7 +64,7 @@ it("counts only the surviving node's replicas of model versions after a recovery
   expect(allModels(state).flatMap(treesOfModel)).toEqual([{ holders: [node] }, { holders: [] }])
 })
 
-it("retains the surviving node's labels, images and reservations, and drops lost nodes", () => {
+it("a cluster recovered from one node retains only that node's labels, images and reservations", () => {
   const lab = cluster([1, 1])
   lab.do({ type: 'node.label', node: 'node-1', labels: { room: 'b' } })
   const engine = { names: ['a:1'], bytes: 1, os: 'linux', architecture: 'amd64', brought: null, since: at }
@@ -83,7 +83,7 @@ it("retains the surviving node's labels, images and reservations, and drops lost
   expect([...state.reservations.values()].map(({ nodes }) => nodes)).toEqual([[node]])
 })
 
-it('keeps the replica counts of archived attempts consistent after a recovery', () => {
+it('a cluster recovered from one node correctly counts the copies of archived task outputs', () => {
   const lab = cluster([1, 1])
   const output: StoredOutput = { files: 1, bytes: 1, sha256: 'd', holders: ['node-1', 'node-2'] }
   lab.submit('e', { retries: { limit: 1, backoff_seconds: 0, max_backoff_seconds: 0 } })

@@ -123,6 +123,6 @@ test.each([
   expect(await readdir(root)).toEqual(['backup'])
 })
 
-test("does not give the cluster key to a learner without an admin's token", async () => {
+test("a non-voting node cannot get the cluster's encryption key for a backup without an admin token", async () => {
   await expect(createBackup('learner')).rejects.toMatchObject({ code: 'forbidden' })
 })

@@ -35,14 +35,14 @@ async function expectSwapped(): Promise<void> {
   expect(left.toSorted()).toEqual(['aside', 'blobs', 'cluster.key', 'identity.json', 'log', 'tls'])
 }
 
-it("replaces the data directory's files with recovered files, and saves the old files", async () => {
+it('cluster recovery replaces the files in the data directory and saves the old ones', async () => {
   await stage()
   expect(await commitSwap(data, 'aside')).toBe(join(data, 'aside'))
   await expectSwapped()
 })
 
 it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
-  'resumes a data directory swap that was interrupted after %i steps',
+  'cluster recovery resumes replacing the data directory after a crash at step %i',
   async (steps) => {
     const staging = await stage()
     await writeFile(join(staging, 'ready'), 'aside')
@@ -66,7 +66,7 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
   },
 )
 
-it('discards a data directory swap that was interrupted before its commit', async () => {
+it('cluster recovery leaves the data directory unchanged if interrupted before its commit', async () => {
   await stage()
   expect(await resumeSwap(data)).toBeUndefined()
   expect([await read('log', 'what'), await read('identity.json')]).toEqual(['old', 'old'])

@@ -84,7 +84,7 @@ describe.each<[string, Change]>([
   )
 })
 
-it('combines two replicas that are damaged in different places', async () => {
+it('reads a file correctly from two replicas that are corrupt in different places', async () => {
   const sha256 = await storeOn('a', 'b')
   await damage(blobFile('a', sha256), flip(300_000))
   await damage(blobFile('b', sha256), flip(1_200_000))
@@ -93,7 +93,7 @@ it('combines two replicas that are damaged in different places', async () => {
     await until(async () => content.equals(await readFile(blobFile(node, sha256))))
 })
 
-it.each(['a', 'c'])('reads the intact parts of a corrupt file, but no other part (node %s)', async (node) => {
+it.each(['a', 'c'])('returns only the intact byte ranges of a corrupt file (reading on node %s)', async (node) => {
   const sha256 = await storeOn('a')
   await damage(blobFile('a', sha256), flip(700_000))
   await expectRange(node, sha256, 5, 300_000)
@@ -107,7 +107,7 @@ it('reads an intact blob whose block checksums are damaged', async () => {
   await expectRange('a', sha256, 1)
 })
 
-it.each(['a', 'c'])('reads an intact file that is stored with a corrupt file (node %s)', async (node) => {
+it.each(['a', 'c'])('reads an intact file that is packed into the same blob as a corrupt one (node %s)', async (node) => {
   const { blobs, data } = rig.agent('a')
   const writer = await TreeWriter.open(blobs, data)
   for (const name of ['first', 'other'])

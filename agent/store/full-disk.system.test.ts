@@ -46,7 +46,7 @@ describe('a full disk under the blob store', needs.namespaces, () => {
 })
 
 describe('a full disk under the stream store', needs.namespaces, () => {
-  test('throws disk_low and leaves a stream intact when an append fills the disk', async () => {
+  test('a log write that fills the disk throws disk_low and leaves the log intact', async () => {
     const disk = await smallDisk(64)
     try {
       const full = await LocalStreams.open(disk.folder, new FakeSpace())
@@ -66,7 +66,7 @@ describe('a full disk under the stream store', needs.namespaces, () => {
 })
 
 describe('a real small disk', needs.namespaces, () => {
-  test('reports more free space on a real disk after the disk reserve file is deleted', async () => {
+  test('deleting the file that reserves emergency disk space frees space on a real disk', async () => {
     const scratch = await mkdtemp(path.join(tmpdir(), 'space-'))
     const small = await smallDisk(1024)
     try {

@@ -24,12 +24,12 @@ afterEach(async () => {
   await rm(share, { recursive: true })
 })
 
-test('users who mount an NFS share cannot read the outputs on it', async () => {
+test('users who mount an NFS share cannot read the job outputs that the cluster stores there', async () => {
   await remote.write('outputs/task/log', Readable.from(['private']))
   expect((await stat(at('outputs/task/log'))).mode & 0o077).toBe(0)
 })
 
-test("a symlink cannot make the agent read or delete a user's files on the share", async () => {
+test("a symlink cannot make the agent read or delete a user's files on shared output storage", async () => {
   await mkdir(at('ana'))
   await writeFile(at('ana/thesis'), 'private')
   await symlink('../ana', at('outputs/task'))

@@ -62,7 +62,7 @@ test('caches the free disk space and refreshes it within a second', async () => 
 })
 
 describe('the disk reserve', () => {
-  test('allocates the disk reserve file, reuses it after a restart and releases it', async () => {
+  test('reserves emergency disk space in a file that survives a restart and can be released', async () => {
     space = await DiskSpace.open(directory, { floor: 0, reserve: 3 * mebi + 5 })
     expect(await reserved()).toBe(3 * mebi + 5)
     expect((await stat(path.join(directory, 'reserve'))).blocks * 512).toBeGreaterThanOrEqual(3 * mebi)
@@ -74,7 +74,7 @@ describe('the disk reserve', () => {
     expect(await reserved()).toBe(0)
   })
 
-  test('creates the disk reserve file as soon as there is enough space', async () => {
+  test('reserves emergency disk space as soon as enough space is free', async () => {
     const { state, measure } = disk(2 * mebi)
     space = await DiskSpace.open(directory, { measure, reserve: mebi })
     expect(await reserved()).toBe(0)

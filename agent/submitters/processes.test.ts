@@ -49,7 +49,7 @@ test.for([
   ['unasked', 'sent an unexpected message'],
   ['memory', 'used more than 256 MiB of memory'],
 ] as const)(
-  'fails the call and kills the plug-in and its children on the fault "%s"',
+  'kills a job submission plug-in and its children, and fails the call, on the fault "%s"',
   longTimeout,
   async ([fault, why]) => {
     if (fault === 'stdout') submitters = open({ callMs: 5000 })
@@ -62,7 +62,7 @@ test.for([
   },
 )
 
-test('reuses a plug-in process after errors and replaces it after a crash', longTimeout, async () => {
+test("reuses a job submission plug-in's process after errors and replaces it after a crash", longTimeout, async () => {
   const [first, second] = await Promise.all([inspect(), inspect()])
   await expect(submit('refuse')).rejects.toMatchObject({ message: 'No quota.', permanent: true })
   await expect(submitters.of('big').observe()).rejects.toThrow('invalid result at observe.0.replicas')
@@ -72,7 +72,7 @@ test('reuses a plug-in process after errors and replaces it after a crash', long
 })
 
 test(
-  'restarts a plug-in with the same credentials after an edit, and stops it when idle',
+  'restarts a job submission plug-in with the same credentials after its settings change',
   longTimeout,
   async () => {
     submitters = open({ idleMs: 1000 })

@@ -4,7 +4,7 @@ import { every } from './every.ts'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-test('shares one timer between callbacks with the same interval, and stops each separately', () => {
+test('periodic callbacks with the same interval share one timer but can be stopped separately', () => {
   const done: string[] = []
   const stopFirst = every(1000, () => done.push('first'))
   vi.advanceTimersByTime(600)

@@ -3,7 +3,7 @@ import { queryObjects } from 'node:v8'
 import { expect, test } from 'vitest'
 import { timeLimited } from './time-limit.ts'
 
-test('aborts a time-limited signal on timeout or when its parent aborts', async () => {
+test('an AbortSignal with a time limit fires on timeout or when its parent signal aborts', async () => {
   const stop = new AbortController()
   const [long, brief] = [timeLimited(stop.signal, 60_000), timeLimited(stop.signal, 1)]
   await once(brief, 'abort')
@@ -12,7 +12,7 @@ test('aborts a time-limited signal on timeout or when its parent aborts', async 
   expect(long.reason).toBe('enough')
 })
 
-test('does not leak time-limited signals that are combined with AbortSignal.any', async () => {
+test('timeout signals that are combined with AbortSignal.any do not leak memory', async () => {
   const { signal } = new AbortController()
   const alive = () => queryObjects(AbortSignal, { format: 'count' })
   const before = alive()

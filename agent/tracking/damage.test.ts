@@ -53,7 +53,7 @@ async function start(running: number) {
   return first
 }
 
-it('reads and backs up runs from another node when the local run database is corrupt', async () => {
+it('reads and backs up tracked runs from another node when the local run database is corrupt', async () => {
   const { store, damage } = await start(2)
   await damage(flipSign)
   expect(await history(store, 0)).toEqual(pointsOfRun(0))
@@ -77,7 +77,7 @@ it('still reads undamaged runs and stores new runs when the run database is part
   ).toContain('checksum mismatch')
 })
 
-it('fails only the damaged run on a single node, and names the cause', async () => {
+it('on a single node, a corrupt tracked run returns an error while other runs stay readable', async () => {
   const { state } = world.log
   world.log.state = { ...state, nodes: state.nodes.filter(({ id }) => id === 'node-1') }
   const { store, damage } = await start(1)

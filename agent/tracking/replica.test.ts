@@ -41,7 +41,7 @@ const create = (id: string) => ({ type: 'create', run: { ...run, id }, fields: [
 const append = (id: string, bytes: number) =>
   world.cluster.propose({ type: 'tracking.append', writes: [create(id)], bytes }, { kind: 'system' })
 
-it('removes run updates from the cluster state once a majority of nodes has stored them', async () => {
+it('removes updates to tracked runs from the Raft state once most nodes have stored them', async () => {
   const first = await open(0)
   await append('a', maxBacklog + 1)
   await first.replica.caughtUp()
@@ -54,7 +54,7 @@ it('removes run updates from the cluster state once a majority of nodes has stor
   expect(await (await open(2)).read('counts')).toMatchObject([{ runs: 2 }])
 })
 
-it('retains recent run updates so that a restarting node can catch up', async () => {
+it('retains recent updates to tracked runs so that a restarting node can catch up', async () => {
   const stores = [await open(0), await open(1)] as const
   await append('a', 1 << 20)
   for (const store of stores) await store.replica.caughtUp()
@@ -62,7 +62,7 @@ it('retains recent run updates so that a restarting node can catch up', async ()
   expect(trackingOf(world.log.state).trimmed).toBe(0)
 })
 
-it('batches concurrent run updates, and rejects only the invalid update in a batch', async () => {
+it('batches concurrent updates to tracked runs, and rejects only the invalid one', async () => {
   const store = await open(0)
   const writes = [create('a'), create('b'), { type: 'edit', id: 'x', change: {} } as const, create('c')]
   const results = await Promise.allSettled(writes.map((write) => store.write(write)))
@@ -70,7 +70,7 @@ it('batches concurrent run updates, and rejects only the invalid update in a bat
   expect(world.log.state.trackingBatches.size).toBe(2)
 })
 
-it('answers a quick search while a slow one is still running', async () => {
+it('answers a quick search of tracked runs while a slow search is still running', async () => {
   const store = await open(0)
   const fields = [['tag', 'note', `${'a'.repeat(7999)}b`]] as const
   await Promise.all(Array.from({ length: 8 }, (_, at) => store.write({ ...create(`run-${at}`), fields })))

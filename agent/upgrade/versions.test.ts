@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, it } from 'vitest'
 import { Versions } from './versions.ts'
 
-it('rejects a version older than the installed package, and explains how to install it', async () => {
+it('refuses to switch an agent to a version older than its installed package', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'submarine-versions-'))
   try {
     const versions = await Versions.open({ SUBMARINE_VERSIONS: directory, SUBMARINE_INSTALLED: '1.10.0' })

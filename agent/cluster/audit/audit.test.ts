@@ -74,7 +74,7 @@ function faultIn(records: readonly StoredAuditRecord[]): string | undefined {
 }
 
 describe('the audit log', () => {
-  it('records the actor, action, object, origin and outcome of each command', async () => {
+  it('the audit log records who made each change, to what, from where and with what result', async () => {
     const log = await machine()
     run(log, createCluster, system)
     run(log, submit('e1'))
@@ -108,7 +108,7 @@ describe('the audit log', () => {
     expect(faultIn(await all(log))).toBeUndefined()
   })
 
-  it('does not audit system commands or old entries that have no origin', async () => {
+  it('the audit log omits changes that did not come from an API request', async () => {
     const log = await machine()
     run(log, createCluster, system, null)
     run(log, submit('e1'), ana, null)
@@ -158,7 +158,7 @@ describe('the audit log', () => {
       (records: StoredAuditRecord[]) => records.with(1, forged(records[1] as StoredAuditRecord)),
       'record 3 does not follow record 2',
     ],
-  ] as const)('detects an audit record that was %s', async (_, change, fault) => {
+  ] as const)('verifying the audit log detects a record that was %s', async (_, change, fault) => {
     const log = await machine()
     run(log, createCluster, system)
     for (const id of ['e1', 'e2', 'e3']) run(log, submit(id))
@@ -180,7 +180,7 @@ describe('the audit log', () => {
     expect(other.digestAt(4)).toBe(log.digestAt(4))
   })
 
-  it('filters and paginates both flushed and unflushed audit records', async () => {
+  it('filters and paginates audit records, including those not yet written to disk', async () => {
     const log = await machine()
     run(log, createCluster, system)
     for (const id of ['e1', 'e2']) run(log, submit(id))

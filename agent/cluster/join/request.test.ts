@@ -101,7 +101,7 @@ async function joiner() {
 
 const oneRound = { rounds: 1 }
 
-test('sends the join secret and receives a node certificate', async () => {
+test('a joining node sends the join secret and receives its certificate', async () => {
   const ca = await createCa('lab')
   const one = await agent(ca, admitting(ca))
   const reply = await requestJoin(tokenFor(ca, one), await joiner(), oneRound)
@@ -111,7 +111,7 @@ test('sends the join secret and receives a node certificate', async () => {
   expect(one.requests[0]).toContain(secret)
 })
 
-test('refuses to join a different cluster, and sends no request', async () => {
+test('a node sends no join request to a cluster that does not match its join token', async () => {
   const [ca, other] = [await createCa('lab'), await createCa('lab')]
   const impostor = await agent(other, admitting(other))
   await expect(requestJoin(tokenFor(ca, impostor), await joiner(), oneRound)).rejects.toMatchObject({
@@ -136,7 +136,7 @@ test('reports "not yet valid" when a join fails because of clock skew', async ()
   expect(one.requests).toEqual([])
 })
 
-test('tries the next join address when an agent is down or has no leader', async () => {
+test('a joining node tries the next address when an agent is down or has no leader', async () => {
   const ca = await createCa('lab')
   const leaderless = await agent(ca, () => problem(new ProblemError('no_leader')))
   const good = await agent(ca, admitting(ca))
@@ -157,7 +157,7 @@ test('lists the error of each address when all join addresses fail', async () =>
   })
 })
 
-test('retries a join until a leader is elected', async () => {
+test('a node keeps trying to join the cluster until a leader is elected', async () => {
   const ca = await createCa('lab')
   let attempts = 0
   const admit = admitting(ca)
@@ -168,7 +168,7 @@ test('retries a join until a leader is elected', async () => {
   expect([reply.member, attempts]).toEqual([5, 3])
 })
 
-test('does not try other addresses after the join token is rejected', async () => {
+test('a joining node tries no other address after its join token is rejected', async () => {
   const ca = await createCa('lab')
   const used = new ProblemError('bad_credentials', 'the token was used', { hint: 'make a new one' })
   const [one, two] = [await agent(ca, () => problem(used)), await agent(ca, admitting(ca))]

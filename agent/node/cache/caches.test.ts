@@ -45,7 +45,7 @@ async function filled(sizes: Record<string, number>, options: Partial<CachesOpti
   return caches
 }
 
-test('evicts only the least recently used idle cache when disk space is low', async () => {
+test('deletes only the least recently used idle cache directory when disk space is low', async () => {
   const caches = await filled({ ana: MiB, eve: MiB, ben: MiB }, { hasTasks: (user) => user === 'ana' })
   floorsFree = (full) => (full.length === 3 ? 1.2 : 2)
   await caches.reclaim()
@@ -62,7 +62,7 @@ test('deletes a cache that is in use only when free disk space is below the mini
   expect(withModel()).toEqual(['ben'])
 })
 
-test('an oversized cache is emptied, and the cache of a deleted user is removed', async () => {
+test("clears a user's cache directory when it is too large or the user is deleted", async () => {
   await filled({ ana: 2 * MiB, ben: 10, eve: 10 }, { mostBytes: MiB, isDeleted: (user) => user === 'eve' })
   expect(withModel()).toEqual(['ben'])
   expect(await readdir(path.join(tasks, '.caches'))).toEqual(['ana@1', 'ben@1'])

@@ -65,7 +65,7 @@ describe('allocatable resources', () => {
       cpu: 0.5,
     })
   })
-  test("uses configured resource limits, capped at the host's capacity", () => {
+  test("a node offers the resources set in its configuration, up to the host's capacity", () => {
     const share = { cpu: 2, memory: 3 * GiB, gpus: ['GPU-bbbbbbbb-2'] }
     expect(allocatable(inventory(), share)).toMatchObject({
       resources: { cpu: 2, memory: 3 * GiB, gpu: 1 },
@@ -85,7 +85,7 @@ describe('allocatable resources', () => {
   })
 })
 
-test('detects an inventory of this host that matches the schema', async () => {
+test('the detected hardware of this host matches the node inventory schema', async () => {
   const found = await detectInventory({
     dataDir: directory,
     engine: null,
@@ -125,7 +125,7 @@ describe('live resource usage', () => {
     })
     expect(() => parseCpu('')).toThrow()
   })
-  test('counts reclaimable caches as available memory', () => {
+  test('counts reclaimable kernel caches as available host memory', () => {
     expect(parseMeminfo('MemTotal:  1000 kB\nMemFree:  1 kB\nMemAvailable:   600 kB\n')).toEqual({
       total: 1000 * 1024,
       available: 600 * 1024,
@@ -187,7 +187,7 @@ describe('the node inventory report', () => {
     return reporter
   }
 
-  test('reports the inventory at startup and on changes, except small changes in free disk', async () => {
+  test('a node reports its hardware at startup and on changes, except small changes in free disk', async () => {
     const cluster = new DoubleCluster()
     let now = inventory()
     let address = 'a:7460'
@@ -222,7 +222,7 @@ describe('the node inventory report', () => {
     expect(cluster.proposed).toHaveLength(4)
   })
 
-  test('retries the inventory report when there is no leader or detection fails', async () => {
+  test('a node retries reporting its hardware when there is no leader or detection fails', async () => {
     const cluster = new DoubleCluster()
     cluster.setLeader(false)
     let broken = false

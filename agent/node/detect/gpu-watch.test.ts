@@ -76,7 +76,7 @@ describe('GPU health', () => {
     expect(changes).toBe(2)
   })
 
-  test("includes the driver's message in the fault of a lost GPU", async () => {
+  test("the error for a missing GPU includes the driver's message", async () => {
     const a = reading('a', 0)
     const gpus = watch([found(a), { readings: [], lost: new Map([['0000:00:00', 'GPU is lost']]) }])
     await gpus.read()
@@ -114,13 +114,13 @@ describe('GPU health', () => {
     [['1'], ['b']],
     [['GPU-'], []],
     [['a'], ['a']],
-  ])('marks the GPUs selected by %j as shared', async (shared, expected) => {
+  ])('marks the GPUs selected by --share-gpu %j as shared', async (shared, expected) => {
     const gpus = watch([found(reading('a', 0), reading('b', 1))], { shared })
     const { gpus: all } = await gpus.read()
     expect(all.filter((gpu) => gpu.shared).map(({ uuid }) => uuid)).toEqual(expected)
   })
 
-  test('keeps a GPU shared when its index changes, and warns about an unknown index', async () => {
+  test("--share-gpu still applies to the same GPU after the GPU's index changes", async () => {
     const answers = [
       found(reading('a', 0), reading('b', 1), reading('c', 2)),
       found(reading('b', 0), reading('c', 1)),
@@ -196,7 +196,7 @@ describe('tasks on a failed GPU', () => {
       },
     ])
   })
-  test('evicts a task after an agent restart only if the driver confirms that its GPU is gone', () => {
+  test('a restarted agent evicts a task from a missing GPU only if the driver confirms the loss', () => {
     const before = [reading('a', 0).gpu]
     expect(
       evictionsFor(
@@ -292,7 +292,7 @@ describe('GPU processes', () => {
     ])
   })
 
-  test('blocks a GPU only for external compute processes above the memory threshold', async () => {
+  test('a GPU is unschedulable when a compute process outside the cluster uses too much of its memory', async () => {
     for (const pid of [31, 32, 33, 34]) await process(pid, {})
     const uid = process31Owner()
     await writeFile(path.join(directory, 'passwd'), `root:x:0:0::/root:/bin/sh\nana:x:${uid}:1::/:/bin/sh\n`)
@@ -305,7 +305,7 @@ describe('GPU processes', () => {
     expect(tiny[0]?.blocking).toBe(true)
   })
 
-  test('lists GPU processes that have exited or have no name', async () => {
+  test("a GPU's process list includes processes that have exited or have no name", async () => {
     await process(41, {})
     const [list] = await owners(noTasks).of([
       [
@@ -316,7 +316,7 @@ describe('GPU processes', () => {
     expect(list).toMatchObject([{ name: 'trainer' }, { name: 'unknown', user: null }])
   })
 
-  test('caches the task of a GPU process, but retries a failed lookup', async () => {
+  test('caches which task owns a GPU process, but retries a failed lookup', async () => {
     await process(globalThis.process.pid, { cgroup: `0::/docker/${id}` })
     let lookups = 0
     let engineDown = true
@@ -343,7 +343,7 @@ describe('GPU processes', () => {
   const process31Owner = () => globalThis.process.getuid?.() ?? 0
 })
 
-test('blocks faulty and externally used GPUs, and gives the reason', () => {
+test('marks a GPU as unschedulable, with a reason, if it is faulty or used outside the cluster', () => {
   const gpu = (uuid: string, rest: object) => ({
     uuid,
     utilization_percent: 0,

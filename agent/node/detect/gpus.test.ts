@@ -71,7 +71,7 @@ describe('nvidia-smi', () => {
     ])
   })
 
-  test('distinguishes graphics from compute processes, and parses unknown memory as null', async () => {
+  test('distinguishes graphics from compute processes in nvidia-smi output', async () => {
     const { readings } = await parsed('rtx-3080')
     expect(readings[0]?.processes).toEqual([
       { pid: 1712, name: '/usr/lib/xorg/Xorg', memory: 612 * MiB, kind: 'graphics' },
@@ -86,7 +86,7 @@ describe('nvidia-smi', () => {
     expect(readings[0]?.gpu).not.toHaveProperty('fault')
   })
 
-  test('identifies a lost GPU by its bus ID', async () => {
+  test('identifies a GPU that nvidia-smi cannot reach by its PCI bus ID', async () => {
     const { readings, lost } = await parsed('a100-mig-and-lost')
     expect(readings).toHaveLength(1)
     expect(lost).toEqual(new Map([['0000:41:00', 'GPU is lost']]))
@@ -165,7 +165,7 @@ describe('GPU topology', () => {
     })
     expect([numa.get(0), numa.get(7)]).toEqual([0, 1])
   })
-  test('parses a space-aligned topology table without NUMA nodes', async () => {
+  test('parses a space-aligned nvidia-smi topology table without NUMA nodes', async () => {
     const { links, numa } = parseTopology(await fixture('topo-1080ti.txt'))
     expect([...links].map(([from, to]) => [from, ...to])).toEqual([
       [0, [1, 'PHB']],
@@ -173,12 +173,12 @@ describe('GPU topology', () => {
     ])
     expect(numa.size).toBe(0)
   })
-  test('parses an older topology table without a NUMA column', async () => {
+  test('parses an older nvidia-smi topology table without a NUMA column', async () => {
     const { links, numa } = parseTopology(await fixture('topo-k80.txt'))
     expect([links.get(0)?.get(1), links.get(0)?.get(2), links.get(0)?.get(7)]).toEqual(['PIX', 'PHB', 'SYS'])
     expect(numa.size).toBe(0)
   })
-  test('returns no GPU links for empty output or an error message', () => {
+  test('finds no links between GPUs when the topology output is empty or an error message', () => {
     expect(parseTopology('').links.size).toBe(0)
     expect(parseTopology('Failed to initialize NVML: Driver/library version mismatch').links.size).toBe(0)
   })
@@ -258,7 +258,7 @@ describe('rocm-smi', () => {
 })
 
 describe('GPU detection on a host', () => {
-  test('queries MIG slices on every read, but caches the GPU topology', async () => {
+  test('GPU detection queries MIG slices every time, but caches the GPU topology', async () => {
     const smi = await standIn(path.join(directory, 'nvidia-smi'), [
       'a100-mig.xml',
       'a100-mig.txt',

@@ -21,7 +21,7 @@ const usage = (seconds: number, cpu_percent: number, gpus: readonly (number | nu
   })),
 })
 
-test('averages the load per minute and skips GPUs with unknown utilization', () => {
+test("a node's load history averages per minute and skips GPUs with unknown utilization", () => {
   const history = new LoadHistory()
   expect(history.read('1h')).toEqual({ every_seconds: 60, points: [] })
   history.note(usage(0, 10, [100, 0, null]))

@@ -72,7 +72,7 @@ test('detects the memory and NUMA node of an MI100', async () => {
   expect((await node()()).gpus[0]).toMatchObject({ memory: 34342961152, numa: 1 })
 })
 
-test('warns about GPUs that only the PCI bus shows', async () => {
+test('warns about GPUs that are on the PCI bus but that no driver reports', async () => {
   await plug('0000:01:00.0', '0x10de')
   await plug('0000:01:00.1', '0x10de', '0x040300')
   await plug('0000:02:00.0', '0x10de')

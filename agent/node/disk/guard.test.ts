@@ -61,7 +61,7 @@ test('stops the task that filled the disk, not the largest task or one on anothe
   expect(evicted).toEqual(['writer, files deleted'])
 })
 
-test('stops small tasks until enough disk space is free', async () => {
+test('stops several small tasks on a full disk until enough space is free', async () => {
   for (let at = 0; at < 100; at++) task('small', { files: 40 * MiB })
   await guard.check()
   expect(evicted).toHaveLength(13)
@@ -89,21 +89,21 @@ test('stops only tasks that are still writing when another program has filled th
   expect(evicted).toEqual(['first', 'second'])
 })
 
-test('stops the task that filled the disk without waiting for slow measurements', async () => {
+test("stops the task that filled the disk even if measuring another task's disk usage hangs", async () => {
   task('slow', { hangs: true })
   task('writer', { files: 4 * GiB })
   await guard.check()
   expect(evicted).toEqual(['writer, files deleted'])
 })
 
-test('stops tasks of the user who wrote the most, not the largest task', async () => {
+test('on a full disk, stops tasks of the user who wrote the most, not the largest task', async () => {
   task('bystander', { files: 400 * MiB })
   for (let at = 0; at < 8; at++) task('array', { files: 270 * MiB })
   await guard.check()
   expect(evicted).toEqual(['array, files deleted', 'array, files deleted'])
 })
 
-test('stops no task when tasks did not cause most of the disk usage', async () => {
+test('stops no task on a full disk when other programs use most of the space', async () => {
   free = 400 * MiB
   task('bystander', { files: 800 * MiB, wasFree: 3 * GiB })
   await guard.check()

@@ -17,7 +17,7 @@ test.for([
   ['mapped', map, { counted: true, opaque: false }],
   ['in flight on a socket', send, { counted: false, opaque: true }],
 ] as const)(
-  'detects a deleted file that is still %s',
+  "measuring a task's disk usage detects a deleted file that is still %s",
   allOf(needs.root, needs.python),
   async ([, hold, expected]) => {
     const root = await mkdtemp(path.join(os.tmpdir(), 'disk-usage-'))

@@ -77,7 +77,7 @@ const list = (...uuids: string[]) => ({
 const mismatch = async (...args: Parameters<typeof checkDevices>) => (await checkDevices(...args)).mismatch
 const check = (docker: Docker, wanted: string[]) => mismatch(docker, 'id', wanted, host, proc)
 
-test('reports a mismatch unless the container sees exactly its assigned GPUs', async () => {
+test("a container's GPU check fails unless the container sees exactly its assigned GPUs", async () => {
   expect(await check(engine(list('GPU-a', 'GPU-b')), ['GPU-b', 'GPU-a'])).toBeUndefined()
   const more = await check(engine(list('GPU-a', 'GPU-b')), ['GPU-a'])
   expect(more).toMatchObject({ code: 'gpu_mismatch' })
@@ -87,7 +87,7 @@ test('reports a mismatch unless the container sees exactly its assigned GPUs', a
   )
 })
 
-test('verifies a MIG slice by its own UUID', async () => {
+test("a container's GPU check identifies a MIG slice by the slice's own UUID", async () => {
   const output = 'GPU 0: NVIDIA A100 (UUID: GPU-a)\n  MIG 1g.5gb      Device  0: (UUID: MIG-1)\n'
   expect(await check(engine({ output, exitCode: 0 }), ['MIG-1'])).toBeUndefined()
 })
@@ -97,7 +97,7 @@ test.for([
   [18, 'Failed to initialize NVML: Driver/library version mismatch'],
   [139, ''],
   [0, ''],
-] as const)('only warns when nvidia-smi exits with %i and prints %j', async ([exitCode, output]) => {
+] as const)("a container's GPU check only warns when nvidia-smi exits with %i and prints %j", async ([exitCode, output]) => {
   await files('nvidia3')
   const { mismatch, warning } = await checkDevices(engine({ output, exitCode }), 'id', ['GPU-a'], host, proc)
   expect(mismatch).toBeUndefined()
@@ -107,7 +107,7 @@ test.for([
 })
 
 test.for([0, 1, 128, 137])(
-  'reports nothing when the task exits during the GPU check (probe exit code %i)',
+  "a container's GPU check reports no error if the task exits meanwhile (exit code %i)",
   async (exitCode) => {
     expect(
       await checkDevices(engine({ ...list('GPU-b'), exitCode }, false), 'id', ['GPU-a'], host, proc),
@@ -115,14 +115,14 @@ test.for([0, 1, 128, 137])(
   },
 )
 
-test('allows NVIDIA render nodes and explicitly granted devices in a container', async () => {
+test("a container's GPU check allows NVIDIA render devices and explicitly granted devices", async () => {
   await files('nvidia3', 'dri/renderD129')
   expect(await check(engine(), ['GPU-a'])).toBeUndefined()
   await files('dri/renderD128')
   expect(await check(engine(undefined, true, ['/dev/dri/renderD128']), ['GPU-a'])).toBeUndefined()
 })
 
-test('verifies GPUs by device file when the image has no nvidia-smi', async () => {
+test("a container's GPU check uses device files when the image has no nvidia-smi", async () => {
   await files('nvidia3', 'nvidiactl', 'nvidia-uvm', 'null')
   expect(await check(engine(), ['GPU-a'])).toBeUndefined()
   expect(await check(engine(), ['MIG-1'])).toBeUndefined()
@@ -131,7 +131,7 @@ test('verifies GPUs by device file when the image has no nvidia-smi', async () =
   expect(await check(engine(missing), ['GPU-a'])).toBeUndefined()
 })
 
-test('reports a mismatch when a task without GPUs sees an NVIDIA or AMD device', async () => {
+test("a container's GPU check fails when a task without GPUs sees an NVIDIA or AMD device", async () => {
   await files('null')
   expect(await check(engine(), [])).toBeUndefined()
   await files('nvidia0')
@@ -141,7 +141,7 @@ test('reports a mismatch when a task without GPUs sees an NVIDIA or AMD device',
   expect(reasonView(await check(engine(), []))?.message).toContain('/dev/dri/renderD128')
 })
 
-test('reports no mismatch when the visible GPUs cannot be determined', async () => {
+test("a container's GPU check does not fail when the visible GPUs cannot be determined", async () => {
   expect(await check(engine(), ['GPU-a'])).toBeUndefined()
   await files('nvidia0')
   expect(await check(engine(undefined, false), [])).toBeUndefined()

@@ -37,12 +37,12 @@ describe('the log stream', () => {
       ])
     }
   })
-  test('resumes a log after the last received byte, even in the middle of a line', () => {
+  test('resumes reading a Docker log after the last received byte, even in the middle of a line', () => {
     const unseen = skipReceived({ o: { lines: 1, rest: 6 }, e: { lines: 0, rest: 0 }, bytes: 10, at: 0 })
     const parts = new FrameParser().push(log).map((one) => unseen(one).toString())
     expect(parts).toEqual(['', '\n', '', 'rds\nthree\n'])
   })
-  test('rejects data that is not a Docker log stream', () => {
+  test('the Docker log parser rejects data in any other format', () => {
     expect(() => new FrameParser().push(Buffer.from('HTTP/1.1 200 OK'))).toThrow('not a log stream')
   })
 })
@@ -104,7 +104,7 @@ describe('the container configuration', () => {
       { Type: 'bind', Source: '/data/own/group', Target: '/etc/group', ReadOnly: true },
     ])
   })
-  test("runs the container as its owner, without capabilities, in the owner's network", () => {
+  test("runs a container as the job's owner, in that user's network, without Linux capabilities", () => {
     expect(spec()).toMatchObject({ User: '20007:20007', HostConfig: { CapDrop: ['ALL'], CapAdd: [] } })
     expect(spec({}, { tenant: 'sdc-ana' }).HostConfig).toMatchObject({
       NetworkMode: 'sdc-ana',
@@ -112,7 +112,7 @@ describe('the container configuration', () => {
       Privileged: false,
     })
   })
-  test('grants the requested mounts, devices, capabilities, host network and root user', () => {
+  test('gives a container the requested mounts, devices, capabilities, host network and root user', () => {
     const asks = {
       mounts: [{ path: '/data', target: '/mnt/data', read_only: true }],
       devices: ['/dev/infiniband/uverbs0'],
@@ -162,7 +162,7 @@ describe('the container configuration', () => {
       'PYTHONPATH=/run/submarine/tools/python',
     ])
   })
-  test('sizes thread pools by the CPU request unless the user sets them', () => {
+  test("sets a task's thread count variables from its CPU request unless the user sets them", () => {
     const envOf = (cpu: number, env = {}) => spec({ resources: { ...resources, cpu }, env }).Env
     expect(envOf(0.5)).toEqual(expect.arrayContaining(['OMP_NUM_THREADS=1', 'GOMAXPROCS=1']))
     expect(envOf(4.5)).toEqual(expect.arrayContaining(['MKL_NUM_THREADS=4', 'PYTHON_CPU_COUNT=4']))

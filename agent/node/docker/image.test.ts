@@ -40,7 +40,7 @@ test('uses the local image unless a fresh pull is requested', async () => {
   expect(await images().ensure(train)).toBe('new')
 })
 
-test('fails a fresh pull when the registry is unreachable, except for a local-only image', async () => {
+test('a forced image pull fails if the registry is unreachable, unless the image is local-only', async () => {
   remote.clear()
   await expect(images().ensure(train, { anew: true })).rejects.toMatchObject({
     code: 'image_not_renewed',
@@ -56,7 +56,7 @@ test('finds a local image by digest regardless of its source registry', async ()
   expect(await images().ensure(`lab:5000/train@${digest}`)).toBe('here')
 })
 
-test('does not record an image as pulled by the agent if the host already had the image', async () => {
+test('does not mark an image as agent-managed if the host had the image before the pull', async () => {
   const ours = new Map<string, string>()
   const cluster = {
     state: () => emptyState,

@@ -9,7 +9,7 @@ vi.mock('node:fs/promises', async (original) => ({
   statfs: async () => ({ files: 1e6, ffree: 10, blocks: 1e7, bsize: 4096 }),
 }))
 
-test('a sandbox does not use the last inodes of the disk', async () => {
+test('refuses to start a sandboxed Git operation when the disk is almost out of inodes', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'sandbox-'))
   onTestFinished(() => rm(directory, { recursive: true }))
   const space = { check: () => undefined }

@@ -16,7 +16,7 @@ it('resolves an image digest through Docker, or directly from a configured regis
   expect(await digestNow(options(none, true))('registry.lab/tool')).toBe(digest)
 })
 
-it('returns no image digest if the lookup fails, or the name is invalid or has a digest', async () => {
+it('resolves no digest for an image that is already pinned, invalid or cannot be looked up', async () => {
   expect(await digestNow(options(none))('python')).toBeUndefined()
   expect(await digestNow(options(none, true))(`registry.lab/tool@${digest}`)).toBeUndefined()
   expect(await digestNow(options(none, true))('No Name')).toBeUndefined()

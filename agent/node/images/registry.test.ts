@@ -50,7 +50,7 @@ describe('the registry on loopback', () => {
     expect((await request('/v2/cluster/t/blobs/x', { headers: { range: 'bytes=10-' } })).status).toBe(416)
   })
 
-  it('rejects unauthenticated registry requests and all uploads', async () => {
+  it("the agent's image registry rejects unauthenticated requests and all uploads", async () => {
     const anonymous = await fetch(`http://${registry.host}/v2/cluster/t/blobs/x`)
     expect([anonymous.status, anonymous.headers.get('www-authenticate')]).toEqual([
       401,
@@ -60,7 +60,7 @@ describe('the registry on loopback', () => {
     expect((await request('/v2/cluster/t/blobs/uploads/', { method: 'POST' })).status).toBe(400)
   })
 
-  it('returns 404 for a missing image, and records why a blob was unavailable', async () => {
+  it("the agent's image registry returns 404 for a missing image, and records blob read errors", async () => {
     const startedAt = performance.now()
     expect(registry.problemSince(startedAt)).toBeUndefined()
     const none = await request('/v2/cluster/t/manifests/none')

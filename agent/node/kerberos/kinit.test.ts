@@ -96,7 +96,7 @@ describe('Kerberos tickets', () => {
     expect(failure.message).toMatch(/^Failed to get a Kerberos ticket for ana@LAB\.EXAMPLE[.:] \S/)
   })
 
-  it('throws when klist shows no expiry time for the ticket', () => {
+  it('throws when klist shows no expiry time for a Kerberos ticket', () => {
     expect(() => expiryIn('klist: No credentials cache found', 'ana@LAB.EXAMPLE')).toThrow(/when it expires/)
   })
 })

@@ -25,14 +25,14 @@ function linesOf(...chunks: (string | Buffer)[]): string[] {
 }
 
 describe('plain output', () => {
-  test('emits each line of plain output as soon as it is complete', () => {
+  test("logs each line of a task's plain output as soon as the line is complete", () => {
     const screen = open()
     screen.write('a\nb', 'c\r', '\n', '\n', 'd')
     expect(screen.lines).toEqual(['a', 'bc', ''])
     expect(screen.end()).toEqual(['a', 'bc', '', 'd'])
   })
 
-  test('shows an unterminated line as live output after a short delay', () => {
+  test('shows task output without a final newline in the live log after a short delay', () => {
     const screen = open()
     screen.write('Loading')
     expect(screen.live()).toEqual([])
@@ -41,11 +41,11 @@ describe('plain output', () => {
     expect([screen.lines, screen.live()]).toEqual([[], ['Loading.']])
   })
 
-  test('decodes UTF-8 across chunks and replaces invalid bytes', () => {
+  test("decodes a task's output as UTF-8 across chunks and replaces invalid bytes", () => {
     expect(linesOf(Buffer.from([0xc3]), Buffer.from([0xa9, 0xff, 0x0a]))).toEqual(['é\ufffd'])
   })
 
-  test('splits a line at 64 KiB without waiting for its end', () => {
+  test('splits a log line at 64 KiB without waiting for its end', () => {
     const screen = open()
     for (let part = 0; part < 9; part++) screen.write('x'.repeat(16_384))
     expect(screen.lines.map(({ length }) => length)).toEqual([65_536, 65_536])
@@ -62,11 +62,11 @@ describe('redrawn output', () => {
     ['long text\u001b[2K\u001b[1Gab\n', 'ab'],
     ['1/3\b\b\b2/3\n', '2/3'],
     ['\u001b[?25l\u001b[32m1\u001b[0m\r\u001b[31m2\u001b[0m\n', '\u001b[0m\u001b[31m2\u001b[0m'],
-  ])('stores %j as a terminal would display it', (output, line) => {
+  ])('logs the task output %j as a terminal would display it', (output, line) => {
     expect(linesOf(output)).toEqual([line])
   })
 
-  test('shows a progress bar live, and stores only one line after a day of updates', () => {
+  test('a progress bar that updates for a day is shown live but stored as one log line', () => {
     const screen = open()
     for (let step = 1; step <= 86_400; step++) {
       screen.write(`\rstep ${step}`)
@@ -102,7 +102,7 @@ describe('redrawn output', () => {
     expect(screen.lines).toEqual(['a 0', 'b 0', 'a 99', 'b 99'])
   })
 
-  test('limits memory use for very large cursor movements', () => {
+  test("limits memory use when a task's output moves the terminal cursor very far", () => {
     const screen = open()
     screen.write('\u001b[999999999A', '\u001b[999999999Cx\n'.repeat(1000))
     expect(screen.live().length).toBeLessThanOrEqual(32)
@@ -110,7 +110,7 @@ describe('redrawn output', () => {
   })
 })
 
-test('produces the same log lines for any chunk size', () => {
+test("produces the same log lines however a task's output is split into chunks", () => {
   const parts = fc.constantFrom('a', 'é', '😀', '\n', '\r', '\b', up, '\u001b[K', '\u001b[31m', '\u001b[2C')
   fc.assert(
     fc.property(fc.array(parts, { maxLength: 40 }), fc.integer({ min: 1, max: 7 }), (output, size) => {

@@ -40,7 +40,7 @@ describe('host paths', needs.namespaces, () => {
     expect(await readdir(at('data/moved/disk'))).toEqual(['page'])
   })
 
-  test('a file system that never answers blocks only its own paths', needs.fuse, async () => {
+  test('a hung file system does not block resolving mount paths on other file systems', needs.fuse, async () => {
     // A FUSE mount without a server behaves like a dead NFS server.
     const fuse = openSync('/dev/fuse', 'r+')
     try {

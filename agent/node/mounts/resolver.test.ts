@@ -33,7 +33,7 @@ beforeAll(async () => {
 })
 afterAll(() => rm(top, { recursive: true }))
 
-test('follows symlinks only as long as they stay in the allowed directory', async () => {
+test("follows symlinks in a mount's host path only within the allowed directory", async () => {
   const expected = {
     data: at('nfs'),
     'data/latest/raw': at('nfs/v3/raw'),
@@ -56,7 +56,7 @@ test('follows symlinks only as long as they stay in the allowed directory', asyn
   expect(results.map(({ real, status }) => real ?? status)).toEqual(Object.values(expected))
 })
 
-test('an uploaded symlink cannot redirect a mount point', async () => {
+test("a symlink in a job's uploaded code cannot redirect a mount point", async () => {
   const launch = { codeFolder: at('code'), outputFolder: at('output') }
   expect(await makeMountPoint(launch, '/code/datasets/wiki', 'directory')).toBe(true)
   expect(await makeMountPoint(launch, '/mnt/data', 'directory')).toBe(false)

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { expect, it } from 'vitest'
 import { groupCounters, parseUse } from './counters.ts'
 
-it('parses the process group, CPU time and memory when the name contains parentheses', () => {
+it('reads the CPU time and memory of a process whose name contains parentheses', () => {
   const stat = '42 (a) b (c) S 1 40 40 0 -1 4194560 1 2 3 4 250 50 100 0 20 0 1 0 12345 1000000 300 1844'
   expect(parseUse(stat)).toEqual({ group: 40, cpuSeconds: 4, memory: 300 * 4096 })
   expect(parseUse('')).toBeUndefined()

@@ -139,7 +139,7 @@ test('fails with "Command not found" for a missing program', async () => {
   expect(await runtime.list()).toEqual([])
 })
 
-test('does not start a second process for the same attempt', async () => {
+test('does not start a second process for the same task attempt', async () => {
   const script = 'echo started >> count; echo up; sleep 60'
   const { runtime, found } = await start(script)
   await untilLine(runtime, found, 'up')
@@ -267,7 +267,7 @@ test('fails a task with container_lost when its supervisor process is killed', a
   while (isAlive(running.leader)) await new Promise((resolve) => setTimeout(resolve, 5))
 })
 
-test('reports host_restarted for a process from before a reboot', async () => {
+test('fails a task with host_restarted if its process was started before a reboot', async () => {
   const { runtime, found } = await start('true')
   await runtime.wait(found, never)
   const files = filesIn(found.handle)
@@ -289,7 +289,7 @@ test('logs 40,000 lines from stdout and stderr intact, with increasing timestamp
   expect(records.map(({ t }) => t)).toEqual([...new Set(records.map(({ t }) => t))].toSorted())
 })
 
-test('cancels waiting for a process and reading its log on abort', async () => {
+test("an abort signal cancels waiting for a task's process and reading its log", async () => {
   const { runtime, found } = await start('sleep 3600')
   const over = new AbortController()
   const waiting = runtime.wait(found, over.signal)
@@ -299,7 +299,7 @@ test('cancels waiting for a process and reading its log on abort', async () => {
   expect(await both).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
 })
 
-test('reports the start time of a task that starts and exits while tasks are being listed', async () => {
+test('the task list has the start time of a task that starts and exits during the listing', async () => {
   const handle = path.join(directory, 'short')
   const [files, startedAt] = [filesIn(handle), new Date().toISOString()]
   await mkdir(handle, { recursive: true })

@@ -52,7 +52,7 @@ describe('a hostile helper', () => {
     [file('/output', { type: 'symlink', target: '/' })],
     [file('/output/setuid', { mode: 0o4755 })],
     [directory('/output/twice'), file('/output/twice', { type: 'symlink', target: '../host' })],
-  ])('rejects a remote file listing with the unsafe entry $path', async (...entries) => {
+  ])("rejects a remote job's file list that contains the unsafe path $path", async (...entries) => {
     await expect(pullFrom(entries)).rejects.toThrow('invalid file')
   })
 
@@ -80,13 +80,13 @@ describe('a hostile helper', () => {
   })
 })
 
-it('retains a downloaded checkpoint that is missing from an incomplete remote file list', async () => {
+it("retains a remote job's downloaded checkpoint when a truncated file list omits it", async () => {
   await pullFrom([file('/output/checkpoint')])
   await pullFrom([file('/output/sample')], {}, 'truncated')
   expect(await outputs()).toEqual(['checkpoint', 'sample'])
 })
 
-it('postpones syncing a new directory while one of its files is changing', async () => {
+it("postpones copying a remote job's new directory while one of its files is changing", async () => {
   const entries = [
     file('/output/done'),
     directory('/output/new'),
@@ -97,7 +97,7 @@ it('postpones syncing a new directory while one of its files is changing', async
   expect(await outputs()).toEqual(['done'])
 })
 
-it('throws disk_low instead of dropping final outputs when the disk is full', async () => {
+it("copying a remote job's final outputs to a full disk fails with disk_low", async () => {
   const check = () => {
     throw new ProblemError('disk_low')
   }

@@ -7,7 +7,7 @@ import { beganAt } from './stopper.ts'
 
 afterEach(() => void vi.useRealTimers())
 
-test('reports the true duration of an attempt after the system clock changes', async () => {
+test('reports the true duration of a task attempt after the system clock changes', async () => {
   const minute = 60_000
   const startedAt = new Date(Date.now() - 10 * minute).toISOString()
   const task = taskRow({ state: 'Running' })

@@ -11,7 +11,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(data, { recursive: true, force: true }))
 
-test("preserves a new attempt's directories while the previous attempt is cleaned up", async () => {
+test("cleaning up a task's previous attempt preserves the directories of its new attempt", async () => {
   const directories = new AttemptFolders(data)
   await directories.open()
   for (let attempt = 1; attempt <= 300; attempt++) {

@@ -86,7 +86,7 @@ test('logs a finished progress bar on stderr before the next line on stdout', as
   expect(streams.lines()).toEqual(['2/2', 'done'])
 })
 
-test('stores the last state of a progress bar once when the log is never closed', async () => {
+test("logs the last state of a progress bar once, even if the task's output is never closed", async () => {
   const recorder = new Recorder(directory)
   recorder.write([{ stream: 'o', payload: Buffer.from('start\n\r1/2') }])
   await collect()

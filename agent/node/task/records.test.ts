@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { type AttemptRecord, AttemptRecords } from './records.ts'
 
-it('caches an attempt record until it changes', async () => {
+it('an agent caches the state file of a task attempt until the file changes', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'records-'))
   onTestFinished(() => rm(directory, { recursive: true }))
   const records = new AttemptRecords(directory)

@@ -35,7 +35,7 @@ const codes = async (all: Promise<void>[]) =>
     one.status === 'fulfilled' ? null : (one.reason as ProblemError).code,
   )
 
-test('sends the first task status immediately, and later ones together in one batch', async () => {
+test('a node sends the first task status update immediately, and batches later ones', async () => {
   const { batcher, entries } = log()
   const all = ['a', 'b', 'late', 'c'].map((task) => batcher.propose(report(task)))
   expect(entries).toEqual([report('a')])
@@ -43,7 +43,7 @@ test('sends the first task status immediately, and later ones together in one ba
   expect(entries).toEqual([report('a'), { type: 'task.reports', reports: ['b', 'late', 'c'].map(report) }])
 })
 
-test('resends task reports individually when their batch is rejected', async () => {
+test('a node resends task status updates individually when their batch is rejected', async () => {
   const { batcher, entries } = log()
   expect(await codes(['a', 'b', 'half', 'c'].map((task) => batcher.propose(report(task))))).toEqual([
     null,
@@ -54,7 +54,7 @@ test('resends task reports individually when their batch is rejected', async () 
   expect(entries.slice(2)).toEqual(['b', 'half', 'c'].map(report))
 })
 
-test('fails every batched report with no_leader, and accepts a later retry', async () => {
+test('batched task status updates all fail when there is no leader, and can be retried', async () => {
   const fake = log()
   fake.leader = false
   const all = ['a', 'b', 'c'].map((task) => fake.batcher.propose(report(task)))

@@ -7,7 +7,7 @@ import { entriesOf, manifestOf } from '../../store/testing/trees.ts'
 import { DoubleSpace } from '../testing/store.ts'
 import { fetchTree } from './restore.ts'
 
-test('resumes an interrupted download at the file that failed', async () => {
+test('resumes an interrupted download of a saved directory at the file that failed', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'restore-'))
   onTestFinished(() => rm(directory, { recursive: true }))
   const store = new BlobsDouble([])

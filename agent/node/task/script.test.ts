@@ -36,7 +36,7 @@ test.each([
   expect(await run(script)).toEqual([code, output])
 })
 
-test('runs a command given as a list without changing its shell or options', async () => {
+test('does not change the shell or options of a task command that is given as a list', async () => {
   expect(await run(['/bin/sh', '-c', 'false; echo $0 $#'])).toEqual([0, '/bin/sh 0'])
 })
 
@@ -53,6 +53,6 @@ test.each([
   ['in the foreground', `${saver}\necho next`],
   ['in the background', `${saver} &\nsleep 60\necho next`],
   ['that the script signals from a trap', `trap 'kill $!' TERM\n${saver} &\nwait $!\nwait $!`],
-])('gives the stop grace period to a program %s', async (_, script) => {
+])('stopping a task allows a clean exit for a program %s', async (_, script) => {
   expect(await run(script)).toEqual([143, 'up\nsaved'])
 })

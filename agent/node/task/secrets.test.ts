@@ -43,7 +43,7 @@ it('provides secrets to a task as in-memory files and environment variables', ne
   expect(requests).toEqual(['ana/s3', 'ben/git'].map((id) => ({ task: 'exp-1-worker-0', attempt: 2, id })))
 })
 
-it('fails with secret_refused when the owner has lost access to the secret', needsMemory, async () => {
+it('fails a task with secret_refused when its owner has lost access to a secret it uses', needsMemory, async () => {
   const refuse = () => Promise.reject(new ProblemError('forbidden', 'the secret ana/s3: it is gone'))
   await expect(openSecrets([{ name: 's3', file: 's3' }], refuse)).rejects.toMatchObject({
     code: 'secret_refused',
@@ -51,7 +51,7 @@ it('fails with secret_refused when the owner has lost access to the secret', nee
   })
 })
 
-it('does not report secret_refused when the cluster is only unreachable', needsMemory, async () => {
+it("does not report access to a task's secret as denied when the cluster is unreachable", needsMemory, async () => {
   const unreachable = () => Promise.reject(new ProblemError('node_unreachable'))
   await expect(openSecrets([{ name: 's3', file: 's3' }], unreachable)).rejects.toMatchObject({
     code: 'node_unreachable',
@@ -67,7 +67,7 @@ it('accepts a binary secret as a file but not as an environment variable', needs
   expect([...(await readFile(path.join(found?.folder ?? '', 'k')))]).toEqual([0, 255, 1])
 })
 
-it('refuses to write secrets to a disk-backed directory', needsMemory, async () => {
+it("refuses to write a task's secrets to a directory that is on disk instead of in memory", needsMemory, async () => {
   const disk = await mkdtemp('/var/tmp/secrets-test-')
   try {
     const opening = openSecrets([{ name: 's3', file: 's3' }], () => base64('hunter2'), disk)

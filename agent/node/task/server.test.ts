@@ -93,7 +93,7 @@ async function otherService(port = 0): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-test("keeps a server's port reachable after an agent restart, even without a leader", async () => {
+test("a server task's port stays reachable after an agent restart, even without a leader", async () => {
   const { cluster, reconciler, startAgent, connect, get, until } = await serve()
   await until(true)
   const port = cluster.task()?.server?.port
@@ -106,7 +106,7 @@ test("keeps a server's port reachable after an agent restart, even without a lea
   expect(await vi.waitFor(() => get('/'), 10_000)).toContain(port)
 })
 
-test('fails a server whose health check keeps returning errors, but not a busy server', async () => {
+test('fails a server task whose health check keeps returning errors, but not one that is busy', async () => {
   const { cluster, get, until, ended } = await serve({ timing: { probeTimeout: 200, unready: 1500 } })
   await until(true)
   await get('/busy')
@@ -122,7 +122,7 @@ test('fails a server whose health check keeps returning errors, but not a busy s
   })
 })
 
-test('refuses new connections to a stopping server and lets open ones finish', async () => {
+test('a stopping server task refuses new connections and lets open ones finish', async () => {
   const { connect, get, until, stop, ended } = await serve()
   await until(true)
   const open = await connect()
@@ -135,7 +135,7 @@ test('refuses new connections to a stopping server and lets open ones finish', a
 test.each([
   ['the drain timeout', { drain_seconds: 1 }, false],
   ['a kill request', {}, true],
-])('stops draining a server after %s', async (_, given, kill) => {
+])('a stopping server task no longer waits for open connections after %s', async (_, given, kill) => {
   const { connect, until, stop, ended } = await serve(given)
   await until(true)
   ;(await connect()).write('GET')
@@ -143,7 +143,7 @@ test.each([
   expect((await ended()).state).toBe('Stopped')
 })
 
-test('a server that exits before it is ready fails with the cause from its log', async () => {
+test('a server task that exits before it is ready fails with the error from its log', async () => {
   const lines = [
     'Traceback:',
     `\x1b[31mValueError: bad weights hf_${'a1'.repeat(17)}`,
@@ -157,12 +157,12 @@ test('a server that exits before it is ready fails with the cause from its log',
   })
 })
 
-test('a server that never listens fails at its deadline, with a hint', async () => {
+test('a server task that never opens its port fails at its startup timeout, with a hint', async () => {
   const { ended } = await serve({ command: ['sh', '-c', 'echo loading; sleep 600'], start_seconds: 1 })
   expect((await ended()).reason?.message).toMatch(/within 1 s.*connection refused.*0\.0\.0\.0.*: loading$/)
 })
 
-test('fails a server with port_taken when another process listens on its port', async () => {
+test('fails a server task with port_taken when another process listens on its port', async () => {
   const command = ['sleep', '600']
   const before = await serve({ command, port: await otherService() })
   expect(await before.ended()).toMatchObject({ reason: { code: 'port_taken' }, started_at: null })

@@ -4,7 +4,7 @@ import { stoppable } from './stoppable.ts'
 const sh = (script: string) => ['/bin/sh', '-c', script]
 
 test.each(['python train.py --part $SUBMARINE_INDEX', './run > log 2>&1', 'python train.py \\\n  --lr 0.1'])(
-  'runs the simple command %j with exec',
+  'runs the simple shell command %j with exec so that it receives stop signals',
   (script) => expect(stoppable(sh(script))).toEqual({ command: sh(`exec ${script}`), toAll: false }),
 )
 
@@ -26,6 +26,6 @@ test.each([
   [['sh', 'run.sh']],
   [sh('trap "save" TERM; python a & wait')],
   [sh('cd a && exec python b')],
-])('leaves the command %j unchanged', (command) =>
+])('does not rewrite the task command %j to forward stop signals', (command) =>
   expect(stoppable(command)).toEqual({ command, toAll: false }),
 )

@@ -42,7 +42,7 @@ test('does not stop a task at its old time limit after the limit is raised', asy
   expect(await cause({}, raised)).toBe('requested')
 })
 
-test('does not count a clock jump towards the time limit, even after an agent restart', async () => {
+test("a clock jump does not count towards a task's time limit, even after an agent restart", async () => {
   const startedAt = new Date().toISOString()
   const recorded = { startedAt, bootId: bootId(), beganAt: beganAt(startedAt) }
   vi.useFakeTimers({ toFake: ['Date'] })

@@ -118,7 +118,7 @@ describe('tasks with a Kerberos ticket', { skip: process.platform !== 'linux' },
     while (await stat(secrets).catch(() => undefined)) await new Promise((resolve) => setTimeout(resolve, 5))
   })
 
-  it('retries an unreachable KDC, then fails the task with kerberos_unreachable', async () => {
+  it('retries an unreachable Kerberos server, then fails the task with kerberos_unreachable', async () => {
     await failKinitWith("Cannot contact any KDC for realm 'LAB.EXAMPLE' while getting initial credentials")
     await agent()
     await hasReason('kerberos_unreachable')
@@ -128,7 +128,7 @@ describe('tasks with a Kerberos ticket', { skip: process.platform !== 'linux' },
     expect(runtime.started).toEqual([])
   })
 
-  it('fails a task without retries when its keytab is rejected', async () => {
+  it('fails a task without retries when its Kerberos keytab is rejected', async () => {
     await failKinitWith('Preauthentication failed while getting initial credentials')
     await agent()
     await isFinished()
@@ -144,7 +144,7 @@ describe('tasks with a Kerberos ticket', { skip: process.platform !== 'linux' },
     expect(await kinitCalls()).toBe(0)
   })
 
-  it('renews the ticket of a running task, and reports a failed renewal until it succeeds', async () => {
+  it("renews a running task's Kerberos ticket, and shows an error while renewal fails", async () => {
     await setTicketLifetime('1 second')
     await agent()
     await isRunning()
@@ -176,7 +176,7 @@ describe('tasks with a Kerberos ticket', { skip: process.platform !== 'linux' },
     expect(runtime.started).toHaveLength(1)
   })
 
-  it('clears a ticket renewal error when a restarted agent renews the ticket', async () => {
+  it('clears a Kerberos renewal error when a restarted agent renews the ticket', async () => {
     await setTicketLifetime('1 second')
     await agent()
     await isRunning()

@@ -17,7 +17,7 @@ test('sets the MLflow variables and the SDK path for a task', () => {
 })
 
 test.each(['MLFLOW_TRACKING_URI', 'MLFLOW_REGISTRY_URI'])(
-  'does not send the task token to an external server set in %s',
+  "does not send a task's API token to an external tracking server set in %s",
   (name) => {
     const own = { [name]: 'http://mlflow.example' }
     expect(withTracking({ ...task, ...own }, '/sdk')).toEqual({ ...task, ...own, PYTHONPATH: '/sdk' })
@@ -32,7 +32,7 @@ test('appends the SDK to the PYTHONPATH of the user or the image', () => {
   expect(withTracking({ PYTHONPATH: '' }, '/sdk', image)).toEqual({ PYTHONPATH: '/sdk' })
 })
 
-test("rewrites only console links in a log to the node's address", () => {
+test("rewrites MLflow UI links in a task's log to the node's address, but not API URLs", () => {
   const rewrite = (line: string) => withConsoleLinks(line, api, 'gpu-1:7443')
   expect(rewrite(`at: ${api}/mlflow/#/experiments/1`)).toBe('at: https://gpu-1:7443/mlflow/#/experiments/1')
   expect(rewrite(`${api}/mlflow/api/2.0 failed`)).toBe(`${api}/mlflow/api/2.0 failed`)

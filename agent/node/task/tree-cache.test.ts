@@ -20,7 +20,7 @@ test('deletes old cached task inputs, but not inputs that a task used recently',
   expect(await readdir(root)).toEqual(['served'])
 })
 
-test('evicts no cached data for a dataset that is larger than the disk', async () => {
+test("does not clear the node's cache for a dataset that would not fit on the disk anyway", async () => {
   const data = await mkdtemp(path.join(tmpdir(), 'tree-cache-'))
   onTestFinished(() => rm(data, { recursive: true }))
   const root = path.join(data, 'trees')

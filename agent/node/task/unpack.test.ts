@@ -92,7 +92,7 @@ describe('archive extraction', () => {
     expect((await stat(path.join(code, 'run.sh'))).uid).toBe(process.getuid?.())
   })
 
-  test('removes files left by an earlier extraction', async () => {
+  test('unpacking an archive removes files left by an earlier extraction', async () => {
     await unpack(Readable.from([archive([{ path: 'old' }])]), code, ample, limits)
     await unpack(Readable.from([archive([{ path: 'new' }])]), code, ample, limits)
     expect(await readdir(code)).toEqual(['new'])
@@ -179,7 +179,7 @@ describe('archive extraction', () => {
     ['a truncated archive', good.subarray(0, 1500)],
     ['a truncated gzip archive', gzipSync(good).subarray(0, 100)],
     ['a corrupt gzip archive', Buffer.concat([gzipSync(good).subarray(0, 40), Buffer.alloc(50, 7)])],
-  ])('rejects %s and leaves no files', async (_, bytes) => {
+  ])('unpacking an archive rejects %s and leaves no files', async (_, bytes) => {
     await expect(unpack(Readable.from([bytes]), code, ample, limits)).rejects.toThrow()
     expect(await tree()).toEqual(['a'])
   })

@@ -6,7 +6,7 @@ import type { Attempt } from './attempt.ts'
 import { keepUse, pauseAfter } from './use.ts'
 import type { TaskUses } from './context.ts'
 
-it('stores the CPU, memory, network and GPU usage of an attempt as metrics', async () => {
+it('stores the CPU, memory, network and GPU usage of a task attempt as metrics', async () => {
   const streams = new StreamsDouble()
   const uses: TaskUses = new Map()
   const over = new AbortController()
@@ -51,14 +51,14 @@ it('stores the CPU, memory, network and GPU usage of an attempt as metrics', asy
   expect(uses.size).toBe(0)
 })
 
-it('samples usage less often over time, so two weeks need under 12,000 points', () => {
+it("samples a task's resource usage less often over time: under 12,000 points in two weeks", () => {
   let [samples, seconds] = [0, 0]
   for (; seconds < 14 * 86_400; samples++) seconds += pauseAfter(seconds)
   expect(pauseAfter(0)).toBe(2)
   expect(samples).toBeLessThan(12_000)
 })
 
-it('drops the last usage sample when the task cannot be measured', async () => {
+it("clears a task's current resource usage when the task can no longer be measured", async () => {
   const uses = new Map([['t', { cpu: 0, memory: 0 }]])
   const over = new AbortController()
   const context = { runtime: { counters: async () => undefined }, uses }

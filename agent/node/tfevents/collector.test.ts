@@ -50,7 +50,7 @@ test('imports metrics from new TensorBoard files, but not from files uploaded wi
   ])
 })
 
-test('stops reading an event file that is replaced by a symlink or a pipe', async () => {
+test('stops reading a TensorBoard event file that is replaced by a symlink or a pipe', async () => {
   const {
     root,
     folder: { output },
@@ -68,7 +68,7 @@ test('stops reading an event file that is replaced by a symlink or a pipe', asyn
   expect(points).toEqual([])
 })
 
-test('retains the scalars before a corrupt record, and limits the number of event files', async () => {
+test('TensorBoard import retains scalars before a corrupt record, and limits the file count', async () => {
   const { folder, collector, points, notes } = await collectorRig()
   for (const [step, bad] of [header(2n ** 64n - 1n), Buffer.alloc(20), framed(Buffer.of(255))].entries())
     write(`${folder.code}/${step}`, loss(step), bad, loss(9))
@@ -78,7 +78,7 @@ test('retains the scalars before a corrupt record, and limits the number of even
   expect(notes.join()).toMatch(/more than 1000 event files.*code\/1.*corrupt.*code\/2.*corrupt/)
 })
 
-test('retries storing scalars for a limited time without a leader, but not after a rejection', async () => {
+test('retries storing TensorBoard metrics briefly if there is no leader, but not if rejected', async () => {
   const { folder, collector, points, notes, log } = await collectorRig({}, 1000)
   const outcomes = [
     () => Promise.reject(new ProblemError('no_leader')),

@@ -70,7 +70,7 @@ describe.for([true, false])('event files (read while they grow: %s)', (isLive) =
     ],
     // As with --load_fast=false. The fast loader drops step 2 if it reads the files after the end.
     ['writers that take turns', ['a x 0 1', 'b x 1 2', 'a x 2 1', 'b x 3 2'], { x: '0:1 1:2 2:1 3:2' }],
-  ])("matches TensorBoard's curves for %s, also on a second read", async ([, events, curves]) => {
+  ])("imported metrics match TensorBoard's curves for %s, even when imported twice", async ([, events, curves]) => {
     const { collect, usage } = await cluster()
     expect(await collect(events, { isLive })).toEqual(curves)
     const before = await usage()
@@ -84,7 +84,7 @@ describe.for([true, false])('event files (read while they grow: %s)', (isLive) =
   })
 })
 
-test('a retry replaces the steps after its checkpoint, even without the earlier event files', async () => {
+test('a retried task replaces TensorBoard steps after its checkpoint, even without the old files', async () => {
   const { collect, api, task } = await cluster()
   await collect(diverged)
   expect(await collect(resumed, { startMs: 1000 })).toEqual({ x })
@@ -92,7 +92,7 @@ test('a retry replaces the steps after its checkpoint, even without the earlier 
   expect(metrics['x']).toMatchObject({ count: 8, step: 7, last: 0.125, min: 0.125, max: 1 })
 })
 
-test('rolls back no metrics while a node runs an older version', async () => {
+test('retains TensorBoard steps that a resumed run replaces while any agent is an older version', async () => {
   const { collect } = await cluster(1)
   expect(await collect(['a x 6 99', 'b purge 6', ...resumed])).toEqual({ x: '6:99 6:0.25 7:0.125' })
 })

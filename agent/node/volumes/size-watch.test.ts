@@ -72,7 +72,7 @@ test.for([
   ['its size', 6 * MiB, undefined, /^Volume data is full: 7 MiB used of 6 MiB/],
   ["its owner's quota", 50 * MiB, 6 * MiB, /exceeds your storage quota/],
 ] as const)(
-  'stops a task that grows a volume beyond %s, and retains its files',
+  "stops a task that grows a volume beyond %s, and retains the volume's files",
   async ([, size, quota, reason]) => {
     const { watch, task, write, files } = await watched(size, quota)
     await write('new.bin', 1)

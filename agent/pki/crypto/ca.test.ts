@@ -65,7 +65,7 @@ test('signs a one-year node certificate with the member ID, host names and addre
   expect(belongTogether({ ca: ca.cert, cert, key })).toBe(true)
 })
 
-test('detects a mismatched certificate, key or CA', async () => {
+test('detects a certificate that does not match its private key or its CA', async () => {
   const [one, other] = [await signed(), await signed()]
   const { ca, cert, key } = one
   expect(belongTogether({ ca: other.ca.cert, cert, key })).toBe(false)
@@ -104,7 +104,7 @@ test.each([
   await expect(signed(wrong)).rejects.toThrow(/invalid .* for a certificate/)
 })
 
-test('rejects signing requests that are malformed, badly signed or use an unsupported curve', async () => {
+test('rejects certificate requests that are malformed, badly signed or use an unsupported curve', async () => {
   const { request } = await createKeyAndRequest()
   await checkRequest(request)
   const flipped = Buffer.from(request.split('\n').slice(1, -1).join(''), 'base64')

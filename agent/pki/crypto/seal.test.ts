@@ -11,7 +11,7 @@ import {
   verifyPassword,
 } from './seal.ts'
 
-test('encrypts with a fresh nonce, and decrypts only with the same key and context', () => {
+test('encrypts a secret with a fresh nonce, and decrypts it only with the same key and context', () => {
   const key = newClusterKey()
   const text = '-----BEGIN PRIVATE KEY-----\nü\n'
   const sealed = seal(key, text, 'ca-key:c1')
@@ -64,7 +64,7 @@ test('rejects the password of an unknown user, and throws on a malformed hash', 
     await expect(verifyPassword('x', bad)).rejects.toThrow('not an argon2id password hash')
 })
 
-test('generates a random token with the sdc_ prefix and its SHA-256', () => {
+test("generates a random API token with the sdc_ prefix, and the token's SHA-256 hash", () => {
   const { token, sha256 } = newToken()
   expect(token).toMatch(/^sdc_[A-Za-z0-9_-]{43}$/)
   expect(sha256).toBe(sha256Of(token))

@@ -8,7 +8,7 @@ vi.mock('./http.ts', () => {
   return { openUrl: () => ({ key: '', reader: { children } }) }
 })
 
-test('truncates a directory listing with very long names', async () => {
+test('truncates a listing of external storage when long file names exceed the page size limit', async () => {
   const page = await list({ source: { url: 'https://data.lab.example' }, path: '' })
   expect(JSON.stringify(page).length).toBeLessThan(limits.pageBytes)
   expect(page.truncated).toBe(true)

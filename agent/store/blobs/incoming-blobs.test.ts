@@ -59,7 +59,7 @@ describe('a file that several nodes need', () => {
     expect(requestCount('a')).toBe(1)
   })
 
-  it('relays a blob between downloading nodes so that the source sends it once', async () => {
+  it('nodes that download the same file relay it to each other so that the source sends it once', async () => {
     await storeOn('a')
     // While one node downloads the blob, node a redirects the other readers.
     let release = () => undefined as void
@@ -88,7 +88,7 @@ describe('a file that several nodes need', () => {
     expect(sourceReads).toBe(1)
   })
 
-  it('resumes a shared download from another replica when the source node is killed', async () => {
+  it('a node resumes fetching a blob from another replica when the source node is killed', async () => {
     await storeOn('a', 'b')
     const killed: string[] = []
     for (const node of ['a', 'b']) {
@@ -114,7 +114,7 @@ describe('a file that several nodes need', () => {
     expect(requestCount(survivor)).toBe(1)
   })
 
-  it('resumes a partial download after a restart, and downloads it again if it is corrupt', async () => {
+  it('resumes a partial file download after a restart, or starts again if the part is corrupt', async () => {
     await storeOn('a')
     await writeFile(fileOf('b'), content.subarray(0, 4 * MiB))
     expect((await read('b', ['a'])).equals(content)).toBe(true)
@@ -131,7 +131,7 @@ describe('a file that several nodes need', () => {
     expect((await read('c', ['a'])).equals(content)).toBe(true)
   })
 
-  it('fetches an external blob through one node, and fails over when that node dies', async () => {
+  it('only one node downloads a file from external storage, and another takes over if it dies', async () => {
     const from: string[] = []
     let release = () => undefined as void
     const gate = new Promise<void>((resolve) => (release = resolve))
@@ -194,7 +194,7 @@ describe('a file that several nodes need', () => {
     expect((await got).equals(content)).toBe(true)
   })
 
-  it('fails a download when no replica is reachable or the disk is full', async () => {
+  it('a file download fails when no node with a copy is reachable or the disk is full', async () => {
     await expect(read('b', ['a'])).rejects.toMatchObject({ code: 'node_unreachable' })
     await storeOn('a')
     rig.agent('c').space.full = true

@@ -53,7 +53,7 @@ test('stores and reads an empty blob', async () => {
   expect(await buffer(blobs.read(digest))).toEqual(Buffer.alloc(0))
 })
 
-test('retains blobs and deletes temporary files after a restart', async () => {
+test('the blob store retains its blobs and deletes temporary files after a restart', async () => {
   const { sha256: digest } = await blobs.put(pieces(bytes(10)))
   await writeFile(path.join(data, 'blobs', 'tmp', 'half-written'), 'x')
   const again = await LocalBlobs.open(data, new FakeSpace())
@@ -61,7 +61,7 @@ test('retains blobs and deletes temporary files after a restart', async () => {
   expect(await tmpOf(data)).toEqual([])
 })
 
-test('stores one file for concurrent writes of the same content', async () => {
+test('the blob store writes one file for concurrent uploads of the same content', async () => {
   const content = bytes(5_000)
   await Promise.all(Array.from({ length: 20 }, () => blobs.put(pieces(content))))
   const digest = sha256(content)
@@ -77,7 +77,7 @@ test('rejects a blob with the wrong digest and leaves no file', async () => {
 })
 
 test.each(['', 'ABC', '../../../etc/passwd', 'g'.repeat(64), `${'a'.repeat(64)}/..`])(
-  'rejects the invalid digest %j',
+  'the blob store rejects the invalid digest %j',
   async (digest) => {
     const refused = { code: 'invalid_request' }
     await expect(blobs.size(digest)).rejects.toMatchObject(refused)
@@ -101,7 +101,7 @@ test('throws not_found when reading a missing blob', async () => {
   expect(blobs.touch(sha256('nothing'))).toBeUndefined()
 })
 
-test('closes a blob when its reader stops early', async () => {
+test('the blob store closes a file when its reader stops early', async () => {
   const { sha256: digest } = await blobs.put(pieces(bytes(2_000_000), 100_000))
   const reading = blobs.read(digest)
   for await (const _ of reading) break
@@ -109,7 +109,7 @@ test('closes a blob when its reader stops early', async () => {
 })
 
 describe('low disk space', () => {
-  test('rejects an upload on a full disk without closing the input stream', async () => {
+  test("the blob store rejects an upload on a full disk without closing the sender's stream", async () => {
     const space = new FakeSpace()
     const full = await LocalBlobs.open(data, space)
     space.full = true
@@ -124,7 +124,7 @@ describe('sweeping', () => {
   const old = new Date('2020-01-01')
   const fileOf = (digest: string) => path.join(data, 'blobs', digest.slice(0, 2), digest)
 
-  test('deletes a blob only if it has not been touched since the cutoff time', async () => {
+  test('garbage collection deletes a blob only if it has not been used since a given time', async () => {
     const { sha256: digest } = await blobs.put(pieces(bytes(10)))
     await utimes(fileOf(digest), old, old)
     expect(blobs.sweep(digest, old.getTime() - 1)).toBe(false)
@@ -138,7 +138,7 @@ describe('sweeping', () => {
     expect(await blobs.size(digest)).toBeUndefined()
   })
 
-  test('lists each blob with its size and last-touched time', async () => {
+  test('the blob store lists each blob with its size and time of last use', async () => {
     const { sha256: digest } = await blobs.put(pieces(bytes(10)))
     await utimes(fileOf(digest), old, old)
     await mkdir(path.join(data, 'blobs', 'zz'), { recursive: true })

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { Provisional } from './provisional.ts'
 
-test('undoing a save deletes only new files that no other writer has also stored', async () => {
+test('rolling back a write to the blob store deletes only new files that no other writer stored', async () => {
   /** The fake store: each blob's name and last-touched time. */
   const stored = new Map<string, number>()
   let clock = 0

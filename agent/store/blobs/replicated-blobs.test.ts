@@ -78,7 +78,7 @@ describe('blob replication', () => {
     expect(await rig.agent('a').blobs.replicate(sha256)).toEqual(['a'])
   })
 
-  test.each(failures)('replicates a blob to the next node when the first %s', async (_, injectFailure) => {
+  test.each(failures)('replicates a blob to another node when the first chosen node %s', async (_, injectFailure) => {
     rig = await Rig.start('a', 'b', 'c')
     const { sha256 } = await store(rig.agent('a'), large)
     const [first, second] = orderOf('a')
@@ -89,7 +89,7 @@ describe('blob replication', () => {
     await until(async () => (await readdir(path.join(first!.data, 'blobs', 'tmp'))).length === 0)
   })
 
-  test('retries blob replication until a node comes back', async () => {
+  test('retries blob replication until an offline node comes back', async () => {
     rig = await Rig.start('a', 'b')
     await rig.agent('b').peers.kill()
     const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))
@@ -98,7 +98,7 @@ describe('blob replication', () => {
     expect(await copying).toEqual(['a', 'b'])
   })
 
-  test('reports that only the local node has a file when replication is cancelled', async () => {
+  test("cancelling a file's replication reports the local node as its only replica", async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))
     const stop = new AbortController()
@@ -196,7 +196,7 @@ describe('blob downloads', () => {
     await expect(blobs.open(digestOf(large), ['b'])).rejects.toMatchObject({ code: 'node_unreachable' })
   })
 
-  test('closes the peer connection when a download is cancelled', async () => {
+  test('closes the connection to the source node when a blob download is cancelled', async () => {
     rig = await Rig.start('a', 'b')
     const { sha256 } = await store(rig.agent('a'), large)
     const { body } = await rig.agent('b').blobs.open(sha256, ['a'])
@@ -206,7 +206,7 @@ describe('blob downloads', () => {
   })
 })
 
-test('rejects blob deletions, invalid paths and invalid ranges from peers', async () => {
+test('the blob store rejects deletions, invalid paths and invalid ranges from other nodes', async () => {
   rig = await Rig.start('a', 'b')
   const { peers } = rig.agent('b')
   const { sha256 } = await store(rig.agent('a'), Buffer.from('x'))

@@ -6,7 +6,7 @@ import { needs } from '../../../test/setup/needs.ts'
 import { createCa, createKeyAndRequest, signNode } from '../../pki/crypto/ca.ts'
 import { initFolder, openFolder } from './data-folder.ts'
 
-test('rejects a data directory with files owned by another user', needs.root, async () => {
+test('an agent rejects a data directory with files owned by another Unix user', needs.root, async () => {
   const root = await mkdtemp(join(tmpdir(), 'submarine-data-'))
   onTestFinished(() => rm(root, { recursive: true, force: true }))
   const data = join(root, 'data')

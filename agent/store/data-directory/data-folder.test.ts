@@ -60,7 +60,7 @@ test('creates and reopens a data directory, with keys readable only by their own
   await directory.close()
 })
 
-test('opens a data directory without a cluster key, and loads keys that are saved later', async () => {
+test("an agent can open its data directory before it has the cluster's encryption key", async () => {
   const { clusterKey: _, ...initial } = await contents()
   await initFolder(data, initial)
   const directory = await openFolder(data)
@@ -83,7 +83,7 @@ test('reports the path when the data directory cannot be created', async () => {
   await expect(creating).rejects.toThrow(/Cannot create the data directory: .*\/proc\/submarine/)
 })
 
-test('refuses to initialize a directory that belongs to a cluster or is not empty', async () => {
+test('refuses to initialize a data directory that already belongs to a cluster or is not empty', async () => {
   await checkUnused(data)
   const initial = await contents()
   await initFolder(data, initial)
@@ -108,7 +108,7 @@ test('rejects a partly created data directory and suggests deleting it', async (
     })
 })
 
-test('writes identity.json only after the data directory is prepared', async () => {
+test("writes a node's identity.json last when creating its data directory", async () => {
   const initial = await contents()
   await initFolder(data, {
     ...initial,
@@ -211,7 +211,7 @@ test('locks the data directory while it is being created or is open', async () =
   await (await openFolder(data)).close()
 })
 
-test('takes over a stale lock, even when its PID has been reused', async () => {
+test("takes over a dead process's data directory lock, even when its PID has been reused", async () => {
   await initFolder(data, await contents())
   const child = spawn(process.execPath, ['-e', ''])
   await once(child, 'exit')
@@ -231,7 +231,7 @@ test('takes over a stale lock, even when its PID has been reused', async () => {
 
 const locks = async () => (await readdir(data)).filter((name) => name.startsWith('agent.lock'))
 
-test('lets only one of several concurrent callers take over a stale lock', async () => {
+test('only one of several concurrent callers takes over a stale data directory lock', async () => {
   await initFolder(data, await contents())
   for (let round = 0; round < 20; round++) {
     const attempts = await Promise.allSettled(Array.from({ length: 8 }, () => openFolder(data)))

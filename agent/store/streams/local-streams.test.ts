@@ -34,7 +34,7 @@ const text = async (body: AsyncIterable<Buffer>) => Buffer.concat(await gather(b
 
 describe('stream names', () => {
   test.each(['', '.', '..', '../x', 'a/b', '/a', 'a\\b', 'a\0', '-a', 'a.', 'a'.repeat(201), 'ä'])(
-    'rejects the task ID %j in a stream name',
+    'rejects the task ID %j in the name of a log or metrics file',
     async (task) => {
       expect(() => streamName({ ...key, task })).toThrow('Invalid stream name')
       expect(parseStreamName(`${task}/1.log`)).toBeUndefined()
@@ -45,11 +45,11 @@ describe('stream names', () => {
     },
   )
 
-  test.each([0, -1, 1.5, NaN, Infinity])('rejects the attempt number %d in a stream name', (attempt) => {
+  test.each([0, -1, 1.5, NaN, Infinity])('rejects the attempt number %d in the name of a log or metrics file', (attempt) => {
     expect(() => streamName({ ...key, attempt })).toThrow('Invalid stream name')
   })
 
-  test('formats and parses stream names', () => {
+  test("formats and parses the names of a task's log and metrics files", () => {
     expect(streamName(key)).toBe(name)
     expect(parseStreamName(name)).toEqual(key)
     for (const wrong of ['a/1.text', 'a/01.log', 'a/1.log.jsonl', 'a', 'a/b/1.log'])
@@ -64,7 +64,7 @@ describe('crash recovery', () => {
     ['trailing zeros', '{"a":1}\n\0\0\0\0', '{"a":1}\n'],
     ['no damage', '{"a":1}\n', '{"a":1}\n'],
     ['a torn record longer than a block', `{"a":1}\n"${'x'.repeat(200_000)}`, '{"a":1}\n'],
-  ])('retains only complete records when opening a stream with %s', async (_, before, after) => {
+  ])('retains only complete records when opening a task log with %s', async (_, before, after) => {
     await writeRaw(before)
     const file = await streams.file(key)
     expect(file.size).toBe(after.length)
@@ -73,7 +73,7 @@ describe('crash recovery', () => {
     expect(await readFile(pathOf('.jsonl'), 'utf8')).toBe(after + '{"a":9}\n')
   })
 
-  test('a finalized log stays finalized when reopened, even if its file was truncated', async () => {
+  test('a finished task log stays read-only when reopened, even if its file was truncated', async () => {
     await streams.append(key, lines(1, 2), false)
     const sealed = await (await streams.file(key)).seal()
     expect((await (await reopened()).file(key)).sealed).toEqual(sealed)
@@ -82,7 +82,7 @@ describe('crash recovery', () => {
   })
 })
 
-test('writes concurrent stream appends in order without interleaving', async () => {
+test('writes concurrent appends to a task log in order without interleaving', async () => {
   const all = Array.from({ length: 50 }, (_, index) => streams.append(key, lines({ index }), false))
   const sizes = await Promise.all(all)
   expect(sizes).toEqual(sizes.toSorted((a, b) => a - b))
@@ -90,7 +90,7 @@ test('writes concurrent stream appends in order without interleaving', async () 
   expect(values.map(({ value }) => value)).toEqual(Array.from({ length: 50 }, (_, index) => ({ index })))
 })
 
-test('finds the last N records of a stream across block boundaries', async () => {
+test('finds the last N records of a task log, even if they span several disk reads', async () => {
   const records = Array.from({ length: 3_000 }, (_, index) => `${index}`.padStart(5, '0').repeat(20))
   await streams.append(key, lines(...records), false)
   const file = await streams.file(key)
@@ -102,7 +102,7 @@ test('finds the last N records of a stream across block boundaries', async () =>
   expect(await file.tailStart(0)).toBe(file.size)
 })
 
-test('rejects a read offset in the middle of a record', async () => {
+test('rejects reading a task log from an offset in the middle of a record', async () => {
   await streams.append(key, lines(1, 22, 333), false)
   const file = await streams.file(key)
   for (const at of [0, 2, 5, 9, 100]) await file.checkStart(at)
@@ -129,20 +129,20 @@ describe('appending at an offset', () => {
       { accepted: false, size: 12, differs: true },
       ['aaa', 'bbb'],
     ],
-  ] as const)('writing to a log at an offset %s', async (_, offset, value, answer, after) => {
+  ] as const)('writing to a task log at an offset %s', async (_, offset, value, answer, after) => {
     await streams.append(key, first, false)
     const file = await streams.file(key)
     expect(await file.appendAt(offset, lines(value))).toEqual(answer)
     expect(await readFile(pathOf('.jsonl'))).toEqual(lines(...after))
   })
 
-  test('appends only the new part of an overlapping write', async () => {
+  test('appends only the new part of a write that overlaps the end of a task log', async () => {
     await streams.append(key, first, false)
     expect(await (await streams.file(key)).appendAt(6, lines('bbb', 'ccc'))).toMatchObject({ size: 18 })
     expect(await readFile(pathOf('.jsonl'))).toEqual(lines('aaa', 'bbb', 'ccc'))
   })
 
-  test('rejects changes to a finalized log, but accepts a repeat of an earlier write', async () => {
+  test('a finished task log rejects changes, but accepts a repeat of an earlier write', async () => {
     await streams.append(key, first, false)
     const file = await streams.file(key)
     await file.seal()
@@ -163,7 +163,7 @@ describe('following a stream', () => {
     expect(await reading).toBe('1\n2\n3\n')
   })
 
-  test('sends keep-alives only between records', async () => {
+  test('sends keep-alives to the reader of a live log only between records', async () => {
     const file = await streams.file(key)
     const body = following(file, 0, { beatMs: 1 })
     await streams.append(key, lines(1), false)
@@ -182,7 +182,7 @@ describe('following a stream', () => {
     await body.return(undefined)
   })
 
-  test('stops following a stream when it is removed or the reader aborts', async () => {
+  test('stops following a task log when the log is deleted or the reader aborts', async () => {
     const file = await streams.file(key)
     await streams.append(key, lines(1), false)
     const stop = new AbortController()
@@ -196,7 +196,7 @@ describe('following a stream', () => {
   })
 })
 
-test('removes one stream without affecting others', async () => {
+test('deletes one log or metrics file without affecting others', async () => {
   const other = { ...key, task: 'exp-1-worker-01' }
   const metrics = { ...key, kind: 'metrics' } as const
   for (const one of [key, metrics, other]) await streams.append(one, lines(1), false)
@@ -208,7 +208,7 @@ test('removes one stream without affecting others', async () => {
   expect((await streams.find(other))?.size).toBe(2)
 })
 
-test('lists each stream with its modification time', async () => {
+test('lists each log and metrics file with its modification time', async () => {
   await streams.append(key, lines(1), false)
   await (await streams.file(key)).seal()
   const old = new Date('2020-01-01')

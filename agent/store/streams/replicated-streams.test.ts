@@ -36,7 +36,7 @@ async function collect(records: AsyncIterable<StreamRecord>): Promise<unknown[]>
 }
 
 describe('synchronous stream replication', () => {
-  test('acknowledges a record only when it is on two nodes', async () => {
+  test('acknowledges a metrics write only when it is stored on two nodes', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const a = rig.agent('a')
     expect(await a.streams.append(metrics, numbers(0, 3), 2)).toEqual({ size: lines(0, 3).length, copies: 2 })
@@ -46,12 +46,12 @@ describe('synchronous stream replication', () => {
     expect(await contentOf(second!, metrics)).toBe('')
   })
 
-  test('acknowledges a record with one replica in a single-node cluster', async () => {
+  test('acknowledges a metrics write with only one copy in a single-node cluster', async () => {
     rig = await Rig.start('a')
     expect(await rig.agent('a').streams.append(metrics, numbers(0, 1), 2)).toMatchObject({ copies: 1 })
   })
 
-  test('rejects and rolls back an append when no second node is reachable', async () => {
+  test('rejects and rolls back a metrics write when no second node is reachable', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await rig.agent('b').peers.kill()
@@ -65,7 +65,7 @@ describe('synchronous stream replication', () => {
     expect(await contentOf(rig.agent('b'), metrics)).toBe(lines(5, 6))
   })
 
-  test('removes the records of a failed write from the replica during the next write', async () => {
+  test('the next metrics write removes the records of a failed write from the replica', async () => {
     rig = await Rig.start('a', 'b')
     const [a, b] = [rig.agent('a'), rig.agent('b')]
     await a.streams.append(metrics, numbers(0, 1), 2)
@@ -86,7 +86,7 @@ describe('synchronous stream replication', () => {
     expect(await contentOf(a, metrics)).toBe(lines(0, 2))
   })
 
-  test('batches concurrent stream appends into few requests, in order', async () => {
+  test('replicates concurrent metrics writes in order, batched into few requests', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     const all = numbers(0, 500).map((record) => streams.append(metrics, [record], 2))
@@ -96,7 +96,7 @@ describe('synchronous stream replication', () => {
     expect(await contentOf(rig.agent('b'), metrics)).toBe(lines(0, 500))
   })
 
-  test('copies the whole stream to a new follower when the old one dies', async () => {
+  test("copies all of a task's metrics to another node when the replica node dies", async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     const [first, second] = followersOf(metrics)
@@ -111,7 +111,7 @@ describe('synchronous stream replication', () => {
     expect(await contentOf(second!, metrics)).toBe(lines(0, 13))
   })
 
-  test('skips a stream follower whose disk is full', async () => {
+  test("does not replicate a task's metrics to a node whose disk is full", async () => {
     rig = await Rig.start('a', 'b', 'c')
     const [first, second] = followersOf(metrics)
     first!.space.full = true
@@ -121,7 +121,7 @@ describe('synchronous stream replication', () => {
 })
 
 describe('diverged stream replicas', () => {
-  test('sends only the missing records to a truncated stream replica', async () => {
+  test("sends only the missing records to a truncated replica of a task's metrics", async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await streams.append(metrics, numbers(0, 10), 2)
@@ -137,7 +137,7 @@ describe('diverged stream replicas', () => {
     ])
   })
 
-  test('continues stream replication without resending records after the writer restarts', async () => {
+  test('continues replicating metrics without resending records after the writing node restarts', async () => {
     rig = await Rig.start('a', 'b')
     await rig.agent('a').streams.append(metrics, numbers(0, 10), 2)
     await rig.crash('a')
@@ -153,7 +153,7 @@ describe('diverged stream replicas', () => {
     ["longer than the writer's copy", lines(0, 20)],
     ['the same length but different', lines(0, 9) + '{"n":8}\n'],
     ['shorter and different', lines(100, 103)],
-  ])('overwrites a stream replica that is %s', async (_, content) => {
+  ])("overwrites a replica of a task's metrics that is %s", async (_, content) => {
     rig = await Rig.start('a', 'b')
     await rig.agent('a').streams.append(metrics, numbers(0, 10), 2)
     await rig.crash('a')
@@ -166,14 +166,14 @@ describe('diverged stream replicas', () => {
 })
 
 describe('asynchronous stream replication', () => {
-  test('acknowledges a log append immediately and replicates it in the background', async () => {
+  test('acknowledges a task log write immediately and replicates it in the background', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     expect(await streams.append(log, numbers(0, 5), 1)).toEqual({ size: lines(0, 5).length, copies: 1 })
     await until(async () => (await contentOf(rig.agent('b'), log)) === lines(0, 5))
   })
 
-  test('blocks appends while background replication lags far behind', async () => {
+  test('blocks writes to a task log while its replication lags far behind', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     let copying = false
@@ -198,7 +198,7 @@ describe('asynchronous stream replication', () => {
     await until(async () => (await rig.agent('b').streams.size(log)) === file.size)
   })
 
-  test('resumes background replication when the only follower comes back', async () => {
+  test('resumes replicating a task log when the only other node comes back', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await rig.agent('b').peers.kill()
@@ -210,7 +210,7 @@ describe('asynchronous stream replication', () => {
 })
 
 describe('stream sealing', () => {
-  test('stores a finalized log on two nodes, and allows finalizing the log again', async () => {
+  test('finalizing a task log stores it on two nodes and is safe to repeat', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     await streams.append(log, numbers(0, 1000), 1)
@@ -224,7 +224,7 @@ describe('stream sealing', () => {
     expect(await (await rig.restart('a')).streams.seal(log)).toEqual(sealed)
   })
 
-  test('finalizes an empty log on two nodes', async () => {
+  test('stores a finished task log on two nodes even if the log is empty', async () => {
     rig = await Rig.start('a', 'b')
     expect(await rig.agent('a').streams.seal(log)).toMatchObject({ bytes: 0, holders: ['a', 'b'] })
   })
@@ -255,7 +255,7 @@ describe('stream sealing', () => {
 })
 
 describe('stream reads', () => {
-  test('reads a stream from the start, from an offset or as a tail', async () => {
+  test('reads a metrics file from the start, from an offset or only its last records', async () => {
     rig = await Rig.start('a', 'b')
     const [a, b] = [rig.agent('a'), rig.agent('b')]
     await a.streams.append(metrics, numbers(0, 10), 2)
@@ -309,7 +309,7 @@ describe('stream reads', () => {
     for (const values of await Promise.all(readers)) expect(values).toEqual(numbers(0, 20))
   })
 
-  test('hides keep-alives from a reader that follows an idle stream', async () => {
+  test('the reader of an idle live log does not see the keep-alives sent between nodes', async () => {
     rig = await Rig.start('a', 'b')
     const { streams } = rig.agent('a')
     await streams.append(log, numbers(0, 1), 1)
@@ -330,7 +330,7 @@ describe('stream reads', () => {
     ])
   })
 
-  test('resumes a stream read from another replica when the source node dies', async () => {
+  test('resumes reading a task log from another replica when the source node dies', async () => {
     rig = await Rig.start('a', 'b', 'c')
     const { streams } = rig.agent('a')
     const many = numbers(0, 2_000).map((record) => ({ ...record, text: 'x'.repeat(10_000) }))
@@ -348,7 +348,7 @@ describe('stream reads', () => {
     expect(Number(/from=(\d+)/.exec(served!)?.[1])).toBeGreaterThan(0)
   })
 
-  test('follows a stream across a restart of its writer until aborted', async () => {
+  test('keeps following live metrics across a restart of the node that writes them', async () => {
     rig = await Rig.start('a', 'b')
     await rig.agent('a').streams.append(metrics, numbers(0, 2), 2)
     await rig.crash('a')
@@ -367,7 +367,7 @@ describe('stream reads', () => {
     expect(seen).toEqual(numbers(0, 3))
   })
 
-  test('throws node_unreachable when no replica of a stream is reachable', async () => {
+  test('throws node_unreachable when no replica of a task log is reachable', async () => {
     rig = await Rig.start('a', 'b', 'c')
     await rig.agent('a').streams.append(log, numbers(0, 2), 1)
     const [, second] = followersOf(log)

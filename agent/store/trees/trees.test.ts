@@ -157,7 +157,7 @@ test(
   },
 )
 
-test('encodes any file name reversibly and leaves ordinary names unchanged', () => {
+test('encodes unusual file names in a saved directory reversibly, and leaves others unchanged', () => {
   fc.assert(
     fc.property(name, (bytes) => Buffer.from(decodeName(encodeName(bytes))).equals(bytes)),
     { numRuns: 2000 },
@@ -176,7 +176,7 @@ test('keeps a sparse file sparse when it is replicated and restored', async () =
   expect(parseInt(sh(rig.agent('b').data, `du -k blobs/*/${blob}`))).toBeLessThan(2048)
 })
 
-test('reports files that cannot be saved and saves the rest', async () => {
+test('saving a directory reports the files that cannot be saved and saves the rest', async () => {
   const from = directory(
     'echo weights > model; truncate -s 1T huge; mkfifo pipe; head -c 3M /dev/urandom > big',
   )
@@ -189,7 +189,7 @@ test('reports files that cannot be saved and saves the rest', async () => {
   ])
 })
 
-test('saves a large file on a full disk only if a hard link can be used', async () => {
+test('saves a large output file on a full disk only if it can be hard-linked instead of copied', async () => {
   const from = directory('echo weights > model; head -c 3M /dev/urandom > big')
   const space = { check: () => rig.agent('b').space.check() }
   rig.agent('b').space.full = true
@@ -206,7 +206,7 @@ test('saves a large file on a full disk only if a hard link can be used', async 
   expect(fs.statSync(path.join(linkInto, sha256)).ino).toBe(fs.statSync(path.join(from, 'big')).ino)
 })
 
-test('copies a file that may still be open, and hard-links it only if the disk is full', async () => {
+test('saves a possibly open output file by copying, or by a hard link if the disk is full', async () => {
   const [from, linkInto] = [directory('head -c 3M /dev/urandom > big'), directory()]
   expect((await save(from, { linkInto, mayBeOpen: true })).tree.files).toBe(1)
   expect(fs.readdirSync(linkInto)).toEqual([])
@@ -217,7 +217,7 @@ test('copies a file that may still be open, and hard-links it only if the disk i
   expect([tree.files, fs.readdirSync(linkInto).map((name) => name.slice(64))]).toEqual([1, ['', '.sums']])
 })
 
-test('does not hard-link a file that was just replaced by a symlink', async () => {
+test('saving a directory does not hard-link a file that was just replaced by a symlink', async () => {
   const [from, linkInto] = [directory('head -c 3M /dev/urandom > big; ln -s /etc/passwd link'), directory()]
   const [big] = (await gather(walk(from, { signal }))).flat() as Found[]
   // The path is the file when it is opened, and the symlink when it is linked.
@@ -252,7 +252,7 @@ test('does not follow a symlink that replaces a directory during deletion', asyn
 /** File timestamps are coarse, so wait until earlier changes are clearly older than the next save. */
 const tick = () => delay(50)
 
-test('saves only changed files, even when their size and mtime are unchanged', async () => {
+test('saving a directory again stores only changed files, even those with the same size and mtime', async () => {
   const from = directory(
     'head -c 2M /dev/urandom > big; for i in $(seq 50); do echo $i > f$i; done; touch -d @5 f7',
   )
@@ -270,7 +270,7 @@ test('saves only changed files, even when their size and mtime are unchanged', a
 })
 
 describe('saving during writes', () => {
-  test('retains previous file versions and checkpoints while new ones are being written', async () => {
+  test('saved outputs retain the previous files and checkpoints while new ones are being written', async () => {
     const from = directory('mkdir step1; echo one > step1/model; echo old > log')
     const { tree: previous } = await save(from)
     sh(from, 'rm -r step1; echo two > step2; echo new > log')
@@ -282,7 +282,7 @@ describe('saving during writes', () => {
     expect(await pathsOf(after.tree)).toEqual(['log', 'step2'])
   })
 
-  test('saves a new directory completely or not at all', async () => {
+  test('saves a new checkpoint directory completely or not at all', async () => {
     const from = directory('mkdir step1 step2; echo > step1/config; echo > step2/config')
     const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000)
     onTestFinished(() => now.mockRestore())
@@ -294,7 +294,7 @@ describe('saving during writes', () => {
     expect(await pathsOf((await save(from, { stableMs, fillMs: 1000 })).tree)).toContain('step2/config')
   })
 
-  test('skips a file that changes while it is copied', async () => {
+  test('saving a directory skips a file that changes while it is copied', async () => {
     const from = directory('head -c 3M /dev/urandom > big')
     await tick()
     const space = { check: () => fs.appendFileSync(path.join(from, 'big'), 'more') }
@@ -313,7 +313,7 @@ describe('saving during writes', () => {
   })
 })
 
-test('a restore replaces symlinks instead of following them', async () => {
+test('restoring a saved directory replaces existing symlinks instead of following them', async () => {
   const outside = directory('echo safe > f')
   const { tree } = await save(directory('mkdir d; echo new > d/f; echo new > f'))
   const to = await restored(tree, directory(`ln -s ${outside} d; ln -s ${outside}/f f`))
@@ -331,7 +331,7 @@ test("builds a tar archive from another node's copy when the local data is corru
   expect(intact.equals(await read())).toBe(true)
 })
 
-test('writes a tar archive that GNU tar extracts correctly and that supports ranges', async () => {
+test('exports a saved directory as a GNU-compatible tar archive that supports byte ranges', async () => {
   const long = 'n'.repeat(200)
   const from = directory(
     `mkdir -p d/empty d/${long}; echo x > d/${long}/$'\\xff\\n'; ln -s ${long} d/link; head -c 2M /dev/urandom > d/模型; chmod 750 d/模型`,
@@ -373,14 +373,14 @@ describe('the view of outputs', () => {
     ])
   })
 
-  test('stops resolving a symlink with too many path components', async () => {
+  test('stops resolving a symlink in saved outputs when it has too many path components', async () => {
     const from = directory(`mkdir -p output/a; cd output; touch f; ln -s ${'a/../'.repeat(20)}f near
       ln -s ${'a/../'.repeat(800)}f far`)
     const view = await TreeView.ofOutputs(rig.agent('a').blobs, (await save(from)).tree)
     expect([(await view.find('near'))?.type, await view.find('far')]).toEqual(['file', undefined])
   })
 
-  test('finds one of 10,000 files by reading a small part of the manifest', async () => {
+  test('finds one of 10,000 saved files by reading only a small part of the file list', async () => {
     const { blobs } = rig.agent('a')
     const files = Object.fromEntries(Array.from({ length: 10_000 }, (_, n) => [`d${n % 7}/f${n}`, '']))
     const entries = entriesOf(files, 'output/', () => ({ sha256: hash('sha256', ''), bytes: 0 }))
@@ -422,6 +422,6 @@ test.each([
   [[{ ...file, path: 'a', type: 'deleted' }], /\/type/],
   [[{ ...file, path: 'a', bytes: 5, parts: [[file.sha256, 0, 4]] }], /do not add up/],
   [[{ ...file, path: 'a', bytes: 2 ** 50 }], /at most/],
-])('rejects the invalid uploaded manifest %j', async (entries, problem) => {
+])('rejects the invalid file list %j of an uploaded directory', async (entries, problem) => {
   await expect(validateManifest(Readable.from([Buffer.from(manifestOf(entries))]))).rejects.toThrow(problem)
 })

@@ -157,7 +157,7 @@ async function collected(
 describe('images', () => {
   const putAll = (node: string) => Promise.all(['m', 'c', 'l1', 'l2'].map((text) => put(node, text)))
 
-  test('retains image blobs on replica nodes, and deletes cached copies after an hour', async () => {
+  test("deletes cached image layers after an hour, except on the image's replica nodes", async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const blobs = await putAll('a')
@@ -183,7 +183,7 @@ describe('garbage collection and repair', () => {
     return sizes.map((size) => size !== undefined)
   }
 
-  test('deletes unreferenced blobs after the grace period', async () => {
+  test('garbage collection deletes unreferenced blobs after a grace period', async () => {
     rig = await Rig.start('a')
     cluster.nodes('a')
     const { output: artifacts, files } = await collected('a', 'x', 'y')
@@ -214,7 +214,7 @@ describe('garbage collection and repair', () => {
     expect(await exist('c', all)).toEqual(all.map(() => false))
   })
 
-  test('restores missing logs and metrics of live and archived tasks, and skips lost ones', async () => {
+  test("restores a node's missing task logs and metrics, and skips those with no copy left", async () => {
     rig = await Rig.start('a', 'b', 'c')
     cluster.nodes('a', 'b', 'c')
     const holders = ['a', 'b']
@@ -302,7 +302,7 @@ describe('garbage collection and repair', () => {
     }
   })
 
-  test('retains the outputs and logs of archived tasks', async () => {
+  test('garbage collection retains the outputs and logs of archived tasks', async () => {
     rig = await Rig.start('a')
     cluster.nodes('a')
     const { output: artifacts, files } = await collected('a', 'x', 'y')
@@ -322,7 +322,7 @@ describe('garbage collection and repair', () => {
     expect(await rig.agent('a').streams.size(key)).toBeUndefined()
   })
 
-  test('retains a new unreferenced blob for a day', async () => {
+  test('garbage collection retains a new unreferenced blob for a day', async () => {
     rig = await Rig.start('a')
     const sha256 = await put('a', 'x')
     const repairAndGc = repairAndGcOf('a')
@@ -334,7 +334,7 @@ describe('garbage collection and repair', () => {
     expect(await exist('a', [sha256])).toEqual([false])
   })
 
-  test('garbage collection retains files that are listed in outputs on a reachable node', async () => {
+  test('garbage collection retains a local file that is part of task outputs on another node', async () => {
     rig = await Rig.start('a', 'b')
     cluster.nodes('a', 'b')
     const { output: artifacts, files } = await collected('b', 'x')
@@ -362,7 +362,7 @@ describe('garbage collection and repair', () => {
     expect(await exist('a', files)).toEqual([true])
   })
 
-  test('deletes no blobs while the cluster state may be stale', async () => {
+  test("garbage collection deletes no blobs while the node's cluster state may be stale", async () => {
     rig = await Rig.start('a')
     const sha256 = await put('a', 'x')
     now += 2 * grace.unknown
@@ -371,7 +371,7 @@ describe('garbage collection and repair', () => {
     expect(await exist('a', [sha256])).toEqual([true])
   })
 
-  test('deletes only the streams of deleted tasks', async () => {
+  test('garbage collection removes the logs and metrics of deleted tasks, but not of other tasks', async () => {
     rig = await Rig.start('a')
     const { streams, data } = rig.agent('a')
     cluster.task({ state: 'Running' })

@@ -52,7 +52,7 @@ describe('garbage collection of streams', () => {
   })
 })
 
-test('retains a file for an hour after its last use, or for a day if the file was never used', () => {
+test("garbage collection waits an hour after a file's last use, or a day if it was never used", () => {
   const touched = 1_000
   const blob = { sha256: 'd', bytes: 1, touched }
   const released = new Map([['d', touched]])
@@ -64,7 +64,7 @@ test('retains a file for an hour after its last use, or for a day if the file wa
   expect(mayBeSwept({ ...blob, touched: 2_000 }, released, 2_000 + grace.released)).toBe(false)
 })
 
-test('lists output manifests with their replica nodes', () => {
+test('lists which nodes store the file list of each task output', () => {
   expect([...manifestsOf(liveItems(stateOf(['a'], { artifacts: storedOn('a', 'b') })))]).toEqual([
     ['d1', ['a', 'b']],
   ])

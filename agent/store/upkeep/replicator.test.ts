@@ -90,7 +90,7 @@ async function finished(...nodes: string[]) {
   return { key, manifest: artifacts.sha256 }
 }
 
-test('re-replicates an archived workload after its node is unreachable for a minute', async () => {
+test("re-replicates an archived workload's files after their node is unreachable for a minute", async () => {
   const { key } = await finished(a, b)
   propose({ type: 'workloads.archive', ids: ['exp'] })
   await lose(b, 59_000)
@@ -162,19 +162,19 @@ test('replicates a file only to a node that has free disk space', async () => {
   expect(await holders()).toEqual([[a, c]])
 })
 
-test('finds files that are recorded under a former node ID', async () => {
+test("replica repair finds files that are recorded under a node's former ID", async () => {
   propose({ type: 'blob.create', ...(await put('x', [a])), holders: ['former'] })
   await replicator.repair()
   expect((await status.read()).state).toBe('replicated')
 })
 
-test('ignores a replica update that is based on an outdated node list', async () => {
+test("ignores a change to a file's replica nodes that is based on an outdated list", async () => {
   const sha256 = await upload('x', a, b)
   propose({ type: 'holders.update', changes: [{ source: 'upload', id: sha256, sha256, from: [a], to: [c] }] })
   expect(await holders()).toEqual([[a, b]])
 })
 
-test('refuses to remove a node while the only other replica is unreachable', async () => {
+test('refuses to remove a node while the only other copy of its data is unreachable', async () => {
   await upload('x', b, c)
   const ready = { liveness: 'ready', silent_ms: 0, usage: null } as const
   vi.spyOn(world.cluster.peers, 'liveness').mockReturnValue(new Map([a, b, c].map((node) => [node, ready])))
@@ -184,7 +184,7 @@ test('refuses to remove a node while the only other replica is unreachable', asy
   )
 })
 
-test('does not count a corrupt replica until the scrubber has repaired it', async () => {
+test('a corrupt copy of a file does not count as a replica until it is repaired', async () => {
   const { key, manifest } = await finished(a, b)
   const logFile = path.join(rig.agent(a).data, 'streams', key.task, '1.log.jsonl')
   for (const file of [logFile, fileOf(a, manifest)]) await writeFile(file, '{"l":"c"}\n')

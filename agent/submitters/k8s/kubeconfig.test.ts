@@ -26,7 +26,7 @@ describe('a kubeconfig', () => {
       config({ [key]: '/etc/shadow' }),
     ]),
     ['certificate-authority', config({}, { 'certificate-authority': '/etc/shadow' })],
-  ])('accepts %s in a kubeconfig only if the host allows it', (key = '', source = '') => {
+  ])("accepts %s in a kubeconfig only if the agent's host is configured to allow it", (key = '', source = '') => {
     expect(() => readKubeconfig(source, undefined, false)).toThrow(`"${key}", but this host`)
     expect(readKubeconfig(source, undefined, true).server).toBe('https://k8s.lab')
   })
@@ -45,7 +45,7 @@ describe('a kubeconfig', () => {
     ['2999-01-01T00:00:00Z', 1],
     ['2001-01-01T00:00:00Z', 2],
   ])(
-    'with a token that expires at %s, runs the exec plug-in %i time(s) for two requests',
+    'if a Kubernetes token expires at %s, two requests run the credential plug-in %i time(s)',
     async (end, runs) => {
       const access = readKubeconfig(config({ exec: exec(end) }), 'lab', true)
       const sent = [await access.options(), await access.options()].map(({ headers }) =>

@@ -65,7 +65,7 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(directory, { recursive: true }))
 
-it('covers every column of the run database with a checksum', () => {
+it('covers every column of the run tracking database with a checksum', () => {
   const db = new Connection(':memory:')
   for (const [table, some] of Map.groupBy(Object.values(parts), (part) => part.table))
     expect(some.flatMap(({ columns }) => columns.split(' '))).toEqual(
@@ -73,7 +73,7 @@ it('covers every column of the run database with a checksum', () => {
     )
 })
 
-it('reports every run that loses data when any one database page is zeroed', () => {
+it('repairing the tracking database reports every run that lost data to a zeroed page', () => {
   const counts: number[] = []
   for (let at = 0; at < original.length; at += 4096) {
     writeFileSync(file, Buffer.from(original).fill(0, at, at + 4096))
@@ -84,14 +84,14 @@ it('reports every run that loses data when any one database page is zeroed', () 
   expect(counts.filter((count) => count > 2).length).toBeLessThan(8)
 })
 
-it('reports runs that are lost together with their indexes', () => {
+it('repairing the tracking database reports lost runs even if their indexes are also lost', () => {
   writeFileSync(file, Buffer.from(original).fill(0, 4 * 4096, 9 * 4096))
   const db = new Connection(':memory:')
   expect(salvage(db, file, 9, [])).toHaveLength(ids.length)
   expect(db.column('SELECT id FROM runs')).toEqual([])
 })
 
-it('rebuilds a destroyed run database if the cluster state still has all run updates', () => {
+it('rebuilds a destroyed tracking database if the Raft state still has all updates to runs', () => {
   writeFileSync(file, Buffer.alloc(original.length))
   const db = new Connection(':memory:')
   const batch = { writes: writesOfRun(0), time: 1, resource_version: 9, previous: 0, bytes: 1 }
@@ -99,7 +99,7 @@ it('rebuilds a destroyed run database if the cluster state still has all run upd
   expect(contentOf(db, runId(0))).toBe(expected[0])
 })
 
-it('salvages the earlier runs from a truncated database file', () => {
+it('recovers the older runs from a truncated tracking database file', () => {
   writeFileSync(file, original.subarray(0, -10_000))
   expect(salvaged()).not.toContain(ids[0])
 })
@@ -111,14 +111,14 @@ it.each([
   ["a file's size", 'UPDATE files SET bytes = 6 WHERE run = 1', 1],
   ["a chunk's range", 'UPDATE chunks SET max_step = 1 WHERE n = 1', 1],
   ['a latest value', 'UPDATE series SET last = -last WHERE run = 1', 0],
-])('detects corruption of %s and salvages the other data', (_, sql, lost) => {
+])('detects corruption of %s in the tracking database and recovers the other data', (_, sql, lost) => {
   changeDirectly(sql)
   expect(() => withFile((db) => contentOf(db, runId(0)))).toThrow('checksum mismatch')
   expect(withFile((db) => contentOf(db, runId(1)))).toBe(expected[1])
   expect(salvaged()).toEqual(ids.slice(0, lost))
 })
 
-it('returns no wrong data after a flipped bit anywhere', () => {
+it('the run tracking database returns no wrong data after a bit flips anywhere in its file', () => {
   for (let at = 0; at < original.length; at += 8179) {
     writeFileSync(file, Buffer.from(original).fill(original.readUInt8(at) ^ (1 << (at % 8)), at, at + 1))
     try {
@@ -138,7 +138,7 @@ it.each([
     'changed after a rollback',
     "UPDATE progress SET applied = 10; INSERT INTO fields VALUES (2, 'tag', 'a', NULL, 'b')",
   ],
-])('accepts a database that version 0.2 has %s', (_, sql) => {
+])('the integrity check accepts a tracking database that agent version 0.2 has %s', (_, sql) => {
   changeDirectly(sql)
   withFile(verifyAll)
   expect(withFile((db) => contentOf(db, runId(0)))).toBe(expected[0])
@@ -147,13 +147,13 @@ it.each([
 it.each([
   ['UPDATE series SET last = -last WHERE n = 1', 0],
   ['UPDATE chunks SET points = zeroblob(length(points)) WHERE n = 1', 1],
-])('detects corruption in a database from before the upgrade: %s', (sql, lost) => {
+])('detects corruption in a tracking database that an older agent version wrote: %s', (sql, lost) => {
   changeDirectly(`DROP TRIGGER any_batch; DROP TABLE checksums; ${sql}`)
   expect(() => withFile(verifyAll)).toThrow('checksum mismatch')
   expect(salvaged()).toEqual(ids.slice(0, lost))
 })
 
-it('keeps database checksums valid through updates and deletions', () => {
+it("the run tracking database's checksums stay valid through updates and deletions", () => {
   const [db, id] = [new Connection(':memory:'), runId(0)]
   const changes: TrackingWrite[] = [
     ...writesOfRun(0),
