@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { Row } from '../../bench/report.ts'
 import { bench } from './run-bench.ts'
 
-test('prints each sample and a verdict in the soak benchmark', { timeout: 300_000 }, async () => {
+test('the soak benchmark prints its periodic measurements and a pass or fail result', { timeout: 300_000 }, async () => {
   const { stdout, json } = await bench('soak', '--minutes', '0.2', '--sample-seconds', '4', '--rate', '1000')
   expect(stdout.match(/^minute /gm)).toHaveLength(3)
   expect(json).toMatchObject({

@@ -88,7 +88,7 @@ describe('task failures', () => {
 })
 
 describe('task arrays', () => {
-  it('runs all tasks of an array within its concurrency limit, and fails if one task fails', async () => {
+  it('runs all tasks of a job array within its concurrency limit, and fails the job if one fails', async () => {
     const testLab = (lab = await Lab.start({ agents: 1, cpu: 8 }))
     const script = 'echo $SUBMARINE_ARRAY_INDEX; sleep 0.3; [ $SUBMARINE_ARRAY_INDEX != 12 ]'
     const { id } = await testLab.submit(shell('array', script, { array: '10-15%2' }))
@@ -145,7 +145,7 @@ describe('node maintenance', () => {
     expect(placed.tasks.map(({ node }) => node)).toContain(from.node)
   })
 
-  it('renames and labels a node, and demotes it to a learner before a power-off', async () => {
+  it('renames and labels a node, and demotes it to a Raft learner before a power-off', async () => {
     const testLab = (lab = await Lab.start({ agents: 4 }))
     const client = testLab.client()
     const leader = await testLab.leader()

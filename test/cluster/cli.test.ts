@@ -50,14 +50,14 @@ describe('the submarine command on a real cluster', () => {
     expect(code, err).toBe(0)
   }
 
-  it('uploads the directory without ignored files, prints the log and returns the exit code', async () => {
+  it("`run` uploads the code without ignored files, prints the job's log and returns its exit code", async () => {
     await login(await lab.leader())
     const { code, out } = await run('run', '--cpu', '0.5', '--memory', '64Mi', '--', 'sh', 'main.sh')
     expect(out).toBe('from a subfolder\n')
     expect(code).toBe(1)
   })
 
-  it('uploads --code with a spec file, and prints the logs command when the job fails', async () => {
+  it('the CLI uploads --code with a spec file, and shows how to read the logs if the job fails', async () => {
     await writeFile(
       join(directory, 'filed.yaml'),
       'name: filed\ncommand: sh main.sh\nresources: cpu=0.5, memory=64Mi\n',
@@ -71,7 +71,7 @@ describe('the submarine command on a real cluster', () => {
     expect(missing.err).toMatch(/Directory .*nowhere not found/)
   })
 
-  it('keeps following a log through another agent without a gap when the leader is killed', async () => {
+  it("the CLI follows a job's log through another agent without a gap when the leader is killed", async () => {
     const leader = await lab.leader()
     await login(leader)
     // The first node with free capacity gets the task. Keep it off the leader, or the kill would stall the
@@ -114,7 +114,7 @@ describe('the submarine command on a real cluster', () => {
   })
 
   it(
-    'uploads only changed files, records the git diff and downloads an identical directory',
+    'the CLI uploads only changed code files, records the git diff and downloads the same code',
     needs.git,
     async () => {
       const cwd = join(lab.folder, 'round-trip')

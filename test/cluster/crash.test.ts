@@ -146,7 +146,7 @@ describe('agent crashes (kill -9)', () => {
 })
 
 describe('loss of quorum', () => {
-  it('rejects writes, serves local reads and keeps tasks running without a quorum', async () => {
+  it('a cluster without a quorum rejects writes, but serves local reads and keeps tasks running', async () => {
     const testLab = (lab = await Lab.start())
     const first = await testLab.submit(counting(1))
     await testLab.ended(first.id)

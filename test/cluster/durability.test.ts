@@ -52,7 +52,7 @@ it('re-replicates data automatically when two of five hosts are destroyed in tur
   expect((await cli('cluster', 'status')).stdout).toContain('fully replicated')
 })
 
-it('repairs a flipped bit in a blob during the background scrub', async () => {
+it('the background integrity check repairs a flipped bit in a stored file', async () => {
   const content = `plot ${seeded[0]?.text}`
   const [file = ''] = await replicaFiles(lab, 'blobs', hash('sha256', content))
   await writeFile(file, content.replace('p', 'q'))
@@ -95,7 +95,7 @@ it('restores all data from a full backup after all hosts are destroyed', async (
   await verifyData(lab.client(), seeded)
 })
 
-it('marks data as missing after a state-only restore, until it is imported again', async () => {
+it('marks images and models as missing after a metadata-only restore, until they are reimported', async () => {
   const { length } = seeded
   expect(await restore('state.backup')).toMatchObject({
     images: length,

@@ -39,7 +39,7 @@ afterAll(async () => {
   await lab.stop()
 })
 
-test('serves an endpoint over TLS on every node, on loopback and through the API', async () => {
+test('a serving endpoint is reachable over TLS on every node, on localhost and through the API', async () => {
   const { url, urls } = await lab.client().call('gateway.get', {})
   expect([url, ...urls].map((one) => new URL(one).protocol)).toEqual(['http:', 'https:', 'https:', 'https:'])
   for (const gateway of [url, ...urls]) expect(await (await call(gateway)).body.text()).toBe('admin')
@@ -50,7 +50,7 @@ test('serves an endpoint over TLS on every node, on loopback and through the API
   ])
 })
 
-test('aborts the stream of a frozen replica and routes new requests to the other replica', async () => {
+test("the serving gateway aborts a frozen replica's response and sends new requests to another", async () => {
   const nodes = (await replicas()).map(({ node }) => node)
   const entry = lab.agents.find(({ name }) => !nodes.includes(name)) as Agent
   const frozen = lab.agents.findLast(({ name }) => nodes.includes(name)) as Agent
@@ -65,7 +65,7 @@ test('aborts the stream of a frozen replica and routes new requests to the other
   }
 })
 
-test('warns when the gateway port is in use, and opens the port once it is free', async () => {
+test("warns when the serving gateway's port is in use, and opens the port once it is free", async () => {
   const agent = lab.agents[2] as Agent
   const [port = 0] = await freePorts(1)
   const other = createServer().listen(port, '127.0.0.1')

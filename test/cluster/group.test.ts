@@ -26,7 +26,7 @@ async function readOn({ name }: Agent): Promise<string[]> {
 }
 
 describe('a cluster of three agents', () => {
-  it('reports the same three voters through every agent', async () => {
+  it('every agent reports the same three Raft voters', async () => {
     for (const agent of lab.agents) {
       const cluster = await lab.client(agent).call('cluster.get', {})
       expect(cluster).toMatchObject({ name: 'lab', voters: 3, may_fail: 1 })
@@ -38,7 +38,7 @@ describe('a cluster of three agents', () => {
     }
   })
 
-  it('forms a cluster without a failed membership change', async () => {
+  it('no Raft membership change fails while a new cluster forms', async () => {
     for (const agent of lab.agents) expect(await agent.log()).not.toContain('membership change failed')
   })
 
@@ -151,7 +151,7 @@ describe('a cluster of three agents', () => {
     expect(await status({ origin: 'http://evil.example' }, 'POST')).toBe(403)
   })
 
-  it('keeps secrets readable and allows a retry when the leader dies during a key rotation', async () => {
+  it('secrets stay readable when the leader dies while their encryption key is rotated', async () => {
     const client = lab.client()
     const value = { value: 'under the doormat', encoding: 'text' } as const
     await client.call('secrets.put', { params: { secret: 's3' }, body: value })

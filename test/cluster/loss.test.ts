@@ -69,7 +69,7 @@ describe('tasks on an unreachable node', () => {
   })
 
   it.each(['follower', 'leader'])(
-    'reschedules a task with the loss policy "replace-now" when its node (the %s) dies',
+    'reschedules a task at once when its node (the %s) dies, if its loss_policy is "replace-now"',
     async (role) => {
       const testLab = (lab = await Lab.start())
       const lostAgent = role === 'leader' ? await testLab.leader() : await follower(testLab)
@@ -90,7 +90,7 @@ describe('tasks on an unreachable node', () => {
 })
 
 describe('task leases', () => {
-  it('a node without a quorum kills tasks with the loss policy "lease", but not "hold"', async () => {
+  it('a node without a quorum kills only the tasks that are configured to need a lease', async () => {
     const testLab = (lab = await Lab.start())
     const isolated = await follower(testLab)
     const leased = await submitTo(testLab, isolated, endless('leased', { loss_policy: 'lease 10 s' }))
@@ -109,7 +109,7 @@ describe('task leases', () => {
     expect((await testLab.get(held)).tasks[0]).toMatchObject({ state: 'Running', attempt: 1 })
   })
 
-  it('kills a task whose lease expired before retrying it on another node (real timers)', async () => {
+  it('kills a task whose lease expired before the task is retried on another node', async () => {
     const testLab = (lab = await Lab.start({ env: { SUBMARINE_TEST_TIME_SCALE: '1' } }))
     const dead = await follower(testLab)
     const id = await submitTo(testLab, dead, endless('leased', { loss_policy: 'lease 10 s' }))

@@ -122,7 +122,7 @@ describe('node removal', () => {
     ])
   })
 
-  it('removes the leader and an offline node, but not the last node', async () => {
+  it('lets an admin remove the leader or an offline node from the cluster, but not the last node', async () => {
     const testLab = (lab = await Lab.start())
     const leader = await testLab.leader()
     await remove(testLab, leader)
@@ -223,7 +223,7 @@ describe('a node with a corrupt Raft log', () => {
 })
 
 describe('voters', () => {
-  it('transfers leadership before a graceful shutdown', async () => {
+  it('an agent transfers Raft leadership before a graceful shutdown', async () => {
     const testLab = (lab = await Lab.start())
     const leader = await testLab.leader()
     const before = (await testLab.client().call('cluster.get', {})).term

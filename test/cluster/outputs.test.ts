@@ -46,7 +46,7 @@ async function run(lab: Lab, files: Record<string, string>): Promise<string> {
 describe('task outputs', () => {
   const cluster = sharedLab()
 
-  it('saves new and changed files in the code directory, except caches and credentials', async () => {
+  it('saves files that a job writes in its code directory as outputs, except caches and credentials', async () => {
     const lab = await cluster()
     const script = `echo weights > model.pt; echo more >> config.yaml; echo score > $SUBMARINE_OUTPUT/result.txt
       mkdir -p src/__pycache__ env/lib .cache; touch src/__pycache__/a.pyc env/pyvenv.cfg env/lib/b.py .cache/c
@@ -68,7 +68,7 @@ describe('task outputs', () => {
     ])
   })
 
-  it('restores outputs with their modes, times and symlinks for a retry', async () => {
+  it("restores a task's output files for its retry, with their permissions, times and symlinks", async () => {
     const lab = await cluster()
     const script = `list() { find . $SUBMARINE_OUTPUT -mindepth 1 -printf '%P %y %m %.17T@ %l\\n' | sort; }
       if [ $SUBMARINE_ATTEMPT = 1 ]; then
@@ -111,7 +111,7 @@ describe('task outputs', () => {
       .toEqual(['[submarine] /code/train.log changes constantly, so it is saved only when the task ends'])
   })
 
-  it('resumes from the last synced outputs after a node is lost, and reuses them as an input', async () => {
+  it('a job resumes from its last synced output files after its node is lost', async () => {
     const lab = await cluster()
     const leader = await lab.leader()
     const doomed = lab.agents.findLast((agent) => agent !== leader)
@@ -137,7 +137,7 @@ describe('task outputs', () => {
     expect([await lab.logOf(reader.id), await filesOf(lab, reader.id)]).toEqual([['41', '3000000'], []])
   })
 
-  it('saves outputs up to twice the storage quota, and logs the skipped files', async () => {
+  it("saves a job's outputs up to twice the storage quota, and logs the files beyond that limit", async () => {
     const lab = await cluster()
     const params = { subject: 'user:admin' }
     await lab.client().call('quotas.put', { params, body: { limits: { storage: '20Mi' } } })

@@ -68,7 +68,7 @@ describe('the Python SDK', needs.python, () => {
     ])
   })
 
-  test('warns once for each invalid metric, parameter or file, and stores the valid ones', async () => {
+  test('the Python SDK warns once for each invalid metric, parameter or file, and stores the valid ones', async () => {
     const { stderr } = await python(String.raw`
       submarine.start_run(project="bad")
       submarine.log_param("lr", 1)
@@ -91,7 +91,7 @@ describe('the Python SDK', needs.python, () => {
     ])
   })
 
-  test('uploads a snapshot of each logged file, and deletes the temporary copies', async () => {
+  test('the Python SDK uploads a file as it was when logged, even if the file changes afterwards', async () => {
     await mkdir(path.join(lab.folder, 'staging'))
     await python(
       `
@@ -110,7 +110,7 @@ describe('the Python SDK', needs.python, () => {
   })
 
   test.each(['fork', 'spawn'])(
-    'logs to the same run from all workers of a multiprocessing pool (%s)',
+    'the Python SDK logs to the same run from all workers of a multiprocessing pool (%s)',
     async (method) => {
       await python(`
       import multiprocessing
@@ -130,7 +130,7 @@ describe('the Python SDK', needs.python, () => {
     ['sigterm', terminate, 'SIGTERM', 'KILLED'],
     ['chained-handler', `old = signal.signal(15, lambda *args: old(*args)); ${terminate}`, 0, 'FINISHED'],
   ])(
-    'sends the last metric and preserves the exit status when a script ends: %s',
+    'the Python SDK sends the last metric and preserves the exit status when a script ends: %s',
     async (project, end, exit, status) => {
       const script = start(`submarine.start_run(project="${project}"); submarine.log_metric("m", 1); ${end}`)
       expect(await script.ended).toBe(exit)
@@ -138,7 +138,7 @@ describe('the Python SDK', needs.python, () => {
     },
   )
 
-  test('lets a training script run without a cluster, and warns once', async () => {
+  test('the Python SDK lets a training script run without a cluster, and warns once', async () => {
     const { stderr } = await python(
       `
       submarine.log_metric("m", 1)
@@ -148,7 +148,7 @@ describe('the Python SDK', needs.python, () => {
     expect(stderr).toMatch(/^submarine: .*not logged in.*\n$/)
   })
 
-  test('limits the metric buffer and lets the script exit during a long outage', async () => {
+  test('the Python SDK limits its metric buffer and lets a script exit during a long cluster outage', async () => {
     const { stderr } = await python(
       `
       for step in range(202_000): submarine.log_metric("m", step)
@@ -159,7 +159,7 @@ describe('the Python SDK', needs.python, () => {
     expect(stderr).toContain('Cannot log the remaining metric points')
   })
 
-  test('exposes a typed client attribute for every resource kind', async () => {
+  test('the Python SDK exposes a typed client attribute for every resource kind', async () => {
     const { stdout } = await python(`
       for name, value in vars(submarine.Client()).copy().items():
         if isinstance(value, submarine.Resources) and isinstance(value.list(), list): print(name)`)
@@ -186,7 +186,7 @@ describe('the Python SDK', needs.python, () => {
       assert submarine.create_environment("e", "python:3.12") == "admin/e@1"`)
   })
 
-  test('submits code, prints the log of every attempt, and downloads the outputs', async () => {
+  test('the Python SDK submits code, prints the log of every attempt, and downloads the outputs', async () => {
     await mkdir(path.join(lab.folder, 'job'))
     await writeFile(
       path.join(lab.folder, 'job/train.py'),
@@ -210,7 +210,7 @@ describe('the Python SDK', needs.python, () => {
     expect(stderr).toContain('job: Failed (')
   })
 
-  test('creates datasets from files, a URL and outputs', async () => {
+  test("the Python SDK creates datasets from local files, a URL and a job's outputs", async () => {
     const { stderr } = await python(String.raw`
       client = submarine.Client()
       files = {"a/b.csv": b"x\n1\n", "a.txt": b"", "big": os.urandom(33 * 1024**2), "é%0A\\": b"odd", ".gitignore": b"big"}
@@ -240,7 +240,7 @@ describe('the Python SDK', needs.python, () => {
     expect(stderr).toMatch(/^submarine: Skipped \S+\/\.env, [^\n]+\n$/)
   })
 
-  test('uploads the same files as the CLI', needs.git, async () => {
+  test('the Python SDK excludes the same files from a code upload as the CLI', needs.git, async () => {
     const names =
       `a.py a.log keep.log tracked.log top sub/top sub/x.tmp x.tmp data/a sub/data docs/a/b/c.md docs/c.txt
       .env .env.example sub/prod.env wanted.env .aws/config .ssh/id sub/.docker/config.json big.bin #x`.split(
@@ -269,7 +269,7 @@ describe('the Python SDK', needs.python, () => {
     expect(stdout.trim().split('\n').toSorted()).toEqual(entries.map((entry) => entry.path).toSorted())
   })
 
-  test('uploads the same tree as the CLI, and sends only changed files again', needs.git, async () => {
+  test('the Python SDK uploads a directory exactly as the CLI does, and resends only changed files', needs.git, async () => {
     const env = { HOME: lab.folder, XDG_CACHE_HOME: path.join(lab.folder, 'cache') }
     await python(String.raw`
       import subprocess

@@ -330,7 +330,7 @@ describe('recovery from one host', () => {
     })
   }, 240_000)
 
-  it('recovers a cluster from a learner, and creates a new CA', async () => {
+  it('recovers a cluster from a Raft learner, and creates a new CA', async () => {
     const testLab = (lab = await Lab.start({ agents: 2 }))
     const [voter, learner] = testLab.agents
     if (!voter || !learner) throw new Error('expected two agents')

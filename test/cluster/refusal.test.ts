@@ -22,7 +22,7 @@ async function failedStart(agent: Agent, how: string[] = []): Promise<{ code: nu
 }
 
 describe('agent startup checks', () => {
-  it("refuses to start with a corrupt or incomplete Raft log, or another cluster's log", async () => {
+  it("an agent refuses to start with a corrupt or incomplete Raft log, or another cluster's log", async () => {
     const testLab = (lab = await Lab.start({ agents: 1 }))
     const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')
@@ -69,7 +69,7 @@ describe('agent startup checks', () => {
     expect((await testLab.client().call('nodes.list', {})).items).toHaveLength(1)
   })
 
-  it('explains a failed start when the port is in use or the data directory is a file', async () => {
+  it('an agent explains why it cannot start when its port is in use or its data directory is a file', async () => {
     const testLab = (lab = await Lab.start({ agents: 1 }))
     const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')
@@ -107,7 +107,7 @@ describe('agent startup checks', () => {
     expect(await testLab.get(id)).toEqual(before)
   })
 
-  it('refuses to join with a duplicate node name or a malformed join token', async () => {
+  it('a node cannot join the cluster with a duplicate node name or a malformed join token', async () => {
     const testLab = (lab = await Lab.start({ agents: 2 }))
     const [first, second] = testLab.agents
     if (!first || !second) throw new Error('expected two agents')

@@ -30,7 +30,7 @@ beforeAll(async () => {
 })
 afterAll(() => lab.stop())
 
-test('a non-voting node runs a job on a remote cluster and cleans up the job files', async () => {
+test('a non-voting node runs a job on an external cluster and cleans up the job files', async () => {
   const id = await submitTo('big', 60)
   expect(await lab.ended(id)).toMatchObject({ state: 'Succeeded', tasks: [{ node: learner().node }] })
   expect(await lab.logOf(id)).toContain('done')
@@ -39,7 +39,7 @@ test('a non-voting node runs a job on a remote cluster and cleans up the job fil
   expect(await readdir(at('big'))).toEqual([])
 })
 
-test('deletes a remote job whose file transfer hangs past the start deadline', async () => {
+test('deletes a job on an external cluster if its file transfer hangs past the start deadline', async () => {
   await writeFile(at('held.hold'), '')
   const id = await submitTo('held', 10)
   const find = async () =>
@@ -68,7 +68,7 @@ test('deletes a remote job whose file transfer hangs past the start deadline', a
   await rm(at('held.hold'))
 })
 
-test('resubmits a pending remote job once after the agent that manages it dies', async () => {
+test('resubmits a pending job to an external cluster once after the agent that manages it dies', async () => {
   const id = await submitTo('full', 8, { full: 'no GPUs' })
   await eventually('the job is submitted', async () => (await readdir(at('full'))).length)
   await learner().kill()

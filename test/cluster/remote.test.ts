@@ -51,7 +51,7 @@ afterAll(async () => {
   await lab.stop()
 })
 
-test("saves a remote job's log and outputs, and lets the next job read the outputs", async () => {
+test('saves the log and outputs of a job on an external cluster, and lets the next job use them', async () => {
   const id = await run(
     `echo out; printf '1%%\\r100%%\\n' >/dev/stderr; echo weights >模型.pt; head -c 30000000 /dev/zero >$SUBMARINE_OUTPUT/large`,
   )
@@ -70,7 +70,7 @@ test("saves a remote job's log and outputs, and lets the next job read the outpu
   expect(await filesOf(next)).not.toContain('in/large')
 })
 
-test('restores the checkpoint of a retried remote job, and sets RANK and MASTER_ADDR', async () => {
+test('a job retried on an external cluster gets its checkpoint, RANK and MASTER_ADDR', async () => {
   const retried = await submit('[ -e /output/step ] && exit 4; touch /output/step; exit 3', { retries: 1 })
   const { id: gang } = await lab.submit({
     name: 'gang',
@@ -83,7 +83,7 @@ test('restores the checkpoint of a retried remote job, and sets RANK and MASTER_
   expect((await linesOf(gang)).sort()).toEqual(['0 127.0.0.1', '1 127.0.0.1'])
 })
 
-test('gives a stopped remote job its grace period, and kills one that exceeds its timeout', async () => {
+test('applies the stop grace period and the timeout to jobs on an external cluster', async () => {
   const ignoresSigterm = await submit(`trap '' TERM; sleep 600`, { timeout: 1, grace: 1 })
   const id = await submit(`trap 'touch last; exit' TERM; echo ready; sleep 600 & wait`)
   await logged(id, 'ready')
@@ -95,7 +95,7 @@ test('gives a stopped remote job its grace period, and kills one that exceeds it
   ])
 })
 
-test('reports why a remote job cannot start', async () => {
+test('reports why a job cannot start on an external cluster', async () => {
   const cases = [
     [await submit('true', { cluster: 'full' }), /start deadline.*Unschedulable.*no GPUs/],
     [await submit('true', { cluster: 'far' }), /has not reached an agent.*ECONNREFUSED/],
@@ -105,7 +105,7 @@ test('reports why a remote job cannot start', async () => {
   for (const [id, why] of cases) expect((await lab.ended(id)).tasks[0]?.reason?.message).toMatch(why)
 })
 
-test('fails a remote job that is deleted externally, and retains its last synced outputs', async () => {
+test('fails a job that is deleted directly on its external cluster, and retains its synced outputs', async () => {
   const id = await submit('echo 1 >/output/step; sleep 600')
   await eventually('the checkpoint is synced', async () => (await filesOf(id)).length)
   await deleteJobs('big')
@@ -113,7 +113,7 @@ test('fails a remote job that is deleted externally, and retains its last synced
   expect(await filesOf(id)).toEqual(['step'])
 })
 
-test('routes requests from every node to an endpoint on a remote cluster', async () => {
+test('routes requests from every node to a serving endpoint on an external cluster', async () => {
   const params = { endpoint: 'echo' }
   const server = `require('http').createServer((a, b) => a.pipe(b)).listen(process.env.PORT, '{host}')`
   const body = { cluster: 'big', command: [process.execPath, '-e', server], min_replicas: 1 }
@@ -128,7 +128,7 @@ test('routes requests from every node to an endpoint on a remote cluster', async
   await lab.client().call('endpoints.delete', { params })
 })
 
-test('a pending remote job still gets its API token after another agent takes over', async () => {
+test('a job pending on an external cluster still gets its API token after its managing agent dies', async () => {
   await writeFile(at('big.hold'), '')
   const id = await submit('echo ${SUBMARINE_TOKEN%%-*}')
   const {
@@ -144,7 +144,7 @@ test('a pending remote job still gets its API token after another agent takes ov
   expect(await linesOf(id)).toEqual(['task'])
 })
 
-test('runs a remote job once, without data loss, when its agent restarts and then dies', async () => {
+test('runs a job on an external cluster exactly once when its managing agent restarts and then dies', async () => {
   const gate = (name: string) => `until [ -e ${at(name)} ]; do sleep 0.1; done`
   const id = await run(
     `echo run >>${at('runs')}; touch early; seq 1 500; ${gate('a')}; seq 501 1000; ${gate('b')}; seq 1001 1500; touch late`,

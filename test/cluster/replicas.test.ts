@@ -56,7 +56,7 @@ async function codes(cluster: Lab): Promise<string[]> {
 }
 
 describe('diverged state replicas', () => {
-  it('detects a diverged state replica by its digest and rebuilds it from a healthy node', async () => {
+  it("detects by checksum that a node's cluster state has diverged, and rebuilds it from a peer", async () => {
     const testLab = (lab = await Lab.start())
     const { id } = await testLab.submit(job)
     await testLab.ended(id)
@@ -80,7 +80,7 @@ describe('diverged state replicas', () => {
     await testLab.ended((await testLab.submit({ ...job, name: 'after' })).id)
   }, 300_000)
 
-  it('reports corrupt state on disk and rebuilds it from the local Raft log', async () => {
+  it('an agent reports corrupt cluster state on disk and rebuilds it from the local Raft log', async () => {
     const testLab = (lab = await Lab.start({ agents: 1 }))
     const [agent] = testLab.agents
     if (!agent) throw new Error('expected an agent')

@@ -27,7 +27,7 @@ async function cli(line: string, input = '', code = 0) {
   return ended.stdout + ended.stderr
 }
 
-it("sends email to the owner's address, also after a key rotation", async () => {
+it("still emails notifications to a job's owner after the cluster's encryption key is rotated", async () => {
   const [port] = await freePorts(1)
   const mails: string[] = []
   const server = new SMTPServer({

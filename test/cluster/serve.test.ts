@@ -67,7 +67,7 @@ describe('submarine serve', needs.python, () => {
   })
   afterAll(() => lab?.stop())
 
-  it('prints a curl command that works, with a CA file that Python accepts too', async () => {
+  it('`serve` prints a curl command that works, with a CA file that Python accepts too', async () => {
     const [curl = ''] = /^curl https:.*/m.exec(await ok(serve)) ?? []
     expect(JSON.parse(await run('sh', curl))).toEqual({ predictions: [30] })
     const details = await ok('endpoint get linear')
@@ -81,7 +81,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     expect((await cli('ps')).stderr).toContain('Your active endpoints: linear.')
   })
 
-  it('repeating `serve` creates a new revision only after a change', async () => {
+  it('repeating `serve` creates a new endpoint revision only if something changed', async () => {
     const before = await get()
     await ok(serve)
     expect(await get()).toMatchObject({ revision: 1, replicas: before.replicas })
@@ -91,7 +91,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     expect(await predict()).toEqual({ predictions: [60] })
   })
 
-  it('shows the log of a failed update, while the old revision keeps serving', async () => {
+  it('shows the log of a failed endpoint update, while the old revision keeps serving', async () => {
     await save('linear.json', 'corrupt')
     const done = await cli(serve)
     expect(done).toMatchObject({ code: 1, stdout: '' })
@@ -101,7 +101,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     expect(logs.stdout + logs.stderr).toContain('JSONDecodeError')
   })
 
-  it('runs a canary, promotes it and rolls it back', async () => {
+  it('the CLI starts, promotes and rolls back a canary revision of a serving endpoint', async () => {
     await ok('model alias linear@1 champion')
     const text = await ok('serve linear@champion --script serve.py --cpu 0.1 --canary 10')
     expect(text).toContain('Revision 4 of admin/linear gets 10% of the requests.')
@@ -113,7 +113,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     expect(await predict()).toEqual({ predictions: [60] })
   })
 
-  it('stops, starts, restarts and scales an endpoint', async () => {
+  it('stops, starts, restarts and scales a serving endpoint', async () => {
     await ok('endpoint stop linear')
     expect(await cli('endpoint call linear --data {}')).toMatchObject({
       code: 1,
@@ -138,7 +138,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     await ok('endpoint list')
   })
 
-  it('prints the text of a chat completion, and follows the logs of new replicas', async () => {
+  it("the CLI prints an endpoint's chat reply, and follows the logs of the endpoint's new replicas", async () => {
     await save('chat.py', chatServer)
     await ok('serve --name chat --code . --protocol openai --cpu 0.1 -- python3 chat.py')
     const logs = startCli('endpoint logs -f chat'.split(' '), at)
@@ -149,7 +149,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     await logs.saw('POST /v1/chat/completions')
   })
 
-  it('names the endpoint that holds the resources of a pending experiment', async () => {
+  it('`experiment why` names the serving endpoint that uses the CPUs that a pending job needs', async () => {
     await ok('serve --name large --cpu 1.5 -- python3 -m http.server {port}')
     await ok('run --name job --detach --no-upload --cpu 2 --array 1-2 -- sleep 1000')
     await expect.poll(() => ok('experiment why job')).toContain('admin/large')
@@ -175,7 +175,7 @@ context.wrap_socket(socket.create_connection(("localhost", ${port})), server_hos
     ['serve linear@9', 'has no version or alias 9'],
     ['serve linear --health-path health', '--health-path: expected a path'],
     ['serve linear --start-timeout 2d', '--start-timeout:'],
-  ])('rejects the invalid command `%s`', async (line, message) => {
+  ])('the CLI rejects the invalid command `%s`', async (line, message) => {
     const done = await cli(line)
     expect(done.stderr).toContain(message)
     expect(done.code).toBeGreaterThan(1)

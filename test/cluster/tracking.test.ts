@@ -61,7 +61,7 @@ it('replaces a corrupt tracking database with a copy from another node', async (
   await expectAllPoints(agent)
 })
 
-it('shows a job that failed before it logged anything', async () => {
+it('experiment tracking shows a failed run for a job that exited before it logged any metric', async () => {
   await lab.submit({ name: 'typo', project: 'vision', command: 'exit 3', resources: 'cpu=1, memory=64Mi' })
   const failed = async () =>
     (await lab.client().call('runs.search', { body: { filter: "status = 'FAILED'" } })).items[0]
@@ -71,7 +71,7 @@ it('shows a job that failed before it logged anything', async () => {
   )
 })
 
-it('lists, exports, downloads, deletes and restores runs in the CLI', async () => {
+it('lists, exports, downloads, deletes and restores tracked runs in the CLI', async () => {
   await lab.client().raw('runs.upload', { params, query: { path: 'plots/a.txt' } }, 'text')
   expect(await cli('runs', 'list', '--project', 'vision', '--filter', 'metrics.loss > 1')).toMatch(
     /loss\n.* long .*62000\n$/,
@@ -88,7 +88,7 @@ it('lists, exports, downloads, deletes and restores runs in the CLI', async () =
   )
 })
 
-it('restores runs from a backup, and replicates them to a new node', async () => {
+it('restores experiment tracking runs from a backup, and replicates them to a new node', async () => {
   const [first, second] = lab.agents as [Agent, Agent]
   await writeFile(join(lab.folder, 'passphrase'), 'a long enough passphrase\n', { mode: 0o600 })
   const files = [join(lab.folder, 'lab.backup'), '--passphrase-file', join(lab.folder, 'passphrase')]

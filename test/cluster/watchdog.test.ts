@@ -7,7 +7,7 @@ import { Lab } from './lab.ts'
 /** Makes the main thread spin on SIGUSR2. */
 const spinOnSignal = `--import=data:text/javascript,process.on('SIGUSR2',()=>{for(;;);})`
 
-it('kills an agent whose main thread hangs, and keeps its task running', async () => {
+it("the watchdog kills a hung agent without stopping the agent's running task", async () => {
   const lab = await Lab.start({
     agents: 1,
     env: { SUBMARINE_WATCHDOG_SECONDS: '4', NODE_OPTIONS: spinOnSignal },

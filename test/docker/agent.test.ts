@@ -157,7 +157,7 @@ describe('agents on a Docker Engine', needs.engine, () => {
     ])
   })
 
-  it('gives a task its secrets after a key rotation, and leaks none to the API, logs or disk', async () => {
+  it('a task gets its secrets after an encryption key rotation, with no leak to API, logs or disk', async () => {
     const config = path.join(root, 'config.json')
     const cli = (args: string[], input?: string) => submarine(config, args, input)
     const [first, file, variable, description] = Array.from({ length: 4 }, () =>

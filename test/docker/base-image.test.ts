@@ -29,7 +29,7 @@ describe('the base image', needs.engine, () => {
     return { status: status.StatusCode, output: (await text(output)).replaceAll('\r', '') }
   }
 
-  test('builds a base image with Node for a host without Python, and reuses it', async () => {
+  test('builds and reuses a base container image with Node.js on a host without Python', async () => {
     const image = await buildBaseImage({ out: path.join(root, 'image.tar'), language: 'node' })
     expect(image).toMatchObject({ tag: baseImageTag, language: 'node' })
     expect((await stat(image.path)).size).toBeLessThan(160 << 20)

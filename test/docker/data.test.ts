@@ -44,7 +44,7 @@ describe('datasets and downloads', needs.engine, () => {
     ).toContain('8 total')
   })
 
-  it('previews the beginning of a large file', async () => {
+  it('previews the beginning of a large dataset file', async () => {
     const { columns, rows, truncated } = await admin.json<TablePreview>(
       'dataset',
       'preview',

@@ -62,11 +62,11 @@ describe('the test Docker Engine', needs.engine, () => {
   })
   afterAll(() => engine.stop())
 
-  test('reuses a base image that is already loaded', async () => {
+  test('the test setup reuses a base image that Docker has already loaded', async () => {
     expect(await loadBaseImage(engine.docker)).toEqual(image)
   })
 
-  test('provides a shell, basic commands and an interpreter in the base image', async () => {
+  test('the base image for tests contains a shell, basic commands and an interpreter', async () => {
     const shell = await run(engine.docker, [
       'sh',
       '-c',
@@ -157,7 +157,7 @@ describe('the test Docker Engine', needs.engine, () => {
   })
 })
 
-test('runs two Docker engines at once and cleans up after both', needs.engine, async () => {
+test('the test setup runs two Docker engines at once and cleans up after both', needs.engine, async () => {
   const before = await links()
   const both = [await newRoot(), await newRoot()]
   const engines = await Promise.all(both.map((root) => startEngine({ root })))
@@ -175,7 +175,7 @@ test('runs two Docker engines at once and cleans up after both', needs.engine, a
   expect(await links()).toEqual(before)
 })
 
-test('cleans up the containers of a killed Docker engine', needs.engine, async () => {
+test('the test setup cleans up the containers of a killed Docker engine', needs.engine, async () => {
   const root = await newRoot()
   const engine = await startEngine({ root })
   await loadBaseImage(engine.docker)
@@ -237,7 +237,7 @@ describe('the simulated LAN', needs.engine, () => {
     return (await text(spawn(command, rest).stdout)).trim()
   }
 
-  test('connects simulated hosts, unplugs them and changes their addresses', async () => {
+  test('the test setup connects simulated hosts, unplugs them and changes their addresses', async () => {
     const [first, second] = lan.hosts
     const server = await serveName(0)
     try {

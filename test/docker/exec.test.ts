@@ -151,7 +151,7 @@ describe('exec, interactive runs and cp', needs.engine, () => {
     expect(code).toBe(2)
   })
 
-  it('closes a shell when access is revoked, and audits it without logging keystrokes', async () => {
+  it("closes a user's shell in a task when access is revoked, and audits it without keystrokes", async () => {
     const client = lab.client()
     await client.call('users.create', { body: { name: 'mia', password: 'a password of mia' } })
     await submarine(
@@ -278,7 +278,7 @@ describe('exec, interactive runs and cp', needs.engine, () => {
     expect(screen.shown()).toMatch(/checkpoint.*Stopped/s)
   })
 
-  it('copies a directory to and from a task as its user, even if the image has no tar', async () => {
+  it("copies a directory to and from a task as the container's user, even if the image has no tar", async () => {
     const { id } = await lab.submit({
       name: 'copy',
       command: 'sleep 600',

@@ -127,7 +127,7 @@ describe('a GPU host (fake nvidia-smi and container hook, real Docker Engine)', 
     return { image: `${repo}:v1` }
   }
 
-  it('does not fail a task that exits during the GPU check', async () => {
+  it('does not fail a task that exits while the agent checks which GPUs the task can see', async () => {
     // The probe fails, as it does in a container that is exiting. The second command always exits at that moment.
     const environment = await withNvidiaSmi('quick', '[ "$1" != -L ] || { touch /tmp/probed; exit 128; }')
     const commands = ['nvidia-smi', 'until [ -e /tmp/probed ]; do sleep 0.05; done; sleep 0.1']

@@ -130,7 +130,7 @@ describe('image configuration', needs.engine, () => {
   })
 
   test.each(['activate', 'parent'])(
-    'lets a stopped program save its state when the "%s" entrypoint started it',
+    'a program started by the "%s" entrypoint can save its state when its task is stopped',
     async (image) => {
       const { found } = await start(image, { command: sh(saver.scripts[0] ?? ''), env: saver.env })
       const lines = []
@@ -156,7 +156,7 @@ describe('image configuration', needs.engine, () => {
     expect((await run(baseImageTag, { entrypoint, command, asks: { user: 'root' } })).lines).toEqual(['sh'])
   })
 
-  test("lets an image's own CMD continue after a failure, as Docker does", async () => {
+  test("does not abort an image's own CMD script when one of its commands fails, as in plain Docker", async () => {
     expect((await run('lenient', {})).lines).toEqual(['continued'])
   })
 
@@ -174,7 +174,7 @@ describe('image configuration', needs.engine, () => {
     expect(await run('conda', { command })).toEqual({ lines: ['conda', '/root 20007'], notes: [] })
   })
 
-  test("runs in the image's WORKDIR, with writable VOLUMEs, when no code is uploaded", async () => {
+  test("runs a task in the image's WORKDIR, with writable VOLUMEs, when no code is uploaded", async () => {
     expect(await run('app', { command: sh('sh train.sh && touch /store/db/x'), withoutCode: true })).toEqual({
       lines: ['started', 'trained'],
       notes: [expect.stringMatching(/working directory is \/app\. Files written there are not saved/)],

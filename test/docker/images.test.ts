@@ -205,7 +205,7 @@ describe('images without a registry', needs.engine, () => {
     await lab.ready()
   })
 
-  it('evicts and removes an unused image, but does not evict an image in use', async () => {
+  it('image cleanup removes unused container images from nodes, but not images in use', async () => {
     const client = lab.client()
     await send(archive('lab/two:v1', [layerOf(randomBytes(1 * MB))]))
     await pull(

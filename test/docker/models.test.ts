@@ -68,7 +68,7 @@ describe('a model in a container', needs.engine, () => {
 })
 
 describe('a model on a node without Docker', () => {
-  it('links a model into the working directory without saving it as an output', async () => {
+  it("links a model into a job's working directory without saving the model as a job output", async () => {
     const lab = await Lab.start({ agents: 1 })
     onTestFinished(() => lab.stop())
     await mkdir(path.join(root, 'local'))

@@ -45,7 +45,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     await rm(top, { recursive: true, force: true })
   })
 
-  it('lists the directories that a member may mount, with their nodes', async () => {
+  it('lists the host directories that a user may mount, and the nodes that have them', async () => {
     await expect
       .poll(() => site.as('ana').call('mounts.list', {}))
       .toEqual({ items: [{ path: at('data'), read_only: false, nodes: ['host-1'] }] })
@@ -63,7 +63,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect((await run('--mount', '/srv/other')).stderr).toMatch(/--mount: .*does not allow ana/)
   })
 
-  it('saves a checkpoint when the disk has no space for a second copy', async () => {
+  it("saves a job's checkpoint as an output even if the disk has no space to copy the file", async () => {
     const { id } = await site.submit('ana', 'fallocate -l 1200M model.pt')
     const { state, tasks } = await site.lab.ended(id)
     expect([state, tasks[0]?.artifacts?.bytes]).toEqual(['Succeeded', 1200 * 1024 ** 2])
@@ -90,7 +90,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await output(script, { inputs })).toEqual(['weights', 'weights', '0.9', 'read-only'])
   })
 
-  it('mounts subdirectories and files, also under /code, and unmounts them afterwards', async () => {
+  it('mounts host subdirectories and files in a task, even under /code, and unmounts them afterwards', async () => {
     const mounts = [
       `${at('data/wiki')}:sets/wiki`,
       `${at('data/wiki/page')}:page`,
@@ -106,7 +106,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await readFile(at('nfs/wiki/page'), 'utf8')).toBe('text\n')
   })
 
-  it('keeps a task pending until its host path is valid, and rejects an escaping symlink', async () => {
+  it('keeps a task pending until its host mount is valid, and rejects a symlink out of the mount', async () => {
     await symlink('/etc', at('nfs/late'))
     const { id } = await site.submit('ana', 'true', undefined, { mounts: [at('data/late')] })
     await pendingFor(id, 'symlink that leaves the allowed directory')
@@ -136,7 +136,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect(await site.lab.logOf(id)).toEqual(expect.arrayContaining(['of the lab', `g4242:x:4242:u${uid}`]))
   })
 
-  it('does not let the working directory bypass the permissions of a host directory', async () => {
+  it('a task cannot enter a forbidden host directory by setting its working directory inside it', async () => {
     await exec('sh', [
       '-c',
       'mkdir -m 700 "$0"; mkdir -m 755 "$0/open"; echo secret > "$0/open/page"',
@@ -164,7 +164,7 @@ describe('data on a host', allOf(needs.engine, needs.loopDisks), () => {
     expect((await site.lab.ended(id)).tasks[0]?.reason?.message).toContain('inodes are free')
   })
 
-  it('retains a cache between tasks, separately for each user and for root', async () => {
+  it('retains ~/.cache between tasks, separately for each user and for root', async () => {
     const script = 'cat "$XDG_CACHE_HOME/wheel" 2>/dev/null || echo empty; echo cached > ~/.cache/wheel'
     expect(await output(script)).toEqual(['empty'])
     const others = [output(script), site.output('mallory', script), output(script, { user: 'root' })]

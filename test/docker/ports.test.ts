@@ -85,7 +85,7 @@ describe('ports of containers', needs.engine, () => {
     ['joined', 'gpu-2', {}],
     ['own', 'gpu-1', { user: 'root' }],
   ])(
-    "forwards ports to a container's loopback, but not to its host (%s network)",
+    "port forwarding reaches the container's localhost, but not the host's (%s network)",
     async (name, node, options) => {
       await run(name, node, options)
       const { cli, ask } = await forward(name, 6001, 6002, 7460)
@@ -110,7 +110,7 @@ describe('ports of containers', needs.engine, () => {
     await hosts.cli(['stop', '--force', 'shared'])
   })
 
-  test('marks a reachable replica ready, and suggests 0.0.0.0 when one binds to loopback', async () => {
+  test('marks a reachable serving replica ready, and suggests 0.0.0.0 if one listens on localhost', async () => {
     const serve = (name: string, host: string, seconds: number) => {
       const options = `--name ${name} --image ${baseImageTag} --health-path / --start-timeout ${seconds}s --constraint node=gpu-2`
       const line = `serve ${options} --cpu 1 --memory 128Mi -- python3 -m http.server {port} --bind ${host}`
@@ -124,7 +124,7 @@ describe('ports of containers', needs.engine, () => {
     await hosts.cli(['endpoint', 'delete', 'good', 'bad', '-y'])
   })
 
-  test("fails tasks that took the agent's ports during a restart, and reclaims the ports", async () => {
+  test("a restarted agent fails any task that bound the agent's own ports while it was down", async () => {
     const takes = (...args: string[]) => ({ network: 'host', command: ['python3', '-c', squatter, ...args] })
     const get = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
     await run('takes-7460', 'gpu-2', takes('7460'))

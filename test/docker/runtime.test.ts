@@ -109,7 +109,7 @@ describe('containers on a real engine', needs.engine, () => {
     expect(inventory.runtimes).toEqual(['docker'])
   })
 
-  test('reports only the process runtime when Docker is unavailable', async () => {
+  test('a node offers to run tasks only as plain processes when Docker is unavailable', async () => {
     const missingEngine = new DockerEngine(path.join(root, 'no.sock'))
     const options = {
       dataDir: root,
@@ -235,7 +235,7 @@ describe('containers on a real engine', needs.engine, () => {
     await expect(withoutDefault.start(launch('true'))).rejects.toMatchObject({ code: 'image_missing' })
   })
 
-  test('exits with 127 and logs the program name when a command is not found', async () => {
+  test('a task exits with 127 and logs the program name when a command is not found', async () => {
     const runtime = newRuntime()
     const found = await runtime.start(launch('', { command: ['no-such-program'] }))
     expect((await runtime.wait(found, never)).exitCode).toBe(127)
@@ -314,7 +314,7 @@ describe('containers on a real engine', needs.engine, () => {
   })
 
   test.each(saver.scripts)(
-    'gives the running program its grace period and skips the rest of the script %j',
+    'stopping a task gives the current command its grace period and skips the rest of script %j',
     async (script) => {
       const runtime = newRuntime()
       const found = await runtime.start(launch(script, { env: saver.env }))
@@ -365,7 +365,7 @@ describe('containers on a real engine', needs.engine, () => {
     return modes.map((mode) => /^container:(\w+)$/.exec(mode ?? '')?.[1])
   }
 
-  test('reuses a network namespace for one task at a time, never for root or gang tasks', async () => {
+  test('reuses a pooled network namespace for one task at a time, never for root or distributed tasks', async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     const first = await runtime.start(launch('sleep 600'))
@@ -408,7 +408,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     expect(output).not.toContain(':1F40')
   })
 
-  test('starts a task even after the containers with spare network namespaces were killed', async () => {
+  test('starts a task even after the helper containers that pre-create network namespaces are killed', async () => {
     const runtime = newRuntime()
     await runtime.prepare()
     for (const { Id } of await engine.docker.listContainers({ all: true }))
@@ -418,7 +418,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     expect(await holdersOf(found)).toEqual([undefined])
   })
 
-  test('reuses spare network namespaces after an agent restart, and removes them on exit', async () => {
+  test('an agent reuses its pre-created network namespaces after a restart, and removes them on exit', async () => {
     const containers = () => engine.docker.listContainers({ all: true })
     await newRuntime().prepare()
     const [holder] = await containers()
@@ -496,7 +496,7 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     process.kill(watchdogOf(dataDir)?.pid ?? 0, 'SIGKILL')
   })
 
-  test('logs stdout, stderr, long lines, invalid UTF-8 and an unterminated last line', async () => {
+  test("logs a container's stdout, stderr, long lines, invalid UTF-8 and an unterminated last line", async () => {
     const runtime = newRuntime()
     const script = `import sys, os
 for i in range(3000): print(i)
@@ -516,7 +516,7 @@ os.write(1, b'no end')`
     expect(lines(records.filter(({ s }) => s === 'e'))).toEqual(numbers)
   })
 
-  test('resumes a log from any offset without gaps or duplicates', async () => {
+  test("resumes reading a container's log from any offset without gaps or duplicates", async () => {
     const script = `import sys
 for i in range(4000):
   print('o', i)
@@ -542,7 +542,7 @@ print('x' * 300000)`
     expect(lines(stored.filter(({ l }) => l.startsWith('x'))).join('')).toBe('x'.repeat(300_000))
   })
 
-  test('replaces a killed log copier without losing or repeating a line', async () => {
+  test("restarts the process that copies a container's log without losing or repeating a line", async () => {
     const runtime = newRuntime()
     const found = await runtime.start(launch('echo one; until [ -e go ]; do sleep 0.05; done; echo two'))
     await untilLine(runtime, found, 'one')

@@ -280,7 +280,7 @@ else: print(last)`,
     expect(await outputOf('echo again', { person: ben })).toEqual(['again'])
   })
 
-  test("has Docker's network isolation chain in the host firewall", async () => {
+  test("the host's firewall contains Docker's rules that isolate container networks from each other", async () => {
     const [host] = lan.hosts
     const [command = '', ...args] = host?.command(['iptables', '-S', 'FORWARD']) ?? []
     const { stdout } = await exec(command, args)

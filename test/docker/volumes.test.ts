@@ -90,7 +90,7 @@ describe('volumes', needs.engine, () => {
     )
   })
 
-  it('mounts the home volume in a batch job only on request, and excludes the cache', async () => {
+  it("mounts a user's persistent home directory in a batch job only on request, without ~/.cache", async () => {
     await run('echo mine > ~/notes; echo big > ~/.cache/model', { home: true, ...on(1) })
     expect((await run('ls ~', {})).log).toEqual([])
     expect((await run('cat ~/notes; ls ~/.cache/', { home: true, ...on(2) })).log).toEqual(['mine'])

@@ -119,7 +119,7 @@ describe('the console', needs.chromium, () => {
   }
 
   it(
-    'has no serious axe accessibility violations on any page in any theme',
+    'the web console has no serious axe accessibility violations on any page in any theme',
     { timeout: 600_000 },
     async () => {
       const page = await open()
@@ -141,7 +141,7 @@ describe('the console', needs.chromium, () => {
     },
   )
 
-  it('fits every page on a 1024x768 screen without horizontal scrolling', async () => {
+  it('fits every web console page on a 1024x768 screen without horizontal scrolling', async () => {
     const page = await open({ viewport: { width: 1024, height: 768 }, token: lab.token })
     for (const one of pages) {
       await show(one)
@@ -152,7 +152,7 @@ describe('the console', needs.chromium, () => {
     expect(await tooWide(page)).toEqual(['main'])
   })
 
-  it('fits the Chinese console on a small screen and at double zoom', async () => {
+  it('the web console in Chinese fits on a small screen and at 200 percent zoom', async () => {
     for (const [width, height] of [
       [1024, 768],
       [640, 400],
@@ -175,7 +175,7 @@ describe('the console', needs.chromium, () => {
     }
   })
 
-  it('retains the language and density settings after a reload', async () => {
+  it('the web console retains its language and display density settings after a reload', async () => {
     const page = await open({ token: lab.token })
     await show(['/settings', 'Settings', 'CA fingerprint'])
     await page.getByRole('radiogroup', { name: 'Density' }).getByText('Compact').click()

@@ -37,7 +37,7 @@ const kubeconfig = (user: object) =>
     }),
   )
 
-it('adds, updates and checks a compute cluster with the CLI', async () => {
+it('adds, updates and checks an external compute cluster with the CLI', async () => {
   expect(await cli('cluster compute add lab --submitter slurm', false)).toContain('slurm not found')
   expect(await cli('cluster compute add lab --submitter faulty', false)).toContain('url is required')
   await cli('cluster compute add lab --submitter faulty --set url=one --start-deadline 90s')
@@ -52,7 +52,7 @@ it('adds, updates and checks a compute cluster with the CLI', async () => {
 })
 
 describe('compute clusters in the console', needs.chromium, () => {
-  it('rejects a kubeconfig with `exec`, then adds, edits, shares and checks a compute cluster', async () => {
+  it('the web console manages an external Kubernetes cluster, but rejects a kubeconfig with `exec`', async () => {
     const browser = await launch()
     onTestFinished(() => browser.close())
     const visit = await Visit.open(browser, url(), { token: lab.token, reducedMotion: 'reduce' })

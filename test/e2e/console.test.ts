@@ -75,7 +75,7 @@ describe('the console', needs.chromium, () => {
     return opened
   }
 
-  it('shows the documentation, with images, anchors and search', async () => {
+  it('the web console shows the documentation, with images, anchors and search', async () => {
     const { page } = await at('/models', 'Models')
     const article = page.getByRole('article')
     const topOf = async (name: string) =>
@@ -97,7 +97,7 @@ describe('the console', needs.chromium, () => {
     await article.getByRole('cell', { name: 'Install the CLI' }).waitFor()
   })
 
-  it('rejects a wrong password, and keeps a login across reloads until logout', async () => {
+  it('the web console rejects a wrong password, and keeps a login across reloads until logout', async () => {
     const opened = await visit()
     const { page } = opened
     opened.expect(notLoggedIn, /status of 401.*\/api\/v2\/login$/)
@@ -173,7 +173,7 @@ describe('the console', needs.chromium, () => {
     }
   })
 
-  it('uploads a directory from the form, and skips unchanged files on the second upload', async () => {
+  it('the experiment form uploads a code directory, and skips unchanged files the second time', async () => {
     const project = join(lab.folder, 'project')
     await mkdir(join(project, 'lib'), { recursive: true })
     await writeFile(join(project, 'lib/größe %0A.txt'), 'from the browser\n')
@@ -195,7 +195,7 @@ describe('the console', needs.chromium, () => {
     expect(sent).toEqual([1, 0])
   })
 
-  it('shows the git commit and the uncommitted changes of the code', async () => {
+  it("shows the git commit and the uncommitted changes of an experiment's code", async () => {
     const client = lab.client()
     const diff = Buffer.from('-lr = 1\n+lr = 2\n')
     const { sha256: upload } = await uploadTree({
@@ -213,7 +213,7 @@ describe('the console', needs.chromium, () => {
     await page.getByText('+lr = 2').waitFor()
   })
 
-  it('submits the demo from the form, and shows its log, charts, files and events', async () => {
+  it('the web console submits the demo experiment and shows its log, charts, files and events', async () => {
     const { page } = await at('/experiments', 'Experiments')
     await page.locator('main header').getByRole('link', { name: 'New experiment' }).click()
     const form = new NewExperimentPage(page)
@@ -267,7 +267,7 @@ describe('the console', needs.chromium, () => {
     expect(await spec.innerText()).toContain('name: penguins')
   })
 
-  it('stops, reruns, extends, clones and deletes an experiment from its page', async () => {
+  it('the web console stops, reruns, clones and deletes an experiment, and extends its time limit', async () => {
     const { id } = await lab.submit({ ...long('sleeper'), retries: 2, grace: '2s', timeout: '1h' })
     const { page } = await at(`/experiments/${id}`, 'sleeper')
     const experiment = new ExperimentPage(page)
@@ -323,7 +323,7 @@ describe('the console', needs.chromium, () => {
     expect((await lab.get(id)).state).toBe('Stopped')
   })
 
-  it('shows why previous attempts ended, and links to their logs', async () => {
+  it("shows why a task's previous attempts ended, and links to their logs", async () => {
     const command = 'echo "try $SUBMARINE_ATTEMPT"; [ $SUBMARINE_ATTEMPT = 2 ] || exit 3'
     const { id } = await lab.submit({ ...long('twice'), command, retries: { limit: 1, backoff: '1s' } })
     const { page } = await at(`/experiments/${id}`, 'twice')
@@ -334,7 +334,7 @@ describe('the console', needs.chromium, () => {
     await page.getByRole('tabpanel', { name: 'Log' }).getByText('try 1').waitFor()
   })
 
-  it('redraws a progress bar in place, and filters the log', async () => {
+  it("the web console's log viewer redraws a progress bar in place and filters lines", async () => {
     const command = `echo first; i=0; while :; do i=$((i+1)); printf '\\rstep %s.' $i >&2; sleep 0.2; done`
     const { id } = await lab.submit({ ...long('bar'), command })
     const { page } = await at(`/experiments/${id}?tab=log`, 'bar')
@@ -506,7 +506,7 @@ describe('the console', needs.chromium, () => {
     await expect.poll(() => name.inputValue(), soon).toBe('')
   })
 
-  it('retains list filters across back and forward navigation', async () => {
+  it('the web console retains list filters across back and forward navigation', async () => {
     const ended = await lab.submit({ ...long('gone-well'), command: 'true' })
     const failed = await lab.submit({ ...long('gone-wrong'), command: 'exit 3' })
     await lab.ended(ended.id)
@@ -546,7 +546,7 @@ describe('the console', needs.chromium, () => {
     opened.expect(/./)
   })
 
-  it('schedules full backups, and shows their result', async () => {
+  it('the web console schedules full backups, and shows their result', async () => {
     await lab
       .client()
       .call('storages.put', { params: { storage: 'share' }, body: { type: 'nfs', url: lab.folder } })
@@ -564,7 +564,7 @@ describe('the console', needs.chromium, () => {
     await lab.client().call('storages.delete', { params: { storage: 'share' } })
   })
 
-  it('downloads a valid backup, and shows why a release import is rejected', async () => {
+  it('the web console downloads a valid backup, and explains why it rejects an upgrade package', async () => {
     const opened = await at('/settings?tab=recovery', 'Settings')
     const { page } = opened
     const dialog = page.getByRole('dialog')
@@ -739,7 +739,7 @@ describe('the console', needs.chromium, () => {
     await main.getByRole('row').filter({ hasText: 'admin' }).waitFor()
   })
 
-  it('shows an unreachable node, the loss of the leader and the recovery', async () => {
+  it('the web console shows an unreachable node, the loss of the leader and the recovery', async () => {
     const [, second, third] = lab.agents
     const opened = await at('/nodes', 'Nodes')
     const nodes = new NodesPage(opened.page)

@@ -153,7 +153,7 @@ describe('data in the console', allOf(needs.engine, needs.chromium, commands('gi
     await accessible()
   })
 
-  it('runs code from git, and fetches it again only if the URL changes', async () => {
+  it('the web console runs code from git, and fetches it again only if the repository URL changes', async () => {
     const first = git.commit('vision.git', { 'version.txt': 'one\n' })
     git.git('vision.git', 'tag', 'v1')
     git.commit('vision.git', { 'version.txt': 'two\n' })

@@ -140,7 +140,7 @@ describe('the demo', () => {
       },
     )
 
-    it('refuses to start a second demo, and stops even orphaned tasks on Ctrl-C', needs.fullRun, async () => {
+    it('`demo` refuses to run twice at once, and stops even its orphaned tasks on Ctrl-C', needs.fullRun, async () => {
       const first = new Demo([], noEngine)
       const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
       const login = await first.says(/Login +(admin \/ \S+)/)

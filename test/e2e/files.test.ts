@@ -56,7 +56,7 @@ describe('files in the console', needs.chromium, () => {
   const link = (name: string) => experiment.main.getByRole('link', { name, exact: true })
   const preview = () => experiment.main.getByRole('region', { name: /^Preview of/ })
 
-  it('browses directories, symlinks and pages, and downloads a directory', async () => {
+  it("the web console browses a job's output directories and symlinks, and downloads a directory", async () => {
     const { main } = experiment
     await visit.goto(`/experiments/${id}?tab=artifacts`)
     await main.getByText('→ /etc/passwd').waitFor()
@@ -82,7 +82,7 @@ describe('files in the console', needs.chromium, () => {
     await main.getByText('This file is empty').waitFor()
   })
 
-  it('previews tables, text and images, and runs no script from a file', async () => {
+  it('the web console previews tables, text and images without running scripts embedded in them', async () => {
     const { main } = experiment
     await visit.goto(`/experiments/${id}?tab=artifacts`)
     const show = async (name: string, check: () => Promise<unknown>) => {
@@ -103,7 +103,7 @@ describe('files in the console', needs.chromium, () => {
     await show('evil.png', () => main.getByText('No preview').waitFor())
   })
 
-  it('shows new files while the task runs', async () => {
+  it('the web console shows new output files while a task is still running', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'submarine-files-'))
     const gate = join(directory, 'gate')
     const command = `echo 1 > first.txt; until [ -e ${gate} ]; do sleep 0.1; done; echo 2 > second.txt; sleep 600`
@@ -125,7 +125,7 @@ describe('files in the console', needs.chromium, () => {
     await rm(directory, { recursive: true })
   })
 
-  it("submits an experiment with an input from the form, and links to the input's files", async () => {
+  it('the web console submits an experiment with input files, and links to those files', async () => {
     const form = new NewExperimentPage(visit.page)
     visit.expect(/status of 404.*demo\.json$/)
     await visit.goto('/experiments/new')

@@ -74,7 +74,7 @@ describe('flows in the console', allOf(needs.chromium, commands('python3')), () 
     expect([...(await axe(visit.page, name)), ...(await tooWide(visit.page))]).toEqual([])
   }
 
-  it('builds a pipeline, and retries it from the step that failed', async () => {
+  it('the web console builds a pipeline, and retries it from the step that failed', async () => {
     await visit.goto('/experiments')
     await follow('New pipeline')
     await fill({ Name: 'churn', Resources: resources }, shell.main)

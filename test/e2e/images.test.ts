@@ -126,7 +126,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     })
   })
 
-  it('continues an image upload across page changes until it is cancelled', async () => {
+  it('the web console continues an image upload across page changes until it is cancelled', async () => {
     const main = await open()
     const network = await page.context().newCDPSession(page)
     const slow = { offline: false, latency: 0, downloadThroughput: -1, uploadThroughput: MB }
@@ -201,7 +201,7 @@ describe('images in the console', allOf(needs.engine, needs.chromium), () => {
     expect(await axe()).toEqual([])
   })
 
-  it('adds a registry with the keyboard, and deletes it', async () => {
+  it('adds a container registry in the web console with only the keyboard, and deletes it', async () => {
     const main = await open('/images?tab=registries')
     await main.getByText('No registries').waitFor()
     await button('New registry', main).focus()

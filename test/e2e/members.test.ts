@@ -33,7 +33,7 @@ describe('the console of a member', needs.chromium, () => {
     return { visit, page: visit.page, shell: new ExperimentsPage(visit.page) }
   }
 
-  it("shows a failed job's command, project and exit code, and keeps the cluster Healthy", async () => {
+  it("the web console shows a failed job's details and still reports the cluster as Healthy", async () => {
     const { visit, page, shell } = await open(memberToken)
     visit.expect(/status of 404.*demo\.json/)
     await visit.goto('/experiments')
@@ -63,7 +63,7 @@ describe('the console of a member', needs.chromium, () => {
     expect(visit.faults).toEqual([])
   })
 
-  it('hides Raft terminology from members, even during an outage', async () => {
+  it('the web console hides Raft terminology from non-admin users, even during an outage', async () => {
     await (await lab.leader()).kill()
     await lab.leader()
     const [admin, member] = [await open(lab.token), await open(memberToken)]

@@ -4,7 +4,7 @@ import { needs } from '../setup/needs.ts'
 import { launch, Visit } from './browser.ts'
 
 describe('schedules and notifications in the console', needs.chromium, () => {
-  it('creates and pauses a schedule, and tests a webhook', async () => {
+  it('the web console creates and pauses a job schedule, and sends a test webhook', async () => {
     const lab = await Lab.start({ agents: 1 })
     onTestFinished(() => lab.stop())
     const browser = await launch()

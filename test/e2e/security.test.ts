@@ -120,7 +120,7 @@ describe('the security page', needs.chromium, () => {
     }
   })
 
-  it('filters, verifies and exports the audit log, and hides it from members', async () => {
+  it('filters, verifies and exports the audit log, and hides it from non-admin users', async () => {
     const { token } = await lab
       .client()
       .call('login.create', { body: { user: 'ana', password: 'a long password' } })

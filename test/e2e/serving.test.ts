@@ -43,7 +43,7 @@ describe('serving in the console', needs.chromium, () => {
     expect([...(await axe(visit.page, visit.page.url())), ...(await tooWide(visit.page))]).toEqual([])
   }
 
-  it('registers models from an output and an upload, and shows their files, lineage and card', async () => {
+  it('the web console registers models, and shows their files, lineage and model card', async () => {
     const { id } = await lab.submit({
       name: 'train',
       command: 'echo first > $SUBMARINE_OUTPUT/weights.txt',
@@ -105,7 +105,7 @@ describe('serving in the console', needs.chromium, () => {
     await expectAccessible()
   })
 
-  it("calls an endpoint with JSON, streams and stops a chat, and shows the endpoint's log", async () => {
+  it('the web console sends JSON and chat requests to a serving endpoint, and shows its log', async () => {
     await tab('Try it')
     await field('Path').fill('/invocations')
     await field('JSON body').fill('{"inputs": [1, 2]}')
@@ -134,7 +134,7 @@ describe('serving in the console', needs.chromium, () => {
     await expectAccessible()
   })
 
-  it('creates an API key that the gateway accepts', async () => {
+  it('the web console creates an API key that can call a serving endpoint', async () => {
     await tab('Client code')
     await click('Create API key')
     const key = (await shell.main.getByText(/^export /).innerText()).split('=')[1]
@@ -143,7 +143,7 @@ describe('serving in the console', needs.chromium, () => {
     await expectAccessible()
   })
 
-  it('preserves hidden fields when an endpoint is edited, and promotes and rolls back a canary', async () => {
+  it('editing a serving endpoint for a canary rollout preserves settings that the form does not show', async () => {
     const { model, runtime, code } = await endpoint()
     const unchanged = {
       runtime,
@@ -177,7 +177,7 @@ describe('serving in the console', needs.chromium, () => {
       .waitFor()
   })
 
-  it('scales, stops, starts and deletes the endpoint', async () => {
+  it('the web console scales, stops, starts and deletes a serving endpoint', async () => {
     await click('Scale')
     await field('Maximum replicas').fill('3')
     await submit()

@@ -32,7 +32,7 @@ describe('a terminal in the console', allOf(needs.engine, needs.chromium), () =>
     await rm(root, { recursive: true, force: true, maxRetries: 10 })
   })
 
-  it('opens a shell in a task, keeps it open across tab changes and reports its exit', async () => {
+  it("a task's shell in the web console stays open across tab changes and reports when it exits", async () => {
     const { id } = await lab.submit({
       name: 'train',
       command: 'sleep 600',

@@ -119,7 +119,7 @@ describe('users and their resources in the console', needs.chromium, () => {
     await page.getByText('No teams').waitFor()
   })
 
-  it('hides admin actions from members', async () => {
+  it('the web console hides admin actions from non-admin users', async () => {
     const body = { user: 'noor', password: 'a password of her own' }
     await lab.client().call('users.create', { body: { name: body.user, password: body.password } })
     const { token } = await lab.client().call('login.create', { body })
@@ -137,7 +137,7 @@ describe('users and their resources in the console', needs.chromium, () => {
     }
   })
 
-  it('logs in and out through an OIDC provider, and rejects the name of a local account', async () => {
+  it('logs in and out through OIDC, and rejects an OIDC user with the name of a local account', async () => {
     const url = lab.agents[0]?.url ?? ''
     const issuer = await startIssuer({
       people: { dana: { preferred_username: 'dana' }, admin: { preferred_username: 'admin' } },

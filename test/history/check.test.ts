@@ -168,7 +168,7 @@ describe('the linearizability checker', () => {
     })
   })
 
-  test('throws on a history with invalid call or return times', () => {
+  test('the linearizability checker throws on a history with invalid call or return times', () => {
     const [good] = diagram('a: |put 1|')
     const of = (change: object) => () => checkLinearizable([{ ...good, ...change } as never], model)
     expect(of({ return: -1 })).toThrow('operation 0 returns at -1')
@@ -239,7 +239,7 @@ test('the linearizability checker detects a task attempt that starts twice or ou
 })
 
 describe('the history recorder', () => {
-  test('records all operations for the linearizability check, except rejected operations', () => {
+  test('the history for the linearizability check omits only operations that the cluster rejected', () => {
     const history = recordHistory<string, number>()
     const one = history.call('a', 'one')
     const two = history.call('b', 'two')

@@ -68,7 +68,7 @@ function corrupt(rng: Rng, history: KeyValueOperation[]): KeyValueOperation[] {
   })
 }
 
-test('agrees with a brute-force linearizability check on random histories', () => {
+test('the linearizability checker agrees with a brute-force search on random histories', () => {
   const counts = { ok: 0, violation: 0, unknown: 0 }
   for (let seed = 0; seed < 4000; seed++) {
     const history = randomHistory(new Rng(seed))

@@ -93,7 +93,7 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     await stop(neighbour)
   })
 
-  test('starts an agent after a task filled its disk while it was down', async () => {
+  test('an agent can start even if a task filled the disk while the agent was down', async () => {
     const id = await started('mallory', `echo started; sleep 3; ${grabUnlinked}`, first)
     await first.kill()
     await eventually('the disk is full', () => statfsSync(disk).bavail < 8)
@@ -101,7 +101,7 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     await endsForDisk(id)
   })
 
-  test('restarts an agent in-process when a write fails on a full disk', async () => {
+  test('an agent restarts itself without exiting when a write fails on a full disk', async () => {
     const restarts = async () => (await first.log()).split('because its disk is full').length
     const hasReserve = async () =>
       (await stat(path.join(first.data, 'reserve')).catch(() => undefined))?.size === 64 * 1024 ** 2
@@ -145,7 +145,7 @@ describe('abuse by one member', allOf(needs.engine, needs.loopDisks), () => {
     }
   })
 
-  test("keeps agents and other users' jobs running, with bounded memory, under combined abuse", async () => {
+  test("agents and other users' jobs keep running while one user abuses several resources at once", async () => {
     const { lab } = site
     const open = (agent: Agent, method: string, route: string) => {
       const headers = { authorization: `Bearer ${site.tokens.mallory}` }

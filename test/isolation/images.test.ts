@@ -26,7 +26,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
   const load = async (image: Made) =>
     finished((await engine.docker.loadImage(Readable.from([savedArchive([image])]))).resume())
 
-  test('prevents a member from replacing an image that Docker already has', async () => {
+  test("prevents a non-admin user from replacing an image that a node's Docker already has", async () => {
     const [own, real] = [site.image('mallory'), site.image('real')]
     await load({ ...real, names: ['lab/vision:12'] })
     await expect(site.import(site.as('mallory'), 'lab/vision:12', own, real)).rejects.toMatchObject({
@@ -35,7 +35,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     expect(await markerOf('lab/vision:12')).toBe('real')
   })
 
-  test('runs the matching manifest for each digest of an image index', async () => {
+  test('runs exactly the variant of a multi-platform image that the requested digest identifies', async () => {
     const images = [site.image('plain'), site.image('variant', { variant: 'v2' })]
     await site.import(site.as('mallory'), 'mallory/both:1', ...images)
     const markers = []
@@ -65,7 +65,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     await expect(images.ensure(Id.slice(7, 19), { signal: AbortSignal.abort() })).rejects.toThrow('aborted')
   })
 
-  test('can stop a task even if its image sets the internal label submarine.holds-network', async () => {
+  test("can stop a task even if its image has the label that marks the agent's own helper containers", async () => {
     await site.import(
       site.as('mallory'),
       'mallory/holder:1',
@@ -82,7 +82,7 @@ describe('image trust on a real engine', allOf(needs.engine, needs.loopDisks), (
     await eventually('its container is gone', async () => !(await engine.docker.listContainers()).length, 30)
   })
 
-  test("does not use a forged image for the agent's internal network containers", async () => {
+  test("the agent's network helper containers never run a forged image that has the same name", async () => {
     await load({ ...site.image('planted'), names: [idleImage] })
     const planted = await engine.docker.getImage(idleImage).inspect()
     const owner = { cluster: 'other', node: 'node-1' }

@@ -163,14 +163,14 @@ it('refuses an email address of a million @ signs', async () => {
   await withoutStall('email', async () => expect(await send({ ...edit, body })).toBe(400))
 })
 
-it('stays responsive while parsing YAML with thousands of keys', async () => {
+it('an agent stays responsive while parsing YAML with thousands of keys', async () => {
   const body = `{${Array.from({ length: 7300 }, (_, at) => (at + 13_000).toString(36)).join()}}`
   await withoutStall('YAML', () =>
     burst({ ...submit, path: '/api/v1/experiment', contentType: 'application/yaml', body }, 3),
   )
 })
 
-it('stays responsive while reading manifests with hundreds of thousands of values', async () => {
+it('an agent stays responsive while reading manifests with hundreds of thousands of values', async () => {
   const upload = { ...submit, contentType: 'application/octet-stream' }
   const many = Array<string>(300_000).fill('')
   const tree = `${JSON.stringify({ path: 'a', type: 'file', parts: many })}\n`
@@ -184,7 +184,7 @@ it('stays responsive while reading manifests with hundreds of thousands of value
     )
 })
 
-it('stays responsive while expanding templates with many choices or long lists', async () => {
+it('an agent stays responsive while expanding job templates with many choices or long lists', async () => {
   const upTo = (length: number) => Array.from({ length }, (_, at) => at)
   const lists = upTo(20).map((at) => ({ name: `p${at}`, type: 'list' }))
   const listText = JSON.stringify(Array(4000).fill({}))
@@ -202,7 +202,7 @@ it('stays responsive while expanding templates with many choices or long lists',
 })
 
 it(
-  'stays responsive under hostile input to the MLflow API',
+  'an agent stays responsive under hostile input to the MLflow API',
   { ...needs.fullRun, timeout: rounds * 120_000 },
   async () => {
     await attackAll(compatTargets(mlflowRoutes, mlflowRows, mlflowFields))
@@ -210,7 +210,7 @@ it(
 )
 
 it(
-  'stays responsive under hostile input to the Apache Submarine API',
+  'an agent stays responsive under hostile input to the Apache Submarine API',
   { ...needs.fullRun, timeout: rounds * 120_000 },
   async () => {
     await attackAll(compatTargets(submarineRoutes, submarineRows, {}))
@@ -218,7 +218,7 @@ it(
 )
 
 it(
-  'stays responsive under hostile input to API v2',
+  'an agent stays responsive under hostile input to the REST API',
   { ...needs.fullRun, timeout: rounds * 300_000 },
   async () => {
     const targets = Object.entries<Route>(routes).map(([name, route]): Target => {

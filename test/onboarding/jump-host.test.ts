@@ -130,7 +130,7 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
     await expect(sshLogin('refused')).rejects.toThrow(`absent@${bastion.address}: Permission denied`)
   })
 
-  it('creates a cluster and uses it, although no node is directly reachable', async () => {
+  it('creates and uses a cluster whose nodes are reachable only through an SSH jump host', async () => {
     const { files } = await packageAgent(directory, undefined, () => undefined)
     const bundle = files.find((file) => file.endsWith('.tar.gz')) ?? ''
     const options = [
@@ -176,7 +176,7 @@ describe('hosts behind an OpenSSH jump host', { ...needs.bareHosts, timeout: 600
     expect((await clientOf(desktop, context?.token).call('version.get', {})).cluster).toEqual(created.cluster)
   })
 
-  it('runs a task and forwards its port through the saved SSH route', async () => {
+  it('the CLI runs a task and forwards its port through the saved SSH jump hosts', async () => {
     expect(await submarine(['demo'])).toContain('on the test set')
     const server =
       "require('http').createServer((_, r) => r.end('hello')).listen(8000, () => console.log('up' + 1))"

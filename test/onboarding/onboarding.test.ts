@@ -67,7 +67,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     expect(ended.code, ended.stderr).toBe(0)
   }
 
-  it('reports each failed host check with its cause and a command to fix it', async () => {
+  it('cluster setup reports each failed host check with its cause and a command to fix it', async () => {
     const unknown = await submarine('cluster', 'host', 'check', spare.target)
     expect(unknown).toMatchObject({
       code: 4,
@@ -115,7 +115,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     })
   })
 
-  it('resumes `cluster create` after it is killed at each step, and then cleans the host', async () => {
+  it('resumes `cluster create` after it is killed at any step', async () => {
     const own = { ...env, SUBMARINE_CONFIG: path.join(directory, 'trial.json') }
     await killedAfterEachStep(
       [
@@ -209,7 +209,7 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
     )
   })
 
-  it('removes all agent files and processes when a host is cleaned', async () => {
+  it('removes all agent files and processes when the agent is uninstalled from a host', async () => {
     expect(await submarine('node', 'remove', spare.name, '--yes', '--force')).toMatchObject({ code: 0 })
     const cleaned = await submarine('cluster', 'host', 'clean', spare.target, ...sshOptions, '--yes')
     expect(cleaned.code, cleaned.stderr).toBe(0)

@@ -63,7 +63,7 @@ afterAll(async () => {
 })
 
 describe('the agent bundle', () => {
-  it('matches the checksum of every file in the bundle', async () => {
+  it("every file in the agent's install bundle matches its checksum", async () => {
     const sums = await run('sh', [
       '-c',
       `cd "${path.dirname(submarine)}/.." && sha256sum --check --quiet SHA256SUMS`,
@@ -71,7 +71,7 @@ describe('the agent bundle', () => {
     expect(sums).toEqual({ code: 0, out: '' })
   })
 
-  it("verifies the bundle's signature, and rejects a bundle with one changed byte", async () => {
+  it("the signature check of the agent's install bundle detects one changed byte", async () => {
     const key = path.join(directory, 'submarine-release.pub')
     const good = await run(submarine, ['admin', 'bundle', 'verify', tar, '--key', key])
     expect(good).toMatchObject({ code: 0, out: expect.stringContaining('signature verified with') })
@@ -92,7 +92,7 @@ describe('the agent bundle', () => {
     expect(refused).toMatchObject({ code: 1, out: expect.stringContaining('Do not install it') })
   })
 
-  it('creates a cluster and runs an experiment using only the bundle', async () => {
+  it("creates a cluster and runs an experiment using only the agent's install bundle", async () => {
     const [tls, http] = await freePorts(2)
     const data = path.join(directory, 'data')
     const args = [

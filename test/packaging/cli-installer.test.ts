@@ -58,7 +58,7 @@ describe('CLI installation from a cluster', commands('curl'), () => {
     expect(await readdir(laptop.home)).toEqual([])
   })
 
-  it("pins the server's key for every download of the installer", async () => {
+  it("the CLI installer verifies the server's pinned public key on every download", async () => {
     await laptop.script('curl', 'echo "$*" >> ~/curl.log; exec /usr/bin/curl "$@"')
     await laptop.run(line)
     const pin = /--pinnedpubkey '(.+?)'/.exec(line)?.[1] ?? 'no pin'
@@ -67,7 +67,7 @@ describe('CLI installation from a cluster', commands('curl'), () => {
     )
   })
 
-  it('names the required Node.js version and aborts on a platform without a bundled Node.js', async () => {
+  it('the CLI installer aborts and names the required Node.js version if none is available', async () => {
     await laptop.pretendToBeMac()
     expect(await laptop.run(line)).toMatchObject({
       code: 1,
@@ -85,7 +85,7 @@ describe('CLI installation from a cluster', commands('curl'), () => {
     ])
   })
 
-  it("installs the CLI through the demo's plain HTTP port", async () => {
+  it("installs the CLI through the demo cluster's plain HTTP port", async () => {
     const { unix } = await installCommands(lab.agents[0]?.url ?? '')
     const login = `echo '${password}' | ~/.local/bin/submarine login --user admin --password-stdin`
     expect(await laptop.run(`${unix} && ${login}`)).toMatchObject({ code: 0 })

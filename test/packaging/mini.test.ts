@@ -75,7 +75,7 @@ describe('mini-submarine', needs.engine, () => {
     await rm(directory, { recursive: true, force: true })
   })
 
-  it('prints the address and initial password at startup, and serves the console and the CLI', async () => {
+  it('the all-in-one container prints its address and password, and serves the console and the CLI', async () => {
     const log = await start(runCommand, /shown only once/)
     expect(log).toContain('Console  https://localhost:7460')
     const [first, fingerprint] = [/once:\s+(\S+)/.exec(log)?.[1], /CA +(\S+)/.exec(log)?.[1]]
@@ -93,7 +93,7 @@ describe('mini-submarine', needs.engine, () => {
     )
   })
 
-  it('trains in a container, and serves the model on the published port', async () => {
+  it('the all-in-one container trains a model and serves it on the published port', async () => {
     expect(await runDemo()).toBe('docker')
     await sh(`${installed} model register penguins --from penguins/model.json`)
     const options = `--code '${root}/resources/demo' --image submarine-demo:python --cpu 0.5 --memory 128Mi`
@@ -109,13 +109,13 @@ describe('mini-submarine', needs.engine, () => {
     expect(await callEndpoint()).toContain('Gentoo')
   })
 
-  it('refuses to start when another container uses the data volume', async () => {
+  it('the all-in-one container refuses to start when another container uses its data volume', async () => {
     await expect(sh('docker run --rm -v mini-submarine:/data mini-submarine --help')).rejects.toThrow(
       'Another container is using this volume',
     )
   })
 
-  it('stops cleanly, and continues in a new container with another hostname and IP address', async () => {
+  it('the all-in-one cluster stops cleanly and resumes in a container with a new hostname and IP', async () => {
     await remove()
     await sh('docker network create other')
     expect(await start(runCommand.replace('--name', '--network other --name'), /Console/)).not.toContain(

@@ -215,7 +215,7 @@ async function verifyEachHost(): Promise<void> {
 }
 
 describe('a rolling upgrade', needs.faketime, () => {
-  it('runs the installed version on all agents before the upgrade', async () => {
+  it('all agents report the originally installed version before an upgrade starts', async () => {
     const { stdout } = await run(path.join(path.dirname(supervise), 'submarine'), ['--version'])
     expect([...new Set(await versions())]).toEqual([stdout.trim()])
   })
@@ -266,7 +266,7 @@ describe('a rolling upgrade', needs.faketime, () => {
 
   it('retains the data of the old release after the upgrade', verifyEachHost)
 
-  it("serves the desktop app's installer", async () => {
+  it("the cluster offers the desktop app's installer for download", async () => {
     const response = await client.raw('releases.file', { params: { release: newer, file: installer } })
     expect(await response.text()).toBe('a stand-in for the desktop app')
   })
@@ -277,7 +277,7 @@ describe('a rolling upgrade', needs.faketime, () => {
     await eventually('none reports it', async () => (await versions()).every((version) => version !== newer))
   }, 240_000)
 
-  it('rolls back a version that fails to start, and stops the upgrade with a reason', async () => {
+  it('rolls back an agent version that fails to start, and stops the upgrade with a reason', async () => {
     // Break the version after it was installed and verified.
     for (const { data } of hosts) {
       const entry = path.join(data, 'versions', newer, 'bin/submarine')

@@ -51,7 +51,7 @@ const SOMETIMES = [
   'some voter done',
 ]
 
-test('2,000 simulated clusters keep every invariant under random faults', async () => {
+test('2,000 simulated Raft clusters keep every invariant under random faults', async () => {
   const summary = await expectSeedsToPass(2000, 2)
   expect(SOMETIMES.filter((what) => !summary.counts.get(what))).toEqual([])
 })

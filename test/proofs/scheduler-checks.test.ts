@@ -4,7 +4,7 @@ import { tryCases } from '../simulate/checks/check.ts'
 
 // A tenth of the cases of `npm run simulate -- --check`, which takes an hour.
 test.each(checks.map((check) => ({ ...check, count: check.many / 10 })))(
-  'passes the scheduler check "$name" for $count $cases',
+  'the simulated scheduler satisfies the property "$name" for $count $cases',
   (check) => {
     expect(tryCases(check, check.count).wrong).toEqual([])
   },

@@ -18,12 +18,12 @@ const diff = `--- a/raft/x.ts
 `
 
 describe('mutation patches', () => {
-  test('applies a patch whose lines have moved', () => {
+  test('Raft mutation testing applies a patch even if its target lines have moved', () => {
     const file = patch(diff).files[0]!
     expect(applyPatch('p', file, 'zero\none\ntwo\nthree\nfour')).toBe('zero\none\nTWO\nthree\nfour')
   })
 
-  test('rejects a patch that matches no position or several', () => {
+  test('Raft mutation testing rejects a patch that does not match exactly one place in the source', () => {
     const file = patch(diff).files[0]!
     for (const text of ['one\n2\nthree', 'one\ntwo\nthree\none\ntwo\nthree'])
       expect(() => applyPatch('p', file, text)).toThrow(
@@ -31,7 +31,7 @@ describe('mutation patches', () => {
       )
   })
 
-  test('rejects a patch without its headers or a unified diff', () => {
+  test('Raft mutation testing rejects a patch without its headers or a unified diff', () => {
     expect(() => parseMutation('p', `Bug: b\n\n${diff}`)).toThrow('p: the line "Source: …" is missing')
     expect(() => patch('')).toThrow('p: there is no diff')
     expect(() => patch('--- a/raft/x.ts\n+++ b/raft/y.ts\n')).toThrow('no unified diff')
@@ -78,7 +78,7 @@ const options: ts.CompilerOptions = {
 }
 
 describe('the list of known bugs', () => {
-  test('includes at least 20 distinct known Raft bugs', () => {
+  test('Raft mutation testing includes at least 20 distinct known Raft bugs', () => {
     expect(mutations.length).toBeGreaterThanOrEqual(20)
     expect(new Set(mutations.map((m) => m.bug)).size).toBe(mutations.length)
   })

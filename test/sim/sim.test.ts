@@ -3,12 +3,12 @@ import { expectSeedsToPass } from './expect-seeds.ts'
 import { runSeed } from './run.ts'
 
 // `npm run test:proofs` runs 2,000 seeds.
-test('100 simulated clusters keep every invariant under random faults', { timeout: 300_000 }, async () => {
+test('100 simulated Raft clusters keep every invariant under random faults', { timeout: 300_000 }, async () => {
   await expectSeedsToPass(100, 1)
 })
 
 test(
-  'produces identical runs for the same seed and different runs for different seeds',
+  'the Raft simulation gives identical runs for one seed and different runs for different seeds',
   { timeout: 60_000 },
   async () => {
     for (const seed of [7, 8]) {
@@ -20,7 +20,7 @@ test(
   },
 )
 
-test('holds one election and answers client operations in a run without faults', async () => {
+test('a simulated Raft cluster without faults holds only one election and answers its clients', async () => {
   for (const seed of [1, 2, 3]) {
     const { violation, counts, operations } = await runSeed(seed, { calm: true })
     expect(violation).toBeUndefined()

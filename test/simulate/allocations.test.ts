@@ -18,7 +18,7 @@ function plain(allocations: ReturnType<typeof allocationsOf>): unknown {
   }
 }
 
-it('computes the same allocations incrementally as with a full scan', () => {
+it('the scheduler computes the same resource allocations incrementally as with a full scan', () => {
   let compared = 0
   let leaving = 0
   const simulation = new Simulation({

@@ -46,7 +46,7 @@ function tryEach({ view, releases }: ClusterIndex, gang: Gang, now: number) {
   return found
 }
 
-it('reserves capacity for a gang at the earliest time that it fits', () => {
+it('the scheduler reserves the earliest time slot in which all tasks of a distributed job fit', () => {
   let remaining = 0
   for (let seed = 1; seed <= 4; seed++) {
     const { index, state, now } = crowded(seed)

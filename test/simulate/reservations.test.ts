@@ -48,7 +48,7 @@ const explain = (lab: Lab, id: string) => finish(explainSteps(lab.state, calm(la
 const task = (lab: Lab, id: string) => lab.state.tasks.get(`${id}-worker-0`)
 
 describe('reservations', () => {
-  it('predicts that a blocked job starts when the reservation ends', () => {
+  it('predicts that a job blocked by a GPU reservation will start when the reservation ends', () => {
     const lab = new Lab(hostsFor(8))
     reserve(lab, -1, 5)
     lab.submit('a', spec(4, { timeout_seconds: 3600 }), 'ana')
@@ -66,7 +66,7 @@ describe('reservations', () => {
     ])
   })
 
-  it('lets other users use only the unreserved GPUs of a node', () => {
+  it('lets users without a reservation use only the unreserved GPUs of a node', () => {
     const lab = new Lab(hostsFor(8))
     reserve(lab, -1, 5, 6)
     lab.submit('a', spec(2), 'ana')
@@ -76,7 +76,7 @@ describe('reservations', () => {
     expect(explain(lab, 'b')).toMatchObject({ placeable: false })
   })
 
-  it("evicts other users' jobs without a time limit when a reservation starts", () => {
+  it("when a user's GPU reservation starts, it evicts other users' jobs that have no time limit", () => {
     const lab = new Lab(hostsFor(8))
     lab.submit('endless', spec(2), 'ana')
     lab.submit('limited', spec(2, { timeout_seconds: 20 * 3600 }), 'ana')

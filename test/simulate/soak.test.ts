@@ -40,7 +40,7 @@ function disturb(lab: Lab, rng: Rng, until: number): void {
   if (rng.int(6) === 0) lab.propose({ type: 'node.uncordon', node })
 }
 
-it('keeps allocations consistent through a simulated day of gangs, preemption and cordons', () => {
+it('resource allocations stay consistent over a simulated day with preemption and cordoned nodes', () => {
   const rng = new Rng(11)
   let [decisions, leaving] = [0, 0]
   const jobs = generate({ seed: 11, days, gpus, ...usualMix, load: 1.1, limited: 0.5 })

@@ -16,7 +16,7 @@ const repeated = (count: number, every: number, ...rest: Row): Row[] =>
   Array.from({ length: count }, (_, at) => [(at + 1) * every, ...rest])
 
 it.for(['', 336 * hour] as const)(
-  'does not make a large job wait for a two-week job (time limit: "%s")',
+  'a large job does not wait for a node that a two-week job occupies (time limit: "%s")',
   (limit) => {
     const { largeWait } = replay('96,384,8,2', [
       [0, 336 * hour, 1, limit],
@@ -29,7 +29,7 @@ it.for(['', 336 * hour] as const)(
   },
 )
 
-it("moves a large job's reserved capacity away from a node that stays busy for weeks", () => {
+it('the scheduler reserves another node for a large pending job if the first stays busy for weeks', () => {
   const { largeWait } = replay('96,384,8,2', [
     [0, 336 * hour, 1],
     [0, 60, 7],
@@ -48,7 +48,7 @@ it('does not starve a large job under a quota while small jobs keep arriving', (
   expect(largeWait).toBeLessThanOrEqual(17 * hour)
 })
 
-it('packs fractional jobs onto one GPU and leaves the other GPU free', () => {
+it('packs jobs that request GPU fractions onto one GPU, so that the other GPU stays free', () => {
   const figures = replay('16,64,1,2,1', [
     [0, 100, 1],
     [50, hour, 0.25],
@@ -59,7 +59,7 @@ it('packs fractional jobs onto one GPU and leaves the other GPU free', () => {
   expect(figures.utilisation).toBeCloseTo((100 + 150 / 4 + 50 / 4) / 400)
 })
 
-it('a job without GPUs does not take the CPUs that free GPUs need', () => {
+it('a CPU-only job leaves enough CPUs on a node for other jobs to use its free GPUs', () => {
   const { longestWait } = replay('16,128,2,1,1\n96,384,2,1,1', [
     [0, hour, 0, '', 16],
     ...repeated(4, 1, hour, 1),
@@ -67,6 +67,6 @@ it('a job without GPUs does not take the CPUs that free GPUs need', () => {
   expect(longestWait).toBe(0)
 })
 
-it('rejects a trace with a fractional GPU count above 1', () => {
+it('the scheduler simulator rejects a job trace with a non-integer GPU count above 1', () => {
   expect(() => readTrace('submit_s,duration_s,gpus\n0,1,1.5')).toThrow('line 2: gpus is 1.5')
 })

@@ -59,7 +59,7 @@ test('`experiment get` shows where and why an earlier attempt ended', async () =
   )
 })
 
-test("serves the previous attempt's files for a job stopped between attempts", async () => {
+test('the outputs of a failed attempt stay downloadable if the job is stopped before its retry', async () => {
   const { id, tasks } = await running('--retries', '1')
   fail(tasks[0], { artifacts: served.world.keep({ 'model.pt': 'weights' }) })
   await cli('experiment', 'stop', id)
@@ -91,7 +91,7 @@ test('`rerun --failed` rejects a job that is not an array', async () => {
   })
 })
 
-test('`rerun` changes only the specified limits', async () => {
+test('`rerun` changes only the job limits that are given on the command line', async () => {
   const { id } = await running('--cpu', '2')
   const again = await cli('experiment', 'rerun', id, '--memory', '2Gi', '--timeout', '1h', '-o', 'json')
   expect(JSON.parse(again.stdout)).toMatchObject({
@@ -99,13 +99,13 @@ test('`rerun` changes only the specified limits', async () => {
   })
 })
 
-test('`rerun` rejects --cpu when the resources are set for each role', async () => {
+test('`rerun` rejects --cpu for a distributed job that sets resources separately for each task role', async () => {
   const input = 'name: two\ntype: distributed-tf\ncommand: "true"\nroles: { ps: {}, worker: {} }'
   await runCli(['experiment', 'submit', '-f', '-'], { env, input })
   expect((await cli('experiment', 'rerun', 'two', '--cpu', '2')).stderr).toContain('set for each role')
 })
 
-test('`rerun` applies scheduling options', async () => {
+test('`rerun` applies the scheduling options from the command line to the new job', async () => {
   const { id } = await running()
   const again = await cli('experiment', 'rerun', id, '--priority', 'low', '-o', 'json')
   expect(JSON.parse(again.stdout)).toMatchObject({ spec: { priority: 'low' } })

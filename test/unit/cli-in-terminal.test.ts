@@ -9,7 +9,7 @@ import { startInTerminal } from '../docker/terminal.ts'
 
 const entry = fileURLToPath(new URL('../../cli/index.ts', import.meta.url))
 
-it('hides the password and confirms a deletion in a real terminal', async () => {
+it('the CLI hides a typed password and asks before a deletion in a real terminal', async () => {
   const served = await serve()
   const dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-terminal-'))
   const env = {

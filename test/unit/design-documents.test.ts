@@ -12,7 +12,7 @@ const read = (name: string) =>
     ).input,
   )
 
-test("accepts the example specs of Apache Submarine's design unchanged", () => {
+test("accepts the example job specs in Apache Submarine's design documents unchanged", () => {
   expect(read('script.yaml')).toMatchObject({ spec: { code: { sync_mode: 's3' }, timeout_seconds: 1800 } })
   expect(read('distributed-tf.yaml')).toMatchObject({
     spec: {
@@ -22,7 +22,7 @@ test("accepts the example specs of Apache Submarine's design unchanged", () => {
   })
 })
 
-test('reports the position and the fix of each mistake in a malformed spec', async () => {
+test('reports the position and the fix of each mistake in a malformed job spec', async () => {
   await expect(async () => read('script-sketch.txt')).rejects.toMatchObject({
     lines: [
       'script-sketch.txt:2:19  remove the final ",": name: "abc"',

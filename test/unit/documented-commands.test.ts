@@ -39,7 +39,7 @@ async function refusals(lines: string[]): Promise<string[]> {
   return (await Promise.all(errors)).flat()
 }
 
-test('detects an invalid command, option and value in documented commands', async () => {
+test('the documentation check detects an invalid CLI command, option or value', async () => {
   expect(await refusals(['nodde list', 'ps --nope', 'ps -o xml', 'ps -o json | jq . # fine'])).toHaveLength(3)
 })
 
@@ -62,7 +62,7 @@ test.each(globSync(['README.md', '{docs/guide,docs/admin,examples}/**/*.md'], { 
   },
 )
 
-test('messages, scripts and the other documents name only commands that exist', async () => {
+test('messages, scripts and documentation mention only CLI commands that exist', async () => {
   const files = globSync(
     '{agent,cli,contract,docs,examples,main,onboarding,renderer,resources,sdk}/**/*.{ts,svelte,py,sh,md,yaml}',
     { cwd: root },

@@ -35,7 +35,7 @@ it('`node drain --power-off` fails while the node is the only voter', async () =
   expect((await cli('node drain host-1 --power-off')).code).toBe(0)
 })
 
-it('exits with 141 when its output is closed while it follows a job', async () => {
+it("the CLI exits with 141 (SIGPIPE) if its stdout is closed while it streams a job's log", async () => {
   const args = [path.join(import.meta.dirname, '../../cli/index.ts'), 'run', '--no-upload', '--', 'false']
   const child = spawn(process.execPath, args, { env })
   child.stdout.destroy()

@@ -8,7 +8,7 @@ import { checkTerms } from '../lint/terms.ts'
 const run = (check: (sources: Sources) => Finding[], files: Record<string, string>) =>
   check(new Map(Object.entries(files))).map(({ file, line, message }) => `${file}:${line}: ${message}`)
 
-it('finds broken links and pages that no index lists', () => {
+it('the documentation linter finds broken links and pages that no index lists', () => {
   const files = {
     'docs/guide/README.md': '# Guide\n\n| Page |\n| - |\n| [A](a.md) |',
     'docs/guide/a.md':
@@ -30,13 +30,13 @@ describe('import cycles', () => {
     "import type { A } from './a.ts'",
     "export * from './a.ts'",
     "await import('./a.ts')",
-  ])('finds an import cycle through %s', (statement) => {
+  ])('the linter finds an import cycle through %s', (statement) => {
     expect(run(checkImports, { 'cli/a.ts': "import './b.ts'", 'cli/b.ts': `\n${statement}` })).toEqual([
       'cli/b.ts:2: Import cycle: cli/b.ts -> cli/a.ts -> cli/b.ts',
     ])
   })
 
-  it('finds an import cycle through a type import in a Svelte component', () => {
+  it('the linter finds an import cycle through a type import in a Svelte component', () => {
     const files = {
       'renderer/a.ts': "import B from './B.svelte'",
       'renderer/B.svelte': `<script lang="ts" generics="T extends Set<string>">\n  import type { A } from './a.ts'\n</script>`,
@@ -44,7 +44,7 @@ describe('import cycles', () => {
     expect(run(checkImports, files)).toEqual([expect.stringContaining('renderer/B.svelte:2: Import cycle')])
   })
 
-  it('does not report two import paths to one module as a cycle', () => {
+  it('the linter does not report two import paths to one module as a cycle', () => {
     const files = {
       'cli/a.ts': "import './b.ts'\nimport './c.ts'",
       'cli/b.ts': "import './c.ts'",
@@ -80,7 +80,7 @@ describe('layers', () => {
     ['agent/node/a.ts', 'agent/cluster/member.ts'],
     ['agent/http/a.ts', 'agent/compose/a.ts'],
     ['agent/api/a.ts', 'agent/api/testing/a.ts'],
-  ])('forbids %s to import %s', (file, target) => {
+  ])('the linter forbids %s to import %s', (file, target) => {
     expect(check(file, target)).toEqual([expect.stringContaining(`must not import ${target}`)])
   })
 
@@ -90,15 +90,15 @@ describe('layers', () => {
     ['agent/node/a.ts', 'agent/cluster/cluster.ts'],
     ['agent/main.ts', 'agent/compose/a.ts'],
     ['agent/state/a.test.ts', 'test/setup/a.ts'],
-  ])('allows %s to import %s', (file, target) => expect(check(file, target)).toEqual([]))
+  ])('the linter allows %s to import %s', (file, target) => expect(check(file, target)).toEqual([]))
 
-  it('reports a directory that belongs to no layer', () => {
+  it('the linter reports a source directory that is not assigned to an architecture layer', () => {
     expect(check('agent/new/a.ts', 'contract/a.ts')).toEqual([expect.stringContaining('belongs to no layer')])
   })
 })
 
 describe('retired terms', () => {
-  it('reports a retired term with its line and its replacement', () => {
+  it('the terminology linter reports a banned term with its line number and its replacement', () => {
     expect(run(checkTerms, { 'cli/a.ts': 'const text = `Node ${name}\nis silent.`' })).toEqual([
       'cli/a.ts:2: "silent" is a retired term. Use "unreachable" or "not responding".',
     ])
@@ -113,7 +113,7 @@ describe('retired terms', () => {
     ['renderer/A.svelte', '<p title="Take back">x</p>'],
     ['renderer/A.svelte', "<p>{full ? 'No room' : ''}</p>"],
     ['README.md', 'The job gives\nway.'],
-  ])('finds a retired term in %s: %s', (file, text) =>
+  ])('the terminology linter finds a banned term in %s: %s', (file, text) =>
     expect(run(checkTerms, { [file]: text })).toHaveLength(1),
   )
 
@@ -125,12 +125,12 @@ describe('retired terms', () => {
     ['cli/a.test.ts', "it('tells people')"],
     ['renderer/A.svelte', '<!-- people --><p class="a silent">x</p><style>.people { top: 0 }</style>'],
     ['docs/a.md', 'See `no room` and [this](silent).'],
-  ])('reports no retired term in %s: %s', (file, text) =>
+  ])('the terminology linter reports no banned term in %s: %s', (file, text) =>
     expect(run(checkTerms, { [file]: text })).toEqual([]),
   )
 })
 
-it('allows turning Prettier off only in the listed tables', () => {
+it('the linter allows turning Prettier off only for an approved list of data tables', () => {
   const text = ['//', 'prettier-ignore'].join(' ')
   expect(run(checkPrettierIgnore, { 'contract/api/routes/nodes.ts': text, 'cli/a.ts': text })).toEqual([
     expect.stringMatching(/^cli\/a.ts:1: /),

@@ -51,7 +51,7 @@ describe('browser login', () => {
   })
   afterAll(() => issuer?.stop())
 
-  it('waits until the user confirms the device code, then saves the login', async () => {
+  it('`login` waits until the user confirms the device code, then saves the login', async () => {
     const config = path.join(dir, 'config.json')
     const env = { SUBMARINE_CONFIG: config }
     const login = startCli(['login', served.origin, '--provider', 'campus'], { env })

@@ -152,7 +152,7 @@ describe('a local model', () => {
     expect(storageParts(state(), 'ana')).toMatchObject({ uploads: 0, models: uploads })
   })
 
-  test("refuses to register another user's upload by its digest", async () => {
+  test("a user cannot register another user's upload as a model by knowing its hash", async () => {
     await writeFiles({ 'w.bin': 'private' })
     await json('register', 'net', '--from', './w.bin')
     const upload = readableVersion(state(), 'ana', 'ana/net')?.tree.sha256 ?? ''
@@ -163,7 +163,7 @@ describe('a local model', () => {
 })
 
 describe("an experiment's output", () => {
-  test('registers an output as a model version with lineage, without copying the content', async () => {
+  test("registers a job's output as a model version with lineage, without copying the content", async () => {
     train('exp-a', { 'best/w.bin': 'weights', 'best/sub/x': 'x', 'log.txt': 'log' })
     propose({ type: 'workloads.archive', ids: ['exp-a'] }, { kind: 'system' })
     const blobs = served.world.blobs.count
@@ -180,7 +180,7 @@ describe("an experiment's output", () => {
     expect((await cli('get', 'net@1')).stdout).toMatch(/source +training\/best \(exp-a\)/)
   })
 
-  test("refuses to register another user's output, or an output that exceeds the quota", async () => {
+  test("refuses to register a job output as a model if it is another user's or exceeds the quota", async () => {
     train('exp-a', { 'w.bin': 'x'.repeat(5000) })
     const from = { experiment: 'exp-a' }
     await expect(served.services.models.register(ben, 'net', { from })).rejects.toThrow(
@@ -227,7 +227,7 @@ describe('the registry', () => {
     expect([tags, stage]).toEqual([{ b: '2', c: '3' }, 'Archived'])
   })
 
-  test('lets a user with write access add versions but not delete them', async () => {
+  test('lets a user with write access add model versions but not delete them', async () => {
     await register()
     await share('read')
     const edit = () => served.services.models.setAlias(ben, 'ana/net', 'mine', 1)
@@ -241,7 +241,7 @@ describe('the registry', () => {
     })
   })
 
-  test("limits the versions of a model, and the size of a user's metadata", async () => {
+  test("limits the number of versions of a model, and the size of each user's model metadata", async () => {
     await register()
     const [first] = modelOf(state(), 'ana/net')?.status.versions ?? []
     if (!first) throw new Error('expected a version')
@@ -297,7 +297,7 @@ describe('a mounted model', () => {
     })
   })
 
-  test("mounts a model only if both the token and the job's owner can read it", async () => {
+  test("mounts a model only if both the submitting API token and the job's owner can read it", async () => {
     const models = ['ana/net']
     await expect(submit(ben, { models })).rejects.toThrow('Model ana/net not found.')
     const { spec } = await submit(ana, { models })
@@ -311,7 +311,7 @@ describe('a mounted model', () => {
     await expect(submit(scoped, { models })).rejects.toMatchObject({ code: 'forbidden' })
   })
 
-  test("refuses to delete a model that a job uses, unless the job's owner has lost access", async () => {
+  test("a job that uses a model blocks its deletion only while the job's owner may read the model", async () => {
     await share('read')
     await submit(ben, { name: 'private-name', models: ['ana/net@2'] })
     expect((await json<Model>('get', 'net')).used_by).toEqual([{ workload: '', name: 'a job of ben' }])

@@ -57,7 +57,7 @@ async function appendTo() {
   })
 }
 
-test('node-raft never elects a leader among three nodes', async () => {
+test('the third-party node-raft library never elects a leader among three nodes', async () => {
   const sent = vi.spyOn(bus, 'emit')
   const started = await Promise.all(names.map((name) => startNode(name)))
   expect(vi.getTimerCount()).toBe(names.length)
@@ -71,7 +71,7 @@ test('node-raft never elects a leader among three nodes', async () => {
   }
 })
 
-test('node-raft reports success for a command that it never stores or replicates', async () => {
+test('the third-party node-raft library acknowledges a command that it never stores or replicates', async () => {
   const [leader, ...others] = await Promise.all(names.map((name) => startNode(name)))
   await expect(leader!.node.submitCommand('pay')).rejects.toThrow('Not the leader')
 
@@ -87,7 +87,7 @@ test('node-raft reports success for a command that it never stores or replicates
   }
 })
 
-test('node-raft never applies a committed entry', async () => {
+test('the third-party node-raft library never applies a committed entry', async () => {
   const { node, apply } = await startNode('a')
   expect(await appendTo()).toEqual({ term: 1, success: true })
   await vi.advanceTimersByTimeAsync(60_000)
@@ -95,7 +95,7 @@ test('node-raft never applies a committed entry', async () => {
   expect(apply).not.toHaveBeenCalled()
 })
 
-test('node-raft acknowledges an entry before it is on disk', async () => {
+test('the third-party node-raft library acknowledges an entry before it is on disk', async () => {
   const dir = await mkdtemp(path.join(os.tmpdir(), 'node-raft-'))
   await startNode('a', new FileStorage(dir))
   expect(await appendTo()).toEqual({ term: 1, success: true })

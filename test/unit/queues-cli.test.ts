@@ -18,7 +18,7 @@ const json = async (...args: string[]) => {
 }
 
 describe('scheduling commands', () => {
-  it('creates, edits, lists and deletes a queue', async () => {
+  it('creates, edits, lists and deletes a job queue', async () => {
     const created = await json(
       'cluster',
       'queue',
@@ -106,7 +106,7 @@ describe('scheduling commands', () => {
     expect(await cli('cluster', 'quota', 'get', 'team:vision')).toMatchObject({ code: 3 })
   })
 
-  it('requires a unit for a memory quota, and deletes a quota with its team', async () => {
+  it("requires a unit for a memory quota, and deletes a team's quota when the team is deleted", async () => {
     await cli('team', 'set', 'guests')
     expect((await cli('cluster', 'quota', 'set', 'team:guests', '--memory', '64')).stderr).toContain(
       'such as 64Gi',
@@ -116,7 +116,7 @@ describe('scheduling commands', () => {
     expect((await cli('cluster', 'quota', 'list')).stdout).not.toContain('guests')
   })
 
-  it('creates and deletes a reservation, and rejects an overlapping one', async () => {
+  it('creates and deletes a resource reservation, and rejects an overlapping one', async () => {
     const reserve = (...more: string[]) =>
       cli('cluster', 'reservation', 'create', 'course', '--for', 'team:vision', '--node', 'host-2', ...more)
     expect((await reserve()).stderr).toContain('Exactly one of --to and --duration')
@@ -177,7 +177,7 @@ describe('CLI confirmations, warnings and hints', () => {
       served.world.log.liveness.set(node, { liveness: 'ready', silent_ms: 0, usage: null })
   })
 
-  it('warns before powering off a voter, and fails if the quorum would be lost', async () => {
+  it('warns before powering off a Raft voter, and fails if the quorum would be lost', async () => {
     const drain = () => cli('node', 'drain', 'host-2', '--power-off')
     expect(await drain()).toMatchObject({
       code: 0,
@@ -197,7 +197,7 @@ describe('CLI confirmations, warnings and hints', () => {
     expect((await cli('cluster', 'compute', 'list')).stderr).toBe('Default compute cluster: local\n')
   })
 
-  it('requires --yes to remove a node without a terminal', async () => {
+  it('the CLI requires --yes to remove a node when it runs non-interactively', async () => {
     expect(await cli('node', 'remove', 'host-3')).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('Use --yes to confirm') as string,
@@ -224,7 +224,7 @@ describe('CLI confirmations, warnings and hints', () => {
     })
   })
 
-  it('reports each submission error once and exits with 2', async () => {
+  it('the CLI prints each job submission error once and exits with 2', async () => {
     const nowhere = await cli('run', '--no-upload', '--queue', 'nigthly', '--dry-run', '--', 'true')
     expect(nowhere.code).toBe(2)
     expect(nowhere.stderr.match(/queue \S+ not found/g)).toHaveLength(1)
@@ -237,14 +237,14 @@ describe('CLI confirmations, warnings and hints', () => {
     })
   })
 
-  it('accepts a drain grace period of at most one hour', async () => {
+  it('`node drain` accepts a task grace period of at most one hour', async () => {
     expect((await cli('node', 'drain', 'host-2', '--grace', '2h')).stderr).toContain('expected at most 1h')
     expect((await cli('node', 'drain', '--help')).stdout).not.toContain('(default: "")')
     expect(await cli('node', 'drain', 'host-2', '--grace', '2 mins')).toMatchObject({ code: 0 })
     expect(await cli('node', 'uncordon', 'host-2')).toMatchObject({ code: 0 })
   })
 
-  it('continues a drain when the node is cordoned', async () => {
+  it('cordoning a node that is being drained does not cancel the drain', async () => {
     await cli('node', 'drain', 'host-2', '--deadline', '2h')
     expect((await cli('node', 'cordon', 'host-2')).stdout).toContain('still draining')
     expect((await cli('node', 'list')).stdout).toMatch(/host-2 .*, drained/)
@@ -260,7 +260,7 @@ describe('CLI confirmations, warnings and hints', () => {
     expect(share.stderr).toContain('`--share-gpu`')
   })
 
-  it('shows the placed and the remaining tasks in the dry run of a job array', async () => {
+  it('the dry run of a job array shows which tasks would start now and how many would wait', async () => {
     const plan = await cli('run', '--no-upload', '--cpu', '8', '--array', '0-4', '--dry-run', '--', 'true')
     expect(plan.code).toBe(0)
     expect(plan.stdout).toMatch(
@@ -297,7 +297,7 @@ describe('CLI confirmations, warnings and hints', () => {
   })
 })
 
-it('warns about constraints that use the old name of a renamed node', async () => {
+it('warns about placement constraints that use the old name of a renamed node', async () => {
   const { name } = (await json('node', 'get', 'node-1')) as { name: string }
   await json('cluster', 'queue', 'set', 'pinned', '--constraint', `node = ${name}`)
   const submit = async (...options: string[]) =>

@@ -59,7 +59,7 @@ async function after(days: number, rules: RetentionChange = everything): Promise
 }
 
 describe('retention', () => {
-  it('expires live and archived data by age only after retention is configured', async () => {
+  it('deletes the logs and outputs of old jobs only after a retention period is configured', async () => {
     finished('old')
     archiveAll()
     finished('live')
@@ -76,7 +76,7 @@ describe('retention', () => {
     })
   })
 
-  it('deletes the oldest unpinned outputs above the size limit once they are a day old', async () => {
+  it('deletes the oldest unpinned job outputs over the retention size limit once they are a day old', async () => {
     const ids = ['a', 'b', 'c', 'd']
     for (const [at, id] of ids.entries()) {
       const [task = ''] = world.submit(id, { owner: 'ana' })
@@ -94,7 +94,7 @@ describe('retention', () => {
     expect(await Promise.all(ids.map(expired))).toEqual(['outputs', '', '', ''])
   })
 
-  it('attack: does not expire older outputs because one new output exceeds the size limit', async () => {
+  it('attack: one oversized job output cannot make the retention policy delete older outputs', async () => {
     for (const [at, id] of ['small', 'huge'].entries()) {
       const [task = ''] = world.submit(id, { owner: 'ana' })
       world.run(id)
@@ -105,7 +105,7 @@ describe('retention', () => {
     expect([await expired('small'), await expired('huge')]).toEqual(['', 'outputs'])
   })
 
-  it('retains outputs that are in use as inputs, or pinned just before they expire', async () => {
+  it('the retention policy keeps outputs that another job uses or that a user has just pinned', async () => {
     finished('source')
     const { id } = await submit({ command: 'true', inputs: ['source:/in'] })
     archiveAll()
@@ -118,7 +118,7 @@ describe('retention', () => {
     expect([await expired('source'), await expired(id)]).toEqual(['logs,metrics,outputs', ''])
   })
 
-  it('does not delete outputs that a running or pinned pipeline needs', async ({ onTestFinished }) => {
+  it('the retention policy does not delete outputs that a running or pinned pipeline needs', async ({ onTestFinished }) => {
     const runner = new ControllerRunner({
       cluster: world.cluster,
       controllers: [services.flowController],
@@ -152,7 +152,7 @@ describe('retention', () => {
     expect(await expired(first)).toBe('logs,metrics,outputs')
   })
 
-  it('retains only the last metric values of old finished runs that are not pinned', async () => {
+  it('the retention policy reduces each metric of an old, unpinned run to its last value', async () => {
     const { tracking } = sources
     const points = encodePoints(Array.from({ length: 500 }, (_, step) => [step, step, world.now]))
     finished('exp-a')

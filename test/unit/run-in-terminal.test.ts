@@ -26,7 +26,7 @@ async function interruptRun() {
   return screen
 }
 
-it('prompts on the first Ctrl-C and detaches on the second', async () => {
+it('`run` asks what to do on the first Ctrl-C, and detaches from the job on the second', async () => {
   const screen = await interruptRun()
   screen.type(ctrlC)
   expect(await screen.ended).toBe(130)
@@ -35,7 +35,7 @@ it('prompts on the first Ctrl-C and detaches on the second', async () => {
   expect(wasStopped()).toBe(false)
 })
 
-it('stops the experiment when the user answers "s" after Ctrl-C', async () => {
+it('`run` stops the experiment when the user answers "s" after Ctrl-C', async () => {
   const screen = await interruptRun()
   screen.type('s\r')
   await screen.sees('Stopping exp-1.')

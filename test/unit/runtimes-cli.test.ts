@@ -12,7 +12,7 @@ afterAll(() => served.close())
 const runtime = (line: string, input = '') =>
   runCli(['endpoint', 'runtime', ...line.split(' ')], { env, input })
 
-it('copies, edits, resets and deletes runtimes', async () => {
+it('the CLI copies, edits, resets and deletes model serving runtimes', async () => {
   const copied = await runtime('set mine --file - --image mine:1', (await runtime('get vllm')).stdout)
   expect(copied.stdout).toMatch(/mine +added +transformers +openai +mine:1/)
   await runtime('set vllm --image vllm:1')

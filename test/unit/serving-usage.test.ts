@@ -56,7 +56,7 @@ function call(at: number, user: string, status = 200): void {
 const recorded = () => [...world.log.state.calls.values()].map(({ requests }) => requests)
 
 describe('token accounting', () => {
-  it("reports usage from all gateways to the caller and the endpoint's owner", async () => {
+  it("shows a user's cluster-wide usage of an endpoint only to that user and the endpoint's owner", async () => {
     call(1, 'ben')
     call(2, 'ben')
     call(0, 'ana')
@@ -72,7 +72,7 @@ describe('token accounting', () => {
     )
   })
 
-  it('buffers usage while there is no leader, and records it at shutdown', async () => {
+  it('a serving gateway buffers usage counts while there is no leader, and saves them at shutdown', async () => {
     world.log.setLeader(null)
     call(0, 'ben')
     await meter(0).flushAll()
@@ -83,7 +83,7 @@ describe('token accounting', () => {
   })
 
   it.each([true, false])(
-    'counts a retried usage batch only once (first attempt applied: %s)',
+    'counts a resent report of endpoint usage only once (first attempt applied: %s)',
     async (isApplied) => {
       vi.spyOn(world.cluster, 'propose').mockImplementationOnce(async (command, actor) => {
         if (isApplied) world.log.propose(command, actor)
@@ -98,7 +98,7 @@ describe('token accounting', () => {
   )
 })
 
-it('applies a rate limit across gateways', async () => {
+it("a serving endpoint's rate limit counts the requests on all nodes together", async () => {
   const set = await cli('admin', 'cluster', 'quota', 'set', 'user:ben', '--tokens-per-minute', '10')
   expect(set.stdout).toMatch(/TOKENS\/MIN\nuser:ben .* 10\n/)
   call(0, 'ben')
@@ -107,7 +107,7 @@ it('applies a rate limit across gateways', async () => {
   expect(() => call(1, 'ana')).not.toThrow()
 })
 
-it('merges the statistics of the agents that respond, for users who can read the endpoint', async () => {
+it("a serving endpoint's request statistics combine the data of all reachable nodes", async () => {
   const stats = (user: string) => as(user).call('endpoints.stats', { params: { endpoint: 'ana/chat' } })
   call(0, 'ana')
   call(1, 'ben', 502)
@@ -125,7 +125,7 @@ it('merges the statistics of the agents that respond, for users who can read the
   await expect(stats('eve')).rejects.toMatchObject({ code: 'not_found' })
 })
 
-it('reports an endpoint to Prometheus until it is deleted', async () => {
+it('exports Prometheus metrics for a serving endpoint until the endpoint is deleted', async () => {
   const samples = () =>
     [...trafficFamilies(world.log.state, meter(0).trafficOf), replicaFamily(world.log.state)].flatMap(
       (family) =>
@@ -153,7 +153,7 @@ it('reports an endpoint to Prometheus until it is deleted', async () => {
 })
 
 describe('API keys', () => {
-  it('creates, lists and revokes an API key that cannot call the management API', async () => {
+  it('creates, lists and revokes an inference API key that cannot call the management API', async () => {
     const key = clientOf((await cli('ana', 'endpoint', 'api-key', 'create', 'laptop')).stdout.trim())
     expect((await cli('ana', 'endpoint', 'api-key', 'list')).stdout).toMatch(/^ID.*\n\S+ +ana +laptop .*\n$/)
     const refused = { code: 'forbidden' }
@@ -166,7 +166,7 @@ describe('API keys', () => {
     await expect(key.call('me.get', {})).rejects.toMatchObject({ code: 'unauthenticated' })
   })
 
-  it('retains at most 20 API keys from `submarine serve` and revokes no other key', async () => {
+  it('`serve` retains at most 20 of the API keys that it creates, and never revokes other keys', async () => {
     await cli('ana', 'endpoint', 'api-key', 'create', 'laptop')
     const client = as('ana')
     for (let times = 0; times < 22; times++) await createTrialKey(client)

@@ -13,7 +13,7 @@ function run({ ci }: { ci: boolean }, ...files: string[]) {
   return { status, lines: stdout.trim().split('\n') }
 }
 
-test('reports a skipped test with its reason and fix, followed by the totals', () => {
+test('the test reporter lists each skipped test with the reason and how to enable it', () => {
   const { status, lines } = run({ ci: true }, 'allowed')
   expect(lines.slice(-4)).toEqual([
     'Skipped, missing a ship (fix: run where it can be reached):',
@@ -24,7 +24,7 @@ test('reports a skipped test with its reason and fix, followed by the totals', (
   expect(status).toBe(0)
 })
 
-test('fails the run for an unapproved skip only in CI', () => {
+test('a test that is skipped without approval fails the test suite only in CI', () => {
   const inCi = run({ ci: true }, 'forbidden')
   expect(inCi.status).toBe(1)
   expect(inCi.lines.slice(-5)).toEqual([
@@ -40,7 +40,7 @@ test('fails the run for an unapproved skip only in CI', () => {
   expect(local.lines.at(-1)).toBe('0 passed, 0 failed, 2 skipped')
 })
 
-test('counts a test file that cannot be loaded as a failure', () => {
+test('the test reporter counts a test file that cannot be loaded as a failure', () => {
   const { status, lines } = run({ ci: false }, 'broken', 'unloadable', 'allowed')
   expect(lines.at(-1)).toBe('2 passed, 2 failed, 1 skipped')
   expect(status).toBe(1)

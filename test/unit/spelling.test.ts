@@ -76,7 +76,7 @@ it('does not reformat the parameter values of a scheduled sweep', async () => {
   expect(trials('nightly', experiment)).toEqual(inYaml)
 })
 
-it('passes Python floats in a form that PyYAML reads as floats', needs.python, async () => {
+it('passes float parameters from Python to a job in a form that PyYAML reads as floats', needs.python, async () => {
   const sweep = `{"algorithm": "grid", "parameters": {"x": [1.0, 1e-7, 2.5e-7, 2**64, 'a"1e-7']}}`
   const script = `import submarine; submarine.create_experiment("sdk", ["echo", "{{x}}"], sweep=${sweep}).run()`
   const PYTHONPATH = path.join(import.meta.dirname, '../../sdk/python')
@@ -84,7 +84,7 @@ it('passes Python floats in a form that PyYAML reads as floats', needs.python, a
   expect(trials('sdk')).toEqual(['1.0', '1.0e-07', '2.5e-07', '18446744073709551616', 'a"1e-7'])
 })
 
-it('formats a sampled float with a decimal point', () => {
+it('a sweep writes each sampled float parameter with a decimal point', () => {
   const parameters = { a: 'loguniform:1e-7:1', b: 'uniform:0:1', c: 'int:1:2' }
   const sweep = { command: 'echo {{a}} {{b}} {{c}}', sweep: { parameters } }
   expect(trialDocument(sweep, { a: 1e-7, b: 1, c: 1 }).document.command).toBe('echo 1.0e-7 1.0 1')
@@ -98,7 +98,7 @@ worker: { replicas: *one, env: { A: *one, TRUE: 3.10 } }`)
   expect(worker('plain')).toMatchObject({ command: ['echo', ...inYaml], env: { A: '1.0', TRUE: '3.10' } })
 })
 
-it.each(['json', 'yaml'])('passes values as written through the Apache Submarine API in %s', async (type) => {
+it.each(['json', 'yaml'])('the Apache Submarine API does not reformat the values of a job submitted in %s', async (type) => {
   const meta = `{"name": "v1-${type}", "cmd": "echo {{a}} {{b}}", "envVars": {"A": 3.10, "B": "\\\\\\"1.0"}}`
   const parameters = '[{"name": "a", "value": 1.0}, {"name": "b"}]'
   const spec = `{"meta": ${meta}, "spec": {"Worker": {"replicas": 1}}}`
@@ -149,7 +149,7 @@ it('preserves the types of notebook parameters', async () => {
   )
 })
 
-it('refuses a YAML tag instead of dropping it', async () => {
+it('rejects a YAML tag (!name) in a job spec instead of silently dropping it', async () => {
   await expect(submit('name: a\ncommand: ! grep NaN log')).rejects.toThrow('put the value in quotes')
   await expect(submit('name: a\ncommand: a\nenv: { A: !ENV HOME }')).rejects.toThrow(
     '"!ENV" is not supported',

@@ -91,7 +91,7 @@ describe('storage usage', () => {
 })
 
 describe('the storage quota', () => {
-  it('uses the user\'s storage quota if set, otherwise the "user:*" quota, otherwise 1 TiB', async () => {
+  it("uses a user's own storage quota if set, otherwise the default for all users, otherwise 1 TiB", async () => {
     const limit = () => storageOf(served.world.log.state, 'ana').limit
     await cli('admin', 'cluster', 'quota', 'set', 'user:ana', '--gpu', '2')
     expect(limit()).toBe(2 ** 40)
@@ -108,7 +108,7 @@ describe('the storage quota', () => {
     expect(limit()).toBe(2 ** 30)
   })
 
-  it('rejects a storage quota for the whole cluster', async () => {
+  it('does not allow setting a storage quota on the cluster as a whole', async () => {
     const { stderr } = await cli('admin', 'cluster', 'quota', 'set', 'cluster', '--storage', '1Gi')
     expect(stderr).toContain('storage quotas are supported only for users')
   })
@@ -147,7 +147,7 @@ describe('the storage quota', () => {
     expect(stderr).toMatch(/ana uses 0 B of the 1 MiB storage quota[^]*submarine storage prune/)
   })
 
-  it('enforces the storage quota on concurrent uploads, but allows a repeated upload', async () => {
+  it('enforces the storage quota on concurrent uploads, but allows re-uploading a stored file', async () => {
     setQuota('user:ana', 100)
     const first = await upload(ana, 'x'.repeat(60))
     await served.services.blobs.create(ana, bodyOf('x'.repeat(60)), first)
@@ -159,7 +159,7 @@ describe('the storage quota', () => {
 describe('pruning', () => {
   const blobs = () => served.world.log.state.blobs.keySeq().toSet()
 
-  it('deletes unused uploads, and retains those of live and archived experiments', async () => {
+  it('deletes unused uploads, but not uploads that a current or archived experiment uses', async () => {
     finished('live', 'ana', 3, await uploadTree(ana, { a: 'live', b: 'shared' }))
     finished('archived', 'ana', 3, await uploadTree(ana, { a: 'archived' }))
     archive('archived')
@@ -172,14 +172,14 @@ describe('pruning', () => {
     expect(used('ana')).toBe(before)
   })
 
-  it('retains a pruned upload for another user who uploaded the same bytes', async () => {
+  it("deleting one user's upload does not delete another user's upload of the same content", async () => {
     for (const actor of [ana, ben]) await upload(actor, '12345')
     await served.services.storage.prune(ana, 'ana')
     expect([used('ana'), used('ben'), blobs().size]).toEqual([0, 5, 1])
   })
 
   it.each(['live', 'archived'])(
-    'counts code that its uploader deleted against the quota of the user whose %s job uses it',
+    'code deleted by its uploader counts toward the quota of the user whose %s job still uses it',
     async (where) => {
       const { storage, experiments } = served.services
       finished('rerun', 'ben', 3, await uploadTree(ana, { a: 'code' }))

@@ -97,7 +97,7 @@ describe('user, team and token commands', () => {
     expect(await otto('account', 'token', 'create', 'x', '--scope', 'nodes')).toMatchObject({ code: 2 })
   })
 
-  it('shares an experiment and reports the permissions with `can-i`', async () => {
+  it('the CLI shares an experiment, and `can-i` reports the resulting permissions', async () => {
     served.world.submit('exp-1', { owner: 'admin' })
     const [admin, otto] = [as('admin'), as('otto')]
     const may = (action: string) => otto('account', 'can-i', action, 'experiment', 'exp-1')
@@ -129,7 +129,7 @@ it.each([
   ['team', 'otto'],
   ['volume', 'old.txt'],
   ['model', '1'],
-])('`%s delete vision %s` deletes nothing, because the second name does not exist', async (kind, part) => {
+])('`%s delete vision %s` deletes nothing if one of the two names does not exist', async (kind, part) => {
   const admin = as('admin')
   const create = kind === 'model' ? ['register', '--from', import.meta.filename] : ['set']
   for (const name of ['vision', 'speech'])

@@ -36,7 +36,7 @@ describe('desktop integration (Electron double)', needs.chromium, () => {
     await new Shell(app.page).settled()
   }
 
-  it('retains the login across a restart when a keyring is available', async () => {
+  it('the desktop app retains the login across a restart when a keyring is available', async () => {
     const env = { DOUBLE_KEYRING: 'gnome_libsecret' }
     await startAndLogIn(env)
     await app.stop()
@@ -44,7 +44,7 @@ describe('desktop integration (Electron double)', needs.chromium, () => {
     await new Shell(app.page).settled()
   })
 
-  it('encrypts saved logins with a passphrase when no keyring is available', async () => {
+  it('the desktop app encrypts its saved logins with a passphrase when the OS has no keyring', async () => {
     await startAndLogIn()
     app.person('choose', 'Connections…')
     const { page } = app
@@ -63,7 +63,7 @@ describe('desktop integration (Electron double)', needs.chromium, () => {
     await new Shell(app.page).settled()
   })
 
-  it('notifies the user when an experiment ends, and opens it on a click', async () => {
+  it('the desktop app shows a notification that opens the finished experiment when clicked', async () => {
     await startAndLogIn()
     app.person('look away')
     const notification = app.told('notification')
@@ -81,7 +81,7 @@ describe('desktop integration (Electron double)', needs.chromium, () => {
     await shown
   })
 
-  it('keeps running in the tray when the window closes, or exits if there is no tray', async () => {
+  it('the desktop app stays in the system tray when its window closes, or exits if there is no tray', async () => {
     app = await DesktopApp.start({ home, env: { XDG_CURRENT_DESKTOP: 'KDE' } })
     const [hidden, notice] = [app.told('hidden'), app.told('notification')]
     app.person('close')
@@ -122,7 +122,7 @@ describe('desktop integration (Electron double)', needs.chromium, () => {
     await app.gone()
   })
 
-  it('saves diagnostics without secrets, and shows the connection state in the tray', async () => {
+  it('the desktop app saves diagnostics without secrets, and shows the connection state in the tray', async () => {
     const tray = startAndLogIn()
     await tray
     const file = path.join(home, 'diagnostics.txt')

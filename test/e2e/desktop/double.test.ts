@@ -25,7 +25,7 @@ describe('the desktop app (Electron double)', needs.chromium, () => {
       await rm(home, { recursive: true, force: true })
     })
 
-    it('rejects IPC calls from an iframe', async () => {
+    it('the desktop app rejects IPC calls from an iframe', async () => {
       await app.page.getByRole('heading', { name: 'Connect to a cluster' }).waitFor()
       const answer = await app.page.evaluate(`(async () => {
         const frame = document.createElement('iframe')

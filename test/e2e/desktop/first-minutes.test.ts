@@ -63,7 +63,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () 
   }
 
   it(
-    'creates a cluster from host addresses, a password and confirmed fingerprints',
+    'the desktop app creates a cluster from host addresses, an SSH password and confirmed host keys',
     { timeout: 600_000, retry: 0 },
     async () => {
       await page.getByRole('link', { name: 'Choose servers' }).click()
@@ -82,7 +82,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () 
     },
   )
 
-  it('repairs a new host and adds it to the cluster', { timeout: 600_000, retry: 0 }, async () => {
+  it("the desktop app fixes a new host's setup problems and adds the host to the cluster", { timeout: 600_000, retry: 0 }, async () => {
     const nodes = new NodesPage(page)
     await nodes.go('Nodes')
     await page.getByRole('link', { name: 'Add hosts' }).click()
@@ -96,7 +96,7 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () 
       .toEqual({ 'gpu-1': 'Ready', 'gpu-2': 'Ready', 'gpu-3': 'Ready' })
   })
 
-  it('runs the demo and shows its chart without internet access', { timeout: 600_000 }, async () => {
+  it('the desktop app runs the demo and shows its chart without internet access', { timeout: 600_000 }, async () => {
     const experiment = new ExperimentPage(page)
     await experiment.go('Overview')
     await button('Run demo').click()

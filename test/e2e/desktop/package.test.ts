@@ -70,7 +70,7 @@ describe('packages of the desktop app', () => {
   }, 600_000)
   afterAll(() => rm(directory, { recursive: true, force: true }))
 
-  it('packages only the build output, without sources or build tools', async () => {
+  it('the desktop app package contains only the build output, without sources or build tools', async () => {
     const files = await readArchive(path.join(unpacked, 'resources/app.asar'))
     const tops = new Set([...files.keys()].map((name) => name.split('/').slice(0, 2).join('/')))
     expect([...tops].toSorted()).toEqual(['main/out', 'package.json', 'renderer/dist'])
@@ -87,14 +87,14 @@ describe('packages of the desktop app', () => {
     })
   })
 
-  it('sets every Electron fuse to its secure value', async () => {
+  it('the packaged desktop app has every Electron security flag (fuse) set to its secure value', async () => {
     const binary = await readFile(path.join(unpacked, 'submarine-console'), 'latin1')
     const at = binary.indexOf(sentinel) + sentinel.length + 2
     // run as Node, encrypted cookies, NODE_OPTIONS, inspect, asar integrity, asar only, own snapshot, file:// privileges
     expect(binary.slice(at, at + 8)).toBe('01001100')
   })
 
-  it('builds a Debian package with a menu entry, an AppArmor profile and the agent', async () => {
+  it("the desktop app's Debian package has a menu entry, an AppArmor profile and the agent", async () => {
     expect(path.basename(deb)).toMatch(/^submarine-console_[\d.]+_amd64\.deb$/)
     const { stdout: control } = await exec('dpkg-deb', ['-f', deb])
     expect(control).toMatch(/^Package: submarine-console$/m)

@@ -20,7 +20,7 @@ describe('a local cluster in the desktop app (Electron double)', needs.chromium,
     await rm(home, { recursive: true, force: true, maxRetries: 10 })
   })
 
-  it('starts a cluster on this computer, logs in, stops it and reopens it', async () => {
+  it("the desktop app starts, logs in to, stops and reopens a cluster on the user's own computer", async () => {
     app = await DesktopApp.start({ home })
     const { page } = app
     const shell = new Shell(page)

@@ -57,7 +57,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     return task
   }
 
-  it('uses test hosts whose own names resolve to 127.0.1.1', async () => {
+  it('each distributed training test host resolves its own hostname to 127.0.1.1', async () => {
     const { docker } = hosts.machine('gpu-2').engine
     const script = 'import socket, sys; sys.exit(socket.gethostbyname(socket.gethostname()) != "127.0.1.1")'
     const container = await docker.createContainer({
@@ -69,7 +69,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     expect(await container.wait()).toMatchObject({ StatusCode: 0 })
   })
 
-  it('trains with torchrun and with plain RANK variables, in two gangs on the same hosts at once', async () => {
+  it('runs two distributed jobs on the same hosts at once, one with torchrun and one with only RANK', async () => {
     const outputs = await Promise.all([
       succeeded(args('torchrun', pytorch, '--nodes 2', 'torchrun ddp.py')),
       succeeded(args('plain', pytorch, '--nodes 2', 'python ddp.py')),
@@ -111,7 +111,7 @@ describe('distributed experiments', { ...requirements, timeout: 300_000 }, () =>
     expect(items.filter((file) => file.path.endsWith('checkpoint.pt'))).toHaveLength(1)
   })
 
-  it('stops the gang within seconds and names the rank that failed first', async () => {
+  it('stops a distributed job within seconds of a failure, and names the rank that failed first', async () => {
     const cli = startCli(args('failed', pytorch, '--nodes 2', 'python ddp.py --hold'), {
       env: hosts.env,
       cwd: project,

@@ -89,7 +89,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     expect([(await builds()).length, proxy.bytes]).toEqual([2, 0])
   })
 
-  it('installs nothing if the requirements are already satisfied', async () => {
+  it('installs no Python package for a job whose requirements are already satisfied', async () => {
     await requirements('six>=1.10\n')
     expect(
       await cluster.cli('run', '--environment', 'science', ...python('import sys; print(sys.prefix)')),
@@ -116,7 +116,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     ).toContain("No module named 'dateutil'")
   })
 
-  it('builds from a conda mirror and wheels in host directories', async () => {
+  it("builds a job's conda environment from a conda mirror and wheels in host directories", async () => {
     await mkdir(outside('mirror'))
     await exec('tar', [
       '-xf',
@@ -143,7 +143,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     ).toBe('1.16.0\n')
   })
 
-  it("reports the solver's error, and saves no output of a failed or killed kernel build", async () => {
+  it("a failed conda environment build reports conda's error and saves no partial environment", async () => {
     await setting('--proxy', proxy.url)
     await writeFile(outside('old.yml'), 'dependencies: [asn1crypto=1.3.0=py27_999]\n')
     const { code, stderr } = await cluster.attempt(['run', '--kernel', outside('old.yml'), 'true'])
@@ -180,7 +180,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     )
   })
 
-  it("serves a script with the conda packages of its runtime's environment", async () => {
+  it('runs a model serving script with the conda packages configured for its serving runtime', async () => {
     await writeFile(
       path.join(cluster.project, 'six_version.py'),
       'import six\ndef predict(model, inputs): return six.__version__\n',

@@ -54,14 +54,14 @@ describe(
       expect(await sh(`${ssh} -tt Box.submarine 'test -t 0 && pwd'`)).toBe('/code\r\n')
     })
 
-    it('copies files with rsync and scp', async () => {
+    it("rsync and scp can copy files over a task's SSH connection", async () => {
       const data = randomBytes(20 * 1024 ** 2)
       await writeFile(path.join(cluster.shared, 'data'), data)
       await sh(`rsync -a -e '${ssh}' data Box.submarine: && scp -F .ssh/config Box.submarine:data copy`)
       expect(data.equals(await readFile(path.join(cluster.shared, 'copy')))).toBe(true)
     })
 
-    it('forwards a port with `ssh -L`', async () => {
+    it("forwards a task's port with `ssh -L`", async () => {
       const [port] = await freePorts(1)
       const forward = spawn(
         'ssh',

@@ -102,7 +102,7 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
       submarine environment default --all-users ml`)
   })
 
-  it('adds a member, who installs the CLI from the cluster and logs in', async () => {
+  it('adds a user, who installs the CLI from the cluster and logs in', async () => {
     const { one_time_password } = await json<{ one_time_password: string }>(
       admin,
       'submarine user create ana',
@@ -150,7 +150,7 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     expect(await ana('submarine model get iris@champion')).toContain(`model.joblib (${trials?.[0]})`)
   })
 
-  it('serves the model to the CLI and to curl', async () => {
+  it('a served model answers requests from the CLI and from curl', async () => {
     const printed = await ana('submarine serve iris@champion 2>&1')
     curl = `${/curl .* -d /.exec(printed)?.[0]} '${flowers}' --fail-with-body --silent --show-error`
     expect(await predict()).toEqual(species)
@@ -181,7 +181,7 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     await visit.close()
   })
 
-  it('keeps the endpoint and data available when the serving host is lost, and lets it rejoin', async () => {
+  it("a serving endpoint and stored data stay available while the endpoint's host is down", async () => {
     await expect.poll(() => admin('submarine cluster status'), slow).toContain('fully replicated')
     const [replica] = await readyReplicas()
     const lost = site.hosts.find(({ name }) => name === replica?.node)
@@ -195,7 +195,7 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
     await expect.poll(() => lost?.run(`docker ps --quiet --filter name=${replica?.id}`), slow).toBe('')
   })
 
-  it('upgrades every node while the endpoint keeps serving', async () => {
+  it('upgrades every node while a model endpoint keeps serving', async () => {
     await admin(`submarine cluster upgrade import next/submarine-release-${newerVersion}.tar`)
     const upgrade = admin(`submarine cluster upgrade start ${newerVersion} --wait`).then(() => true)
     // A gateway restarts with its agent, so the client must retry a lost connection. An HTTP error fails the test.
@@ -207,7 +207,7 @@ describe('the end-to-end workflow without internet access', { ...requirements, t
       .toMatchObject(Array(3).fill({ inventory: { agent_version: newerVersion } }))
   })
 
-  it('retains all data and trains again after the offline upgrade', async () => {
+  it('a cluster retains all data and can still train after an upgrade without internet access', async () => {
     expect(await storedData()).toEqual(saved)
     expect(await predict()).toEqual(species)
     expect(await ana('submarine run -- python train.py 0.01')).toContain('trained')

@@ -90,7 +90,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     expect(await filesContaining(keytab.subarray(-24), lab.folder)).toEqual([])
   })
 
-  it('renews a ticket across KDC and agent outages, and deletes it when the task ends', async () => {
+  it('renews a Kerberos ticket across KDC and agent outages, and deletes it when the task ends', async () => {
     await storeKeytab('hdfs', await realm.keytab('brief'), 'brief')
     const next =
       'next() { a=$(klist | grep krbtgt); until b=$(klist | grep krbtgt) && [ "$a" != "$b" ]; do sleep 0.1; done; kvno HTTP/web.lab.test && echo renewed; }'
@@ -141,7 +141,7 @@ describe('tickets of a real Kerberos realm', allOf(needs.kerberos, needs.faketim
     }
   })
 
-  it('delays a task while the KDC is unreachable or its clock is skewed', async () => {
+  it('delays a task while the Kerberos server is unreachable or its clock is skewed', async () => {
     await storeKeytab('hdfs', await realm.keytab('ana'), 'ana')
     await realm.pause()
     const { id } = await submit('klist -s')

@@ -67,7 +67,7 @@ describe('the Kubernetes submitter', { ...needsKubernetes, timeout: 240_000 }, (
     [{ namespace: 'default' }, 'Missing in namespace default: create jobs'],
     [{ helper_image: 'localhost/missing' }, 'Cannot pull localhost/missing'],
     [{}, 'no route'],
-  ])('reports why the Kubernetes check fails with the settings %j', async (settings, detail) => {
+  ])('reports why the Kubernetes connection check fails with the settings %j', async (settings, detail) => {
     expect((await connect(settings).check()).at(-1)).toMatchObject({
       status: 'failed',
       detail: expect.stringContaining(detail),

@@ -69,11 +69,11 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     await cluster?.stop()
   })
 
-  it('passes the compute cluster check on real Kubernetes', async () => {
+  it('the connection check for an external compute cluster passes on real Kubernetes', async () => {
     expect(await cluster.cli('cluster', 'compute', 'check', 'big')).toContain('A test pod reached an agent')
   })
 
-  it('gives the same log, metrics and artifacts as Docker for one spec file', async () => {
+  it('a job produces the same log, metrics and artifacts on Kubernetes as on Docker', async () => {
     async function resultsOn(compute: string) {
       await cluster.cli('cluster', 'compute', 'default', compute)
       await cluster.cli('experiment', 'submit', '-f', 'fit.yaml', '--code', '.', '--wait')
@@ -107,7 +107,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     expect(weights).toEqual([weights?.[0], weights?.[0]])
   })
 
-  it('keeps secrets out of Kubernetes, and saves the outputs of a stopped job', async () => {
+  it('a Kubernetes job stores no secrets in Kubernetes objects, and saves its outputs when stopped', async () => {
     const script = 'trap "echo saved >/output/last; exit" TERM; echo has ${#KEY}; sleep 600 & wait'
     await cluster.cli(...run('stopped', script, '--secret', 'KEY=key', '--detach'))
     await expect.poll(() => log('stopped'), slow).toContain('has 12')
@@ -127,7 +127,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     expect((await experiment('retried')).tasks).toMatchObject([{ attempt: 2 }])
   })
 
-  it('resumes from a last checkpoint after its pod is deleted', async () => {
+  it('a Kubernetes job resumes from its final checkpoint after its pod is deleted', async () => {
     const script =
       'cat /output/last && exit; trap "echo saved >/output/last; exit" TERM; echo begun; sleep 600 & wait'
     await cluster.cli(...run('evicted', script, '--retries', '1', '--detach'))
@@ -143,7 +143,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     ['gang', '[ $RANK = 0 ] && sleep 600', ['--nodes', '2'], /Rank 1 .*failed first/],
     ['slow', 'sleep 600', ['--timeout', '5s'], /time limit|timed out/i],
     ['greedy', `python -c "b'x' * 2**30"`, [], /out of memory/i],
-  ])('explains the failure of the job "%s"', async (name, script, options, reason) => {
+  ])('explains the failure of the Kubernetes job "%s"', async (name, script, options, reason) => {
     expect(await failure(run(name, script, ...options))).toMatch(reason)
   })
 
@@ -202,7 +202,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
       ).toMatch(/2\.7.* from /)
     })
 
-    it('opens a notebook, runs a cell in the pod and saves it', async () => {
+    it('opens a notebook on Kubernetes, runs a cell and saves the notebook', async () => {
       const url = await cluster.cli('notebook', 'start', '--cluster', 'big', '--cpu', '1')
       const browser = await launch()
       onTestFinished(() => browser.close())
@@ -241,7 +241,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
     const succeedsOnce = (name: string) =>
       expect.poll(() => experiment(name), slow).toMatchObject({ state: 'Succeeded', tasks: [{ attempt: 1 }] })
 
-    it('runs a job exactly once when the submitter process is killed', () =>
+    it('runs a job exactly once when the process that submits it to Kubernetes is killed', () =>
       survives('crash', async (supervisor) => {
         const parent = `${cluster.hosts.machine(supervisor).agent?.pid}`
         const find = async () =>
@@ -262,7 +262,7 @@ describe('workloads on Kubernetes', { ...allOf(needsKubernetes, needs.chromium),
         await succeedsOnce('meanwhile')
       }))
 
-    it('runs a job exactly once when its supervising leader is killed and restarted', async () => {
+    it('runs a Kubernetes job exactly once when the Raft leader that monitors it is killed', async () => {
       const leader = await cluster.leader()
       const others = nodes.filter((node) => node !== leader)
       for (const node of others) await cluster.cli('node', 'cordon', node)

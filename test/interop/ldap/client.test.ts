@@ -39,7 +39,7 @@ describe('the LDAP client', needs.slapd, () => {
   }
 
   it.each(['ldap', 'ldaps'] as const)(
-    'authenticates a user over %s and returns the profile and groups',
+    'authenticates an LDAP user over %s and returns the profile and groups',
     async (kind) => {
       const identity = await checkPassword(access({ urls: [server[kind]] }), 'ana', "ana's password")
       expect(identity).toMatchObject({ name: 'ana', display_name: 'Ana Müller', email: 'ana@lab.example' })
@@ -51,12 +51,12 @@ describe('the LDAP client', needs.slapd, () => {
     },
   )
 
-  it('returns the same ID and name regardless of the case of the user name', async () => {
+  it('LDAP login returns the same user ID and name however the user name is capitalized', async () => {
     const [lowerCase, upperCase] = await Promise.all([lookUp(access(), 'ana'), lookUp(access(), 'ANA')])
     expect(upperCase).toEqual(lowerCase)
   })
 
-  it('returns the same result for a wrong password and an unknown user', async () => {
+  it('LDAP login returns the same result for a wrong password and an unknown user', async () => {
     expect(await checkPassword(access(), 'ana', 'wrong')).toBeUndefined()
     expect(await checkPassword(access(), 'nobody', "ana's password")).toBeUndefined()
   })
@@ -71,12 +71,12 @@ describe('the LDAP client', needs.slapd, () => {
     async (user) => expect(await lookUp(access(), user)).toBeUndefined(),
   )
 
-  it('finds the groups of a user whose DN contains parentheses, commas and umlauts', async () => {
+  it('finds the LDAP groups of a user whose DN contains parentheses, commas and umlauts', async () => {
     const identity = await checkPassword(access(), 'doerte', "doerte's password")
     expect(identity?.groups).toEqual([`cn=staff,${groups}`, 'staff'])
   })
 
-  it('reads single-valued and multi-valued memberOf attributes without a group base', async () => {
+  it("reads a user's LDAP groups from the memberOf attribute when no group search base is set", async () => {
     const direct = async (user: string) => (await lookUp(access({ group_base: undefined }), user))?.groups
     expect(await direct('chris')).toEqual([`cn=vision,${groups}`, 'vision'])
     expect((await direct('ana'))?.toSorted()).toEqual(
@@ -84,7 +84,7 @@ describe('the LDAP client', needs.slapd, () => {
     )
   })
 
-  it('resolves nested groups, including cycles, only when enabled', async () => {
+  it('resolves nested LDAP groups, even circular ones, only when nested lookup is enabled', async () => {
     const found = async (user: string, nested: boolean) =>
       (await lookUp(access({ nested }), user))?.groups.filter((name) => !name.includes('=')).toSorted()
     expect(await found('ana', true)).toEqual(['admins', 'deep', 'ml', 'staff'])
@@ -92,7 +92,7 @@ describe('the LDAP client', needs.slapd, () => {
     expect(await found('chris', true)).toEqual(['vision'])
   })
 
-  it('strips an allowed domain from a user name, and rejects other domains', async () => {
+  it('LDAP login strips an allowed domain from a user name, and rejects other domains', async () => {
     expect((await lookUp(access(), 'eve@lab.example'))?.name).toBe('eve')
     const other = await problem(lookUp(access(), 'mallory@elsewhere.example'))
     expect([other.code, other.message]).toEqual([
@@ -103,7 +103,7 @@ describe('the LDAP client', needs.slapd, () => {
     expect(strict.code).toBe('provider_failed')
   })
 
-  it('sends no password to a server with an untrusted certificate or a wrong host name', async () => {
+  it('sends no password to an LDAP server with an untrusted certificate or a wrong host name', async () => {
     const { cert } = await createCa('another')
     for (const url of [server.ldap, server.ldaps]) {
       const wrongCa = await problem(lookUp(access({ ca: cert, urls: [url] }), 'ana'))

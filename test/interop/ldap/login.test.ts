@@ -82,7 +82,7 @@ describe('LDAP login', needs.slapd, () => {
     })
   })
 
-  it('returns the same 401 for a wrong password, an empty password and an unknown user', async () => {
+  it('LDAP login returns the same 401 for a wrong password, an empty password and an unknown user', async () => {
     for (const [user, given] of [
       ['ana', 'wrong'],
       ['ana', ''],

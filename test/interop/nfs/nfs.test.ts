@@ -103,7 +103,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     await hosts?.stop()
   })
 
-  test("lets a plain container read and overwrite another user's NFS files (control)", async () => {
+  test("a plain Docker container outside the cluster can read and overwrite another user's NFS files", async () => {
     await expectAnswers(inPlainContainer(), {
       'read SERVER secure': 'denied',
       'read SERVER secure 701': 'original',
@@ -121,7 +121,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     ['a task on the file server', 'gpu-2', {}, 'EACCES'],
     ['a task that runs as root', 'gpu-1', { user: 'root' }, refused],
   ])(
-    'blocks NFS and the metadata service, but not DNS or other servers, for %s',
+    'the firewall blocks NFS and the cloud metadata service, but not DNS or other servers, for %s',
     (_, node, more, fromLowPort) =>
       expectAnswers(inTask(more, node), {
         'read SERVER secure 701': fromLowPort,
@@ -149,7 +149,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     expect(described).not.toContain('are not enforced')
   })
 
-  test('lets a server listen on port 80, but not connect from a privileged port', async () => {
+  test('lets a task listen on port 80, but not open connections from a source port below 1024', async () => {
     expect(await serveOnPort80('web', '--port', '80')).toMatchObject({ code: 0 })
     const id = (await docker('gpu-1', 'ps', '--quiet', '--filter', 'label=submarine.task')).trim()
     await expectAnswers((command) => docker('gpu-1', 'exec', id, ...command), {
@@ -161,14 +161,14 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     expect((await serveOnPort80('undeclared')).stderr).toContain('set that port with --port')
   })
 
-  test('prevents git from following a redirect to the metadata service', async () => {
+  test('prevents git from following a redirect to the cloud metadata service', async () => {
     const { stderr } = await runCli(['run', '--git', `http://${server}:8000/code.git`, '--', 'true'], {
       env: hosts.env,
     })
     expect(stderr).toContain(`Failed to connect to ${metadata}`)
   })
 
-  test('applies the most specific network rule, and allows NFS only when its port is listed', async () => {
+  test('the task firewall applies the most specific rule, and allows NFS only if a rule lists its port', async () => {
     onTestFinished(async () => void (await setPolicy()))
     await setPolicy({ network: { deny: ['0.0.0.0/0', '::/0', `${server}:8000`], allow: [server, metadata] } })
     await expectAnswers(inTask(), {
@@ -190,7 +190,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
   test.each([
     ['a reload', 'printf "*filter\nCOMMIT\n" | iptables-restore'],
     ['a new rule that accepts everything', 'iptables -I INPUT -j ACCEPT'],
-  ])('restores the firewall rules after %s', async (_, script) => {
+  ])('restores the firewall rules for tasks after %s', async (_, script) => {
     await on('gpu-2', 'sh', '-c', script)
     await expect.poll(() => on('gpu-2', 'iptables', '-S', 'INPUT', '1')).toContain('SUBMARINE-')
     await expectAnswers(inPlainContainer((await taskNetwork('gpu-2')).Name, 'gpu-2'), {
@@ -198,7 +198,7 @@ describe("tasks on the lab's network", allOf(needs.engine, needs.ganesha), () =>
     })
   })
 
-  test('enforces the firewall rules while the agent is down and Docker restarts', async () => {
+  test('enforces the firewall rules for tasks while the agent is down and Docker restarts', async () => {
     await hosts.killAgent('gpu-2')
     onTestFinished(() => hosts.restartAgent('gpu-2'))
     await hosts.machine('gpu-2').engine.restart()

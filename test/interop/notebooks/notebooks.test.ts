@@ -98,7 +98,7 @@ describe(
       expect(requested.filter((url) => url.startsWith('http') && !url.startsWith(lab.base))).toEqual([])
     })
 
-    it('redraws a progress bar, and shows the output that follows', async () => {
+    it('a notebook redraws a progress bar and shows the cell output that follows it', async () => {
       await lab.run(
         'for n in range(9): print("\\r|" + "█" * n + "|", n, end="", flush=True)\n"fin" + "ished"',
       )
@@ -106,7 +106,7 @@ describe(
       await lab.output('finished')
     })
 
-    it('saves the output of a cell that ends after the browser was closed', async () => {
+    it('saves the output of a notebook cell that ends after the browser was closed', async () => {
       await lab.run(
         'import os, time; print("be" + "gun")\nwhile not os.path.exists("/tmp/go"): time.sleep(0.2)\nprint("sur" + "vived")',
       )
@@ -140,7 +140,7 @@ describe(
       expect(await readFile(String(saved), 'utf8')).toContain('answer 42')
     })
 
-    it('lets two users edit in a shared session that cannot reach the console or other sessions', async () => {
+    it('two users can edit in a shared notebook that cannot access the console or other notebooks', async () => {
       await ben.cli('notebook', 'set', 'pair')
       const host = await ben.lab('start', 'pair', '--shared', '--notebook', 'pair')
       await host.ready()
@@ -195,7 +195,7 @@ describe(
       await shown.page().close()
     })
 
-    it('keeps a busy session running, and stops an idle one after a warning despite an open tab', async () => {
+    it('stops an idle notebook after a warning even if its tab is open, but not a busy notebook', async () => {
       await ben.cli('notebook', 'set', 'quiet')
       const quiet = await ben.lab('start', 'quiet', '--idle-timeout', '30s')
       await quiet.ready()
@@ -209,7 +209,7 @@ describe(
       await quiet.page.close()
     })
 
-    it('restarts a session on another node from its last save after its node is destroyed', async () => {
+    it('restarts a notebook on another node from its last save after its node is destroyed', async () => {
       lab = await ana.lab('open', '--notebook', 'study')
       await lab.ready()
       await lab.run('print("last", "words")')

@@ -31,12 +31,12 @@ await client.call('runs.create', { body: { name: 1 } })
 const total: string = (await client.call('runs.search', { body: {} })).total
 `
 
-test("type-checks the client's README example, and rejects invalid calls", async () => {
+test("type-checks the TypeScript client's README example, and rejects invalid calls", async () => {
   await writeFile(path.join(cwd, 'mistakes.ts'), mistakes)
   await typeCheck(cwd, ['example.ts', 'mistakes.ts'])
 }, 180_000)
 
-test("runs the client example over HTTPS only with the cluster's CA and a valid token", async () => {
+test("runs the TypeScript client example over HTTPS only with the cluster's CA and a valid token", async () => {
   const lab = await Lab.start({ agents: 1 })
   onTestFinished(() => lab.stop())
   await writeFile(path.join(cwd, 'ca.pem'), await (await lab.client().raw('ca.get', {})).text())

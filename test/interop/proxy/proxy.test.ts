@@ -92,7 +92,7 @@ describe(
       await hosts?.stop()
     })
 
-    it('lets an admin add public URLs and a certificate in the console through an SSH tunnel', async () => {
+    it("lets an admin set the cluster's public URLs and TLS certificate through an SSH tunnel", async () => {
       expect(await status(proxy)).toBe('421')
       const page = await openConsole(`${site.tunnel}/settings`)
       await page.getByRole('button', { name: 'Configure' }).click()
@@ -151,7 +151,7 @@ describe(
       await expect(logIn(proxy, true)).rejects.toThrow("not signed by this cluster's CA")
     })
 
-    it('requires a new login instead of sending the saved token to a new proxy address', async () => {
+    it('the CLI requires a new login instead of sending the saved token to a new proxy address', async () => {
       await expect(site.sh(`$submarine context add ${proxy}; $submarine node list`)).rejects.toThrow(
         'submarine login',
       )
@@ -180,7 +180,7 @@ describe(
       expect(await status(`https://s0.nb.example.org:7461${pathname}`)).toBe('200')
     })
 
-    it('retains a custom TLS certificate across a key rotation and a restart, until removed', async () => {
+    it('retains a custom TLS certificate across an encryption key rotation and an agent restart', async () => {
       await cli('cluster', 'public', '--cert', site.file('fullchain.pem'), '--key', site.file('privkey.pem'))
       await cli('cluster', 'rotate-key')
       await hosts.killAgent('gpu-2')

@@ -95,7 +95,7 @@ describe('models and training on one GPU', needs.engine, () => {
   })
 
   // https://github.com/mostlygeek/llama-swap/issues/236
-  it('streams each server-sent event without buffering', async () => {
+  it('the serving gateway streams each server-sent event without buffering', async () => {
     const response = await stream('a', 'gated')
     expect([response.headers.get('x-accel-buffering'), response.headers.get('content-encoding')]).toEqual([
       'no',
@@ -110,7 +110,7 @@ describe('models and training on one GPU', needs.engine, () => {
   })
 
   // https://github.com/jupyterhub/jupyter-server-proxy/issues/248
-  it.each(nodes)('proxies a WebSocket through the gateway on %s', async (node) => {
+  it.each(nodes)('proxies a WebSocket through the serving gateway on %s', async (node) => {
     const socket = new WebSocket(`${cluster.gateway(node)}/endpoints/admin/a/echo`, {
       dispatcher: cluster.dispatcher,
       headers: { authorization: `Bearer ${cluster.key}`, origin: 'https://app.example' },
@@ -121,7 +121,7 @@ describe('models and training on one GPU', needs.engine, () => {
   })
 
   // https://github.com/mostlygeek/llama-swap/issues/92
-  it('retries a model start on the next request after a start timeout', async () => {
+  it('a serving endpoint whose model timed out at startup tries again on the next request', async () => {
     expect((await cluster.endpoint('b')).start_seconds).toBeGreaterThanOrEqual(1800)
     const loading = path.join(cluster.shared, 'b.loading')
     await writeFile(loading, '')

@@ -68,7 +68,7 @@ describe('a language model', requirements, () => {
   })
 
   // https://github.com/mlflow/mlflow/issues/10331
-  it('downloads a Hugging Face model once per cluster, and stores only two replicas', async () => {
+  it('downloads a Hugging Face model once per cluster, and stores it on only two nodes', async () => {
     const register = ['model', 'register', 'smol', '--from', `hf://${smolRepository}`]
     const version = await cluster.hosts.json<ModelVersion>(...register)
     expect(version).toMatchObject({
@@ -114,7 +114,7 @@ describe('a language model', requirements, () => {
   })
 
   // https://github.com/gpustack/gpustack/issues/3897
-  it('serves the first chat request on every node, and prints a working curl command', async () => {
+  it('a new LLM endpoint answers chat requests through every node, and its curl example works', async () => {
     const printed = await cluster.cli(...serve('smol-q8'))
     const key = /Bearer ([^"]+)/.exec(printed)?.[1] ?? ''
     const answers = await Promise.all(nodes.map(async (node) => (await chat(node, { key })).json()))
@@ -133,7 +133,7 @@ describe('a language model', requirements, () => {
     })
   })
 
-  it('hides an endpoint from other users until it is shared', async () => {
+  it('hides a serving endpoint from other users until it is shared', async () => {
     const { key, env } = eve
     const json = { ...question, model: 'admin/chat' }
     expect((await chat('gpu-1', { key, json })).status).toBe(404)
@@ -164,7 +164,7 @@ describe('a language model', requirements, () => {
   })
 
   // https://github.com/BerriAI/litellm/issues/37140
-  it('cancels streaming, non-streaming and queued requests when the client disconnects', async () => {
+  it('an LLM endpoint cancels running and queued requests when their client disconnects', async () => {
     /** llama.cpp notices a dropped request late if it is polled more often. */
     const expectRequests = (processing: number, deferred: number) =>
       expect
@@ -192,7 +192,7 @@ describe('a language model', requirements, () => {
     }
   })
 
-  it('refuses an oversized request and corrupt models, and keeps serving', async () => {
+  it('LLM serving keeps working after it rejects an oversized request and corrupt model files', async () => {
     const response = await chat('gpu-1', { json: { ...question, user: 'x'.repeat(65 * 1024 ** 2) } })
     expect([response.status, await response.json()]).toMatchObject([
       413,

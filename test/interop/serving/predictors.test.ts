@@ -63,7 +63,7 @@ describe('classical models', allOf(needs.engine, commands('curl'), outside(!!bin
     expect(await response.json()).toEqual({ predictions: expected.classes })
   })
 
-  it('returns 404 and 413 errors in the format of the inference API that was called', async () => {
+  it('a model endpoint returns 404 and 413 errors in the format of the inference API that was called', async () => {
     const ask = async (path: string, json: unknown) => {
       const response = await cluster.request('gpu-1', `/endpoints/admin/${path}`, { json })
       return [response.status, await response.json()]

@@ -81,7 +81,7 @@ async function lastError(args: string[], command?: string[]) {
 describe('models', outside(!!bin, 'Python and PyPI'), () => {
   beforeAll(() => check('save'), 120_000)
 
-  it('serves ONNX to tritonclient and through /invocations', async () => {
+  it("the model server serves an ONNX model to Triton clients and on MLflow's /invocations route", async () => {
     const { address, predict } = await serve(['--model=model.onnx'])
     expect(await check('triton', address, 'X', 'FP32')).toEqual({
       outputs: [0, 2],
@@ -103,14 +103,14 @@ describe('models', outside(!!bin, 'Python and PyPI'), () => {
     expect(await predict(`a,b,c,d\n${rows.join('\n')}\n`, 'text/csv; charset=utf-8')).toEqual([0, 2])
   })
 
-  it.each(['model.skops', 'model.pkl'])('matches input columns by name for the model %s', async (file) => {
+  it.each(['model.skops', 'model.pkl'])('the model server matches input columns by name for the model %s', async (file) => {
     const { address, predict } = await serve([`--model=${file}`])
     const labels = ['setosa', 'virginica']
     expect(await predict({ dataframe_records: rows.map(([a, b, c, d]) => ({ d, c, b, a })) })).toEqual(labels)
     expect(await check('triton', address, 'input', 'FP32')).toMatchObject({ outputs: labels })
   })
 
-  it('serves TorchScript, and refuses a state_dict', outside(!!pytorch, 'conda-forge'), async () => {
+  it('the model server loads a TorchScript model, but rejects a bare PyTorch state_dict', outside(!!pytorch, 'conda-forge'), async () => {
     const torch = path.join(pytorch ?? '', 'bin/python')
     const save = [
       'import torch',
@@ -127,7 +127,7 @@ describe('models', outside(!!bin, 'Python and PyPI'), () => {
     expect(await lastError(['--model=weights.pt'], [torch])).toMatch(/use --script\.$/)
   })
 
-  it('suggests a fix for a corrupt model or a missing package', async () => {
+  it('the model server suggests a fix for a corrupt model or a missing package', async () => {
     await writeFile(path.join(cwd, 'corrupt.onnx'), 'not a model')
     expect(await lastError(['--model=corrupt.onnx'])).toMatch(/^LoadError: Failed to load .* Check the file/)
     expect(await lastError(['--model=model.pkl'], bare)).toContain('package scikit-learn is not installed')
@@ -149,7 +149,7 @@ describe('scripts', outside(!!bin, 'Python and PyPI'), () => {
     expect(await check('triton', address, 'x', 'INT8', '[1, 2]')).toMatchObject({ outputs: [4, 7] })
   })
 
-  it('serves a script without third-party packages, and survives invalid requests', async () => {
+  it('the model server runs a script without third-party packages, and survives invalid requests', async () => {
     const option = await script(
       'def predict(_, x):',
       '    if x == "exit": raise SystemExit(3)',
@@ -179,7 +179,7 @@ describe('scripts', outside(!!bin, 'Python and PyPI'), () => {
     expect(answer).toMatchObject({ outputs: [['a', 'bc']], datatype: 'BYTES' })
   })
 
-  it('reads chunked bodies on a connection that stays open', async () => {
+  it('the model server reads chunked HTTP request bodies on a keep-alive connection', async () => {
     const { address } = await serve([await script('def predict(_, x): return x')], bare)
     for (const reused of [false, true]) {
       const headers = { 'content-type': 'application/json' }

@@ -58,7 +58,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
   }, 300_000)
   afterAll(() => cluster?.stop())
 
-  it('rolls out a new model when its alias moves, with no failed request', async () => {
+  it('an endpoint switches model versions with no failed request when its model alias is reassigned', async () => {
     const result = await load('gpu-1', async (saw) => {
       await cluster.cli('model', 'alias', 'app@2', 'champion')
       await saw('two')
@@ -67,7 +67,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     expect(outcomes(result)).toEqual(['one', 'two'])
   })
 
-  it('shifts a canary from 10% to 100% with no failed request', async () => {
+  it("shifts an endpoint's canary traffic from 10% to 100% with no failed request", async () => {
     const result = await load('gpu-2', async () => {
       await cluster.cli(...serve('app@3', '--canary', '10'))
       const sample: string[] = []
@@ -84,7 +84,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     expect(outcomes(result)).toEqual(['three', 'two'])
   })
 
-  it('keeps the old version when a script raises, a server is never ready or the model is missing', async () => {
+  it('a serving endpoint keeps its old revision when the new revision fails to start', async () => {
     const refusal = async (args: string[]) => {
       const { code, stderr } = await cluster.attempt(args)
       expect(code, stderr).not.toBe(0)

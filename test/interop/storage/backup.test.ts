@@ -58,7 +58,7 @@ describe('backups on a storage', { ...allOf(needs.engine, commands('micromamba')
     await hosts?.stop()
   })
 
-  it('runs scheduled backups across a key rotation, and warns when one fails', async () => {
+  it('runs scheduled backups across an encryption key rotation, and warns when one fails', async () => {
     await expect.poll(() => admin.json('volume', 'get', 'home'), longWait).toMatchObject({ replicas: 2 })
     await login(s3.reader)
     expect(await atLearner.fails(backup())).toContain('AccessDenied')

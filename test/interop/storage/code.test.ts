@@ -81,12 +81,12 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(spec.code).toMatchObject({ url: vision, git: { commit: second, branch: 'feature/v2' } })
   })
 
-  it('checks out a tag, a commit and a short commit', async () => {
+  it("checks out a job's code from git by tag, full commit hash or short commit hash", async () => {
     for (const ref of ['v1', first, first.slice(0, 8)])
       expect(await ana.ok(sh('cat version.txt', '--git', `${vision}#${ref}`))).toContain('one\n')
   })
 
-  it('reruns the pinned commit after its branch has moved, without contacting the git server', async () => {
+  it('reruns a job at its original commit after the branch has moved, without contacting git', async () => {
     server.git('vision.git', 'branch', '--force', 'feature/v2', first)
     server.requests.length = 0
     const { id } = await ana.json<Experiment>('experiment', 'rerun', 'branch', '--wait')
@@ -94,7 +94,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(server.requests).toEqual([])
   })
 
-  it('fetches a git repository over SSH only from a known host', async () => {
+  it('fetches a git repository over SSH only from a server with a known host key', async () => {
     const ssh = await server.startSsh()
     const setKey = (...more: string[]) =>
       ana.ok([
@@ -132,7 +132,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(await count()).toBe(before)
   })
 
-  it("prevents code sources from reaching the agent's files or loopback services", async () => {
+  it("a job's code URL cannot be used to reach the agent's files or localhost services", async () => {
     const agentData = path.join(hosts.directory, 'gpu-1/agent')
     server.commit('public/hostile.git', {
       '.gitmodules': `[submodule "a"]\npath = a\nurl = file://${agentData}\n`,
@@ -149,7 +149,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(await ana.fails(sh('true', '--localize', redirect))).toContain('loopback')
   })
 
-  it('extracts tar and zip files, and checks a digest', async () => {
+  it("extracts a job's code from tar and zip archives, and verifies the archive's checksum", async () => {
     const tar = archive(
       'job.tar.gz',
       `t = tarfile.open(at, 'w:gz'); t.add('${root}/layers.git/layer.py', 'job-1.0/a.txt'); t.close()`,
@@ -178,7 +178,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(await ana.fails(['experiment', 'submit', '-f', '-'], spec)).toContain(`not ${sha256}`)
   })
 
-  it('rejects invalid archives and archives with paths outside their directory', async () => {
+  it('rejects code archives that are invalid or would extract outside the target directory', async () => {
     const link = `t = tarfile.open(at, 'w'); i = tarfile.TarInfo('up'); i.type = tarfile.SYMTYPE; i.linkname = '/etc'; t.addfile(i); t.close()`
     expect(await ana.fails(sh('true', '--archive', archive('link.tar', link)))).toContain('points outside')
     expect(
@@ -197,7 +197,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     expect(readdirSync(path.join(hosts.directory, 'gpu-1/agent/sandbox'))).toEqual([])
   })
 
-  it("reads an allowed host path with the user's own permissions", async () => {
+  it("reads a job's code from an allowed host path with the user's own file permissions", async () => {
     const shared = mkdtempSync('/tmp/shared-')
     chmodSync(shared, 0o755)
     await hosts.cli(
@@ -215,7 +215,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     rmSync(shared, { recursive: true })
   })
 
-  it('serves code from git, and pins the endpoint to the commit', async () => {
+  it('a serving endpoint that runs code from git is pinned to one commit', async () => {
     const command = ['--', 'python', '-m', 'http.server', '{port}']
     await ana.ok([
       'serve',

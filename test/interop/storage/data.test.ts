@@ -93,7 +93,7 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
     rmSync(share, { recursive: true })
   })
 
-  it('verifies storage credentials at login, and never prints them', async () => {
+  it("verifies a user's credentials for external storage when they are added, and never prints them", async () => {
     const refused = await ana.fails(
       ['storage', 'login', 'admin/s3', '--user', s3.credentials.access_key, '--password-stdin'],
       'not-the-secret',
@@ -158,7 +158,7 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
     },
   )
 
-  it('reports a missing bucket, file or storage login before submitting the job', async () => {
+  it('reports a missing bucket, file or storage credential before a job is submitted', async () => {
     expect(await ana.fails(sh('true', '--archive', 's3://nowhere/job.tar.gz'))).toContain(
       'Bucket nowhere not found on storage admin/s3',
     )
@@ -170,7 +170,7 @@ describe('storages and datasets', allOf(needs.engine, commands('micromamba', 'ja
     )
   })
 
-  it('lets boto3, the Azure SDK and psycopg connect without arguments', async () => {
+  it('lets boto3, the Azure SDK and psycopg in a job connect to storage without configuration', async () => {
     const script = `import os, boto3, psycopg
 from azure.storage.blob import BlobServiceClient
 boto3.client("s3").put_object(Bucket="data", Key="from-task", Body=b"written")
@@ -194,7 +194,7 @@ print(psycopg.connect().execute("SELECT current_user").fetchone())`
     )
   })
 
-  it("lets Hadoop's client use the default file system, by WebHDFS and by RPC", async () => {
+  it('lets a Hadoop client in a job use HDFS as its default file system, by WebHDFS and by RPC', async () => {
     const shell =
       '$CONDA/bin/java -Xmx200m -Djdk.net.hosts.file=/etc/hosts -cp "$HADOOP_CONF_DIR:/jars/*" org.apache.hadoop.fs.FsShell'
     const run = (name: string) =>
@@ -219,7 +219,7 @@ print(psycopg.connect().execute("SELECT current_user").fetchone())`
     )
   })
 
-  it('prefers the node that has a dataset, and copies it again after a change', async () => {
+  it('schedules a job on the node that caches its dataset, and refreshes the cache if data changes', async () => {
     await put('s3', 'cached/a.txt', 'old\n')
     await ana.ok(['dataset', 'set', 'cached', '--url', 's3://data/cached'])
     const run = async (...options: string[]) => {

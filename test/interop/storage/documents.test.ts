@@ -86,7 +86,7 @@ describe(
       return text((await bucket.read('bucket/output')).body)
     }
 
-    it('runs script.yaml, whose code is an archive on S3', async () => {
+    it('runs the example job script.yaml, whose code is an archive on S3', async () => {
       mkdirSync(path.join(root, 'training-job'))
       writeFileSync(path.join(root, 'training-job/training.py'), program(byHand))
       execFileSync('tar', ['-czf', 'job.tar.gz', 'training-job'], { cwd: root })
@@ -94,7 +94,7 @@ describe(
       expect(await run('script.yaml')).toBe('5.00')
     })
 
-    it('runs distributed-tf.yaml, whose code is in git', async () => {
+    it('runs the example job distributed-tf.yaml, whose code is in git', async () => {
       git.commit('training-job.git', { 'training.py': program(withTensorFlow) })
       expect(await run('distributed-tf.yaml')).toBe('5.00 on /job:ps/task:0')
     })

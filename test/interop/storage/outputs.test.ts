@@ -42,7 +42,7 @@ describe('outputs on a storage', { ...allOf(needs.engine, commands('micromamba')
     await hosts?.stop()
   })
 
-  it('rejects read-only credentials for the output storage', async () => {
+  it('rejects read-only credentials for the storage that receives job outputs', async () => {
     await login(s3.reader)
     expect(await admin.fails(['storage', 'outputs', 's3://data/outputs'])).toContain('AccessDenied')
     await login(s3.credentials)
@@ -51,7 +51,7 @@ describe('outputs on a storage', { ...allOf(needs.engine, commands('micromamba')
     )
   })
 
-  it('moves outputs to S3 and deletes them from the nodes', async () => {
+  it('moves job outputs to S3 and deletes them from the nodes', async () => {
     const script =
       'head -c 20000000 /dev/urandom >/output/big; echo small >/output/small; sha256sum /output/big'
     digest = (await ana.ok(sh(script, '--name', 'train'))).slice(0, 64)
@@ -77,7 +77,7 @@ describe('outputs on a storage', { ...allOf(needs.engine, commands('micromamba')
     await ana.ok(['model', 'register', 'weights', '--from', 'train'])
   })
 
-  it('deletes the files of a deleted experiment, unless a model uses them', async () => {
+  it("deletes a deleted experiment's files from S3, unless a registered model uses them", async () => {
     await expect.poll(() => isMoved('next'), longWait).toBe(true)
     const { tasks } = await ana.json<Experiment>('experiment', 'get', 'train')
     for (const name of ['train', 'next']) await ana.ok(['experiment', 'delete', name, '--yes'])

@@ -72,7 +72,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
   }
 
   describe.each([...servers, 'nfs'] as const)('file operations on %s', (type) => {
-    test('writes, lists, reads, replaces and deletes files', async () => {
+    test('writes, lists, reads, replaces and deletes files on external storage', async () => {
       const remote = await open(type)
       await remote.check()
       const names = ['a b+c%20&d=#?.txt', 'b', 'c', 'deep/er/数据', 'empty'].map(
@@ -103,7 +103,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await failure(remote.read('data/tree/b'))).toMatch(/^not_found: File data\/tree\/b not found/)
     })
 
-    test('uploads a large file in parts, and reads byte ranges', async () => {
+    test('uploads a large file to external storage in parts, and reads byte ranges', async () => {
       const remote = await open(type)
       const content = randomBytes(40 * 1024 ** 2)
       await put(remote, 'data/large', content)
@@ -114,7 +114,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       }
     })
 
-    test.each([0, 40])('keeps the old file if a write fails after %i MiB', async (size) => {
+    test.each([0, 40])('keeps the old file on external storage if overwriting it fails after %i MiB', async (size) => {
       const remote = await open(type)
       await put(remote, 'data/failed/file', 'old')
       function* broken() {
@@ -128,13 +128,13 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await text((await remote.read('data/failed/file')).body)).toBe('old')
     })
 
-    test('rejects a storage key with path traversal', async () => {
+    test('rejects path traversal in a file path on external storage', async () => {
       expect(await failure((await open(type)).read('data/../../etc/passwd'))).toContain('is not supported')
     })
   })
 
   describe.each(servers)('connections to %s', (type) => {
-    test('allows reads and denies writes with read-only credentials', async () => {
+    test('external storage allows reads and denies writes with read-only credentials', async () => {
       await put(await open(type), 'data/shared', 'text')
       const { reader } = { s3, azure, hdfs }[type]
       const remote = await open(type, { credentials: reader, buckets: ['data'] })
@@ -145,7 +145,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       )
     })
 
-    test('suggests a storage login when the credentials are wrong', async () => {
+    test('suggests logging in to an external storage when it rejects the credentials', async () => {
       const wrong = randomBytes(24).toString('base64url')
       const credentials = {
         s3: { ...s3.credentials, secret_key: wrong },
@@ -158,7 +158,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(await failure(work, wrong)).toMatch(/^source_failed.*`submarine storage login lab`/)
     })
 
-    test('distinguishes an unknown host, a refused connection and a wrong protocol', async () => {
+    test('storage errors distinguish an unknown host, a refused connection and a wrong protocol', async () => {
       const check = async (url: string) => failure((await open(type, { url: `${url}/lab` })).check())
       expect(await check('http://storage.invalid')).toContain('the host name is unknown')
       expect(await check(`http://${lan.hosts[0]!.address}:9`)).toContain('the connection was refused')
@@ -175,7 +175,7 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       expect(listener).not.toHaveBeenCalled()
     })
 
-    test('reports a truncated download', async () => {
+    test('reports a truncated download from external storage', async () => {
       const url = await serve(`${lan.bridge.prefix}.1`, (request, response) => {
         const FileStatus = { pathSuffix: '', type: 'FILE', length: 100, modificationTime: 1 }
         if (request.url?.includes('GETFILESTATUS')) return void response.end(JSON.stringify({ FileStatus }))

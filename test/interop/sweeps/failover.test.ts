@@ -6,7 +6,7 @@ import { jsonBytes } from '../../../contract/index.ts'
 import { eventually, Lab } from '../../cluster/lab.ts'
 
 it(
-  'runs 1,000 trials and 200 steps exactly once, while the leader is killed repeatedly',
+  'runs 1,000 sweep trials and 200 pipeline steps exactly once despite repeated leader crashes',
   { timeout: 1_200_000 },
   async () => {
     const lab = await Lab.start()

@@ -69,7 +69,7 @@ describe('sweeps', { ...needs.engine, timeout: 600_000 }, () => {
     )
   const get = (name: string) => hosts.json<Experiment>('experiment', 'get', name)
 
-  it('chooses the same TPE trials as plain Optuna, also across a restart of the sampler', async () => {
+  it("a sweep chooses the same trials as Optuna's own TPE sampler, even if the sampler restarts", async () => {
     await sweep(
       'tpe',
       `${space} --algorithm tpe --seed 7 --trials 20 --parallel 1 --detach`,
@@ -102,7 +102,7 @@ describe('sweeps', { ...needs.engine, timeout: 600_000 }, () => {
     expect((await trialsOf('tpe')).map(({ parameters }) => parameters)).toEqual(JSON.parse(expected))
   })
 
-  it.each(['tpe', 'cmaes', 'qmc'])('runs parallel trials with %s', async (algorithm) => {
+  it.each(['tpe', 'cmaes', 'qmc'])('runs parallel sweep trials with %s', async (algorithm) => {
     await sweep(
       'parallel',
       `${space} --algorithm ${algorithm} --trials 5 --parallel 2`,
@@ -114,7 +114,7 @@ describe('sweeps', { ...needs.engine, timeout: 600_000 }, () => {
     expect(new Set((await trialsOf('parallel')).map(({ value }) => value)).size).toBe(5)
   })
 
-  it('stops the bad trials with ASHA, and lets the good ones finish', async () => {
+  it('a hyperparameter sweep stops the bad trials with ASHA, and lets the good ones finish', async () => {
     await sweep(
       'asha',
       '--param level=choice:3,9,2,nan,8,1 --algorithm grid --minimize loss --early-stopping 2 --parallel 1',

@@ -111,7 +111,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
   }
 
   describe('deepfm.ctr', () => {
-    it("declares all parameters of Apache Submarine's DeepFM template", async () => {
+    it("the built-in DeepFM template has all parameters of Apache Submarine's DeepFM template", async () => {
       const summarize = ({ parameters }: Template) =>
         parameters.map((one) => [one.name, !!one.required, one.default])
       expect(summarize(await readTemplate(templates, 'deepfm.ctr/template.yaml'))).toEqual(
@@ -188,7 +188,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     },
   )
 
-  it('fine-tunes an LLM, converts it to GGUF and serves the learned answer through /v1', async () => {
+  it('fine-tunes an LLM, converts it to GGUF and gets the learned answer from the OpenAI-style API', async () => {
     const template = 'llm-fine-tuning'
     const files = ['config.json', 'tokenizer.json', 'tokenizer_config.json', 'model.safetensors']
     const smol = await installed(smolRepository, (directory) =>
@@ -224,7 +224,7 @@ describe('the built-in templates', { ...requirements, timeout: 400_000 }, () => 
     })
   })
 
-  it('registers the best tabular-automl model, and applies it in batch-scoring with lineage', async () => {
+  it('the batch-scoring template applies the best model that the tabular-automl template registered', async () => {
     await run('tabular-automl', 'automl', { data: 'dataset://customers', register_as: 'churn', folds: 2 })
     const search = await stepOf('automl', 'search')
     const ranking = (await readOutput(search, 'leaderboard.csv')).split('\n').slice(1)

@@ -189,7 +189,7 @@ describe('tracking in the console', needs.chromium, () => {
     await page.getByRole('heading', { level: 1, name: 'sgd-1' }).waitFor()
   })
 
-  it('zooms into a long series, marks NaN, and exports the chart', async () => {
+  it('a metric chart zooms into a long series, marks NaN values and can be exported', async () => {
     const metrics = Array.from({ length: 5000 }, (_, step) => ({
       key: 'loss',
       step,
@@ -242,7 +242,7 @@ describe('tracking in the console', needs.chromium, () => {
     await page.getByText('No matching runs').waitFor()
   })
 
-  it('shows why the task of a run failed', async () => {
+  it('the page of a tracked run shows why its task failed', async () => {
     const command = `python -c 'import mlflow, os; mlflow.start_run(run_name="crash"); os._exit(3)'`
     await lab.ended((await lab.submit({ name: 'crash', command, resources: 'cpu=1, memory=1Gi' })).id)
     await visit.goto('/mlflow/#/experiments/0')
@@ -255,7 +255,7 @@ describe('tracking in the console', needs.chromium, () => {
       .waitFor()
   })
 
-  it('shows the curves of a shared experiment whose project is private', async () => {
+  it('shows the metric charts of a shared experiment whose project is private', async () => {
     const client = lab.client()
     const { id } = await lab.get('grid-sgd')
     await client.call('users.create', { body: { name: 'ben', password } })
@@ -276,7 +276,7 @@ describe('tracking in the console', needs.chromium, () => {
     await guest.close()
   })
 
-  it('stays usable with 12,000 metric keys', async () => {
+  it('the web console stays usable with 12,000 metric keys', async () => {
     const metrics = Array.from({ length: 24_000 }, (_, at) => ({
       key: `m${at >> 1}`,
       step: at % 2,

@@ -18,7 +18,7 @@ describe('an agent and an MLflow server', outside(!!bin, 'PyPI'), () => {
   })
   afterAll(() => Promise.all([lab?.stop(), server?.stop()]))
 
-  it('returns the same responses as a real MLflow server', async () => {
+  it('the MLflow-compatible API returns the same responses as a real MLflow server', async () => {
     const [theirs, ours] = [new Replay(server.url), new Replay(`${lab.agents[0]?.url}/mlflow`, lab.token)]
     for (const call of Object.values(calls).flat()) {
       // MLflow's database stores an infinity as the largest finite number.

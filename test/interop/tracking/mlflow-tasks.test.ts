@@ -45,7 +45,7 @@ describe(
     const runsOf = async (name: string) =>
       (await hosts.json<{ items: Run[] }>('runs', 'list')).items.filter(({ job }) => job?.name === name)
 
-    it('links the runs of Lightning and the Transformers Trainer to their task', async () => {
+    it('links MLflow runs from Lightning and the Transformers Trainer to the task that created them', async () => {
       await cli('run', '--name', 'trainers', ...options, '--', `${trainers}/bin/python`, 'trainers.py')
       expect(await runsOf('trainers')).toMatchObject([
         {
@@ -65,7 +65,7 @@ describe(
       ])
     })
 
-    it("logs to the task's project, and serves the logged model", async () => {
+    it("the MLflow client in a job logs to that job's project, and the logged model can be served", async () => {
       await cli('run', '--name', 'train', '--project', 'flowers', ...options, '--', 'python', 'iris.py')
       expect(await runsOf('train')).toMatchObject([
         { project: 'admin/flowers', params: { max_iter: '500' }, models: [{ name: 'model' }] },

@@ -97,7 +97,7 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
     await start(`${oldest}/bin`, 'submarine.Client().nodes.list()', env).printed(`Cannot verify ${api}`)
   })
 
-  test('logs NumPy values and images, and saves a scikit-learn model that can be served', async () => {
+  test('the Python SDK logs NumPy values and images, and saves a scikit-learn model that can be served', async () => {
     await start(
       sklearn!,
       `
@@ -188,7 +188,7 @@ describe('a task in a container', { ...allOf(needs.engine, programs), timeout },
   }, timeout)
   afterAll(() => hosts?.stop())
 
-  test('provides the SDK in a container, and loses no metric or model while the agent is down', async () => {
+  test('the Python SDK in a container loses no metric or model while the agent is down', async () => {
     const task = pythonSource(`
       assert sys.path[1] == "/mine"
       submarine.log_metric("m", 0)
@@ -218,7 +218,7 @@ describe('a task in a container', { ...allOf(needs.engine, programs), timeout },
     expect((await script.succeeded()).stdout.match(/^stored .*/gm)).toEqual(['stored True', 'stored False'])
   })
 
-  test('uses MLflow without configuration, and prints a link that a browser can reach', async () => {
+  test('the MLflow client in a job needs no configuration, and prints a run link reachable by browser', async () => {
     const log = await hosts.cli([
       ...[
         'run',

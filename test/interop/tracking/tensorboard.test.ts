@@ -91,7 +91,7 @@ describe(
       await Promise.all([page.close(), board.close()])
     })
 
-    it('rejects TensorBoard requests that bypass the gateway', async () => {
+    it("rejects TensorBoard requests that bypass the cluster's authenticating proxy", async () => {
       const id = (await sessions())[0]?.id ?? ''
       const script = `import http.client, os
 server = http.client.HTTPConnection("127.0.0.1", int(os.environ["PORT"]))
@@ -117,7 +117,7 @@ exit(server.getresponse().status - 400)`
       await board.close()
     })
 
-    it('shows several experiments live in TensorBoard, and stops when idle despite an open tab', async () => {
+    it('TensorBoard shows several experiments live, and stops when idle even if its tab is open', async () => {
       await hosts.cli(['node', 'uncordon', 'gpu-1'])
       await hosts.cli(['node', 'cordon', 'gpu-2'])
       const { id, url, node } = await hosts.json<Session & { url: string }>(

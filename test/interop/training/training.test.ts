@@ -81,7 +81,7 @@ describe('PyTorch training', allOf(needs.engine, outside(!!pytorch, 'micromamba 
     },
   )
 
-  it('saves the checkpoints of both attempts, and neither the code nor its bytecode', async () => {
+  it('a retried training job saves the checkpoints of both attempts, but not its code or .pyc files', async () => {
     const names = [
       ...Array.from({ length: epochs }, (_, index) => `epoch-${index + 1}.pt`),
       'model.pt',

@@ -21,7 +21,7 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     for (const stop of stops) await stop()
   })
 
-  it.concurrent('runs two roles with uploaded code, and returns their logs and outputs', async () => {
+  it.concurrent('runs a YARN job with two task roles and uploaded code, and returns their logs and outputs', async () => {
     const role = { command: 'sh train.sh', resources: 'cpu=1, memory=128Mi' }
     const spec = { name: 'train', cluster: 'big', roles: { chief: role, worker: { ...role, replicas: 2 } } }
     const script =
@@ -40,14 +40,14 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     }
   })
 
-  it.concurrent('reports the exit code of a failing job', async () => {
+  it.concurrent('reports the exit code of a failing YARN job', async () => {
     await expect(site.run('big', 'failing', 'echo step $((3 + 4)) >&2; exit 3')).rejects.toThrow(
       /^Exit code 3:.*step 7/s,
     )
     expect(await site.lab.get('failing')).toMatchObject({ state: 'Failed', tasks: [{ exit_code: 3 }] })
   })
 
-  it.concurrent("stops a job, saves its last output, and keeps its secrets out of YARN's logs", async () => {
+  it.concurrent("stops a YARN job, saves its last output, and keeps its secrets out of YARN's logs", async () => {
     const value = randomUUID()
     await site.lab.client().call('secrets.put', { params: { secret: 'key' }, body: { value } })
     const secrets = `${site.lab.folder}/secrets`
@@ -85,7 +85,7 @@ describe('jobs on YARN', { ...needsYarn, timeout: 300_000 }, () => {
     await expect(site.run('big', 'gpu', 'true', '--gpu', '1')).rejects.toThrow('yarn.io/gpu')
   })
 
-  it.concurrent('reports a missing home directory and an unreachable agent in the YARN check', async () => {
+  it.concurrent('the YARN connection check reports a missing home directory and an unreachable agent', async () => {
     await site.register('stranger', '--user', 'stranger')
     await expect(site.cli('cluster', 'compute', 'check', 'stranger')).rejects.toThrow(
       /Permission denied.*home directory/s,

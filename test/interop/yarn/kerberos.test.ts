@@ -31,7 +31,7 @@ describe('Hadoop in secure mode', { ...allOf(needsYarn, needs.kerberos), timeout
     for (const stop of stops) await stop()
   })
 
-  it.concurrent('passes the YARN check only with a valid keytab', async () => {
+  it.concurrent('the YARN connection check passes only with a valid Kerberos keytab', async () => {
     await site.register('anonymous', '--user', 'ml')
     await expect(check('anonymous')).rejects.toThrow(/ResourceManager.*HTTP 401.*HDFS.*HTTP 401/s)
     await expect(check('outdated')).rejects.toThrow('Export a new keytab')
@@ -39,7 +39,7 @@ describe('Hadoop in secure mode', { ...allOf(needsYarn, needs.kerberos), timeout
   })
 
   it.concurrent(
-    'runs a YARN job as the Kerberos principal, marks it as not isolated and cleans up',
+    'runs a YARN job as the configured Kerberos user, and marks it as not isolated from other users',
     async () => {
       expect(await site.run('big', 'job', 'echo in $CONTAINER_ID', '--image', 'no/such-image:1')).toContain(
         'in container_',

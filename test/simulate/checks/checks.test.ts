@@ -4,7 +4,7 @@ import { tryCases } from './check.ts'
 
 // The short form. `npm run test:proofs` and `npm run simulate -- --check` try many more cases.
 it.each(checks)(
-  'passes the scheduler check "$name" for $few $cases',
+  'the simulated scheduler satisfies the property "$name" for $few $cases',
   (check) => {
     expect(tryCases(check, check.few).wrong).toEqual([])
   },

@@ -128,7 +128,7 @@ async function peerRequest(path: string, socket?: TLSSocket): Promise<[number, s
 }
 
 describe('attack: the credentials of a removed node', () => {
-  it("accepts a node's certificate before the node is removed", async () => {
+  it("agents accept a node's certificate while the node is still a cluster member", async () => {
     await speakRaft()
     expect(await scene.messages.first()).toEqual(vote)
     expect(await peerRequest('/blobs/abc')).toEqual([200, 'served'])
@@ -151,7 +151,7 @@ describe('attack: the credentials of a removed node', () => {
     },
   )
 
-  it('returns 410 for every peer request from a removed node', async () => {
+  it('returns HTTP 410 for every agent-to-agent request from a node removed from the cluster', async () => {
     remove()
     for (const path of ['/blobs/abc', '/streams/abc', '/propose', '/admit', '/cluster-key', '/nothing']) {
       const [status, answer] = await peerRequest(path)
@@ -177,7 +177,7 @@ describe('attack: the credentials of a removed node', () => {
     expect(scene.messages.all).toEqual([vote])
   })
 
-  it('returns 401 for a node certificate on the REST API, before and after removal', async () => {
+  it('the REST API does not accept a node certificate as a login, from a current or a removed node', async () => {
     const status = async () => {
       const socket = await dial('http/1.1')
       const headers = `Host: 127.0.0.1:${scene.agent.port}\r\nConnection: close`

@@ -46,7 +46,7 @@ describe('attack: a decompression bomb', () => {
 })
 
 describe("attack: indirect reads of another user's data", () => {
-  it("shows only the owner of a private job that uses a node's GPUs", async () => {
+  it("a node's GPU list shows other users who owns a private job, but not the job's name", async () => {
     world.report('node-1', { gpuIds: ['GPU-1'] })
     const resources = { cpu: 1, memory: GiB, gpu: 1, disk: 0 }
     const roles = { worker: { replicas: 1, resources, command: ['true'], env: {} } }
@@ -67,7 +67,7 @@ describe("attack: indirect reads of another user's data", () => {
     expect(JSON.stringify(list)).not.toContain('secret-plan')
   })
 
-  it('ends a followed log when the job is no longer shared', async () => {
+  it("stops streaming a job's log to a user once the job is no longer shared with that user", async () => {
     const [task = ''] = world.submit('shown', {
       owner: 'ana',
       sharing: { visibility: 'everyone', shares: [] },
@@ -121,7 +121,7 @@ describe('attack: server-side request forgery', () => {
       ).toBe(true)
     },
   )
-  it('blocks a link-local address at DNS lookup and at connect time', async () => {
+  it('blocks outgoing connections to a link-local address, both at DNS lookup and at connect time', async () => {
     const resolve = resolvingTo('169.254.169.254')
     const refused = await new Promise((done) => resolve('harmless.example', {}, (error) => done(error)))
     expect(refused).toMatchObject({ message: expect.stringContaining('169.254.169.254') })

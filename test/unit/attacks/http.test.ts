@@ -57,7 +57,7 @@ describe('attack: a token in a URL', () => {
       expect(answer.text).not.toContain(token)
     },
   )
-  it('never logs a token from the path or the query', async () => {
+  it("never logs an access token that appears in a request's URL path or query", async () => {
     const before = served.logged.length
     await send('GET', `/api/v2/me?token=${token}`)
     await send('GET', `/api/v2/me?x=${token}`, bearer())
@@ -68,7 +68,7 @@ describe('attack: a token in a URL', () => {
     expect(lines).toContain('/api/v2/me')
     expect(lines).not.toContain(token)
   })
-  it('accepts the page_token query parameter', () => {
+  it('does not mistake the page_token query parameter for an access token', () => {
     expect(() => checkAddress('/api/v2/nodes?page_token=abc&page_size=3')).not.toThrow()
   })
 })
@@ -100,7 +100,7 @@ describe('attack: cross-site request forgery', () => {
     },
   )
 
-  it('rejects cross-site watch streams, WebSocket upgrades and metrics requests', async () => {
+  it('rejects cross-site event streams, WebSocket upgrades and metrics requests', async () => {
     const origin = 'https://evil.example'
     const socket = {
       upgrade: 'websocket',
@@ -120,14 +120,14 @@ describe('attack: cross-site request forgery', () => {
     }
     expect((await send('GET', '/metrics', { ...cookie(), origin })).status).toBe(403)
   })
-  it('sends no CORS header, even for a preflight request', async () => {
+  it('the API sends no CORS header, even for a preflight request', async () => {
     const headers = { origin: 'https://evil.example', 'access-control-request-method': 'DELETE' }
     for (const method of ['OPTIONS', 'GET', 'POST'])
       expect((await send(method, '/api/v2/me', headers)).headers).not.toHaveProperty(
         'access-control-allow-origin',
       )
   })
-  it('allows navigation by a link from another site', async () => {
+  it('cross-site request protection still allows a user to follow a link from another site', async () => {
     const link = { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }
     expect((await send('GET', '/', link)).status).toBe(200)
     expect((await send('GET', '/api/v2/ca.pem', link)).status).toBe(200)
@@ -206,7 +206,7 @@ describe('attack: path traversal and open redirects', () => {
     const { status } = await send('GET', `/api/v2/experiments/e/tasks/t/artifacts/${path}`, bearer())
     expect([400, 404]).toContain(status)
   })
-  it.each(paths)('serves no host file for the asset path %s', async (path) => {
+  it.each(paths)('does not expose a host file when a browser requests the static file path %s', async (path) => {
     const { text } = await send('GET', `/assets/${path}`)
     expect(text).not.toContain('root:')
   })

@@ -90,7 +90,7 @@ describe('attack: reuse of a join token', () => {
     expect((await join(await host(token, 'host-2'))).status).toBe(201)
   })
 
-  it('does not consume a join token when the signing request is invalid', async () => {
+  it("does not consume a join token when the new node's certificate signing request is invalid", async () => {
     const token = await secret()
     const invalid = { ...(await host(token, 'host-2')), request: 'PEM' }
     expect((await join(invalid)).status).toBe(400)

@@ -40,7 +40,7 @@ test.each(['fe80::1', 'fd00:ec2::254', '::ffff:169.254.169.254', '::ffff:100.100
   },
 )
 
-test('accepts a server that also announces its IPv6 link-local address', async () => {
+test('allows connecting to a host that resolves to both a private and an IPv6 link-local address', async () => {
   resolveTo('fe80::1', '10.0.0.1')
   await expect(refuseLinkLocal('git.local')).resolves.toBeUndefined()
 })

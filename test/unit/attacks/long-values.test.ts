@@ -7,7 +7,7 @@ import { routes } from '../../../contract/index.ts'
 
 type Schemas = { readonly access: string } & Partial<Record<'body' | 'query' | 'schema', z.ZodType>>
 
-it("checks a string's length before its pattern in every route", () => {
+it('every API route checks the length of a string before it matches a regular expression', () => {
   const late: string[] = []
   for (const [name, { body, query, schema }] of Object.entries<Schemas>({
     ...routes,
@@ -34,7 +34,7 @@ it("checks a string's length before its pattern in every route", () => {
   expect(late, 'Use line(), or begin with .max(N, { abort: true }).').toEqual([])
 })
 
-it("checks a token's scope before it parses the body, in all three APIs", async () => {
+it("the REST, MLflow and Apache Submarine APIs check a token's scope before parsing the body", async () => {
   const served = await serve()
   onTestFinished(() => served.close())
   const token = served.world.apiToken('admin', { scopes: ['endpoint:call'] })

@@ -46,7 +46,7 @@ describe('attack: slow requests', () => {
     expect(await drip(socket, 'a')).toMatch(/^HTTP\/1.1 408/)
   })
 
-  it('closes an idle HTTP/2 connection', async () => {
+  it('the API server closes an idle HTTP/2 connection', async () => {
     const { port2 } = await listening()
     const session = connectHttp2(`http://127.0.0.1:${port2}`)
     cleanups.push(() => session.destroy())

@@ -22,7 +22,7 @@ test.each([
   ['registry.lab/mallory/tool:1', 'mallory/tool:1'],
   ['mallory:1', 'mallory/mallory:1'],
   ['submarine-idle:1', 'mallory/submarine-idle:1'],
-])("rejects a member's image import as %s and suggests %s", async (name, proposed) => {
+])("rejects a non-admin user's image import under the name %s, and suggests %s", async (name, proposed) => {
   await expect(send(lab.mallory, name, own)).rejects.toMatchObject({
     status: 403,
     hint: `Use --name ${proposed}.`,
@@ -30,11 +30,11 @@ test.each([
   await send(lab.mallory, proposed, own)
 })
 
-test('a member cannot overwrite a shared image with an archive that includes the original', async () => {
+test('a user cannot overwrite a shared image tag by bundling their own image with the original', async () => {
   await expect(send(lab.mallory, 'lab/vision:12', own, real)).rejects.toMatchObject({ status: 403 })
 })
 
-test('rejects an image import under a system name, even by an admin', async () => {
+test('rejects an image import under a name reserved for built-in images, even by an admin', async () => {
   await expect(send(lab.admin, 'submarine-demo:python', own)).rejects.toMatchObject({ status: 403 })
 })
 
@@ -67,7 +67,7 @@ test("lets a team admin, but not a team member, replace a teammate's image", asy
   await send(lead, 'vision/tool:1', own)
 })
 
-test("does not let the first importer of an image replace a teammate's tag", async () => {
+test("a user cannot overwrite a teammate's image tag by having imported the same image first", async () => {
   lab.served.world.addTeam('vision', { ana: 'member', mallory: 'member' })
   await send(lab.mallory, 'mallory/base:1', real)
   await send(lab.ana, 'vision/base:1', real)
@@ -76,7 +76,7 @@ test("does not let the first importer of an image replace a teammate's tag", asy
   await send(lab.ana, 'vision/base:1', own)
 })
 
-test('rejects an image manifest with a case variant of the "layers" key', async () => {
+test('rejects an image manifest that has a "Layers" key in addition to "layers"', async () => {
   const twoFaced = send(lab.mallory, 'mallory/x:1', { ...real, manifest: { Layers: [] } })
   await expect(twoFaced).rejects.toMatchObject({ status: 400 })
 })
@@ -103,7 +103,7 @@ test("a user cannot delete another user's tag by importing the same image", asyn
   await lab.ana.call('images.remove', { params: { image: 'ana/torch:2' } })
 })
 
-test('the error for an image in use does not name a private experiment', async () => {
+test('the "image in use" error does not reveal the name of a private experiment that uses it', async () => {
   await send(lab.mallory, 'mallory/x:1', own)
   const body = { name: 'secret-plan', command: 'true', environment: { image: 'mallory/x:1' } }
   await lab.ana.call('experiments.create', { body })
@@ -114,7 +114,7 @@ test('the error for an image in use does not name a private experiment', async (
   )
 })
 
-test('limits the concurrent image pulls of a member', async () => {
+test('limits the concurrent image pulls of each user', async () => {
   const pull = (at: number) => lab.mallory.call('images.pull', { body: { image: `nothing:${at}` } })
   for (let at = 0; at < 32; at++) await pull(at)
   await expect(pull(32)).rejects.toMatchObject({ status: 429 })

@@ -33,7 +33,7 @@ test.each([
   [110, 1024, 413],
   [2, 64, 400],
 ])(
-  'rejects an oversized spec with %d large environment variables and %d roles',
+  'rejects an oversized job spec with %d large environment variables and %d roles',
   async (count, roles, status) => {
     const spec = { env: variables(count), roles: numbered(roles, 'r', {}) }
     await expect(submit(lab.mallory, spec, { dry_run: '1' })).rejects.toMatchObject({ status })
@@ -71,7 +71,7 @@ test('splits a list of experiments with large tags into smaller pages', async ()
   expect(new Set([...first.items, ...second.items].map(({ id }) => id)).size).toBe(30)
 })
 
-test('limits watch streams per user and sends only summaries', async () => {
+test("the API limits each user's open event streams, and sends only job summaries on them", async () => {
   const end = new AbortController()
   const watch = (token: string) =>
     lab.served.fetch('/api/v2/watch?kinds=experiment', {
@@ -104,7 +104,7 @@ test.each([
   ['blobs', 'application/octet-stream', 16, 8],
   ['images', 'application/octet-stream', 16, 8],
   ['experiments', 'application/json', 550, 6],
-])("one member's slow requests to /%s do not block another's", async (path, type, count, refused) => {
+])("one user's slow requests to /%s do not block another user's requests", async (path, type, count, refused) => {
   const slow = Array.from({ length: count }, () => slowRequest(path, type))
   await vi.waitFor(() => expect(slow.filter(({ status }) => status === 429)).toHaveLength(refused), 20_000)
   await lab.ana.raw('blobs.create', {}, Buffer.from('code'))
@@ -114,7 +114,7 @@ test.each([
   await vi.waitFor(() => submit(lab.mallory, {}), 10_000)
 })
 
-test('closes a connection with thousands of unread responses and still serves other clients', async () => {
+test('the API server disconnects a client that leaves thousands of responses unread', async () => {
   const socket = connect(Number(new URL(lab.served.origin).port), '127.0.0.1').on('error', () => undefined)
   const closed = new Promise((resolve) => socket.once('close', resolve))
   const flood = `GET /api/v2/openapi.json HTTP/1.1\r\nHost: ${lab.served.host}\r\n\r\n`.repeat(3000)
@@ -127,7 +127,7 @@ test('closes a connection with thousands of unread responses and still serves ot
   await submit(lab.ana, {})
 })
 
-test('limits the error response for a body with thousands of unknown fields', async () => {
+test('limits the size of the API error for a request with thousands of unknown fields', async () => {
   await expect(submit(lab.mallory, numbered(5000, 'wrong', 0))).rejects.toMatchObject({
     errors: { length: 50 },
   })
@@ -140,7 +140,7 @@ test('limits the error response for a body with thousands of unknown fields', as
   expect((await lab.served.fetch('/api/v2/login', anonymous)).status).toBe(413)
 })
 
-test('a zstd bomb is refused before it is inflated', async () => {
+test('rejects a zstd decompression bomb before decompressing it', async () => {
   const header = new Header({ path: 'zeros', type: 'File', size: 1024 * MiB })
   header.encode()
   const parts = [header.block, ...Array<Buffer>(1024).fill(Buffer.alloc(MiB))]
@@ -152,7 +152,7 @@ test('a zstd bomb is refused before it is inflated', async () => {
   expect((process.resourceUsage().maxRSS - before) * 1024).toBeLessThan(300 * MiB)
 })
 
-test('secrets are limited per user', async () => {
+test('limits the secrets that each user can store', async () => {
   const put = (by: Client, secret: string) =>
     by.call('secrets.put', { params: { secret }, body: { value: 'x' } })
   for (let at = 0; at < 200; at++) await put(lab.mallory, `s${at}`)
@@ -161,7 +161,7 @@ test('secrets are limited per user', async () => {
   await put(lab.ana, 's0')
 })
 
-test("`can-i` does not reveal that another user's secret exists", async () => {
+test("the permission query `can-i` does not reveal that another user's secret exists", async () => {
   await lab.ana.call('secrets.put', { params: { secret: 'token' }, body: { value: 'x' } })
   const body = { action: 'node:read', object: { kind: 'secret', id: 'ana/token' } } as const
   expect(await lab.mallory.call('auth.can_i', { body })).toEqual({ allowed: false })

@@ -32,7 +32,7 @@ describe('an uploaded tree', () => {
     }
   }
 
-  test('denies access to uploaded files to another user who knows their digests', async () => {
+  test("a user cannot read another user's uploaded files by knowing their SHA-256 hashes", async () => {
     const { blobs } = served.services
     const { blob, manifest, tree } = await upload()
     expect([await blobs.missing(ana, [blob]), await blobs.missing(mallory, [blob])]).toEqual([[], [blob]])
@@ -43,7 +43,7 @@ describe('an uploaded tree', () => {
     await submit(ana, { code: { upload: tree } })
   })
 
-  test('does not list the files inside an uploaded directory as separate unused uploads', async () => {
+  test('an uploaded directory appears once in the list of unused uploads, not once for each file', async () => {
     const { tree } = await upload()
     expect(unusedUploads(served.world.log.state, '9999')).toEqual([tree])
   })
@@ -66,7 +66,7 @@ describe('outputs', () => {
     return outputs.sha256
   }
 
-  test('accepts an output as an input only if it exists and the user may read it', async () => {
+  test("a job can use another job's output as input only if it exists and the user may read it", async () => {
     sync({ 'ckpt/model': 'weights' })
     const refusal = (message: RegExp) => ({
       errors: [{ pointer: '/inputs/0', message: expect.stringMatching(message) }],
@@ -81,14 +81,14 @@ describe('outputs', () => {
     expect(spec.inputs).toEqual([{ experiment: 'exp-a', path: 'ckpt', target: '/in' }])
   })
 
-  test('finds outputs by experiment name even if a later job has the same name', async () => {
+  test('an input that names an experiment skips newer experiments of that name that have no outputs', async () => {
     sync({ model: 'weights' })
     const evaluation = { name: 'trained', inputs: ['trained/model:model'] }
     for (const _ of [1, 2, 3])
       expect((await submit(ana, evaluation)).spec.inputs?.[0]?.experiment).toBe('exp-a')
   })
 
-  test('serves the previous version of an output file, but not older versions', async () => {
+  test("only the latest two versions of a running task's overwritten output file can be downloaded", async () => {
     const { artifacts } = served.services
     sync({ model: 'one' })
     const [{ sha256 } = {}] = (await artifacts.list(ana, 'exp-a', { page_size: 10 })).items
@@ -100,7 +100,7 @@ describe('outputs', () => {
     })
   })
 
-  test('rejects an output sync that is delayed or from another attempt or node', () => {
+  test("rejects an update of a task's outputs that is outdated or from the wrong attempt or node", () => {
     const current = sync({ model: 'new' })
     for (const stale of [{ replaces: null }, { attempt: 0 }, { node: 'node-2' }])
       expect(() => sync({ model: 'old' }, stale)).toThrow()
@@ -110,7 +110,7 @@ describe('outputs', () => {
   test.each([
     [['node-1'], true],
     [['node-1', 'node-2'], false],
-  ])('retains older outputs until the final ones are replicated (nodes %j: %s)', (holders, isRetained) => {
+  ])("retains a task's interim outputs until its final ones are replicated (nodes %j, retained: %s)", (holders, isRetained) => {
     const last = sync({ model: 'synced' })
     served.world.finish(task, { artifacts: { ...served.world.keep({ model: 'final' }), holders } })
     expect(served.world.log.state.tasks.get(task)?.artifacts?.previous?.sha256 === last).toBe(isRetained)

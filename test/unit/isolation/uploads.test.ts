@@ -63,7 +63,7 @@ test.each(['.', '..', '/'])(
   },
 )
 
-test('does not upload keys, login tokens or .env files, even with --force-upload', async () => {
+test('the CLI does not upload keys, login tokens or .env files, even with --force-upload', async () => {
   await create({
     '.ssh/id_ed25519': key,
     '.env': 'TOKEN=1',
@@ -78,7 +78,7 @@ test('does not upload keys, login tokens or .env files, even with --force-upload
   expect(stderr).toContain('Not uploaded (may hold credentials): .env.')
 })
 
-test('applies every .gitignore in the repository, and lets .submarineignore override them', async () => {
+test('a code upload applies every .gitignore in the repository, and lets .submarineignore override them', async () => {
   await create({
     'repo/.git/HEAD': '',
     'repo/.gitignore': '*.log\n/app/data/\nconfigs/',
@@ -115,7 +115,7 @@ test('applies every .gitignore in the repository, and lets .submarineignore over
   expect(stderr).toContain('Not uploaded (ignored): data/ (3 MiB).')
 })
 
-test('uploads an ignored file that git tracks, unless it may hold credentials', needs.git, async () => {
+test('a code upload includes a git-tracked file listed in .gitignore, unless it may hold credentials', needs.git, async () => {
   await create({
     'repo/.gitignore': 'lib/\n.env',
     'repo/.submarineignore': '!data/**',
@@ -128,7 +128,7 @@ test('uploads an ignored file that git tracks, unless it may hold credentials', 
   expect(await uploaded()).toEqual(['.gitignore', '.submarineignore', 'lib/util.py'])
 })
 
-test("requires run access, not read access, to reuse an experiment's code", async () => {
+test("reusing an experiment's code requires the Run permission on it, not just Read", async () => {
   await create({ 'project/train.py': 'print()' })
   const experiment = (await run('project')).stdout.trim()
   const share = (level: 'read' | 'run') =>

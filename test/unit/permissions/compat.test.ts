@@ -41,7 +41,7 @@ describe.each([
     expect(rows.map(([route]) => route).sort()).toEqual(Object.keys(routes).sort())
   })
 
-  it.each(columns)('returns the expected status on every route for the caller "%s"', async (caller) => {
+  it.each(columns)('every MLflow or Apache Submarine API route enforces the permissions of the caller "%s"', async (caller) => {
     const { as, mlflowFields } = await open()
     for (const [route, statuses, own] of rows) {
       const fields = { ...(api === 'MLflow' && mlflowFields), ...own }
@@ -56,7 +56,7 @@ describe.each([
     }
   })
 
-  it('rejects cross-origin requests on every compatibility route', async () => {
+  it('rejects cross-origin requests on every MLflow or Apache Submarine API route', async () => {
     const { as } = await open()
     for (const [route, , fields] of rows)
       expect((await as('owner')(route, fields, { origin: 'https://evil.example' })).status, route).toBe(403)

@@ -99,7 +99,7 @@ async function send({ world, listener, port }: Rig, row: string, token: string):
   })
 }
 
-it('returns the expected status for every gateway route and caller', async () => {
+it('every serving gateway route allows or denies each kind of caller as specified', async () => {
   const { rig, port, tokens } = await open()
   for (const [row, statuses] of Object.entries(expected)) {
     const cells: string[] = []

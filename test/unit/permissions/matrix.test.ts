@@ -111,7 +111,7 @@ const columns = `the columns are: ${callers.join(', ')}`
 
 describe('permission matrix', () => {
   it.each(Object.keys(routes) as RouteName[])(
-    'returns the expected status of %s for every caller',
+    'the API route %s allows or denies each kind of caller as specified',
     async (name) => {
       const row = expected[name]
       const isAboutOne = routes[name].path.includes('{experiment}')
@@ -186,7 +186,7 @@ describe('permission matrix of lists', () => {
     },
   )
 
-  it('streams only the experiments that the watcher may read', async () => {
+  it("the API's event stream includes only the experiments that the caller may read", async () => {
     const here = await unchanged()
     const found: Record<string, string> = {}
     for (const caller of users) {

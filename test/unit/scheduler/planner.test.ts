@@ -10,7 +10,7 @@ import { Simulation } from '../../simulate/simulation.ts'
 const mix = (seed: number): Job[] => generate({ seed, days: 1, gpus: 24, ...usualMix, limited: 0.5 })
 
 describe('the planner in virtual time', () => {
-  it('places whole gangs without allocating a GPU twice or proposing an invalid placement', () => {
+  it('the scheduler places all tasks of a distributed job validly, and never allocates a GPU twice', () => {
     const simulation = new Simulation({
       hosts: hostsFor(24),
       jobs: mix(1),
@@ -22,7 +22,7 @@ describe('the planner in virtual time', () => {
     expect(figures.unfinished).toBe(0)
   }, 120_000)
 
-  it('beats FIFO by at least 10 percentage points of GPU utilization', () => {
+  it('the scheduler beats FIFO by at least 10 percentage points of GPU utilization', () => {
     const jobs = generate({ seed: 3, days: 2, gpus: 64, ...usualMix })
     const busy = (policy: typeof planner) =>
       new Simulation({ hosts: hostsFor(64), jobs, policy }).run().figures().utilisation
@@ -31,7 +31,7 @@ describe('the planner in virtual time', () => {
 })
 
 describe('incremental planning', () => {
-  it('computes the same plan from an incremental index as from a rebuilt one', () => {
+  it('the scheduler places jobs the same way whether its index is updated incrementally or rebuilt', () => {
     const simulation = new Simulation({
       hosts: hostsFor(24),
       jobs: mix(9),
