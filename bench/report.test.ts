@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { median, Meter } from './load/meter.ts'
 import { row, table } from './report.ts'
 
-test('reports a ratio above 1 for a better result, for both throughput and latency', () => {
+test('the benchmark report shows both higher throughput and lower latency as a ratio above 1', () => {
   expect(row('writes', 'writes/s', [300, 100, 200], [100])).toEqual({
     name: 'writes',
     unit: 'writes/s',
@@ -40,7 +40,7 @@ test('averages the two middle values for the median of an even count', () => {
   expect([median([5, 1, 3]), median([4, 1, 2, 3])]).toEqual([3, 2.5])
 })
 
-test('counts only the requests that finish within the measurement window', () => {
+test('a benchmark counts only the requests that finish within the measurement window', () => {
   const m = new Meter()
   m.add(1)
   m.begin()

@@ -31,7 +31,7 @@ test('passes a soak test with steady memory, a short Raft log and no leader elec
   ).toMatchObject({ ok: true, elections: 0, snapshots: 59, why: [] })
 })
 
-test('reports continuous memory growth as a leak, but ignores warm-up', () => {
+test('a soak test reports continuous memory growth as a leak, but ignores warm-up', () => {
   expect(
     judge(
       hour((m) => ({ rssMiB: Math.min(300, 100 + m * 20) })),

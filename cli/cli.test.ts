@@ -23,7 +23,7 @@ const first = () => {
 }
 
 describe('cluster backup', () => {
-  it('rejects a backup when its directory or passphrase file is missing', async () => {
+  it('`cluster backup` fails when the destination directory or the passphrase file is missing', async () => {
     const nowhere = await cli('cluster', 'backup', 'none/lab.backup', '--passphrase-file', 'pass')
     expect(nowhere).toMatchObject({ code: 2 })
     expect(nowhere.stderr).toContain(`Directory ${path.join(at.folder, 'none')} not found.\n`)
@@ -41,7 +41,7 @@ describe('logging in', () => {
     })
   const sha256 = () => at.cluster.authority?.sha256 ?? ''
 
-  it('saves the agents, the CA and the token in a 0600 file after a trusted login', async () => {
+  it('`login` saves the agent addresses, the CA and the token in a file with mode 0600', async () => {
     const done = await login(['--trust-fingerprint', formatFingerprint(sha256()), '-o', 'json'])
     expect(done).toMatchObject({ code: 0 })
     expect(JSON.parse(done.stdout)).toMatchObject({ name: 'lab', user: 'admin' })
@@ -56,7 +56,7 @@ describe('logging in', () => {
     })
   })
 
-  it('saves the logins of two users side by side', async () => {
+  it('the CLI saves the logins of two users side by side', async () => {
     const trust = ['--trust-fingerprint', formatFingerprint(sha256())]
     await login(trust)
     const ana = await login([...trust, '--user', 'ana'])
@@ -66,21 +66,21 @@ describe('logging in', () => {
     expect([current, contexts.map(({ name }) => name)]).toEqual(['ana@lab', ['lab', 'ana@lab']])
   })
 
-  it('rejects a mismatched fingerprint before sending the password', async () => {
+  it('`login` sends no password to a cluster with the wrong CA fingerprint', async () => {
     const done = await login(['--trust-fingerprint', 'ab'.repeat(32)])
     expect(done.code).toBe(4)
     expect(done.stderr).toContain('Fingerprint mismatch')
     expect(first().requests.map((r) => r.id)).toEqual(['ca.get'])
   })
 
-  it('prints the fingerprint and suggests --trust-fingerprint without a terminal', async () => {
+  it('a non-interactive `login` prints the CA fingerprint and suggests --trust-fingerprint', async () => {
     const done = await login([])
     expect(done.code).toBe(2)
     expect(done.stderr).toContain(formatFingerprint(sha256()))
     expect(done.stderr).toContain('--trust-fingerprint')
   })
 
-  it('logs in with a CA file, and exits with 4 for a wrong password', async () => {
+  it('`login --ca` succeeds with the right password and exits with code 4 for a wrong one', async () => {
     const ca = path.join(at.folder, 'ca.pem')
     await writeFile(ca, at.cluster.authority?.ca ?? '')
     expect(await login(['--ca', ca])).toMatchObject({ code: 0 })
@@ -89,13 +89,13 @@ describe('logging in', () => {
     expect(wrong.stderr).toContain('hint: Check your user name and password')
   })
 
-  it('refuses plain HTTP to another machine', async () => {
+  it('the CLI refuses plain HTTP to another machine', async () => {
     const done = await cli('login', 'http://192.0.2.1:80', '--password-stdin')
     expect(done).toMatchObject({ code: 2 })
     expect(done.stderr).toContain('only allowed for localhost')
   })
 
-  it("reuses the current context's user and CA for a login without an address", async () => {
+  it('`login` without an address reuses the user and CA of the current CLI context', async () => {
     await cli('logout')
     first().kill()
     const again = await runCli(['login', '--password-stdin'], { env: at.env, input: 'right\n' })
@@ -106,7 +106,7 @@ describe('logging in', () => {
     expect(nowhere.stderr).toContain('submarine login gpu-1:7460')
   })
 
-  it('adds a context without a login, and reuses a saved token only for the same CA', async () => {
+  it('`context add` reuses a saved login token only if the cluster has the same CA', async () => {
     const add = () => cli('context', 'add', first().origin, '--trust-fingerprint', sha256())
     const saved = async () => JSON.parse(await readFile(at.config, 'utf8')) as unknown
     expect((await add()).stderr).not.toContain('submarine login')
@@ -139,7 +139,7 @@ describe('logging in', () => {
     expect(await readFile(at.config, 'utf8')).not.toContain('known-token')
   })
 
-  it('lists contexts without their tokens and switches between them', async () => {
+  it('the CLI lists and switches between saved clusters without printing their tokens', async () => {
     const listed = await cli('context', 'list', '-o', 'yaml')
     expect(listed.stdout).toContain('name: lab')
     expect(listed.stdout).not.toContain('known-token')
@@ -149,7 +149,7 @@ describe('logging in', () => {
 })
 
 describe('exit codes and output', () => {
-  it('keeps data on stdout and messages on stderr', async () => {
+  it('the CLI keeps data on stdout and messages on stderr', async () => {
     at.cluster.add(spec)
     const got = await cli('experiment', 'get', 'exp-1', '-o', 'json')
     expect(got).toMatchObject({ code: 0, stderr: '' })
@@ -220,7 +220,7 @@ describe('exit codes and output', () => {
     [['experiment', 'submit', '-f', '/'], 'Cannot read /: is a directory'],
     [['experiment', 'submit', '-f', 'none.yaml'], 'Cannot read none.yaml: no such file'],
     [['experiment', 'submit', '-f', '/dev/null'], '/dev/null is empty'],
-  ])('explains the usage error in %j', async (args, message) => {
+  ])('the CLI explains what is wrong with the arguments %j', async (args, message) => {
     const result = await cli(...args)
     expect(result.code).toBe(2)
     expect(result.stderr).toContain(message)
@@ -231,7 +231,7 @@ describe('exit codes and output', () => {
     expect([code, stderr]).toEqual([3, 'error: Not found\nhint: See `submarine experiment list`.\n'])
   })
 
-  it('writes a spec that can be submitted again', async () => {
+  it('`experiment spec` prints YAML that can be submitted again', async () => {
     const { id } = at.cluster.add(spec)
     const written = await cli('experiment', 'spec', id)
     expect(written.stdout).toMatch(/^name: train\ncommand: /)
@@ -239,14 +239,14 @@ describe('exit codes and output', () => {
     expect(await cli('experiment', 'submit', '-f', 'again.yaml')).toMatchObject({ code: 0 })
   })
 
-  it('resolves a name to the newest experiment with that name', async () => {
+  it('the CLI resolves a name to the newest experiment with that name', async () => {
     at.cluster.add(spec)
     const { id } = at.cluster.add(spec)
     const got = await cli('experiment', 'get', 'train', '-o', 'json')
     expect(JSON.parse(got.stdout)).toMatchObject({ id })
   })
 
-  it('exits with 6 when no agent answers, and names those it tried', async () => {
+  it('the CLI exits with code 6 and lists the agents it tried when none responds', async () => {
     at.cluster.agents.forEach((agent) => agent.kill())
     const env = { ...at.env, SUBMARINE_PATIENCE_SECONDS: '0.5' }
     const done = await runCli(['node', 'list'], { env })
@@ -254,7 +254,7 @@ describe('exit codes and output', () => {
     expect(done.stderr).toContain(at.context.addresses[1])
   })
 
-  it('refuses an agent of another cluster', async () => {
+  it('the CLI refuses an agent of another cluster', async () => {
     const other = await signedInCluster()
     const env = {
       ...at.env,
@@ -286,13 +286,13 @@ describe('exit codes and output', () => {
     expect((await cli('experiment', 'files', 'exp-1')).stderr).not.toContain('may be missing')
   })
 
-  it('does not copy to or from a directory named ~', async () => {
+  it('`cp` rejects a path in a task that starts with ~, which is not expanded', async () => {
     const refused = { code: 2, stderr: expect.stringContaining('"~" is not expanded') }
     expect(await cli('cp', '.', 'exp-1:~/')).toMatchObject(refused)
     expect(await cli('cp', 'exp-1:~/notes.txt', '.')).toMatchObject(refused)
   })
 
-  it('prints tables without colour into a pipe', async () => {
+  it('the CLI prints tables without colour into a pipe', async () => {
     at.cluster.add(spec)
     const { stdout } = await cli('experiment', 'list')
     expect(stdout).toMatch(/^ID +NAME +STATE/)
@@ -328,7 +328,7 @@ describe('submit', () => {
     expect(done.stderr).toMatch(/stdin:2:\d+/)
   })
 
-  it("prints the experiment ID, and exits with the task's exit code under --wait", async () => {
+  it("`experiment submit --wait` prints the experiment ID and returns the task's exit code", async () => {
     expect(await submit('name: a\ncommand: "true"\n')).toMatchObject({ code: 0, stdout: 'exp-1\n' })
     const waiting = followCli(['experiment', 'submit', '-f', '-', '--wait', '-o', 'json'], {
       env: at.env,
@@ -353,14 +353,14 @@ describe('submit', () => {
     expect(await followed.ended).toMatchObject({ code: 3 })
   })
 
-  it('exits with 124 after --wait-timeout and leaves the experiment running', async () => {
+  it('the CLI exits with code 124 after --wait-timeout and leaves the experiment running', async () => {
     const done = await submit('name: a\ncommand: "true"\n', '--wait-timeout', '1s')
     expect(done.code).toBe(124)
     expect(done.stderr).toContain('submarine stop exp-1')
     expect(at.cluster.find('exp-1').state).toBe('Running')
   })
 
-  it('creates only one experiment when the agent dies before it responds', async () => {
+  it('the CLI creates no duplicate experiment when an agent dies during submission', async () => {
     first().beforeAnswer = (request, agent) => request.id === 'experiments.create' && agent.kill()
     expect(await submit('name: a\ncommand: "true"\n')).toMatchObject({ code: 0, stdout: 'exp-1\n' })
     expect(at.cluster.experiments.size).toBe(1)
@@ -368,7 +368,7 @@ describe('submit', () => {
 })
 
 describe('edit', () => {
-  it("edits an experiment's tags and description", async () => {
+  it("the CLI edits an experiment's tags and description", async () => {
     at.cluster.add({ ...spec, tags: ['nightly'] })
     const edit = (...args: string[]) => cli('experiment', 'edit', 'exp-1', ...args)
     expect(await edit('--description', 'a good one', '--tag', 'lr=0.1', '--tag', 'note=a=b')).toMatchObject({
@@ -392,7 +392,7 @@ describe('edit', () => {
 })
 
 describe('following logs and runs', () => {
-  it('resumes a log on another agent without losing or repeating a line', async () => {
+  it("the CLI resumes a task's log from another agent without losing or repeating a line", async () => {
     at.cluster.add(spec)
     const lines = Array.from({ length: 40 }, (_, i) => `line ${i}`)
     lines.slice(0, 20).forEach((line) => at.cluster.log('exp-1', line))

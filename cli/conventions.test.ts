@@ -25,7 +25,7 @@ it('uses consistent verbs for CLI subcommands', () => {
   expect(commands.flatMap((command) => command.aliases())).toEqual([])
 })
 
-it('gives every resource kind the standard subcommands', () => {
+it('gives every resource kind the standard CLI subcommands', () => {
   const wanted = [
     ...kindNames.flatMap((kind) =>
       ['list', 'get', 'share', 'delete'].map((verb) => `${commandOfKind(kind)} ${verb}`),
@@ -46,7 +46,7 @@ it.each([
   ['run sweep serve sql', '--name --cpu --memory --cluster --queue --team --project --wait --detach'],
   ['rerun', '--cpu --memory --timeout --cluster --queue --team --project --wait --detach'],
   ['run sweep serve', '--gpu --gpu-model --image --environment --env --secret --mount'],
-])('gives the commands "%s" the flags %s', (verbs, flags) => {
+])('the CLI commands "%s" accept the flags %s', (verbs, flags) => {
   for (const flag of flags.split(' '))
     expect(
       named(verbs)
@@ -65,7 +65,7 @@ it('rejects `secret create` instead of treating it as `secret set`', () => {
   expect(() => withoutSynonyms(program, ['secret', 'create', 'a'])).toThrow('Unknown command "secret create"')
 })
 
-it('deletes several objects with one command', () => {
+it('deletes several objects with one CLI command', () => {
   expect(
     named('delete')
       .filter((one) => !one.registeredArguments[0]?.variadic)
@@ -73,7 +73,7 @@ it('deletes several objects with one command', () => {
   ).toEqual([])
 })
 
-it('has the same short flag for an option everywhere', () => {
+it('the CLI has the same short flag for an option everywhere', () => {
   const abbreviated = options.filter(({ short }) => short).map(({ long }) => long)
   const pairs = options.filter(({ long }) => abbreviated.includes(long)).map((o) => `${o.short} ${o.long}`)
   // -f and -i have the meanings that Docker and SSH give them.
@@ -82,7 +82,7 @@ it('has the same short flag for an option everywhere', () => {
   )
 })
 
-it('has at most 10 commands in a section of the help', () => {
+it('each section of the CLI help lists at most 10 commands', () => {
   for (const [title, members] of Map.groupBy(program.commands, (command) => command.helpGroup()))
     expect(members.length, title).toBeLessThanOrEqual(10)
 })
@@ -99,18 +99,18 @@ it.each([
   ['run ls', 'run ls'],
   ['sweeps list', 'sweeps list'],
   ['cluster backup show', 'cluster backup show'],
-])('resolves the command `%s` to `%s`', (typed, meant) => {
+])('resolves the CLI command `%s` to `%s`', (typed, meant) => {
   expect(withoutSynonyms(program, typed.split(' ')).join(' ')).toBe(meant)
 })
 
-it('has at most 40 top-level commands, and their help fits on a screen', () => {
+it('the CLI help fits on one screen, with at most 40 top-level commands', () => {
   expect(program.commands.length).toBeLessThanOrEqual(40)
   const lines = program.helpInformation().trimEnd().split('\n')
   expect(lines.length).toBeLessThanOrEqual(45)
   expect(lines.filter((line) => line.length > 80)).toEqual([])
 })
 
-it('loads only the command that runs, with all its subcommands', async () => {
+it('the CLI loads only the command that runs, with all its subcommands', async () => {
   for (const command of program.commands.filter((one) => !['help', 'completion'].includes(one.name()))) {
     const alone = await createProgram({ terminal: processTerminal(), loadAgent }, '0', command.name())
     expect(below(alone).map(pathOf)).toEqual([command, ...below(command)].map(pathOf))

@@ -33,7 +33,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'workspace.idle': 'sessions call it',
 }
 
-it('has a CLI command for every API route that is not exempt', async () => {
+it('every API route has a CLI command or is listed as an exception', async () => {
   const names = await readdir(import.meta.dirname, { recursive: true })
   const files = names.filter((name) => /\.ts$/.test(name) && !/\.test\.ts$|^testing/.test(name))
   // Shells and uploads use code that the console shares.

@@ -23,7 +23,7 @@ it.each([
   ['/path/subject', 'subject', 'subject'],
   ['/labels/a~1b', 'labels.a/b', 'labels.a/b'],
   ['', '(top level)', '(top level)'],
-])('maps the error pointer %j to the option %s', (pointer, given, name) => {
+])('the CLI reports an error in the API field %j under the option %s', (pointer, given, name) => {
   expect(optionForField(command, pointer)).toBe(given)
   expect(fieldName(pointer)).toBe(name)
 })

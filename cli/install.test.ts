@@ -9,12 +9,12 @@ const lock = {
   },
 }
 
-test('reports a missing package as stale', () => {
+test('treats node_modules as outdated when a package from the lockfile is missing', () => {
   expect(firstStale(lock, undefined)).toBe('node_modules/a')
   expect(firstStale(lock, { packages: {} })).toBe('node_modules/a')
 })
 
-test('reports a package with the wrong version as stale, even if it is optional', () => {
+test('treats node_modules as outdated when any installed version differs from the lockfile', () => {
   const a = { version: '1.0.0' }
   expect(firstStale(lock, { packages: { 'node_modules/a': { version: '1.0.1' } } })).toBe('node_modules/a')
   const windows = { version: '1.9.0', optional: true }

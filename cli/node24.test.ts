@@ -16,7 +16,7 @@ function script(source: string) {
   return file
 }
 
-test('accepts Node 24.21 and later', () => {
+test('the Node.js launcher accepts version 24.21 and later', () => {
   expect(['24.21.0', '24.22.1', '25.0.0', '26.1.0-nightly'].map(isNewEnough)).toEqual([
     true,
     true,
@@ -26,19 +26,19 @@ test('accepts Node 24.21 and later', () => {
   expect(['24.20.9', '22.30.0', '18.20.8'].map(isNewEnough)).toEqual([false, false, false])
 })
 
-test('finds a Node binary of a supported version', () => {
+test('the Node.js launcher finds an installed Node.js of a supported version', () => {
   const { stdout } = spawnSync(findNode(), ['-p', 'process.versions.node'], { encoding: 'utf8' })
   expect(isNewEnough(stdout.trim())).toBe(true)
 })
 
-test("finds a tool's script even if its package has a different name", () => {
+test('the Node.js launcher finds a command such as tsc in an npm package with another name', () => {
   expect(findScript('tsc')).toMatch(/native\/bin\/tsc$/)
   expect(findScript('vitest')).toMatch(/vitest\/vitest\.mjs$/)
   expect(() => findScript('no-such-tool')).toThrow(/no-such-tool is not installed. Run "npm ci"/)
 })
 
 describe('the launcher script', () => {
-  test('runs a TypeScript file and forwards its arguments, output and exit code', () => {
+  test('the Node.js launcher forwards the arguments, output and exit code of a TypeScript script', () => {
     const file = script(
       'const args: string[] = process.argv.slice(2); console.log(args.join("|")); process.exit(7)',
     )
@@ -46,7 +46,7 @@ describe('the launcher script', () => {
     expect([status, stdout]).toEqual([7, 'a b|--flag\n'])
   })
 
-  test('forwards signals to the child and exits with the signal that killed it', async () => {
+  test('the Node.js launcher forwards signals and exits with the signal that killed its child', async () => {
     const file = script(
       'process.on("SIGTERM", () => process.kill(process.pid, "SIGKILL")); setInterval(() => {}, 1e6); console.log("up")',
     )
@@ -57,7 +57,7 @@ describe('the launcher script', () => {
     expect([code, signal]).toEqual([null, 'SIGKILL'])
   })
 
-  test('prints a one-line error for an unknown tool', () => {
+  test('the Node.js launcher prints a one-line error for a command that is not installed', () => {
     const { status, stderr } = spawnSync('node', [starter, 'no-such-tool'], { encoding: 'utf8' })
     expect(status).toBe(1)
     expect(stderr.trim().split('\n')).toHaveLength(1)

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { askPassword, askText } from './prompt.ts'
 import type { Terminal } from './terminal.ts'
 
-it('does not echo a password that follows another question', async () => {
+it('the CLI hides a typed password even right after another prompt', async () => {
   const [stdin, screen] = [new PassThrough(), new PassThrough()]
   const terminal = { stdin, screen, err: (text: string) => screen.write(text) } as unknown as Terminal
   const user = askText(terminal, 'User name: ')

@@ -26,7 +26,7 @@ async function imports(file: string): Promise<string[]> {
 }
 
 describe('the built app', () => {
-  it('builds the preload as one CommonJS file that imports only electron', async () => {
+  it('builds the Electron preload script as one CommonJS file that imports only electron', async () => {
     expect(await imports('preload.cjs')).toEqual(['electron'])
     const code = await readFile(path.join(dir, 'out/preload.cjs'), 'utf8')
     expect(code).not.toMatch(/^(import|export) /m)
@@ -34,7 +34,7 @@ describe('the built app', () => {
     expect(code.match(/exposeInMainWorld/g)).toHaveLength(1)
   })
 
-  it('exposes only the desktop API from the preload, not ipcRenderer', async () => {
+  it('the Electron preload script exposes only the desktop API, not ipcRenderer', async () => {
     const code = await readFile(path.join(dir, 'out/preload.cjs'), 'utf8')
     const exposed: [string, Record<string, (argument: unknown) => unknown>][] = []
     const invoked: unknown[] = []
@@ -53,7 +53,7 @@ describe('the built app', () => {
     expect(invoked).toEqual([['connections.list', {}]])
   })
 
-  it('builds a main process that imports only electron and Node built-ins', async () => {
+  it("the desktop app's main bundle imports only electron and Node.js built-ins", async () => {
     const rest = (await imports('index.js')).filter((name) => !isBuiltin(name))
     expect(rest).toEqual(['electron'])
     const check = spawnSync(process.execPath, ['--check', path.join(dir, 'out/index.js')])
@@ -64,7 +64,7 @@ describe('the built app', () => {
 })
 
 describe('Electron’s binary', () => {
-  it('finds Electron in the override directory if set, otherwise in its package', async () => {
+  it('uses the Electron binary from npm unless another directory is configured', async () => {
     const modules = path.join(dir, 'modules')
     const dist = path.join(dir, 'dist')
     expect(findElectron({}, modules, 'linux')).toBeUndefined()
@@ -82,7 +82,7 @@ describe('Electron’s binary', () => {
 })
 
 describe('electron-builder.yml', () => {
-  it('packages only the build output, with secure Electron fuses', async () => {
+  it('the packaged desktop app has only build output, with unsafe Electron features disabled', async () => {
     const root = path.join(import.meta.dirname, '..')
     const config = parse(await readFile(path.join(root, 'electron-builder.yml'), 'utf8')) as Record<
       string,

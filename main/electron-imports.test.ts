@@ -3,7 +3,7 @@ import path from 'node:path'
 import { expect, it } from 'vitest'
 
 /** In plain Node, a value imported from electron starts a download and throws. */
-it('imports electron only in short, branch-free files in main/electron/', async () => {
+it('only short files without conditionals in main/electron/ import Electron', async () => {
   const importing: string[] = []
   for await (const name of glob('**/*.{ts,js}', { cwd: import.meta.dirname, exclude: ['out'] })) {
     const code = await readFile(path.join(import.meta.dirname, name), 'utf8')

@@ -75,7 +75,7 @@ async function freePorts(n: number): Promise<number[]> {
 }
 
 test(
-  'applies each acknowledged write exactly once while processes are killed and paused',
+  'Raft applies each acknowledged write exactly once while processes are killed and paused',
   { timeout: 60_000 },
   async () => {
     const ports = await freePorts(3)

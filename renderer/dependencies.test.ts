@@ -4,7 +4,7 @@ import { dependenciesOf, packageOf } from './dependencies.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 
-test('lists every shipped package once, with its version and licence', () => {
+test('the third-party licence list has every shipped package once, with its version and licence', () => {
   const all = dependenciesOf(root)
   expect(all).toContainEqual(expect.objectContaining({ name: 'fastify', licence: 'MIT' }))
   // The list excludes development tools and includes Node.
@@ -14,7 +14,7 @@ test('lists every shipped package once, with its version and licence', () => {
   expect(new Set(all.map(({ name, version }) => `${name} ${version}`)).size).toBe(all.length)
 })
 
-test('lists development dependencies that are bundled into the console', () => {
+test('the third-party licence list includes devDependencies that are bundled into the console', () => {
   expect(dependenciesOf(root).map(({ name }) => name)).not.toContain('svelte')
   const bundled = new Set(['node_modules/svelte'])
   expect(dependenciesOf(root, bundled).map(({ name }) => name)).toContain('svelte')
@@ -25,7 +25,7 @@ test.each([
   ['/home/a/node_modules/@lucide/svelte/dist/x.js?x', 'node_modules/@lucide/svelte'],
   ['/a/node_modules/b/node_modules/@c/d/e.js', 'node_modules/b/node_modules/@c/d'],
   ['/home/a/contract/index.ts', undefined],
-])('maps the file %s to the package %s', (file, name) => {
+])('attributes the bundled file %s to the npm package %s', (file, name) => {
   expect(packageOf(file)).toBe(name)
 })
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { routes } from '../contract/api/routes.ts'
 import { routeTable } from './route-table.ts'
 
-it("bundles each route's method, path and permission, but not its summary", () => {
+it("the console bundle has each API route's method, path and permission, but no documentation", () => {
   const load = routeTable().load as (id: string) => string
   const table = JSON.parse(
     load('/contract/api/routes.ts').replace('export const routes = ', ''),

@@ -8,23 +8,23 @@ const hour = (otherMiB: (minute: number) => number) =>
     return { hour: at / 60, each: otherMiB(at) + entries / 2000, entries }
   })
 
-test("excludes the Raft log's memory from the measured growth", () => {
+test('a soak test does not count the Raft log as memory growth', () => {
   expect(growthOf(hour(() => 100))).toBeCloseTo(0)
   expect(growthOf(hour((minute) => Math.min(120, 60 + 4 * minute)))).toBeCloseTo(0)
   expect(growthOf(hour((minute) => 100 + minute / 2))).toBeCloseTo(30)
 })
 
-test('tolerates a single outlier when it measures memory growth', () => {
+test('a soak test tolerates a single outlier when it measures memory growth', () => {
   expect(growthOf(hour((minute) => (minute === 20 ? 70 : 100)))).toBeLessThan(5)
   expect(growthOf(hour((minute) => (minute === 50 ? 100 : 100 + minute / 2)))).toBeGreaterThan(25)
 })
 
-test('detects memory growth that starts late in the run', () => {
+test('a soak test detects memory growth that starts late in the run', () => {
   expect(growthOf(hour((minute) => (minute < 50 ? 100 : 140)))).toBeGreaterThan(10)
   expect(growthOf(hour((minute) => 100 + Math.max(0, minute - 45)))).toBeGreaterThan(10)
 })
 
-test('measures memory growth over the last third of a benchmark without log compaction', () => {
+test('a soak test measures memory growth over its last third if the Raft log was never compacted', () => {
   const samples = Array.from({ length: 9 }, (_, at) => ({
     hour: at / 60,
     each: at < 6 ? 50 : 100 + at,

@@ -34,7 +34,7 @@ const context: Context = {
 const config = withContext({ version: 1, contexts: [] }, context)
 
 describe('the configuration file', () => {
-  it('saves the configuration with mode 0600 in a directory with mode 0700', async () => {
+  it('the CLI saves the configuration with mode 0600 in a directory with mode 0700', async () => {
     await saveConfig(terminal(), config)
     const file = path.join(dir, 'submarine/config.json')
     expect((await stat(file)).mode & 0o777).toBe(0o600)
@@ -43,7 +43,7 @@ describe('the configuration file', () => {
     expect(await loadConfig(terminal())).toEqual(config)
   })
 
-  it('resets a world-readable configuration file to mode 0600 and warns', async () => {
+  it('the CLI resets a world-readable configuration file to mode 0600 and warns', async () => {
     await saveConfig(terminal(), config)
     const file = path.join(dir, 'submarine/config.json')
     await chmod(file, 0o644)
@@ -52,7 +52,7 @@ describe('the configuration file', () => {
     expect(messages).toContain('readable by other users')
   })
 
-  it('rejects an invalid configuration file', async () => {
+  it('rejects an invalid CLI configuration file', async () => {
     const file = path.join(dir, 'own.json')
     await writeFile(file, '{"version":9}', { mode: 0o600 })
     await expect(loadConfig(terminal({ SUBMARINE_CONFIG: file }))).rejects.toThrow(
@@ -64,19 +64,19 @@ describe('the configuration file', () => {
 describe('the connection target', () => {
   const target = (env: Terminal['env']) => resolveTarget(terminal(env), config)
 
-  it('uses the current context, and lets SUBMARINE_TOKEN override its token', async () => {
+  it('SUBMARINE_TOKEN overrides the login token saved by the CLI', async () => {
     expect(await target({})).toMatchObject({ addresses: context.addresses, token: 'secret' })
     expect(await target({ SUBMARINE_TOKEN: 'other' })).toMatchObject({ token: 'other' })
   })
 
-  it('does not send the saved login token to an address outside the cluster', async () => {
+  it('the CLI does not send the saved login token to an address outside the cluster', async () => {
     expect(await target({ SUBMARINE_ADDRESS: '10.0.0.2' })).toMatchObject({ token: 'secret', ca: 'PEM' })
     expect((await target({ SUBMARINE_ADDRESS: 'http://127.0.0.1:7000' })).token).toBeUndefined()
     await expect(target({ SUBMARINE_ADDRESS: '10.9.9.9' })).rejects.toThrow('No CA certificate is configured')
     await expect(target({ SUBMARINE_ADDRESS: '10.0.0.2,10.9.9.9' })).rejects.toThrow('No CA certificate')
   })
 
-  it('fails as unauthenticated before the first login', async () => {
+  it('the CLI reports an authentication error if the user has never logged in', async () => {
     const empty = resolveTarget(terminal(), { version: 1, contexts: [] })
     await expect(empty).rejects.toMatchObject({ code: 'unauthenticated' })
   })

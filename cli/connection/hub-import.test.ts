@@ -17,7 +17,7 @@ async function requestsWith(env: Record<string, string>): Promise<unknown[]> {
   return bodies
 }
 
-it("polls a Hugging Face import with the user's own token and endpoint", async () => {
+it("the CLI sends the user's Hugging Face token and HF_ENDPOINT with each import request", async () => {
   const HOME = await mkdtemp(path.join(os.tmpdir(), 'hub-token-'))
   onTestFinished(() => rm(HOME, { recursive: true }))
   const source = 'hf://org/tiny'

@@ -49,7 +49,7 @@ async function read(
 const broken = new TypeError('terminated')
 
 describe('reading logs', () => {
-  it("reads an attempt's log to its end before starting the next attempt", async () => {
+  it("the CLI prints the whole log of a task's attempt before the log of its retry", async () => {
     const { texts, queries } = await read(
       [
         () => [line(1, 5, 'a'), broken],
@@ -69,7 +69,7 @@ describe('reading logs', () => {
     ])
   })
 
-  it('resumes a log at its offset instead of requesting the tail again', async () => {
+  it('the CLI resumes an interrupted log stream where it stopped', async () => {
     const { texts, queries } = await read(
       [() => [line(1, 50, 'last'), broken], () => [line(1, 60, 'next')], () => []],
       () => ({ final: true, attempt: 1 }),
@@ -91,7 +91,7 @@ describe('reading logs', () => {
     expect(texts).toEqual(['a', 'b'])
   })
 
-  it('does not retry a forbidden log, or an unreachable node without --follow', async () => {
+  it('the CLI does not retry a log if access is denied, or if its node is down without --follow', async () => {
     const never = read([() => [new ProblemError('forbidden')]], () => ({ final: false, attempt: 1 }), {
       follow: true,
     })

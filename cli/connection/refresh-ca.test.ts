@@ -13,7 +13,7 @@ const savedCa = async () =>
   (JSON.parse(await readFile(lab.config, 'utf8')) as { contexts: { ca: string }[] }).contexts[0]?.ca
 const list = () => runCli(['node', 'list'], { env: lab.env })
 
-it("saves the cluster's new CA on the next command after a rotation", async () => {
+it("the CLI saves the cluster's new CA on the next command after a rotation", async () => {
   const first = lab.context.ca
   expect(await list()).toMatchObject({ code: 0 })
   expect(await savedCa()).toBe(first)
@@ -28,7 +28,7 @@ it("saves the cluster's new CA on the next command after a rotation", async () =
   })
 })
 
-it('ignores a replacement CA that is older or has the wrong fingerprint', async () => {
+it('the CLI ignores a replacement cluster CA that is older or has the wrong fingerprint', async () => {
   const first = lab.context.ca
   lab.cluster.replacement = await makeAuthority('test cluster', Date.now() - 90_000)
   expect(await list()).toMatchObject({ code: 0 })

@@ -13,7 +13,7 @@ const savedAddresses = async () =>
     ?.addresses
 const list = () => runCli(['node', 'list'], { env: lab.env })
 
-it('forgets the addresses of removed agents, except the first saved address', async () => {
+it('the CLI forgets the addresses of removed agents, except the first address it saved', async () => {
   const [first = '', , third = ''] = lab.context.addresses
   expect(await list()).toMatchObject({ code: 0 })
   expect(await savedAddresses()).toEqual(lab.context.addresses)

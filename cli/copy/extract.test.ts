@@ -37,7 +37,7 @@ const unpack = (top: string, ...blocks: Buffer[]) =>
     tally: { files: 0, total: undefined, add: () => undefined, skip: (name) => void skipped.push(name) },
   })
 
-it('writes nothing outside the destination, whatever the archive contains', async () => {
+it('`cp` writes nothing outside the destination when it extracts a malicious archive', async () => {
   await mkdir(`${root}/copy`)
   await symlink('../outside', `${root}/copy/earlier`)
   await unpack(
@@ -71,13 +71,13 @@ it('writes nothing outside the destination, whatever the archive contains', asyn
   expect(skipped).toHaveLength(12)
 })
 
-it('never extracts a symlink as the destination of a copy', async () => {
+it('`cp` rejects an archive that would turn the destination into a symlink', async () => {
   expect(await unpack('./out', entry('./out', 'SymbolicLink', 'outside'), tarEnd)).toBe('outside')
   expect(await unpack('./out', entry('./out/', 'SymbolicLink', 'outside'), tarEnd)).toBe('outside')
   expect(await readdir(root)).toEqual(['outside'])
 })
 
-it('leaves an existing file as it was when the transfer is cut off', async () => {
+it('an interrupted `cp` leaves the existing destination file unchanged', async () => {
   await writeFile(`${root}/copy`, 'old')
   await expect(unpack('./out', entry('./out', 'File').subarray(0, -510))).rejects.toThrow('ended early')
   expect(await readFile(`${root}/copy`, 'utf8')).toBe('old')
@@ -92,6 +92,6 @@ it.each([
   ['C:data', 'win32', undefined],
   ['C:\\data', 'linux', undefined],
   ['./train:1', 'linux', undefined],
-] as const)('parses the copy path %s on %s', (given, platform, expected) => {
+] as const)('parses the `cp` argument %s on %s', (given, platform, expected) => {
   expect(remoteOf(given, platform)).toEqual(expected)
 })

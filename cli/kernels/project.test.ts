@@ -16,7 +16,7 @@ async function kernelOf(files: Record<string, string | Buffer>, project = '.') {
     .kernel
 }
 
-test('a requirements file is read with its includes, and without local packages', async () => {
+test('reads a pip requirements file and the files it includes, skipping local packages', async () => {
   const requirements =
     '# tools\r\nsix==1.16.0 \\\r\n  --hash=sha256:ab # old\r\n-e .\n-r more.txt\n-c pins.txt\nidna @ file:///work\n'
   const files = {
@@ -30,7 +30,7 @@ test('a requirements file is read with its includes, and without local packages'
   })
 })
 
-test('prefers the packages in environment.yml, then pyproject.toml, then requirements.txt', async () => {
+test('looks for dependencies in environment.yml, then pyproject.toml, then requirements.txt', async () => {
   const files = { 'pyproject.toml': '[tool.ruff]\n', 'requirements.txt': 'six' }
   expect(await kernelOf(files)).toEqual({ pip: ['six'] })
   expect(await kernelOf({ ...files, 'pyproject.toml': '[project]\ndependencies = ["rich"]' })).toEqual({
@@ -42,7 +42,7 @@ test('prefers the packages in environment.yml, then pyproject.toml, then require
   })
 })
 
-test('rejects requirements that contain a password or include an outside or .env file', async () => {
+test('rejects pip requirements with a password, or that include .env or a file outside the project', async () => {
   const outside = path.join(import.meta.dirname, '../../agent/node/detect/fixtures/topo-k80.txt')
   await expect(kernelOf({ 'requirements.txt': `-r ${outside}` })).rejects.toThrow('is outside')
   await expect(kernelOf({ 'requirements.txt': '-r .env', '.env': 'KEY=1' })).rejects.toThrow('Cannot include')
@@ -85,7 +85,7 @@ test.for([
   { 'pyproject.toml': `${project}[[tool.pdm.source]]\n${lab}` },
   { 'pyproject.toml': `${project}[[tool.poetry.source]]\n${lab}priority = "supplemental"` },
   { 'pyproject.toml': project, 'uv.toml': `[[index]]\n${lab}` },
-])('rejects an additional package index: %j', async (files) => {
+])('rejects a Python project that uses an additional package index: %j', async (files) => {
   await expect(kernelOf(files as Record<string, string>)).rejects.toThrow('additional package index')
 })
 
@@ -105,18 +105,18 @@ test.for([
   `${uvSource('{ index = "pypi" }')}[[tool.uv.index]]\nname = "pypi"\nurl = "https://pypi.org/simple/"`,
   `${project}[tool.poetry.dependencies]\nmy-lib = { version = "^1", source = "PyPI" }`,
   needing('my-lib @ git+https://git.lab/lib'),
-])('accepts a package source that does not affect the installation: %j', async (text) => {
+])('accepts a custom Python package source that does not affect what is installed: %j', async (text) => {
   expect((await kernelOf({ 'pyproject.toml': text }))?.pip).toHaveLength(1)
 })
 
-test('applies the package sources of a uv workspace only to its members', async () => {
+test('applies the package sources of a uv workspace only to the projects in that workspace', async () => {
   const root = `${uvSource('{ workspace = true }')}[tool.uv.workspace]\nmembers = ["./apps/*"]\nexclude = ["apps/b"]`
   const files = { 'pyproject.toml': root, 'apps/a/pyproject.toml': project, 'apps/b/pyproject.toml': project }
   await expect(kernelOf(files, 'apps/a')).rejects.toThrow('my-lib')
   expect((await kernelOf(files, 'apps/b'))?.pip).toHaveLength(1)
 })
 
-test('a local package in a requirements file is not replaced with the public one', async () => {
+test('rejects a file:// pip requirement instead of installing the PyPI package of that name', async () => {
   await expect(kernelOf({ 'requirements.txt': 'six @ file:///home/ana/code/six' })).rejects.toThrow(
     'Cannot install',
   )

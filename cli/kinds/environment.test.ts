@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { serve } from '../../agent/http/testing/served.ts'
 import { runCli } from '../testing/run-cli.ts'
 
-test('creates, updates and shares an environment, and uses it as the default', async () => {
+test('the CLI creates, updates and shares a job environment, and uses it as the default', async () => {
   const served = await serve()
   onTestFinished(() => served.close())
   served.world.addUser('ben')

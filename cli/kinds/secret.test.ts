@@ -47,7 +47,7 @@ it('`secret set` reads stdin or a file, and never prints the value', async () =>
   }
 })
 
-it('stores a keytab secret, and adds, replaces and deletes Kerberos realms', async () => {
+it('the CLI manages Kerberos keytabs and realms', async () => {
   const env = {
     SUBMARINE_ADDRESS: served.origin,
     SUBMARINE_TOKEN: served.world.logIn(),

@@ -54,7 +54,7 @@ test('shows each GPU of a node with its processes and faults', () => {
   expect(text).toContain('warning: GPU 2 (NVIDIA A100, GPU-c): gone.')
 })
 
-test('shows an unassigned GPU as unavailable, and the task on a faulty GPU', () => {
+test('the CLI marks GPUs that are faulty or not assigned to their node', () => {
   const gpus = [
     gpu('GPU-a', 0),
     gpu('GPU-b', 1, { fault: { code: 'driver_silent', message: 'silent', text: { key: 'silent' } } }),

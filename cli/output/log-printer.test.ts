@@ -26,7 +26,7 @@ function piped(follow: boolean) {
   return { written, printer: new LogPrinter(terminal, () => '', follow) }
 }
 
-test('prints progress bars to stderr once per second when the output is piped', () => {
+test('the CLI prints progress bars to stderr once per second when the output is piped', () => {
   const { written, printer } = piped(true)
   for (const step of [1, 2, 3]) printer.print(live(`step ${step}`))
   expect(written.err).toBe('step 1\n')
@@ -36,14 +36,14 @@ test('prints progress bars to stderr once per second when the output is piped', 
   expect(written).toEqual({ out: 'step 4\n', err: 'step 1\nstep 3\n' })
 })
 
-test('prints the current progress bars at the end of a log without --follow', () => {
+test("the CLI prints a task's current progress bars after its log when --follow is not set", () => {
   const { written, printer } = piped(false)
   printer.print(line('start'))
   printer.print(live('step 1'))
   expect(written).toEqual({ out: 'start\nstep 1\n', err: '' })
 })
 
-test("draws sanitized progress rows below other output, within the terminal's height", () => {
+test("the CLI draws a task's progress bars below its log, within the terminal's height", () => {
   let shown = ''
   const write = (text: string | Uint8Array) => Boolean((shown += String(text)))
   const area = new LiveArea({ write, rows: 3 })

@@ -7,7 +7,7 @@ import { experimentTable } from './experiment-table.ts'
 import { plain, table } from './table.ts'
 
 describe('output', () => {
-  it('shows the no-isolation label for process jobs, but not for remote jobs', () => {
+  it('the CLI labels jobs that run as host processes "no isolation", but not remote jobs', () => {
     const terminal = { paint: (_: string, text: string) => text } as unknown as Terminal
     const job = {
       id: 'a',
@@ -41,7 +41,7 @@ describe('output', () => {
     expect(plain('a\u2028b\u202ec\u2066d\u200fe')).toBe('a b c d e')
   })
 
-  it('filters escape sequences except colours for a terminal, but not for a file', () => {
+  it('the CLI strips non-colour escape sequences when it writes to a terminal, but not to a file', () => {
     const hostile =
       '\r10 %\u001b[31mred\u001b[39m\tb\r\n\u001b]0;title\u0007\u001b[2J\u009b2Jover\rwritten\u202e\n'
     const written = (isTTY: boolean) => {
@@ -53,7 +53,7 @@ describe('output', () => {
     expect(written(false)).toBe(hostile)
   })
 
-  it('uses colour only on a terminal and respects NO_COLOR', () => {
+  it('the CLI uses colour only on a terminal and respects NO_COLOR', () => {
     expect(wantsColour(true, {})).toBe(true)
     expect(wantsColour(true, { NO_COLOR: '1' })).toBe(false)
     expect(wantsColour(true, { NO_COLOR: '' })).toBe(true)
@@ -61,7 +61,7 @@ describe('output', () => {
     expect(wantsColour(false, {})).toBe(false)
   })
 
-  it('prints an error with its fields and hint, and maps it to an exit code', () => {
+  it("the CLI prints an API error's details and hint, and picks the matching exit code", () => {
     const error = new ProblemError('invalid_spec', 'wrong', {
       errors: [{ pointer: '/name', message: 'expected a name' }],
     })

@@ -12,7 +12,7 @@ function progressOn(interactive: boolean) {
 }
 
 describe('a progress line', () => {
-  it('redraws the progress line on a terminal and erases it at the end', () => {
+  it('the CLI redraws the progress line on a terminal and erases it at the end', () => {
     const { written, clock, line } = progressOn(true)
     line.update(0, 40 * mib)
     clock.ms = 1000
@@ -24,7 +24,7 @@ describe('a progress line', () => {
     expect(written.slice(1)).toEqual([`\r${' '.repeat(text.length)}`, '\r'])
   })
 
-  it('prints a progress line every 10 seconds without a terminal', () => {
+  it('the CLI prints a progress line every 10 seconds without a terminal', () => {
     const { written, clock, line } = progressOn(false)
     for (; clock.ms <= 25_000; clock.ms += 1000) line.update((clock.ms / 1000) * mib)
     line.clear()

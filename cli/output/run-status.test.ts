@@ -15,7 +15,7 @@ const failed = (...states: string[]) =>
     tasks: states.map((state, index) => task(index, state)),
   }) as unknown as Experiment
 
-it('names the failed tasks in the status line', () => {
+it('the CLI names the failed tasks in the status line', () => {
   expect(stateLine(failed('Failed'))).toBe('exp-1: Failed: It ended with exit code 1.')
   expect(stateLine(failed('Succeeded', 'Failed', 'Failed'))).toBe(
     'exp-1: Failed: worker-1, worker-2 failed. It ended with exit code 1.',
@@ -25,7 +25,7 @@ it('names the failed tasks in the status line', () => {
   )
 })
 
-it("prints a job's queue position, and delays status updates while a prompt is open", async () => {
+it('the CLI delays job status updates while it waits for the user to answer a prompt', async () => {
   let output = ''
   const err = (text: string) => void (output += text)
   const terminal = { err, out: err, paint: (_style, text) => text } as Terminal

@@ -22,7 +22,7 @@ function noteOf(
   })
 }
 
-it('warns only when a gang uses an image tag without a pinned digest', () => {
+it('warns only when a distributed job uses an image tag without a pinned digest', () => {
   expect(noteOf('lab/train:v3')).toMatch(/^note: Each node resolves lab\/train:v3 separately/)
   expect(noteOf('lab/train:v3', { replicas: 1 })).toBe('')
   expect(noteOf('lab/train:v3', { array: '1-2' })).toBe('')

@@ -25,11 +25,11 @@ describe('ignore rules', () => {
     ['a.b', 'axb', false],
     ['(x)', '(x)', true],
     ['*\n!keep.me', 'keep.me', false],
-  ])('applies the ignore rule %j to %j (ignored: %s)', (rules, name, ignored) => {
+  ])('applies the .gitignore pattern %j to %j (ignored: %s)', (rules, name, ignored) => {
     expect(readIgnores(rules)(name, false)).toBe(ignored)
   })
 
-  it('excludes the same paths as the `ignore` library for random patterns', () => {
+  it('matches random .gitignore patterns in the same way as the npm package `ignore`', () => {
     const text = (...units: string[]) =>
       fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 4 })
     const pattern = text('a', 'b', 'a.', '/', '*', '**', '?', '[ab]', '[!a]', '[', '\\*', '+', ' ')
@@ -42,7 +42,7 @@ describe('ignore rules', () => {
     fc.assert(agrees, { numRuns: 1000, seed: 1 })
   })
 
-  it('matches only directories for a pattern with a trailing slash', () => {
+  it('a .gitignore pattern with a trailing slash matches only directories', () => {
     const ignores = readIgnores('build/')
     expect([ignores('build', true), ignores('build', false)]).toEqual([true, false])
   })

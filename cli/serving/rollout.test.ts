@@ -21,7 +21,7 @@ it.each([
     { replicas: [ready], stable_revision: 2, revisions: failure },
     'done',
   ],
-])('determines whether an endpoint rollout has ended: %s', (_, fields, outcome) => {
+])('determines whether the rollout of a serving endpoint has ended: %s', (_, fields, outcome) => {
   expect(rolloutOutcome({ ...update, replicas: [], revisions: [], ...fields } as unknown as Endpoint)).toBe(
     outcome,
   )

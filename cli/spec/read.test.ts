@@ -14,7 +14,7 @@ const linesOf = (job: () => unknown): readonly string[] => {
 }
 
 describe('spec files', () => {
-  it('reports the line of each field error in both YAML and JSON', () => {
+  it('reports the line number of each invalid field in a YAML or JSON spec', () => {
     const yaml = 'name: a\nroles:\n  worker:\n    resources:\n      gpu: many\n'
     const json = '{\n  "roles": {"worker":\n    {"resources": {"gpu": "many"}}}\n}'
     const errors = [{ pointer: '/roles/worker/resources/gpu', message: 'expected a number' }]
@@ -28,7 +28,7 @@ describe('spec files', () => {
     expect(lines.map((line) => line.split(' ')[0])).toEqual(['f:1:7', 'f:2:7', 'f:3:10'])
   })
 
-  it('locates a missing field at its nearest parent and decodes escaped pointers', () => {
+  it('reports a missing spec field at the line and column of its nearest parent', () => {
     const file = parseSpecText('env:\n  a/b: 1\nroles: {}\n', 'f')
     const at = (pointer: string) => linesOf(() => file.explain([{ pointer, message: 'm' }]))[0]?.split(' ')[0]
     expect(at('/env/a~1b')).toBe('f:2:8')
@@ -41,11 +41,11 @@ describe('spec files', () => {
     ['a: 1\na: 2', /^f:2:1/],
     ['a: 1\n---\nb: 2', /^f:2:1/],
     ['a: !!js/function "x"\n\tb: 1', /^f:2:1/],
-  ])('reports the position of the syntax error in %j', (text, place) => {
+  ])('reports the position of the syntax error in the YAML %j', (text, place) => {
     expect(linesOf(() => parseSpecText(text, 'f'))[0]).toMatch(place)
   })
 
-  it('preserves the spelling of environment variables that look like numbers', () => {
+  it("does not convert a spec's environment variables to numbers when they look numeric", () => {
     const text =
       'cpu: 3.10\nenv: { A: 3.10, B: 0012, C: 0x1F, D: 12345678901234567890, E: True, F: x }\nroles:\n  w: { env: { G: 1e-5 } }'
     expect(parseSpecText(text, 'f').input).toEqual({
@@ -55,7 +55,7 @@ describe('spec files', () => {
     })
   })
 
-  it('rejects a file with several YAML documents', () => {
+  it('rejects a spec file with several YAML documents', () => {
     expect(linesOf(() => parseSpecText('a: 1\n---\nb: 2', 'f'))).toEqual([
       'f:2:1  multiple YAML documents are not supported; use one file for each',
     ])

@@ -3,7 +3,7 @@ import os from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeSshConfig } from './config.ts'
 
-test("replaces its entry in a symlinked SSH config and preserves the user's settings", async () => {
+test("the CLI updates its own entry in a symlinked SSH config and keeps the user's settings", async () => {
   const HOME = await mkdtemp(`${os.tmpdir()}/home-`)
   onTestFinished(() => rm(HOME, { recursive: true }))
   await mkdir(`${HOME}/.ssh`)

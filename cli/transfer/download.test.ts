@@ -46,7 +46,7 @@ function output(name: string, content: Buffer | string, more: Partial<Artifact> 
 }
 
 describe('downloading outputs', () => {
-  it('restores file metadata, symlinks and sparse files, and skips up-to-date files', async () => {
+  it('an output download preserves metadata, symlinks and sparse files, and skips unchanged files', async () => {
     output('caf%E9%0A', 'latin')
     output('empty', '')
     output('latest', '', { type: 'symlink', target: 'step_1100' })
@@ -76,7 +76,7 @@ describe('downloading outputs', () => {
     fs.chmodSync(local('step_1100'), 0o755)
   })
 
-  it('downloads only the given path, into one directory per task', async () => {
+  it('downloads only the requested output path, into one directory per task', async () => {
     output('a/model', 'first')
     output('ab', 'other')
     output('a/model', 'second', { task: 'exp-1-worker-1' })
@@ -89,7 +89,7 @@ describe('downloading outputs', () => {
   it.each([
     ['large files', [large]],
     ['small files', [1, 2, 3].map((fill) => Buffer.alloc(30_000, fill))],
-  ])('resumes downloading %s on another agent when the first dies', async (_, contents) => {
+  ])('resumes downloading %s from another agent when the first agent dies', async (_, contents) => {
     for (const [index, content] of contents.entries()) output(`${index}`, content)
     agent(0).cutBytesAt = 40_000
     expect((await download()).code).toBe(0)
@@ -109,7 +109,7 @@ describe('downloading outputs', () => {
     return { part, size: fs.statSync(part).size }
   }
 
-  it.each(['intact', 'damaged', 'outdated'])('completes a partial download that is %s', async (state) => {
+  it.each(['intact', 'damaged', 'outdated'])('finishes an interrupted download when the partial local file is %s', async (state) => {
     output('model', large)
     const { part, size } = await interrupted(download, local())
     if (state === 'damaged') fs.writeFileSync(part, Buffer.alloc(size, 1))
@@ -126,7 +126,7 @@ describe('downloading outputs', () => {
     expect(hash('sha256', fs.readFileSync(local('model')))).toBe(at.cluster.artifacts[0]?.sha256)
   })
 
-  it('resumes an archive download', async () => {
+  it('resumes an interrupted download of job outputs as an archive', async () => {
     at.cluster.archive = large
     const { size } = await interrupted(() => artifacts('--archive', 'results/all.tar'), local())
     expect((await artifacts('--archive', 'results/all.tar')).code).toBe(0)
@@ -145,7 +145,7 @@ describe('downloading outputs', () => {
     expect(textOf('model')).toBe('epoch 2')
   })
 
-  it('names a file with a wrong digest, and saves the others', async () => {
+  it('an output download reports a file with a wrong checksum and saves the other files', async () => {
     output('bad', 'content', { sha256: 'a'.repeat(64) })
     output('good', 'content')
     expect(await download()).toMatchObject({ code: 1, stderr: expect.stringMatching(/bad: .*SHA-256/) })
@@ -162,7 +162,7 @@ describe('downloading outputs', () => {
 })
 
 describe('hostile outputs', () => {
-  it('never writes an output outside the download directory', async () => {
+  it("never writes a job's output file outside the download directory", async () => {
     const names = ['../out', 'a/../../out', 'a//b', './a', '..', 'a\\..\\b', 'a\u0000b', 'a%00b']
     for (const name of names) output(name, 'x')
     const { code, stderr } = await download()
@@ -171,7 +171,7 @@ describe('hostile outputs', () => {
     expect(fs.readdirSync(at.folder, { recursive: true })).toEqual(['config.json', 'results'])
   })
 
-  it('never writes an output through a new or existing symlink', async () => {
+  it('an output download never writes through a symlink', async () => {
     const outside = path.join(at.folder, 'outside')
     fs.mkdirSync(outside, { mode: 0o700 })
     fs.writeFileSync(path.join(outside, 'file'), 'mine')
@@ -203,5 +203,5 @@ describe('hostile outputs', () => {
     ['.. ', '..%20'],
     ['nul.txt', '%6Eul.txt'],
     ['null.txt', 'null.txt'],
-  ])('gives the output %j a safe name on Windows', (name, safe) => expect(windowsName(name)).toBe(safe))
+  ])('gives the downloaded output file %j a safe name on Windows', (name, safe) => expect(windowsName(name)).toBe(safe))
 })

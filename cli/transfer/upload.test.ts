@@ -85,7 +85,7 @@ describe('uploading a directory', () => {
     expect(stderr).toContain('Not uploaded (special files): pipe.')
   })
 
-  it('uploads only the edited file again, not unchanged or renamed files', async () => {
+  it('the CLI uploads only the edited file again, not unchanged or renamed files', async () => {
     writeMany(20, 100_000)
     write({ 'train.py': 'lr = 1' })
     const now = Date.now.bind(Date)
@@ -135,7 +135,7 @@ describe('uploading a directory', () => {
     expect((await upload()).sent).toHaveLength(1)
   })
 
-  it('uploads a blob again if it expires during the upload', async () => {
+  it('the CLI uploads a file again if the cluster deletes its stored copy during the upload', async () => {
     write({ 'train.py': 'print()' })
     await upload()
     agent().beforeAnswer = ({ id }) => void (id === 'blobs.missing' && at.cluster.blobs.clear())
@@ -144,7 +144,7 @@ describe('uploading a directory', () => {
     expect(stderr).toContain('Retrying.')
   })
 
-  it('limits the number of blobs in an upload, even after many small edits', async () => {
+  it('a code upload is stored in a limited number of pieces, even after many small edits', async () => {
     let maxBlobs = 0
     for (let edit = 0; edit < 70; edit++) {
       write({ [`${edit}.py`]: `edit ${edit}` })
@@ -172,7 +172,7 @@ describe('uploading a directory', () => {
     expect([...at.cluster.blobs.values()].map(({ length }) => length)).toEqual(code ? [] : [100_004])
   })
 
-  it('names the largest directory and rejects an upload above the size limit', async () => {
+  it('rejects a code upload above the size limit and names its largest directory', async () => {
     write({ 'data/images.bin': '', 'train.py': 'print()' })
     fs.truncateSync(inRoot('data/images.bin'), limits.treeBytes + 1)
     const { code, stderr } = await run()
@@ -213,7 +213,7 @@ describe('the git diff', needs.git, () => {
     execFileSync('git', ['apply', '--check', '--reverse'], { cwd: root, input: diff })
   })
 
-  it('records a note when git cannot produce the diff', async () => {
+  it('a code upload records a note when `git diff` fails', async () => {
     write({ 'train.py': 'lr = 1\n' })
     git('git init -qb main; git add -A; git commit -qm first')
     // As in a partial clone without a network, the old content is missing.

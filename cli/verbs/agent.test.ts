@@ -41,7 +41,7 @@ async function run(...args: string[]) {
 }
 
 describe('submarine agent', () => {
-  it('passes every option to the agent and stops it cleanly on SIGTERM', async () => {
+  it('`agent start` passes every option to the agent and stops the agent on SIGTERM', async () => {
     const calls = await run(
       'start',
       '--data',
@@ -91,7 +91,7 @@ describe('submarine agent', () => {
     })
   })
 
-  it('uses default options to restart an agent, create a cluster or join one', async () => {
+  it('`agent start` fills in default options for a restart, --create and --join', async () => {
     const plain = { data: '/d', docker: true, processRuntime: false, logLevel: 'info' }
     expect((await run('start', '--data', '/d')).start).toEqual(plain)
     expect((await run('start', '--create', '--data', '/d')).start).toEqual({
@@ -110,7 +110,7 @@ describe('submarine agent', () => {
     { clusterName: 'lab' },
     { visibleGpus: 'GPU-1,,' },
     { dockerSocket: '/x', docker: false },
-  ])('rejects the agent options %j', (options) => {
+  ])('rejects the `agent start` options %j', (options) => {
     const base = { data: 'd', docker: true, logLevel: 'info' }
     expect(() => readStartOptions({ ...base, ...options }, '/')).toThrow()
   })

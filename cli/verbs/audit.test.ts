@@ -45,13 +45,13 @@ async function verify(name: string, records: readonly object[]) {
   return runCli(['admin', 'audit', 'verify', file])
 }
 
-it('verifies an intact audit export', async () => {
+it('verifies an intact export of the audit log', async () => {
   const { code, stdout } = await verify('whole.jsonl', chain(3))
   expect(stdout).toContain('3 records, 1 to 3, hash chain verified')
   expect(code).toBe(0)
 })
 
-it('names the altered record in an audit export', async () => {
+it('names the altered record in an exported audit log', async () => {
   const records = chain(3)
   const { code, stderr } = await verify(
     'altered.jsonl',

@@ -30,7 +30,7 @@ describe('completion', () => {
     expect(complete('completion', '')).toEqual(expect.arrayContaining([...shells]))
   })
 
-  it('offers no completions after `run --`', () => {
+  it('offers no shell completions after `run --`', () => {
     expect(complete('run', '--', 'py')).toEqual([])
   })
 

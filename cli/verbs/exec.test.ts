@@ -15,7 +15,7 @@ it.each([
   [['-t', 'worker-1', '--', 'ls', '-t'], { command: ['ls', '-t'], task: 'worker-1' }],
   [['-t', 'worker-1', 'env', 'A=b'], { command: ['env', 'A=b'], task: 'worker-1' }],
   [[], { command: [] }],
-])('separates exec options from the command in %j', (words, expected) => {
+])('`exec` separates its own options from the command to run in %j', (words, expected) => {
   expect(parsed(...words)).toEqual(expected)
 })
 

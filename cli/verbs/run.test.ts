@@ -58,7 +58,7 @@ describe('the options of `run`', () => {
     })
   })
 
-  it('runs a single quoted argument as a shell command', async () => {
+  it('the CLI runs a single quoted argument as a shell command', async () => {
     const options = { env: at.env, cwd: at.folder }
     await runCli(['run', '--detach', '--', 'echo a; echo b'], options)
     await runCli(['run', '--detach', '--', 'echo', 'a; b'], options)
@@ -69,7 +69,7 @@ describe('the options of `run`', () => {
     ])
   })
 
-  it('reports invalid options by name before sending any request', async () => {
+  it('`run` names its invalid options before it contacts the cluster', async () => {
     const done = await run(
       '--array',
       '9-1',

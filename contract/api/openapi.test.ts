@@ -24,7 +24,7 @@ describe('the OpenAPI document', () => {
     expect(validator.version).toBe('3.1')
   })
 
-  it('documents every route once, with its parameters and errors', () => {
+  it('the OpenAPI document lists every API route once, with its parameters and errors', () => {
     const operations = Object.values(document.paths).flatMap((path) => Object.values(path))
     expect(operations.map((each) => each.operationId).toSorted()).toEqual(Object.keys(routes).toSorted())
     for (const [id, route] of Object.entries<Route>(routes)) {

@@ -8,6 +8,6 @@ it.each([
   expect([0, 1, 2, 3].map((retries) => retryDelay(retries, delays))).toEqual(expected)
 })
 
-it('keeps a delay of zero after any number of retries', () => {
+it('a retry delay of zero stays zero after any number of retries', () => {
   expect(retryDelay(5000, { first: 0, longest: 600 })).toBe(0)
 })

@@ -47,7 +47,7 @@ describe('registry settings', () => {
       expect(RegistryHost.safeParse(host).success).toBe(false)
     },
   )
-  it('rejects a registry user without a password, and a CA combined with insecure', () => {
+  it('rejects image registry settings with a user but no password, or both a CA and "insecure"', () => {
     const host = 'registry.lab'
     expect(RegistryInput.safeParse({ host, user: 'ana' }).success).toBe(false)
     expect(RegistryInput.safeParse({ host, ca: 'PEM', insecure: true }).success).toBe(false)

@@ -86,7 +86,7 @@ describe('the container policy', () => {
     '/data/../etc',
     'data',
     '/data/',
-  ])('rejects a policy that allows mounting %s', (path) => {
+  ])('rejects a security policy that allows mounting %s', (path) => {
     expect(ContainerPolicy.safeParse({ mounts: [{ path, for: ['*'] }] }).success).toBe(false)
   })
   it.each([
@@ -98,10 +98,10 @@ describe('the container policy', () => {
     '/dev/nvme0n1',
     '/dev/dm-0',
     '/etc/x',
-  ])('rejects a policy that allows the device %s', (path) => {
+  ])('rejects a security policy that allows the device %s', (path) => {
     expect(ContainerPolicy.safeParse({ devices: [{ path, for: ['*'] }] }).success).toBe(false)
   })
-  it('rejects a policy with nested host paths', () => {
+  it('rejects a security policy in which one allowed host path contains another', () => {
     const mounts = ['/data', '/data/ml'].map((path) => ({ path, for: ['*'] }))
     expect(ContainerPolicy.safeParse({ mounts }).success).toBe(false)
     expect(ContainerPolicy.safeParse({ mounts: [{ path: '/data-2', for: [] }, mounts[0]] }).success).toBe(
@@ -129,7 +129,7 @@ describe('the container policy', () => {
     user: 'root',
   }
 
-  it('grants host access to listed users and names the missing rule for others', () => {
+  it('the security policy grants host access to listed users and tells others which rule they need', () => {
     expect(policyFaults(whole, policy, ana)).toEqual([])
     const others = policyFaults(whole, policy, { name: 'ben', teams: [] })
     expect(others.map(({ pointer }) => pointer)).toEqual([
@@ -143,11 +143,11 @@ describe('the container policy', () => {
       'the container policy does not allow ben to mount the host path /data; ask an admin to add it to "mounts" (submarine admin policy set)',
     )
   })
-  it('allows no host access under the default policy', () => {
+  it('the default security policy gives jobs no access to the host', () => {
     expect(policyFaults(whole, defaultContainerPolicy, ana)).toHaveLength(6)
     expect(policyFaults({}, defaultContainerPolicy, ana)).toEqual([])
   })
-  it('applies a mount rule to subdirectories, read-only by default', () => {
+  it('allowing a host path for mounts also allows its subdirectories, read-only by default', () => {
     const of = (request: ContainerAsks) => policyFaults(request, policy, ana).length
     expect(of({ mounts: [mount('/data/inner')] })).toBe(0)
     expect(of({ mounts: [mount('/data/inner', false)] })).toBe(1)
@@ -155,7 +155,7 @@ describe('the container policy', () => {
     expect(of({ mounts: [mount('/data', false)] })).toBe(1)
     expect(of({ mounts: [mount('/scratch')] })).toBe(0)
   })
-  it('requires "user: root" for capabilities', () => {
+  it('a job must set "user: root" to request Linux capabilities', () => {
     expect(policyFaults({ capabilities: ['SYS_PTRACE'] }, policy, ana)).toEqual([
       { pointer: '/capabilities/0', message: 'requires "user: root"' },
     ])

@@ -17,7 +17,7 @@ describe('code sources', () => {
     ['https://files.lab/a.zip', { sync_mode: 'http' }],
     ['abfss://box@lab.dfs.core.windows.net/a.tar', { sync_mode: 'abfs' }],
     ['/data/a.tar', { sync_mode: 'local' }],
-  ])('parses the code URL %s', (url, code) =>
+  ])('parses the source code URL %s', (url, code) =>
     expect(read({ code: { url } })).toMatchObject({ spec: { code } }),
   )
 
@@ -35,19 +35,19 @@ describe('code sources', () => {
     ['http://169.254.169.254/latest', 'link-local'],
     ['/data/../etc/shadow', 'expected a path without'],
     ['nfs://../a.tar', 'expected s3://'],
-  ])('rejects the code URL %s', (url, cause) => {
+  ])('rejects the source code URL %s', (url, cause) => {
     expect(errorOf({ code: { url } })).toMatch(new RegExp(`^/code/url: .*${cause}`))
     expect(errorOf({ code: { url } })).not.toMatch(/hunter2|ghp_/)
   })
 
-  test('rejects a sync_mode that does not match the code URL', () => {
+  test('rejects a spec whose sync_mode does not match the type of its source code URL', () => {
     expect(errorOf({ code: { sync_mode: 'hdfs', url: 's3://a/b.tar' } })).toBe(
       '/code/sync_mode: expected s3 for this URL',
     )
   })
 })
 
-test('parses the storage and the key from a data URL', () => {
+test('splits the URL of a data source into its storage and object key', () => {
   expect(parseDataUrl('s3://bucket/a b/')).toEqual({ type: 's3', authority: 'bucket', key: 'bucket/a b' })
   expect(parseDataUrl('abfs://box@lab.dfs.core.windows.net/a')).toEqual({
     type: 'azure',
@@ -57,7 +57,7 @@ test('parses the storage and the key from a data URL', () => {
   expect(parseDataUrl('hdfs:///user/a')).toEqual({ type: 'hdfs', authority: '', key: 'user/a' })
 })
 
-test('matches a URL prefix only for the same scheme, host and parent path', () => {
+test('a data source URL matches a prefix only with the same scheme, host and parent path', () => {
   expect(isBelowUrl('git@git.lab:team/a.git', 'ssh://git.lab/team')).toBe(true)
   for (const url of [
     'https://git.lab.evil/team/a',
@@ -68,13 +68,13 @@ test('matches a URL prefix only for the same scheme, host and parent path', () =
     expect(isBelowUrl(url, 'https://git.lab/team'), url).toBe(false)
 })
 
-test('rejects overlapping mount targets of a dataset and a download', () => {
+test('rejects a spec that mounts a dataset and downloaded data at overlapping paths', () => {
   expect(
     errorOf({ datasets: ['a:/data'], localize_artifacts: [{ url: 's3://b/c', target: '/data/c' }] }),
   ).toContain('/localize_artifacts/0: the target /data/c overlaps /data')
 })
 
-test('accepts an SQL spec without a command and converts it back to input', () => {
+test('accepts a SQL job spec that has a query instead of a command', () => {
   const parsed = parseSpec({ name: 'x', type: 'sql', query: 'SELECT 1', datasets: ['a@2'], storages: ['db'] })
   expect('spec' in parsed && parseSpec(specToInput(parsed.spec))).toEqual(parsed)
   expect(errorOf({ type: 'sql' })).toContain('/command: cannot be used with the type sql')

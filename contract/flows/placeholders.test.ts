@@ -20,7 +20,7 @@ const hostile = [
 ]
 
 it.each(['printf "<%s>" {{v}}', 'printf "<%s>" "{{v}}"', "# it's\nprintf '<%s>' '{{ v }}'"])(
-  'quotes any placeholder value as one shell argument in %j',
+  'quotes any template parameter as one shell argument in the command %j',
   (script) => {
     for (const v of hostile) {
       const { command } = filled({ command: script }, { v }).document
@@ -45,7 +45,7 @@ it.each([
   'bash -c "echo {{v}}"',
   'echo {{v}} | sh',
   'echo $(({{v}}))',
-])('rejects shell metacharacters in a placeholder value in %j', (command) => {
+])('rejects shell metacharacters in a template parameter of the command %j', (command) => {
   expect(filled({ command }, { v: 'a;b' }).errors).toMatchObject([{ pointer: '/command' }])
   expect(filled({ command }, { v: 3 }).errors).toEqual([])
 })
@@ -64,7 +64,7 @@ it('fills template placeholders with numbers and lists, and omits null values', 
   })
 })
 
-it('leaves escaped placeholders as text, and rejects a template that expands too much', () => {
+it('template expansion skips escaped placeholders and limits the size of the result', () => {
   const document = { command: ['{{question}}', '\\{{a}}'] }
   expect(filled(escapePlaceholders(document), {})).toMatchObject({ document, errors: [] })
   expect(filled({ name: '{{v}}'.repeat(5000) }, { v: 'x'.repeat(200_000) }).errors).toHaveLength(1)

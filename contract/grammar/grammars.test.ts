@@ -38,7 +38,7 @@ describe('sizes', () => {
     (text) => expect(parseBytes(text)).toHaveProperty('error'),
   )
 
-  it('formats a size to within 5 percent of its value', () => {
+  it('a human-readable byte size is within 5 percent of the exact value', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 1024 ** 5 }), (bytes) => {
         const shown = parseBytes(formatBytes(bytes))
@@ -67,7 +67,7 @@ describe('CPU and GPU counts', () => {
 })
 
 describe('resource strings', () => {
-  it("parses resources in any order, in our syntax and in Apache Submarine's", () => {
+  it("parses resource requests in any order, in our syntax and in Apache Submarine's", () => {
     const amounts = fc.record({
       cpu: fc.integer({ min: 1, max: 4096 }),
       memory: fc.integer({ min: 1, max: 1000 }),
@@ -86,7 +86,7 @@ describe('resource strings', () => {
     )
   })
 
-  it('uses the default for each omitted resource', () => {
+  it('uses the default amount for each resource that a job does not request', () => {
     expect(parseResourceRequest('gpu=2')).toEqual({ resources: { ...defaultResources, gpu: 2 } })
     expect(parseResourceRequest({})).toEqual({ resources: defaultResources })
   })

@@ -13,8 +13,8 @@ describe('spelling suggestions', () => {
     ['enviroment', 'environment'],
     ['replica', 'replicas'],
     ['evn', 'env'],
-  ])('corrects %s to %s', (word, meant) => expect(nearest(word, known)).toBe(meant))
-  it.each(['x', 'en', 'colour', 'constructor', ''])('suggests no correction for %j', (word) =>
+  ])('corrects the typo %s to %s', (word, meant) => expect(nearest(word, known)).toBe(meant))
+  it.each(['x', 'en', 'colour', 'constructor', ''])('suggests no spelling correction for %j', (word) =>
     expect(nearest(word, known)).toBeUndefined(),
   )
 })

@@ -42,7 +42,7 @@ describe('artifact paths', () => {
 })
 
 describe('names', () => {
-  it('accepts only names that are safe in URLs, shells and file names', () => {
+  it('accepts only object names that are safe in URLs, shells and file names', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 70 }), (text) => {
         fc.pre(Name.safeParse(text).success)

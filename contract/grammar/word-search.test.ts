@@ -17,6 +17,6 @@ it.each([
   ['node.cordoned', true],
   ['node-2 user:ana', true],
   ['gpu-2 drained', false],
-])('matches an event against the search %j: %s', (text, found) => {
+])('checks whether a cluster event matches the search text %j: %s', (text, found) => {
   expect(eventSearch(text)(event)).toBe(found)
 })

@@ -12,12 +12,12 @@ const { message, render } = catalog({
   }),
 })
 
-test('renders a stored message and its nested messages in either language', () => {
+test('translates a stored status message, including its nested messages, to English or Chinese', () => {
   const stored = JSON.stringify(message('failed', { name: 'bert', causes: [message('full'), 'EIO'] }))
   expect(render(JSON.parse(stored) as Message)).toBe('bert failed: disk full, EIO')
   expect(render(JSON.parse(stored) as Message, 'zh')).toBe('bert 失败：磁盘已满，EIO')
 })
 
-test.for(['newer.key', 'constructor'])('renders the unknown message key %s unchanged', (key) => {
+test.for(['newer.key', 'constructor'])('shows the translation key %s itself when it has no translation', (key) => {
   expect(render({ key })).toBe(key)
 })

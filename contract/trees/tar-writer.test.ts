@@ -9,12 +9,12 @@ it.each([
     `数据/%FF${'x'.repeat(120)}`,
     '6132f460b91a8ed1767b3a64c8640fb2abc3e1356eb2ed4ffda00f5c22ccfc58',
   ],
-])('keeps the tar header format unchanged for a %s name', (_, path, digest) => {
+])('writes the same tar header as earlier versions for a %s file name', (_, path, digest) => {
   const header = tarHeader({ path, linkpath: path, type: 'SymbolicLink', mode: 0o777, mtime: new Date(1000) })
   expect(hash('sha256', header)).toBe(digest)
 })
 
-it('writes the same archive as earlier versions for a file without a date', () => {
+it('writes the same tar archive as earlier versions for a file without a date', () => {
   const archive = tarArchive([{ path: 'idle', type: 'File', mode: 0o755, content: Buffer.from('program') }])
   expect(hash('sha256', archive)).toBe('8b26508a485dd83ab992f96e267d0d83c9b80a0b6d95097a3306f17324a12f04')
 })

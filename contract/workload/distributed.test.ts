@@ -21,7 +21,7 @@ it.each([
   [{ type: 'spark', parameter: 'etl.py' }, 'spark', ['driver 1'], undefined],
   [{ type: 'mpi', worker: { replicas: 2 }, launcher: { command: 'mpirun a.out' } }, 'mpi', ['launcher 1', 'worker 2'], 'host'],
   [{ type: 'distributed-tf', command: 'x', roles: { ps: {}, worker: {} }, chief: {} }, 'distributed-tf', ['chief 1', 'worker 1', 'ps 1'], 'host'],
-])("expands the distributed spec %j and converts it back", (input, type, roles, network) => {
+])('expands the distributed training settings %j into a full spec and back', (input, type, roles, network) => {
   const spec = read(input)
   expect([spec.type, spec.network]).toEqual([type, network])
   expect(Object.entries(spec.roles).map(([name, { replicas }]) => `${name} ${replicas}`)).toEqual(roles)
@@ -41,13 +41,13 @@ it.each([
   [{ type: 'distributed-tf', command: 'x', chief: { replicas: 2 } }, '/chief/replicas', 'must be 1'],
   [{ type: 'distributed-tf', command: 'x', ps: {} }, '/type', 'requires the role "worker"'],
   [{ type: 'mpi', command: 'x', launcher: {}, worker: { command: 'sshd' } }, '/worker/command', 'the launcher starts'],
-])("rejects the distributed spec %j", (input, pointer, message) => {
+])('rejects the distributed training settings %j', (input, pointer, message) => {
   expect(parseSpec({ name: 'x', ...input })).toMatchObject({
     errors: [{ pointer, message: expect.stringContaining(message) as string }],
   })
 })
 
-it('numbers the ranks across the roles, starting with the chief', () => {
+it('assigns distributed training ranks across all roles, starting with the chief', () => {
   const spec = read({ type: 'distributed-tf', command: 'x', ps: {}, worker: { replicas: 2 }, chief: {} })
   expect([rankOf(spec, 'chief', 0), rankOf(spec, 'worker', 1), rankOf(spec, 'ps', 0)]).toEqual([0, 2, 3])
 })

@@ -19,6 +19,6 @@ test.each([
   ['ANA lr=0.1', true],
   ['nightly', true],
   ['nightly bert', false],
-])('matches an experiment against the search %j: %s', (text, found) =>
+])('checks whether an experiment matches the search text %j: %s', (text, found) =>
   expect(experimentSearch(text)(experiment)).toBe(found),
 )

@@ -18,7 +18,7 @@ const fault = (more: object) => {
 }
 
 describe('scheduling fields', () => {
-  it('parses the scheduling fields and adds no defaults for omitted ones', () => {
+  it("parses a spec's scheduling fields and adds no defaults for omitted ones", () => {
     const spec = read({
       team: 'vision',
       queue: 'nightly',
@@ -54,7 +54,7 @@ describe('scheduling fields', () => {
     expect(Object.keys(read({})).toSorted()).toEqual(['name', 'roles', 'tags', 'type'])
   })
 
-  it('accepts normalized scheduling fields as input', () => {
+  it("parsing a spec's scheduling fields a second time does not change them", () => {
     const spec = read({
       grace: 5,
       retries: { limit: 2, backoff: '1 min' },
@@ -101,7 +101,7 @@ describe('scheduling fields', () => {
     expect(fault({ experiment: { name: 'x', command: 'y', array: 'a' } })).toContain('/experiment')
   })
 
-  it('requires exactly one role with one replica for a job array', () => {
+  it("a job array's spec must have exactly one task role with one replica", () => {
     expect(read({ array: '0-30:10' }).array).toEqual({ indices: [0, 10, 20, 30] })
     expect(read({ array: '1-4%2', roles: { worker: {} } }).array).toEqual({ indices: [1, 2, 3, 4], limit: 2 })
     expect(fault({ array: '1-4', roles: { worker: {}, ps: {} } })).toBe(
@@ -130,7 +130,7 @@ describe('GPU requests', () => {
     expect(read({ resources: 'gpu=1' }).roles.worker).not.toHaveProperty('gpu')
   })
 
-  it('does not inherit GPU options in a role that sets its own resources', () => {
+  it("a task role with its own resources does not inherit the job's GPU options", () => {
     const spec = read({ resources: 'gpu.model=A100', roles: { worker: {}, ps: { resources: 'cpu=2' } } })
     expect(spec.roles.worker?.gpu).toEqual({ model: 'A100' })
     expect(spec.roles.ps).not.toHaveProperty('gpu')
@@ -146,7 +146,7 @@ describe('GPU requests', () => {
     ['gpu.model=a, gpu.model=b', '/resources gpu.model is specified twice'],
   ])('rejects the GPU request %s', (resources, message) => expect(fault({ resources })).toContain(message))
 
-  it('reports an invalid resource at the path of its key', () => {
+  it('the error for an invalid resource request names the exact spec field', () => {
     expect(fault({ resources: { gpu: { model: 'A100', memory: 'lots' } } })).toContain(
       '/resources/gpu/memory expected a size',
     )
@@ -165,7 +165,7 @@ describe('constraints', () => {
     ['gpu.driver>=535.104.05', { attribute: 'gpu.driver', operator: '>=', values: ['535.104.05'] }],
     ['label.zone not in (a,b)', { attribute: 'label.zone', operator: 'not in', values: ['a', 'b'] }],
     ['label.ssd not exists', { attribute: 'label.ssd', operator: 'not exists', values: [] }],
-  ])('parses and formats the constraint %s', (text, constraint) => {
+  ])('parses and formats the placement constraint %s', (text, constraint) => {
     expect(parseConstraint(text)).toEqual(constraint)
     expect(parseConstraint(formatConstraint(parseConstraint(text) as never))).toEqual(constraint)
   })
@@ -186,9 +186,9 @@ describe('constraints', () => {
     'constructor = a',
     'arch exists b',
     'arch in (a) b',
-  ])('rejects the constraint %j', (text) => expect(parseConstraint(text)).toHaveProperty('error'))
+  ])('rejects the placement constraint %j', (text) => expect(parseConstraint(text)).toHaveProperty('error'))
 
-  it('formats and parses constraints without loss, and never throws on random text', () => {
+  it('the placement constraint parser reads its own output and never throws on random text', () => {
     fc.assert(
       fc.property(fc.string(), (text) => void [parseConstraint(text), parseAffinity(text), parseArray(text)]),
     )
@@ -207,7 +207,7 @@ describe('constraints', () => {
 })
 
 describe('job array ranges', () => {
-  it('parses a list of array indexes in sorted order, with its concurrency limit', () => {
+  it("parses a job array's indexes and concurrency limit, and sorts the indexes", () => {
     fc.assert(
       fc.property(
         fc.uniqueArray(fc.nat(100_000), { minLength: 1, maxLength: 50 }),
@@ -220,7 +220,7 @@ describe('job array ranges', () => {
     )
   })
   it.each(['', '%4', '1-', '-1', '5-1', '1-4%0', '1-4:0', '1,1', '1-3,2', '1-9999', 'all', '1-4%', '1e3'])(
-    'rejects the array range %j',
+    'rejects the job array index range %j',
     (text) => expect(parseArray(text)).toHaveProperty('error'),
   )
 })

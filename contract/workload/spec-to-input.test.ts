@@ -69,7 +69,7 @@ const Input = fc.record({
 /** Drops undefined fields, as serializing to YAML or JSON would. */
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value))
 
-it('converts any stored spec to input that parses to the same spec', () => {
+it('exporting a stored job spec and parsing it again gives the same spec', () => {
   fc.assert(
     fc.property(Input, (given) => {
       const spec = read(plain(given))
@@ -79,7 +79,7 @@ it('converts any stored spec to input that parses to the same spec', () => {
   )
 })
 
-it('converts a spec to its short, human-readable input form', () => {
+it('exports a stored job spec in the short form that users write', () => {
   const written: ExperimentInput = {
     name: 'sweep',
     command: 'python train.py',
@@ -98,7 +98,7 @@ it('formats sizes and durations compactly without rounding', () => {
   expect([600, 60, 90, 0].map(secondsText)).toEqual(['10 mins', '1 min', '90s', '0'])
 })
 
-it('preserves the entrypoint, workdir and default CMD when it converts a spec to input', () => {
+it('an exported job spec keeps its entrypoint, workdir and default CMD', () => {
   const roles = { worker: { entrypoint: '', command: 'true' }, ps: {} }
   const parsed = parseSpec({ name: 'x', environment: { image: 'tool' }, workdir: '/app', roles })
   if (!('spec' in parsed)) throw new Error(JSON.stringify(parsed))

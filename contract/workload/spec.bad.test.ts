@@ -193,5 +193,5 @@ describe('invalid specs', () => {
     ])
   })
 
-  it('covers at least 60 invalid specs', () => expect(bad.length).toBeGreaterThanOrEqual(60))
+  it('the spec validation tests include at least 60 invalid specs', () => expect(bad.length).toBeGreaterThanOrEqual(60))
 })

@@ -53,7 +53,7 @@ describe('valid specs', () => {
     expect(read(design)).toEqual(read(ours))
   })
 
-  it('lets a role override top-level fields', () => {
+  it("a task role's settings override the top-level settings of the job spec", () => {
     const spec = read({
       name: 'x',
       command: ['python', 'train.py'],
@@ -88,7 +88,7 @@ describe('valid specs', () => {
     )
   })
 
-  it('produces specs that match the stored schema', () => {
+  it('a parsed job spec matches the schema for stored specs', () => {
     const word = fc.stringMatching(/^[a-z0-9]{1,12}$/)
     const role = fc.record(
       {

@@ -23,7 +23,7 @@ function bridge(handlers: Partial<Handlers> = {}) {
 }
 
 describe('the bridge', () => {
-  it('exposes exactly the declared IPC channels to the page', async () => {
+  it('the desktop app exposes only the declared IPC channels to its web page', async () => {
     expect(bridge().names).toEqual([...channelNames])
     const sent: unknown[] = []
     const api = makeDesktopApi(
@@ -35,7 +35,7 @@ describe('the bridge', () => {
     expect(sent).toEqual([['connections.use', { id: 'c1' }]])
   })
 
-  it('accepts IPC calls from the console page', async () => {
+  it('the desktop app accepts IPC calls from its own web page', async () => {
     const { invoke, calls } = bridge()
     expect(await invoke('connections.list', {})).toEqual({ ok: true, value: { connections: [] } })
     expect(calls).toEqual([{}])
@@ -47,7 +47,7 @@ describe('the bridge', () => {
     ['another host', { senderFrame: { url: 'app://console.evil/', parent: null } }],
     ['another scheme', { senderFrame: { url: 'https://console/', parent: null } }],
     ['a frame without a URL', { senderFrame: { url: '', parent: null } }],
-  ])('rejects an IPC call from %s', async (_, event) => {
+  ])('rejects an Electron IPC call from %s', async (_, event) => {
     const { invoke, calls } = bridge()
     expect(await invoke('connections.list', {}, event)).toMatchObject({
       ok: false,
@@ -64,13 +64,13 @@ describe('the bridge', () => {
     ['connections.add', { address: 'a', fingerprint: 'XYZ' }],
     ['connections.inspect', { address: 'a'.repeat(301) }],
     ['links.open', { url: 5 }],
-  ])('rejects the IPC call %s with the argument %j', async (name, argument) => {
+  ])('rejects the Electron IPC call %s with the argument %j', async (name, argument) => {
     const { invoke, calls } = bridge()
     expect(await invoke(name, argument)).toMatchObject({ ok: false, error: { code: 'invalid_request' } })
     expect(calls).toEqual([])
   })
 
-  it('returns handler errors with their code, message and hint', async () => {
+  it("a failed Electron IPC call returns the error's code, message and hint", async () => {
     const { invoke } = bridge({
       'connections.use': () => Promise.reject(new ProblemError('not_found', 'none', { hint: 'look' })),
       'connections.list': () => Promise.reject(new Error('broken')),

@@ -70,7 +70,7 @@ const post = (path: string, body: unknown) =>
 const codeOf = async (response: Response) => ((await response.json()) as { code: string }).code
 
 describe('login', () => {
-  it('adds the login token to requests without exposing it to the page', async () => {
+  it('the desktop app adds the login token to API requests without exposing it to the UI', async () => {
     expect((await fromPage('/api/v2/nodes')).status).toBe(401)
     const answer = await logIn()
     expect(answer.status).toBe(201)
@@ -88,13 +88,13 @@ describe('login', () => {
     expect((await fromPage('/api/v2/nodes')).status).toBe(401)
   })
 
-  it('returns 401 to the page and saves no token after a wrong password', async () => {
+  it('the desktop app reports 401 and saves no login token after a wrong password', async () => {
     const answer = await logIn('wrong')
     expect([answer.status, await codeOf(answer)]).toEqual([401, 'bad_credentials'])
     expect(cluster.token).toBeUndefined()
   })
 
-  it('logs in with a one-time password, and lists the nodes after the password changes', async () => {
+  it("the desktop app discovers the cluster's nodes once a one-time password has been changed", async () => {
     const refused = new ProblemError('forbidden', 'choose a password first')
     learn = () => Promise.reject(refused)
     const answer = await logIn()
@@ -107,7 +107,7 @@ describe('login', () => {
     expect(learnt).toBe(1)
   })
 
-  it("hides a device login's token from the page and allows the provider's URL", async () => {
+  it('the desktop app completes an OAuth device login without exposing the token to the UI', async () => {
     expect((await post('/api/v2/login/google/device', {})).status).toBe(201)
     expect(cluster.loginPages).toContain('https://idp.example/device')
     const answer = await post('/api/v2/login/google/device/poll', { handle: 'h' })
@@ -117,7 +117,7 @@ describe('login', () => {
     expect(cluster.loginPages).toEqual([])
   })
 
-  it("does not send one cluster's token to another cluster", async () => {
+  it("the desktop app does not send one cluster's token to another cluster", async () => {
     await logIn()
     cluster.select({
       id: 'other',
@@ -135,20 +135,20 @@ describe('request checks', () => {
     ['app://console.evil', 'GET'],
     ['null', 'POST'],
     ['', 'POST'],
-  ])('the API proxy rejects the origin %j for a %s request', async (origin, method) => {
+  ])("the desktop app's API proxy rejects the origin %j for a %s request", async (origin, method) => {
     const answer = await fromPage('/api/v2/nodes', { method }, origin)
     expect([answer.status, await codeOf(answer)]).toEqual([403, 'foreign_origin'])
     expect(doubles.agents[0]?.requests).toEqual([])
   })
 
-  it('returns no_leader when no cluster is selected', async () => {
+  it('API requests in the desktop app fail until the user selects a cluster', async () => {
     cluster.select(undefined)
     expect(await codeOf(await fromPage('/api/v2/nodes'))).toBe('no_leader')
   })
 })
 
 describe('request forwarding', () => {
-  it('rejects an agent whose certificate is signed by another CA', async () => {
+  it('the desktop app rejects an agent whose certificate is signed by another CA', async () => {
     show([doubles.agents[0]?.origin ?? ''], (await makeAuthority()).ca)
     const answer = await fromPage('/api/v2/version')
     expect(await answer.json()).toMatchObject({
@@ -158,13 +158,13 @@ describe('request forwarding', () => {
     expect(doubles.agents[0]?.requests).toEqual([])
   })
 
-  it('fails over to another agent when the first is down', async () => {
+  it('the desktop app fails over to another agent when the first is down', async () => {
     await logIn()
     doubles.agents[0]?.kill()
     expect((await fromPage('/api/v2/nodes')).status).toBe(200)
   })
 
-  it('creates only one experiment when the agent dies before it responds', async () => {
+  it('the desktop app creates no duplicate experiment when an agent dies during submission', async () => {
     await logIn()
     const [first] = doubles.agents
     if (first) first.beforeAnswer = (request, agent) => request.id === 'experiments.create' && agent.kill()
@@ -173,7 +173,7 @@ describe('request forwarding', () => {
     expect(doubles.experiments.size).toBe(1)
   })
 
-  it('retries while there is no leader and forwards other errors', async () => {
+  it('the desktop app retries a request while there is no Raft leader, but not on other errors', async () => {
     await logIn()
     let refusals = 3
     for (const agent of doubles.agents)
@@ -185,7 +185,7 @@ describe('request forwarding', () => {
     expect(await codeOf(await fromPage('/api/v2/experiments/nothing'))).toBe('not_found')
   })
 
-  it('streams an upload that is too large to buffer', async () => {
+  it('the desktop app streams an upload that is too large to buffer', async () => {
     await logIn()
     const data = Buffer.alloc(3 * 1024 ** 2, 5)
     const body = new Blob([data]).stream()
@@ -194,7 +194,7 @@ describe('request forwarding', () => {
     expect([...doubles.blobs.values()][0]?.equals(data)).toBe(true)
   })
 
-  it('forwards range requests and partial responses', async () => {
+  it("the desktop app's API proxy supports HTTP range requests", async () => {
     await logIn()
     doubles.add({ name: 'a', command: 'true' })
     doubles.artifacts.push({
@@ -245,7 +245,7 @@ describe('streams', () => {
     server.close()
   })
 
-  it('forwards stream events without buffering', async () => {
+  it("the desktop app's API proxy forwards streamed events without buffering", async () => {
     const answer = await fromPage('/api/v2/watch')
     const reader = answer.body?.getReader()
     const [response] = open
@@ -259,7 +259,7 @@ describe('streams', () => {
   })
 
   it.each(['its body', 'its request'])(
-    'closes all 100 streams to the agent when each request cancels %s',
+    'the desktop app closes all 100 streams to the agent when each request cancels %s',
     async (what) => {
       const none = new Promise<void>((resolve) => {
         let endings = 0
@@ -283,14 +283,14 @@ describe('streams', () => {
     },
   )
 
-  it("fails the page's stream when the upstream connection breaks", async () => {
+  it('the desktop app reports a stream error to the UI when the agent connection breaks', async () => {
     const answer = await fromPage('/api/v2/watch')
     const reader = answer.body?.getReader()
     open.forEach((response) => response.destroy())
     await expect(reader?.read()).rejects.toThrow()
   })
 
-  it('aborts open streams when the cluster is deselected', async () => {
+  it('the desktop app closes its streams from a cluster when the user deselects that cluster', async () => {
     const answer = await fromPage('/api/v2/watch')
     cluster.select(undefined)
     await expect(answer.text()).rejects.toThrow()

@@ -31,7 +31,7 @@ function open(hasTray: boolean) {
   }
 }
 
-it('hides a closed window in the tray until the app quits', () => {
+it('the desktop app hides a closed window in the tray until the app quits', () => {
   const window = open(true)
   expect([window.closes(), window.hides()]).toEqual([false, 1])
   window.quit()
@@ -39,7 +39,7 @@ it('hides a closed window in the tray until the app quits', () => {
   expect(open(false).closes()).toBe(true)
 })
 
-it('hides the window on close again after the user cancels quitting', () => {
+it('the desktop app hides the window on close again after the user cancels quitting', () => {
   const window = open(true)
   window.quit()
   expect(window.closes(true)).toBe(false)

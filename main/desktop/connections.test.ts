@@ -48,7 +48,7 @@ const fingerprint = () => doubles.authority?.sha256 ?? ''
 const add = () => bridge['connections.add']({ address: origin(), fingerprint: fingerprint() })
 
 describe('connections', () => {
-  it('saves a connection only after its fingerprint is confirmed', async () => {
+  it('the desktop app saves a cluster only after the user confirms its CA fingerprint', async () => {
     const found = await bridge['connections.inspect']({ address: origin() })
     expect(found).toMatchObject({ cluster: 'lab', fingerprint: fingerprint(), address: origin() })
     expect(store.all).toEqual([])
@@ -60,7 +60,7 @@ describe('connections', () => {
     expect((await ProfileStore.open(file())).current).toEqual(store.current)
   })
 
-  it('connects through a proxy that the system CAs trust, without sending a saved token', async () => {
+  it('the desktop app connects through a newly added TLS proxy without sending it a saved token', async () => {
     const company = await makeAuthority('company')
     const proxy = tls.createServer(await company.issue('localhost'), (socket) => {
       const agent = tls.connect(+new URL(origin()).port, '127.0.0.1', { rejectUnauthorized: false })
@@ -88,13 +88,13 @@ describe('connections', () => {
     })
   })
 
-  it('rejects a connection whose certificate does not match the confirmed fingerprint', async () => {
+  it('the desktop app rejects a cluster whose certificate differs from the confirmed fingerprint', async () => {
     const wrong = bridge['connections.add']({ address: origin(), fingerprint: 'ab'.repeat(32) })
     await expect(wrong).rejects.toMatchObject({ code: 'bad_credentials' })
     expect(store.all).toEqual([])
   })
 
-  it('saves all agent addresses after a login, but not the token', async () => {
+  it("the desktop app's saved connection has all agent addresses but no login token", async () => {
     await add()
     cluster.loggedIn('known-token')
     await learnMembers(store, cluster)
@@ -102,7 +102,7 @@ describe('connections', () => {
     expect(await readFile(file(), 'utf8')).not.toContain('known-token')
   })
 
-  it('accepts a rotated CA, but not an older one', async () => {
+  it("the desktop app accepts a cluster's new CA after a rotation, but not an older CA", async () => {
     await add()
     cluster.loggedIn('known-token')
     const next = await makeAuthority('test cluster', Date.now() - 30_000)
@@ -115,7 +115,7 @@ describe('connections', () => {
     expect(store.current?.fingerprint).not.toBe(doubles.replacement.sha256)
   })
 
-  it('switches between saved connections and removes them', async () => {
+  it('the desktop app switches between saved clusters and removes them', async () => {
     await add()
     await store.put({ id: 'c2', name: 'other', addresses: ['https://10.0.0.9:7460'] }, false)
     expect(await bridge['connections.use']({ id: 'c2' })).toEqual({ starts: false })
@@ -152,7 +152,7 @@ describe('connections', () => {
     })
   })
 
-  it('reports that a server is not a Submarine agent', async () => {
+  it('the desktop app reports when the server at an address is not a Submarine agent', async () => {
     const server = http.createServer((_, response) => response.end('Hello')).listen(0, '127.0.0.1')
     await once(server, 'listening')
     const { port } = server.address() as AddressInfo
@@ -161,7 +161,7 @@ describe('connections', () => {
     server.close()
   })
 
-  it('renames a damaged connections file instead of overwriting it', async () => {
+  it('the desktop app renames a damaged connections file instead of overwriting it', async () => {
     await add()
     await writeFile(file(), '{"version":1')
     expect((await ProfileStore.open(file())).all).toEqual([])
@@ -170,7 +170,7 @@ describe('connections', () => {
 })
 
 describe('links', () => {
-  it('opens only links to the cluster or its login provider, after confirmation', async () => {
+  it('the desktop app opens only links to the cluster or its login provider, after confirmation', async () => {
     await add()
     const open = (url: string) => bridge['links.open']({ url })
     expect(await open('https://127.0.0.1:7461/yes')).toEqual({ opened: true })

@@ -45,7 +45,7 @@ describe('the journal', () => {
 })
 
 describe('diagnostics', () => {
-  it('includes versions, the log and agent status in diagnostics, but no secrets', async () => {
+  it("the desktop app's diagnostics include versions, logs and agent status, but no secrets", async () => {
     const doubles = new DoubleCluster()
     const agent = await DoubleAgent.start(doubles)
     const { origin } = agent

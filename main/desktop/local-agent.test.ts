@@ -39,7 +39,7 @@ async function start() {
 }
 
 describe('the local agent', () => {
-  it('stops an agent left by a killed app before starting a new one', async () => {
+  it('the desktop app stops an agent left by a killed app before starting a new one', async () => {
     // Leave the first agent running, as a killed app would.
     const left = await start()
     const next = await start()
@@ -66,7 +66,7 @@ describe('the local agent', () => {
     await expect.poll(() => other.signalCode).toBe('SIGTERM')
   })
 
-  it('sends SIGKILL to a leftover agent that ignores SIGTERM', async () => {
+  it('the desktop app sends SIGKILL to a leftover agent that ignores SIGTERM', async () => {
     const file = path.join(dir, 'noted')
     const deaf = spawn(
       process.execPath,

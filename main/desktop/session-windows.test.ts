@@ -6,7 +6,7 @@ import { openTransport } from './client.ts'
 import { listenOnLoopback } from './loopback.ts'
 import { tunnel } from './session-windows.ts'
 
-it('closes a tunnel whose client disconnected during the handshake', async () => {
+it('the desktop app closes a tunnel to a notebook if the client leaves during the handshake', async () => {
   const ending = new AbortController()
   const agent = createServer((_, response) => response.end())
   const transport = openTransport({ addresses: [await listenOnLoopback(agent, ending.signal)] })

@@ -10,7 +10,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(dir, { recursive: true, force: true }))
 
-it('finds the agent of a packaged app, only on Linux', async () => {
+it('the packaged desktop app finds its bundled agent only on Linux', async () => {
   expect(shippedAgent(dir, '/checkout')).toBeUndefined()
   const program = path.join(dir, 'agent/bin/submarine')
   await mkdir(path.dirname(program), { recursive: true })
@@ -19,6 +19,6 @@ it('finds the agent of a packaged app, only on Linux', async () => {
   expect(shippedAgent(dir, '/checkout', 'darwin')).toBeUndefined()
 })
 
-it('runs the agent from source in a checkout', () => {
+it('the desktop app runs the agent from source in a checkout', () => {
   expect(shippedAgent(undefined, '/checkout')).toEqual(['node', '/checkout/cli/start.js'])
 })

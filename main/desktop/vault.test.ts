@@ -22,7 +22,7 @@ beforeEach(async () => {
 afterEach(() => rm(dir, { recursive: true, force: true }))
 
 describe('saved logins', () => {
-  it('encrypts login tokens with the keyring in a file with mode 0600', async () => {
+  it('the desktop app stores login tokens in a 0600 file, encrypted with the OS keyring', async () => {
     const vault = await open('gnome_libsecret')
     expect(vault.protection).toBe('keyring')
     vault.set('c1', 'sdc_one')
@@ -50,11 +50,11 @@ describe('saved logins', () => {
     },
   )
 
-  it('trusts the system keyring on macOS regardless of the backend name', async () => {
+  it('the desktop app always treats the macOS keychain as secure storage for login tokens', async () => {
     expect((await open('basic_text', 'darwin')).protection).toBe('keyring')
   })
 
-  it('encrypts login tokens with a passphrase and rejects a wrong one', async () => {
+  it("the desktop app's passphrase-protected logins open only with the correct passphrase", async () => {
     const vault = await open()
     vault.set('c1', 'sdc_one')
     const bridge = vaultHandlers(vault)
@@ -80,7 +80,7 @@ describe('saved logins', () => {
     expect((await open()).protection).toBe('none')
   })
 
-  it('opens an empty vault when the keyring cannot decrypt it', async () => {
+  it('the desktop app starts without saved logins when the OS keyring cannot decrypt them', async () => {
     const vault = await open('kwallet6')
     vault.set('c1', 'sdc_one')
     await vault.saved()

@@ -14,7 +14,7 @@ import {
 } from './window-policy.ts'
 
 describe('the window', () => {
-  it('enables the sandbox and context isolation, and disables Node integration', () => {
+  it('desktop app windows are sandboxed and context-isolated, with no access to Node.js', () => {
     expect(windowOptions({ preload: '/preload.cjs' }).webPreferences).toMatchObject({
       contextIsolation: true,
       sandbox: true,
@@ -38,13 +38,13 @@ describe('the window', () => {
     ['javascript:alert(1)', false],
     ['about:blank', false],
     ['', false],
-  ])('checks navigation to %j (allowed: %s)', (url, allowed) => {
+  ])('the desktop app decides whether its window may navigate to %j (allowed: %s)', (url, allowed) => {
     let prevented = false
     guardNavigation({ url, preventDefault: () => (prevented = true) })
     expect([isConsole(url), !prevented]).toEqual([allowed, allowed])
   })
 
-  it('grants only notification and clipboard-write permissions, and only to the console', () => {
+  it('the desktop app grants only notification and clipboard-write access, and only to its own UI', () => {
     const requested = [
       'notifications',
       'clipboard-sanitized-write',
@@ -59,7 +59,7 @@ describe('the window', () => {
     expect(requested.filter((name) => allowsPermission(name, 'https://evil.example/'))).toEqual([])
   })
 
-  it('shows developer tools in development only', () => {
+  it('the desktop app shows developer tools in development only', () => {
     const actions = { connections: () => undefined, saveDiagnostics: () => undefined }
     const text = (development: boolean) => JSON.stringify(menuTemplate(actions, development))
     expect(text(true)).toContain('toggleDevTools')
@@ -84,14 +84,14 @@ describe('app://console', () => {
   })
   afterAll(() => rm(dir, { recursive: true, force: true }))
 
-  it('serves the console with the same Content Security Policy as agents', async () => {
+  it('the desktop app and the agents serve the console with the same Content Security Policy', async () => {
     const answer = await get('app://console/assets/a.js')
     expect(answer.headers.get('content-type')).toContain('text/javascript')
     expect(answer.headers.get('content-security-policy')).toBe(csp)
     expect(await answer.text()).toBe('script of console')
   })
 
-  it('routes page URLs to the console and API URLs to the proxy', async () => {
+  it('the desktop app serves console pages itself and proxies API requests', async () => {
     expect(await text('app://console/experiments/exp-1')).toBe('page of console')
     expect(await text('app://console/api/v2/nodes')).toBe('api')
     expect(await text('app://console/experiments?owner=ana')).toBe('page of console')
@@ -111,7 +111,7 @@ describe('app://console', () => {
     expect((await get(url)).status).toBe(status)
   })
 
-  it('returns 405 for a POST outside the API', async () => {
+  it('the desktop app returns 405 for a POST to a non-API URL', async () => {
     expect((await get('app://console/', 'POST')).status).toBe(405)
   })
 })

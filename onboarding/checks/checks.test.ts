@@ -12,7 +12,7 @@ const evaluate = ({ evaluate }: Probe, output: string, wanted: CheckOptions = {}
   return { ...rest, what: render(what), ...(why ? { why: render(why) } : {}) }
 }
 
-test('fails the system check when glibc is missing or too old', () => {
+test('the host check fails when glibc is missing or too old', () => {
   const output = (libc: string) => `name=Some Linux\nkernel=Linux 6.1\nlibc=${libc}\ncpp=yes`
   expect(evaluate(system, output('glibc 2.28')).state).toBe('ok')
   expect(evaluate(system, output('glibc 2.27'))).toMatchObject({
@@ -27,13 +27,13 @@ test('fails the system check when glibc is missing or too old', () => {
   expect(evaluate(system, bare)).toMatchObject({ fixable: true, command: 'apt-get install -y libstdc++6' })
 })
 
-test('accepts only architectures for which an agent build is available', () => {
+test('the host check accepts only CPU architectures that have an agent build', () => {
   expect(evaluate(architecture, 'aarch64\n').state).toBe('ok')
   expect(evaluate(architecture, 'aarch64\n', { platforms: ['linux-x64'] }).why).toContain('linux-arm64')
   expect(evaluate(architecture, 'riscv64\n').state).toBe('failed')
 })
 
-test('checks memory and the free space of each directory, and names the full disk', () => {
+test('the host check reports insufficient memory or disk space, and names the full disk', () => {
   const output = (data: number, temporary: number) =>
     `/var/lib=${data * gib} /srv\n/usr/lib=${9 * gib} /\n/var/tmp=${temporary * gib} /tmp`
   expect(evaluate(disk, output(100, 1))).toEqual({ state: 'ok', what: '100 GiB free in /var/lib' })
@@ -53,14 +53,14 @@ test('checks memory and the free space of each directory, and names the full dis
   ])
 })
 
-test('allows for network delay when it measures clock skew', () => {
+test('the host check allows for network delay when it measures clock skew', () => {
   const off = (ms: number) => evaluate(clock, `now=${(1_000_100 + ms) / 1000}\nntp=yes`)
   expect(off(0)).toEqual({ state: 'ok', what: 'in sync with this computer' })
   expect(off(60_000)).toMatchObject({ state: 'warn', what: '59.9 s ahead of this computer', fixable: true })
   expect(off(-7_200_000)).toMatchObject({ state: 'failed', what: '120 min behind this computer' })
 })
 
-test('reports a port that another process uses or a firewall blocks', () => {
+test('the host check reports a port that another process uses or a firewall blocks', () => {
   expect(evaluate(port, '')).toEqual({ state: 'ok', what: 'available' })
   expect(evaluate(port, 'holder=812 nginx: master')).toMatchObject({
     state: 'failed',
@@ -78,7 +78,7 @@ test('reports a port that another process uses or a firewall blocks', () => {
   expect(evaluate(firewall, 'kind=ufw\nopen=yes').state).toBe('ok')
 })
 
-test('reports whether Docker is missing, stopped or running', () => {
+test('the host check reports whether Docker is missing, stopped or running', () => {
   expect(evaluate(docker, 'installed=yes\nsocket=yes\nversion=27.3.1')).toEqual({
     state: 'ok',
     what: 'Docker 27.3.1',
@@ -97,7 +97,7 @@ test('reports whether Docker is missing, stopped or running', () => {
   })
 })
 
-test('lists GPU models and reports a missing or mismatched driver', () => {
+test('the host check lists GPU models and reports a missing or mismatched driver', () => {
   expect(evaluate(gpu, 'nvidia=3\nsmi=GPU 0: NVIDIA L4\nsmi=GPU 1: NVIDIA L4\nsmi=GPU 2: NVIDIA A2')).toEqual(
     {
       state: 'ok',
@@ -111,7 +111,7 @@ test('lists GPU models and reports a missing or mismatched driver', () => {
   expect(evaluate(gpu, 'nvidia=\namd=')).toEqual({ state: 'ok', what: 'no GPU detected' })
 })
 
-test('offers to configure the container toolkit only when no containers are running', () => {
+test('host setup offers to configure the NVIDIA Container Toolkit only if no containers run', () => {
   const output = 'nvidia=yes\ntoolkit=yes\nsystemd=yes\n'
   expect(evaluate(toolkit, `${output}running=0`)).toMatchObject({ state: 'failed', fixable: true })
   expect(evaluate(toolkit, `${output}running=2`)).toMatchObject({
@@ -121,7 +121,7 @@ test('offers to configure the container toolkit only when no containers are runn
   expect(evaluate(toolkit, `${output}cdi=yes`).state).toBe('ok')
 })
 
-test('accepts a node of this cluster, but not a removed node or one of another cluster', () => {
+test('the host check accepts an installed agent only if it is still a member of this cluster', () => {
   const output = 'cluster=c1\ncluster_name=lab\nnode=node-2\nname=gpu-2\n'
   expect(evaluate(agent, '')).toEqual({ state: 'ok', what: 'not installed' })
   expect(evaluate(agent, output, { cluster: 'c1' }).state).toBe('ok')

@@ -11,7 +11,7 @@ describe('addresses', () => {
     ['[fd00::2]:99', 'https://[fd00::2]:99'],
     ['http://127.0.0.1:7000', 'http://127.0.0.1:7000'],
     ['http://localhost', 'http://localhost:80'],
-  ])('normalizes the address %s to %s', (text, origin) => {
+  ])('normalizes the cluster address %s to %s', (text, origin) => {
     expect(originOf(text)).toBe(origin)
   })
 
@@ -23,7 +23,7 @@ describe('addresses', () => {
     'https://lab?x=1',
     'a b',
     'ftp://x',
-  ])('rejects the address %j', (text) => {
+  ])('rejects the cluster address %j', (text) => {
     expect(() => originOf(text)).toThrow()
   })
 

@@ -32,7 +32,7 @@ const refuse = (why: string) => {
     }
 }
 
-it('reports once that it is waiting for a leader, then completes the request', async () => {
+it('the API client prints only one notice while a request waits for a Raft leader', async () => {
   refuse('no majority')
   const onWaiting = vi.fn((_: string) => {
     for (const agent of cluster.agents) agent.beforeAnswer = () => undefined
@@ -44,7 +44,7 @@ it('reports once that it is waiting for a leader, then completes the request', a
   ])
 })
 
-it("reports an agent's error on timeout, even if other agents are unreachable", async () => {
+it("on timeout, the API client prefers an agent's error message to a connection error", async () => {
   refuse('2 of the 3 voters must reach each other')
   cluster.agents[1]?.kill()
   const request = clientWith({ patienceMs: 300 }).call('nodes.list', {})
@@ -54,7 +54,7 @@ it("reports an agent's error on timeout, even if other agents are unreachable", 
   })
 })
 
-it('uses a longer retry timeout after the first successful request', async () => {
+it('the API client retries for longer once it has reached the cluster before', async () => {
   const onWaiting = vi.fn((_: string) => {
     for (const agent of cluster.agents) agent.beforeAnswer = () => undefined
   })
@@ -65,12 +65,12 @@ it('uses a longer retry timeout after the first successful request', async () =>
   expect(onWaiting).toHaveBeenCalledOnce()
 })
 
-it('accepts a token that ends with a line break', async () => {
+it('the API client accepts a login token with a trailing newline', async () => {
   const { items } = await clientWith({ token: 'known-token\r\n', patienceMs: 0 }).call('nodes.list', {})
   expect(items).toEqual([])
 })
 
-it('warns when it restarts a large upload', async () => {
+it('the API client warns when a large upload fails and must start again', async () => {
   cluster.agents[0]?.kill()
   const onWait = vi.fn()
   const body = new Blob([Buffer.alloc(9 * 1024 ** 2)])
@@ -112,31 +112,31 @@ it.each<[string, RequestListener]>([
     (_, response) => response.writeHead(200, json).write('{', () => response.destroy()),
   ],
   ['redirects', (_, response) => response.writeHead(302, { location: '/other' }).end()],
-])('fails over from an agent that %s', async (_, broken) => {
+])('the API client switches to another agent when the first one %s', async (_, broken) => {
   const transport = await transportTo([broken, (_, response) => response.end('ok')], { patienceMs: 1 })
   expect(await (await transport.send('/', {})).text()).toBe('ok')
 })
 
-it.each(['POST', 'PUT'])('retries a %s with the same idempotency key', async (method) => {
+it.each(['POST', 'PUT'])('the API client retries a %s with the same idempotency key', async (method) => {
   const [first, second] = [vi.fn(disconnect), vi.fn(echo)]
   await (await transportTo([first, second])).send('/', { method })
   const keys = [first, second].map(({ mock }) => mock.lastCall?.[0].headers['idempotency-key'])
   expect(keys).toEqual([expect.any(String), keys[0]])
 })
 
-it('treats a 404 as success only when a DELETE is retried', async () => {
+it('the API client treats a 404 on a retried DELETE as success, but not on the first attempt', async () => {
   const transport = await transportTo([disconnect, (_, response) => response.writeHead(404).end()])
   expect((await transport.send('/', { method: 'DELETE' })).status).toBe(204)
   expect((await transport.send('/', { method: 'DELETE' })).status).toBe(404)
 })
 
-it.each(['POST', 'DELETE'])('finds a running agent before it streams the body of a %s', async (method) => {
+it.each(['POST', 'DELETE'])('the API client finds a reachable agent before it streams the body of a %s request', async (method) => {
   const transport = await transportTo([disconnect, echo])
   const response = await transport.send('/', { method, body: new Blob(['data']).stream() })
   expect(await response.text()).toBe('data')
 })
 
-it('reports an unknown outcome when a streamed upload loses its connection', async () => {
+it('the API client reports an unknown outcome when a streamed upload loses its connection', async () => {
   const transport = await transportTo([
     (request, response) => void text(request).then((body) => (body ? response.destroy() : response.end())),
     echo,
@@ -145,19 +145,19 @@ it('reports an unknown outcome when a streamed upload loses its connection', asy
   await expect(sent).rejects.toMatchObject({ code: 'outcome_unknown' })
 })
 
-it('returns an HTTP error that arrives before the upload has finished', async () => {
+it('the API client returns an HTTP error that arrives before the upload has finished', async () => {
   const transport = await transportTo([(_, response) => response.writeHead(413, json).end('{}')])
   const response = await transport.send('/', { method: 'POST', body: new Blob([Buffer.alloc(2 ** 25)]) })
   expect([response.status, await response.json()]).toEqual([413, {}])
 })
 
-it('reuses one TCP connection for consecutive requests', async () => {
+it('the API client reuses one TCP connection for consecutive requests', async () => {
   const transport = await transportTo([({ socket }, response) => response.end(String(socket.remotePort))])
   const port = async () => (await transport.send('/', {})).text()
   expect(await port()).toBe(await port())
 })
 
-it('stops retrying a request when the client is closed', async () => {
+it('the API client stops retrying requests after close()', async () => {
   const transport: Transport = await transportTo([() => transport.close()], { patienceMs: 3600_000 })
   await expect(transport.send('/', {})).rejects.toMatchObject({ code: 'no_leader' })
 })

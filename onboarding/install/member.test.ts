@@ -31,7 +31,7 @@ test('pauses between status checks while waiting for a slow host to join', async
   expect(busyMs).toBeLessThan((Date.now() - began) / 2)
 })
 
-test('keeps waiting for a node during an election, but not after the login has expired', async () => {
+test('host setup keeps waiting for a join during a Raft election, but stops if the login expires', async () => {
   const readyAfter = (code: ProblemCode) => {
     const client = createClient(() => Promise.reject(new ProblemError(code)))
     return joinMode('c1', (job) => job(client)).ready('gpu-2')

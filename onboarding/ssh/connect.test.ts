@@ -42,7 +42,7 @@ const refusal = async (login: Partial<Login> = {}): Promise<HostError> => {
   throw new Error(`no HostError: ${String(error)}`)
 }
 
-test('requires confirmation of an unknown host key, then saves it', async () => {
+test('requires confirmation of an unknown SSH host key, then saves it', async () => {
   const unknown = await refusal()
   expect(unknown).toMatchObject({
     code: 'host_key_unknown',
@@ -56,7 +56,7 @@ test('requires confirmation of an unknown host key, then saves it', async () => 
   await logIn()
 })
 
-test('rejects a changed host key and suggests `ssh-keygen -R`', async () => {
+test('rejects a changed SSH host key and suggests `ssh-keygen -R`', async () => {
   await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
   const { port } = server
   await server.close()
@@ -73,11 +73,11 @@ test('rejects a changed host key and suggests `ssh-keygen -R`', async () => {
   })
 })
 
-test('rejects a host key that differs from the confirmed fingerprint', async () => {
+test('rejects an SSH host key that differs from the confirmed fingerprint', async () => {
   expect(await refusal({ hostKey: 'SHA256:other' })).toMatchObject({ code: 'host_key_changed' })
 })
 
-test("lists the host's login methods after a wrong password", async () => {
+test("lists the host's SSH authentication methods after a wrong password", async () => {
   const hostKey = (await refusal()).hostKey?.fingerprint ?? ''
   const refused = await refusal({ hostKey, password: 'wrong' })
   expect(refused).toMatchObject({
@@ -109,7 +109,7 @@ test('reports a refused SSH connection', async () => {
   server = await startSshServer()
 })
 
-test('runs a whole script even if it reads stdin, and reports a lost connection', async () => {
+test('the SSH client runs a whole script even if it reads stdin, and reports a lost connection', async () => {
   const host = await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })
   const lines: string[] = []
   const ended = await host.run('cat\necho "it\'s here"\necho wrong >&2\nexit 3', {
@@ -122,7 +122,7 @@ test('runs a whole script even if it reads stdin, and reports a lost connection'
   await expect(host.run('true')).rejects.toMatchObject({ code: 'connection_lost' })
 })
 
-test("ignores the output of the user's shell startup files", async () => {
+test("an SSH command's output excludes text printed by shell startup files", async () => {
   await server.close()
   server = await startSshServer({ greeting: 'Welcome to gpu-1' })
   const lines: string[] = []
@@ -146,7 +146,7 @@ test.each([
   expect(await refusal({ target })).toMatchObject({ code: 'bad_target' }),
 )
 
-test('logs in without OpenSSH installed', async () => {
+test('connects to a host over SSH without OpenSSH installed locally', async () => {
   vi.stubEnv('PATH', dir)
   expect((await logIn({ hostKey: (await refusal()).hostKey?.fingerprint ?? '' })).rights).toBe('root')
 })

@@ -54,7 +54,7 @@ test('encodes and decodes every Raft message type without loss', () => {
   )
 })
 
-test('throws only codec errors for truncated messages, trailing bytes and random data', () => {
+test('the Raft message decoder throws only its own error type for malformed data', () => {
   const refuses = (data: Uint8Array) => {
     try {
       decodeMessage(data)
@@ -90,7 +90,7 @@ test('throws only codec errors for truncated messages, trailing bytes and random
   ).toBe('codec')
 })
 
-test('encodes non-negative integers below 2^53 and rejects other numbers', () => {
+test('the Raft message encoder accepts only non-negative integers below 2^53 as numbers', () => {
   fc.assert(
     fc.property(fc.maxSafeNat(), (n) => {
       const r = new Reader(new Writer(1).int(n).done())
@@ -116,7 +116,7 @@ test('computes CRC-32C in one call or incrementally', () => {
   )
 })
 
-test('detects any flipped bit in a stored batch of log entries', () => {
+test('detects any flipped bit in a stored batch of Raft log entries', () => {
   const batch = encodeBatch([
     { term: 3, index: 7, kind: 'normal', data: Buffer.from('hello') },
     { term: 3, index: 8, kind: 'config', data: Buffer.alloc(0) },

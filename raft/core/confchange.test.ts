@@ -32,11 +32,11 @@ describe('simple membership changes', () => {
     ['add an existing voter', conf([1, 2]), [voter(2)], 'voters=(1 2)'],
     ['remove an unknown member', conf([1]), [remove(9)], 'voters=(1)'],
     ['add several learners', conf([1]), [learner(3), learner(2)], 'voters=(1) learners=(2 3)'],
-  ])('applies a simple membership change: %s', (_, before, items, after) => {
+  ])('applies a Raft membership change without joint consensus: %s', (_, before, items, after) => {
     expect(describeConf(simple(before, items))).toBe(after)
   })
 
-  test('rejects unsafe simple membership changes, such as removing the last voter', () => {
+  test('rejects unsafe Raft membership changes, such as removing the last voter', () => {
     expect(() => simple(conf([1]), [voter(2), voter(3)])).toThrow(expect.objectContaining(invalid))
     expect(() => simple(conf([1, 2]), [voter(3), remove(2)])).toThrow(expect.objectContaining(invalid))
     expect(() => simple(conf([1]), [remove(1)])).toThrow(expect.objectContaining(invalid))
@@ -114,7 +114,7 @@ test('old and new Raft quorums overlap after any membership change', () => {
   )
 })
 
-test('encodes and decodes membership changes without loss', () => {
+test('encodes and decodes Raft membership changes without loss', () => {
   fc.assert(
     fc.property(items, (changes) => {
       expect(decodeConfChange(encodeConfChange({ changes }))).toEqual({ changes })

@@ -36,7 +36,7 @@ describe('appending on a follower', () => {
     ['a conflict in a later entry', 2, 2, [entry(3, 3), entry(4, 5), entry(5, 5)], 5, [2, 3, 5, 5]],
     ['a mismatched previous term', 4, 2, [entry(5, 5)], undefined, [2, 3, 3]],
     ['a previous index beyond the log', 7, 3, [], undefined, [2, 3, 3]],
-  ])('handles a Raft append with %s', (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
+  ])('a Raft follower handles an AppendEntries request with %s', (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
     for (const stored of [0, 1, 3]) {
       const log = make([2, 3, 3], stored)
       expect(log.maybeAppend(prevIndex, prevTerm, entries, 0)).toBe(last)
@@ -52,7 +52,7 @@ describe('appending on a follower', () => {
     expect(log.committed).toBe(3)
   })
 
-  test('throws on overwriting a committed entry or committing beyond the log', () => {
+  test('the Raft log refuses to overwrite a committed entry or to commit past its last entry', () => {
     const log = make([2, 3, 3])
     log.commitTo(3)
     expect(() => log.maybeAppend(2, 2, [entry(3, 4)], 0)).toThrow(/committed/)

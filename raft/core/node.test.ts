@@ -3,7 +3,7 @@ import { One } from '../testing/one.ts'
 import { encodeConfChange } from './codec.ts'
 import { EMPTY_CONF } from './types.ts'
 
-test('ignores a membership change that is applied after a newer snapshot arrived', () => {
+test('a Raft node ignores a membership change that is older than a snapshot it has received', () => {
   const one = new One()
   const data = encodeConfChange({ changes: [{ type: 'voter', id: 4 }] })
   const leader = { from: 2, to: 1, term: 1 }

@@ -18,7 +18,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     expect([one.node.role, one.node.term]).toEqual(['preCandidate', 1])
   })
 
-  test('randomizes the election timeout between one and two base timeouts', () => {
+  test('Raft randomizes the election timeout between one and two base timeouts', () => {
     const seen = new Set<number>()
     for (const r of [0, 0.31, 0.999]) {
       const one = new One({ rng: () => r })
@@ -34,7 +34,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     expect(seen.size).toBe(3)
   })
 
-  test('saves its own vote to disk before requesting votes from other members', () => {
+  test('a Raft node saves its own vote to disk before requesting votes from other members', () => {
     const one = new One()
     one.tick(TICKS)
     one.node.step({ type: 'preVoteReply', from: 2, to: 1, term: 2, granted: true, commit: 1, commitTerm: 1 })
@@ -71,7 +71,7 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     expect([one.node.role, one.node.term]).toEqual(['follower', 1])
   })
 
-  test('grants one vote per term and remembers it after a restart', () => {
+  test('a Raft node grants one vote per term and remembers it after a restart', () => {
     const one = new One()
     const requestVote = (from: number) => one.step({ type: 'vote', from, term: 5, lastIndex: 1, lastTerm: 1 })
     expect(texts(requestVote(2))).toEqual(['1->2 voteReply term=5 granted'])
@@ -122,14 +122,14 @@ describe('elections (Raft thesis 3.4, 9.6)', () => {
     [[2, 2], 2, 2, false],
     [[2, 2], 1, 9, false],
   ])(
-    'votes only for an up-to-date log (own terms %j, candidate term %d, index %d)',
+    'a Raft node votes only for an up-to-date log (own terms %j, candidate term %d, index %d)',
     (terms, lastTerm, lastIndex, granted) => {
       const one = new One({ terms })
       expect(one.step({ type: 'vote', from: 2, term: 9, lastIndex, lastTerm })).toMatchObject([{ granted }])
     },
   )
 
-  test('ignores vote requests while the leader is active, except for a leadership transfer', () => {
+  test('a Raft node with an active leader ignores vote requests, except for a leadership transfer', () => {
     const one = new One()
     one.step({ type: 'heartbeat', from: 2, term: 2 })
     expect(one.step({ type: 'preVote', from: 3, term: 9, lastIndex: 9, lastTerm: 9 })).toEqual([])
@@ -238,7 +238,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(one.node.commitIndex).toBe(3)
   })
 
-  test('does not delay heartbeats or commits during a slow disk write on the leader', () => {
+  test('does not delay heartbeats or commits during a slow disk write on the Raft leader', () => {
     const one = new One({ config: { heartbeatTicks: 1 } })
     one.lead(2)
     one.node.propose(Buffer.from('a'))
@@ -304,7 +304,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
     expect(leader.node.commitIndex).toBe(2)
   })
 
-  test('repairs 50 conflicting log entries in at most three round trips', () => {
+  test('Raft repairs 50 conflicting log entries in at most three round trips', () => {
     const leader = new One({ terms: [1, ...Array.from({ length: 50 }, () => 5)], hard: { term: 6 } })
     const follower = new One({ id: 2, terms: [1, ...Array.from({ length: 50 }, () => 4)], hard: { term: 6 } })
     let out = leader.lead(2)
@@ -372,7 +372,7 @@ describe('replication (Raft thesis 3.5, 3.6)', () => {
 describe('snapshots (Raft thesis 5)', () => {
   const meta = { index: 20, term: 3, conf: { ...EMPTY_CONF, voters: [1, 2, 3] }, bytes: 1, crc32c: 0 }
 
-  test('replaces an outdated log with a snapshot and acknowledges after installing it', () => {
+  test('a Raft follower acknowledges a snapshot only after it has replaced the outdated log', () => {
     const one = new One({ terms: [2, 2] })
     one.node.step({ type: 'snapshot', from: 2, to: 1, term: 4, meta })
     const ready = one.node.ready()
@@ -407,7 +407,7 @@ describe('snapshots (Raft thesis 5)', () => {
     ])
   })
 
-  test('sends a snapshot to a lagging member only if the snapshot lists that member', () => {
+  test('a Raft leader sends a snapshot to a lagging member only if the snapshot lists that member', () => {
     const one = new One({ conf: { voters: [1, 2], learners: [9] } })
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -515,7 +515,7 @@ describe('leadership transfer (Raft thesis 3.10)', () => {
     expect(texts(one.step({ type: 'timeoutNow', from: 2 }))).toContain('1->2 vote term=3 last=1/1 transfer')
   })
 
-  test('does not transfer leadership to a learner or a non-member', () => {
+  test('Raft does not transfer leadership to a learner or a non-member', () => {
     const one = new One({ conf: { voters: [1, 2], learners: [3] } })
     one.lead(2)
     for (const to of [3, 9]) one.node.transferTo(to)
@@ -596,7 +596,7 @@ describe('membership (Raft thesis 4)', () => {
     expect(one.node.conf).toMatchObject({ voters: [1, 2, 4], votersOutgoing: [] })
   })
 
-  test('a restarted Raft node ignores membership changes until they are applied', () => {
+  test('a restarted Raft node uses a logged membership change only after applying that entry', () => {
     const one = new One()
     one.lead(2)
     one.step({ type: 'appendReply', from: 2, index: 2 })
@@ -612,7 +612,7 @@ describe('membership (Raft thesis 4)', () => {
     expect(replayed.node.conf.learners).toEqual([4])
   })
 
-  test('broadcasts the commit index and steps down when the leader is removed', () => {
+  test('a Raft leader that is removed from the cluster sends its commit index and steps down', () => {
     const one = new One()
     one.lead(2)
     for (const from of [2, 3]) one.step({ type: 'appendReply', from, index: 2 })
@@ -624,7 +624,7 @@ describe('membership (Raft thesis 4)', () => {
     expect(one.tick(5 * TICKS)).toEqual([])
   })
 
-  test('a Raft candidate learns from a rejected vote request that the voter was removed', () => {
+  test('a Raft candidate learns that a member was removed when that member refuses its vote', () => {
     // Member 1 knows that its removal (entry 3) is committed, and has one more entry than the candidate.
     const removed = new One({
       conf: { voters: [2] },

@@ -90,7 +90,7 @@ test.for([
   },
 )
 
-test('replaces a lost leader after the network becomes slow', () => {
+test('Raft replaces a lost leader after the network becomes slow', () => {
   for (let seed = 1; seed <= 10; seed++) {
     const network = new Network(3, seed)
     network.run(100)
@@ -108,7 +108,7 @@ test.for([
   { members: 5, delay: [10, 15], least: 0.6 },
   { members: 3, delay: [0, 20], least: 0.6 },
 ] as const)(
-  'keeps a leader with $members members, delays of $delay.0 to $delay.1 ticks and a 6-tick timeout',
+  'Raft keeps its leader on a slow network ($members members, delay $delay.0 to $delay.1 ticks)',
   ({ members, delay, least }) => {
     for (let seed = 1; seed <= 10; seed++) {
       const network = new Network(members, seed)
@@ -148,7 +148,7 @@ test('doubles the Raft election timeout after replacing a leader that was only s
   ).toBe(electionTicks)
 })
 
-test('uses the normal election timeout again once the leader is stable', () => {
+test('Raft uses the normal election timeout again once the leader is stable', () => {
   const timeout = (one: One) => {
     let ticks = 0
     for (; one.node.role === 'follower'; ticks++) one.tick()

@@ -19,7 +19,7 @@ test.each([
   [[1, 2, 3, 4], { 1: 9, 2: 9, 3: 8, 4: 8 }, 8], // Half is not a majority.
   [[1, 2, 3, 4, 5], { 1: 5, 2: 4, 3: 3, 4: 2, 5: 1 }, 3],
 ])(
-  'computes the majority index of voters %j with acknowledgements %j as %d',
+  'Raft voters %j with acknowledged log positions %j give the commit index %d',
   (voters, acked: Record<number, number>, expected) => {
     expect(majorityIndex(voters, (id) => acked[id] ?? 0)).toBe(expected)
   },
@@ -46,7 +46,7 @@ describe('votes', () => {
   const vote = (c: ConfState, yes: NodeId[], no: NodeId[] = []) =>
     quorumVote(c, new Map([...yes.map((id) => [id, true] as const), ...no.map((id) => [id, false] as const)]))
 
-  test('requires a majority of both old and new voters to win an election', () => {
+  test('Raft requires a majority of both old and new voters to win an election', () => {
     expect(vote(conf([1, 2, 3]), [1])).toBe('pending')
     expect(vote(conf([1, 2, 3]), [1, 2])).toBe('won')
     expect(vote(conf([1, 2, 3]), [1], [2, 3])).toBe('lost')
@@ -58,7 +58,7 @@ describe('votes', () => {
     expect(vote(conf([1, 2, 3]), [7, 8, 9])).toBe('pending') // Non-members do not count.
   })
 
-  test('never lets two candidates win the same election', () => {
+  test('Raft never lets two candidates win the same election', () => {
     fc.assert(
       fc.property(
         ids,

@@ -130,7 +130,7 @@ test.each([0, 300, 600, 900, 1200, 1500])(
   },
 )
 
-test('keeps the heartbeat schedule when a timer fires slightly early', () => {
+test('a Raft leader keeps the heartbeat schedule when a timer fires slightly early', () => {
   const c = manualClock('leader')
   c.pass(299)
   c.fire()
@@ -139,7 +139,7 @@ test('keeps the heartbeat schedule when a timer fires slightly early', () => {
   expect(c.seen.sent).toEqual(['299 heartbeat', '600 heartbeat'])
 })
 
-test('a Raft node stays idle for as many clock ticks as quietTicks predicts', () => {
+test('a Raft node correctly predicts for how many clock ticks it will be idle', () => {
   const rng = new Rng(1)
   const voters = [1, 2, 3]
   const all = voters.map((id) => new One({ id, conf: { voters }, config, rng: () => rng.float() }))
@@ -157,7 +157,7 @@ test('a Raft node stays idle for as many clock ticks as quietTicks predicts', ()
   expect(quietAs).toEqual(new Set(['follower', 'preCandidate', 'candidate', 'leader']))
 })
 
-test('rounds an interval shorter than a tick up to one tick', () => {
+test('rounds a very short Raft timer interval up to one clock tick', () => {
   const { electionTicks, heartbeatTicks } = coreConfig(
     1,
     { ...defaultDriverOptions, tickMs: 50, electionMs: 60, heartbeatMs: 1 },

@@ -14,7 +14,7 @@ async function agree(ids: readonly number[], list: readonly string[]): Promise<v
   for (const id of ids) expect(members.get(id).machine.list).toEqual(list)
 }
 
-test('commits, reads and recovers from a crash with a single member', async () => {
+test('a single-node Raft cluster commits, reads and recovers from a crash', async () => {
   members = new Members()
   await members.found([1])
   const { driver } = members.get(1)
@@ -25,7 +25,7 @@ test('commits, reads and recovers from a crash with a single member', async () =
   expect(machine.list).toEqual(Array.from({ length: 20 }, (_, i) => `c${i}`))
 })
 
-test('lets a follower propose a command and read its own write', async () => {
+test('lets a Raft follower propose a command and read its own write', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -37,7 +37,7 @@ test('lets a follower propose a command and read its own write', async () => {
   await agree([1, 2, 3], ['x'])
 })
 
-test('every Raft member sees all acknowledged writes after calling barrier()', async () => {
+test('every Raft member sees all acknowledged writes after a read barrier', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   await members.leader()
@@ -49,7 +49,7 @@ test('every Raft member sees all acknowledged writes after calling barrier()', a
   }
 })
 
-test('applies each in-flight command exactly once when the leader crashes', async () => {
+test('Raft applies each in-flight command exactly once when the leader crashes', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -183,7 +183,7 @@ test('reports "timeout" if a Raft command may have run, and "no_leader" if it di
   await expect(leader.driver.barrier()).rejects.toMatchObject({ code: 'no_leader' })
 })
 
-test('serves no stale read from a partitioned former leader', async () => {
+test('Raft serves no stale read from a partitioned former leader', async () => {
   members = new Members({ timeoutMs: 8000 })
   await members.found([1, 2, 3])
   const old = await members.leader()
@@ -242,7 +242,7 @@ test('sends a snapshot to a Raft member that needs entries that were already com
   expect(members.get(lagging).machine.list).toEqual(leader.machine.list)
 })
 
-test('takes snapshots less often as the state grows', async () => {
+test('Raft takes snapshots less often as the state grows', async () => {
   members = new Members({ snapshotEntries: 5, trailingEntries: 0 })
   await members.found([1])
   const { driver } = members.get(1)
@@ -259,7 +259,7 @@ test('takes snapshots less often as the state grows', async () => {
   expect(between.at(-1)).toBeGreaterThan(1.5 * (between[0] as number))
 })
 
-test('rebuilds a deleted state machine from the local snapshot and log', async () => {
+test('Raft rebuilds a deleted state machine from the local snapshot and log', async () => {
   members = new Members({ snapshotEntries: 30, trailingEntries: 5 })
   await members.found([1])
   for (let i = 0; i < 100; i++) await members.get(1).driver.propose(cmd(`c${i}`))
@@ -271,7 +271,7 @@ test('rebuilds a deleted state machine from the local snapshot and log', async (
   expect(again.machine.list).toEqual(before)
 })
 
-test('retains all commands when every member crashes and restarts', async () => {
+test('Raft retains all commands when every member crashes and restarts', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   await members.leader()
@@ -307,7 +307,7 @@ test('applies several Raft membership changes at once with joint consensus', asy
   expect(conf.votersOutgoing).toEqual([])
 })
 
-test('rejects membership changes on a follower, and the removal of the last voter', async () => {
+test('Raft rejects a membership change that is sent to a follower or removes the last voter', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -322,7 +322,7 @@ test('rejects membership changes on a follower, and the removal of the last vote
   await leader.driver.propose(cmd('alone'))
 })
 
-test('keeps the cluster available after the leader removes itself', async () => {
+test('keeps a Raft cluster available after the leader removes itself', async () => {
   members = new Members()
   await members.found([1, 2])
   const leader = await members.leader()
@@ -333,7 +333,7 @@ test('keeps the cluster available after the leader removes itself', async () => 
   expect(other.driver.status().conf.voters).toEqual([other.id])
 })
 
-test('transfers leadership to the requested member', async () => {
+test('Raft transfers leadership to the requested member', async () => {
   members = new Members()
   await members.found([1, 2, 3])
   const leader = await members.leader()
@@ -370,7 +370,7 @@ test('rejects Raft commands with "busy" while too much data is uncommitted', asy
   await members.get(rest[0] as number).driver.propose(Buffer.alloc(4000))
 })
 
-test('stops the member and acknowledges nothing after a failed log write', async () => {
+test('a Raft node stops and acknowledges nothing after a failed log write', async () => {
   members = new Members()
   const store = new MemoryStore({ ...EMPTY_CONF, voters: [1] })
   const { driver, failures } = await members.start(1, store)
@@ -381,7 +381,7 @@ test('stops the member and acknowledges nothing after a failed log write', async
   await expect(driver.propose(cmd('c'))).rejects.toMatchObject({ code: 'stopped' })
 })
 
-test('stops the member when its state machine throws or cannot flush', async () => {
+test('a Raft node stops when its state machine throws or cannot write to disk', async () => {
   members = new Members()
   await members.found([1])
   const { driver, machine, failures } = members.get(1)
@@ -400,7 +400,7 @@ test('stops the member when its state machine throws or cannot flush', async () 
   expect(again.failures.map((e) => e.message)).toEqual(['unknown command'])
 })
 
-test('refuses to start when the log ends before the applied index', async () => {
+test('a Raft node refuses to start when its log lacks entries that it has already applied', async () => {
   members = new Members()
   await members.found([1])
   for (let i = 0; i < 5; i++) await members.get(1).driver.propose(cmd(`c${i}`))
@@ -410,7 +410,7 @@ test('refuses to start when the log ends before the applied index', async () => 
   await expect(members.start(1, empty, machine)).rejects.toMatchObject({ code: 'corrupt' })
 })
 
-test('reports a corrupt snapshot at startup before using its data', async () => {
+test('reports a corrupt Raft snapshot at startup before using its data', async () => {
   members = new Members()
   const conf = { ...EMPTY_CONF, voters: [1] }
   const store = new MemoryStore(conf)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Arrivals, Outbox } from './forwards.ts'
 import type { ProposeMessage } from '../core/types.ts'
 
-test('batches forwarded commands in order into numbered messages of bounded size', () => {
+test('a Raft follower forwards commands to the leader in ordered batches of limited size', () => {
   const outbox = new Outbox(10)
   const numbers = [3, 4, 3, 12, 1, 1].map((length) => outbox.add(new Uint8Array(length)))
   expect(numbers).toEqual([1, 1, 1, 2, 3, 3])
@@ -26,7 +26,7 @@ const message = (term: number, origin: number, number: number): ProposeMessage =
   commands: [],
 })
 
-test('deduplicates forwarded messages across reordering and sender restarts', () => {
+test('a Raft leader drops duplicate forwarded commands, even after reordering or a sender restart', () => {
   const arrivals = new Arrivals()
   const first = (origin: number, number: number) => arrivals.first(message(7, origin, number))
   expect([1, 3, 2, 3, 1, 2, 4].map((n) => first(10, n))).toEqual([

@@ -117,7 +117,7 @@ test('reports "timeout" if a Raft command gets no reply and its retry is rejecte
   expect(outcome.code).toBe('timeout')
 })
 
-test('fails a command immediately when the leader is busy', async () => {
+test('a Raft command fails immediately when the leader reports that it is overloaded', async () => {
   const outcome = propose()
   refuse({ certain: true, busy: true })
   await Promise.resolve()

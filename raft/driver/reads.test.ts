@@ -23,7 +23,7 @@ function reading(answerMs: number, changesAt?: number): Promise<number> {
   return answer
 }
 
-test('completes a read on a late response, even after several retries', async () => {
+test('a Raft read accepts a late reply from the leader, even after several retries', async () => {
   await expect(reading(500)).resolves.toBeDefined()
   await expect(reading(3 * retryMs)).resolves.toBeDefined()
   await expect(reading(3 * retryMs, 600)).resolves.toBeDefined()

@@ -55,7 +55,7 @@ function survivorLog(): MemoryStore {
 }
 
 describe('recovery after the loss of quorum', () => {
-  it('replays every logged command once during recovery, including uncommitted ones', async () => {
+  it('Raft disaster recovery replays every logged command once, including uncommitted ones', async () => {
     const stateMachine = listMachine()
     const end = await replayAll({ store: survivorLog(), stateMachine })
     expect(stateMachine.list).toEqual(['a', 'b', 'c'])

@@ -74,7 +74,7 @@ test("sends the latest Raft commit index before answering a follower's read requ
   expect(sent).toEqual([append(2, 5), reply])
 })
 
-test('sends heartbeats and entries immediately, but never to the local member', () => {
+test('a Raft leader sends heartbeats and entries without delay, and never to itself', () => {
   const { sender, sent, waits } = manualSender()
   const heartbeat: Message = { type: 'heartbeat', from: 1, to: 2, term: 2, commit: 5, read: 0 }
   sender.send([heartbeat, append(3, 5, 2), append(1, 5, 1)])
@@ -82,7 +82,7 @@ test('sends heartbeats and entries immediately, but never to the local member', 
   expect(waits()).toBe(false)
 })
 
-test('sends all delayed Raft commit messages when release() is called', () => {
+test('flushing the Raft send queue sends all delayed commit index updates', () => {
   const { sender, sent, waits } = manualSender()
   sender.send([append(2, 5)])
   sender.release()

@@ -12,7 +12,7 @@ const register = (index: number) => at(index, encodeCommand({ kind: 'register', 
 const command = (index: number, client: number, seq: number, low = 1, text = `c${seq}`) =>
   at(index, encodeCommand({ kind: 'command', client, seq, low, data: Buffer.from(text) }))
 
-test('returns the cached result of a duplicate command without running it again', () => {
+test('Raft returns the cached result of a duplicate command without running it again', () => {
   ran = []
   const s = new Sessions()
   expect(s.apply(register(5), run)).toEqual({ kind: 'registered', nonce: 'n5', client: 5 })
@@ -46,7 +46,7 @@ test('expires the least recently used Raft client session at the session limit',
   expect(s.takeDirty().filter((r) => r.value === undefined)).toEqual([{ key: '2', value: undefined }])
 })
 
-test('restores client sessions from flushed rows and from a snapshot', async () => {
+test("Raft restores its record of each client's completed commands from disk or a snapshot", async () => {
   ran = []
   const s = new Sessions()
   s.apply(register(1), run)

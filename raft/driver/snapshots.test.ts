@@ -61,7 +61,7 @@ async function caughtUp(leader: Member, lagging: number): Promise<void> {
 const frequentSnapshots = { snapshotEntries: 40, trailingEntries: 5 }
 
 describe('slow and interrupted snapshot transfers', () => {
-  test('retains the log during a snapshot transfer so that one transfer is enough', async () => {
+  test('Raft retains the log during a snapshot transfer so that one transfer is enough', async () => {
     members = new Members(frequentSnapshots)
     const { leader, lagging } = await withOneBehind()
     const gate = Promise.withResolvers<void>()
@@ -80,7 +80,7 @@ describe('slow and interrupted snapshot transfers', () => {
     await until(() => leader.store.firstIndex() > first.index + 400)
   })
 
-  test('resumes the same snapshot over a connection that breaks every 500 bytes', async () => {
+  test('Raft resumes the same snapshot over a connection that breaks every 500 bytes', async () => {
     members = new Members(frequentSnapshots)
     const { leader, lagging } = await withOneBehind()
     const sent = watchTransfers({ cutAfter: () => 500 })
@@ -92,7 +92,7 @@ describe('slow and interrupted snapshot transfers', () => {
     expect(sent.length).toBeGreaterThan(5)
   })
 
-  test('switches to the newest snapshot when transfers make no progress', async () => {
+  test('Raft switches to the newest snapshot when transfers make no progress', async () => {
     members = new Members(frequentSnapshots)
     const { leader, lagging } = await withOneBehind()
     let broken = true
@@ -103,7 +103,7 @@ describe('slow and interrupted snapshot transfers', () => {
     await caughtUp(leader, lagging)
   })
 
-  test('compacts the log when a slow snapshot receiver would make it grow too large', async () => {
+  test('a Raft leader compacts an oversized log even while a slow follower receives a snapshot', async () => {
     members = new Members({ ...frequentSnapshots, snapshotBytes: 4_000 })
     const { leader, lagging } = await withOneBehind()
     const gate = Promise.withResolvers<void>()
@@ -121,7 +121,7 @@ describe('slow and interrupted snapshot transfers', () => {
   })
 })
 
-test('limits the snapshot transfer rate, allowing for time spent reading', async () => {
+test('the rate limit for Raft snapshot transfers accounts for the time spent reading data', async () => {
   members = new Members()
   let now = 0
   const waits: number[] = []
@@ -149,7 +149,7 @@ test('limits the snapshot transfer rate, allowing for time spent reading', async
   expect(waits).toEqual([])
 })
 
-test('replaces a conflicting log with a single snapshot transfer', async () => {
+test("one snapshot transfer is enough to replace a Raft follower's conflicting log", async () => {
   members = new Members(frequentSnapshots)
   await members.found([1, 2, 3])
   const old = await members.leader()
@@ -176,7 +176,7 @@ test('replaces a conflicting log with a single snapshot transfer', async () => {
   expect(old.failures).toEqual([])
 })
 
-test("accepts a new leader's snapshot after the old leader dies during a transfer", async () => {
+test("a Raft node accepts a new leader's snapshot after the old leader dies during a transfer", async () => {
   members = new Members(frequentSnapshots)
   const { leader, lagging } = await withOneBehind()
   let sends = 0
@@ -198,7 +198,7 @@ test("accepts a new leader's snapshot after the old leader dies during a transfe
   expect(sends).toBe(2)
 })
 
-test('restarts the transfer of a snapshot that arrives corrupt', async () => {
+test('Raft restarts the transfer of a snapshot that arrives corrupt', async () => {
   members = new Members(frequentSnapshots)
   const { leader, lagging } = await withOneBehind()
   let damaged = 0
@@ -218,7 +218,7 @@ test('restarts the transfer of a snapshot that arrives corrupt', async () => {
   expect(members.get(lagging).failures).toEqual([])
 })
 
-test("stops the leader, not the receiver, when the leader's snapshot is unreadable", async () => {
+test('an unreadable Raft snapshot stops the leader that sends it, not the follower', async () => {
   members = new Members(frequentSnapshots)
   const { leader, lagging } = await withOneBehind()
   const { store } = leader
@@ -239,7 +239,7 @@ test("stops the leader, not the receiver, when the leader's snapshot is unreadab
   await caughtUp(members.get([1, 2, 3].find((id) => id !== leader.id && id !== lagging) ?? 0), lagging)
 })
 
-test('resumes a partial snapshot in the memory store only if its metadata matches', async () => {
+test('the in-memory Raft store resumes a snapshot transfer only for the same snapshot', async () => {
   members = new Members()
   const store = new MemoryStore(EMPTY_CONF)
   const text = Buffer.from('imported')

@@ -120,7 +120,7 @@ describe('persistence of the Raft store', () => {
     expect(all(await reopen())).toEqual([...expected, '3/5/20', '3/6/20'])
   })
 
-  test('persists a snapshot and the entries that remain after compaction', async () => {
+  test('the Raft store persists a snapshot and the entries that remain after compaction', async () => {
     const s = await create()
     for (let i = 2; i < 40; i += 4) await s.append(range(i, i + 3), { term: 1, vote: 7, commit: i }, true)
     await s.createSnapshot({ index: 30, term: 1, conf }, chunks('sta', 'te'))
@@ -135,7 +135,7 @@ describe('persistence of the Raft store', () => {
     expect(all(await reopen())).toEqual([...range(31, 39).map((e) => `1/${e.index}/20`), '5/40/20'])
   })
 
-  test('replaces the log with a received snapshot only when it is installed', async () => {
+  test('a received snapshot does not replace the Raft log until the snapshot is installed', async () => {
     const s = await create()
     await s.append(range(2, 9), { term: 1, vote: 7, commit: 5 }, true)
     const meta = metaOf(50, 4, 'imported')
@@ -157,7 +157,7 @@ describe('persistence of the Raft store', () => {
     expect(await collect(last.openSnapshot())).toBe('imported')
   })
 
-  test('rejects a snapshot that arrives corrupt and leaves no file', async () => {
+  test('the Raft store rejects a snapshot that arrives corrupt and leaves no file', async () => {
     const s = await create()
     const meta = metaOf(50, 4, 'imported')
     for (const wrong of ['imparted', 'import', 'imported again'])
@@ -170,7 +170,7 @@ describe('persistence of the Raft store', () => {
     await s.receiveSnapshot(meta, sender('imported').data)
   })
 
-  test('resumes an interrupted snapshot transfer after a restart', async () => {
+  test('the Raft store resumes an interrupted snapshot transfer after a restart', async () => {
     const meta = metaOf(50, 4, 'imported')
     const s = await create()
     const first = sender('imported', { breakAt: 4 })
@@ -186,7 +186,7 @@ describe('persistence of the Raft store', () => {
     expect(await readdir(path.join(dir, 'snapshots'))).toEqual(['50-4.snap'])
   })
 
-  test('deletes a partial snapshot when a different snapshot replaces it', async () => {
+  test('the Raft store deletes a partial snapshot when a different snapshot replaces it', async () => {
     const s = await create()
     const parts = () => readdir(path.join(dir, 'snapshots'))
     const half = (meta: SnapshotMeta) => s.receiveSnapshot(meta, sender('imported', { breakAt: 4 }).data)
@@ -208,7 +208,7 @@ describe('persistence of the Raft store', () => {
     expect(await parts()).toEqual(['60-1.snap'])
   })
 
-  test('restarts the transfer when a partial snapshot is corrupt on disk', async () => {
+  test('restarts a Raft snapshot transfer when the partly received file is corrupt', async () => {
     const meta = metaOf(50, 4, 'imported')
     const s = await create()
     await expect(s.receiveSnapshot(meta, sender('imported', { breakAt: 4 }).data)).rejects.toThrow('broke')
@@ -220,7 +220,7 @@ describe('persistence of the Raft store', () => {
     expect(last.offsets).toEqual([0])
   })
 
-  test('keeps an old snapshot readable until its last reference is released', async () => {
+  test('the Raft store keeps an old snapshot readable until its last reference is released', async () => {
     const s = await create()
     const files = () => readdir(path.join(dir, 'snapshots'))
     await s.append(range(2, 20), { term: 1, vote: 7, commit: 20 }, true)
@@ -241,7 +241,7 @@ describe('persistence of the Raft store', () => {
     expect(await collect(s.openSnapshot())).toBe('twelve')
   })
 
-  test('deletes a released snapshot only after its active reads finish', async () => {
+  test('deletes an obsolete Raft snapshot only after all reads of it finish', async () => {
     const s = await create()
     const files = () => readdir(path.join(dir, 'snapshots'))
     await s.append(range(2, 20), { term: 1, vote: 7, commit: 20 }, true)
@@ -266,7 +266,7 @@ describe('persistence of the Raft store', () => {
     await s.append(range(21, 21), undefined, true)
   })
 
-  test('retains many batches of log entries across several restarts', async () => {
+  test('the Raft store retains many batches of log entries across several restarts', async () => {
     let s = await create()
     let next = 2
     for (let round = 0; round < 4; round++) {
@@ -297,7 +297,7 @@ describe('validation of the Raft store', () => {
     await expect(DiskStore.open(levelDisk(dir), me)).rejects.toMatchObject({ code: 'locked' })
   })
 
-  test('detects a missing batch at the start, middle or end of the log', async () => {
+  test('detects missing entries at the start, middle or end of the stored Raft log', async () => {
     const s = await create()
     for (let i = 2; i < 14; i += 3) await s.append(range(i, i + 2), undefined, true)
     for (const first of [2, 8, 11]) {
@@ -330,7 +330,7 @@ describe('validation of the Raft store', () => {
     await expect(reopen()).rejects.toMatchObject(refused)
   })
 
-  test('detects a corrupt or missing snapshot file', async () => {
+  test('the Raft store detects a corrupt or missing snapshot file', async () => {
     const s = await create()
     await s.append(range(2, 5), { term: 1, vote: 7, commit: 5 }, true)
     await s.createSnapshot({ index: 5, term: 1, conf }, chunks('state'))
@@ -403,7 +403,7 @@ describe('storage errors', () => {
         await s.installSnapshot(meta, undefined)
       },
     ],
-  ])('rejects all further operations after an I/O error in %s', async (_, fault, work) => {
+  ])('the Raft store rejects all further operations after an I/O error in %s', async (_, fault, work) => {
     const { s, fail } = await failing()
     fail(fault)
     await expect(work(s)).rejects.toMatchObject({
@@ -421,7 +421,7 @@ describe('storage errors', () => {
     expect([again.lastIndex(), again.initial().index]).toEqual([5, 3])
   })
 
-  test('rejects further writes after the state machine fails during a snapshot', async () => {
+  test('the Raft store rejects further writes after the state machine fails during a snapshot', async () => {
     const { s } = await failing()
     const broken = async function* (): AsyncIterable<Uint8Array> {
       yield Buffer.from('x')

@@ -78,7 +78,7 @@ function* every(step: number, from: number, to: number): Generator<number> {
 }
 
 describe('the write-ahead log', () => {
-  test('detects a flipped bit anywhere in the write-ahead log, including the last record', async () => {
+  test("detects a flipped bit anywhere in LevelDB's write-ahead log, including the last record", async () => {
     await makeLog(120)
     const file = await theFile(/\.log$/)
     const bits = (await readFile(file)).length * 8
@@ -91,7 +91,7 @@ describe('the write-ahead log', () => {
     expect(await lastFound()).toBe(120)
   })
 
-  test('treats a truncated last log record as a torn write and drops it', async () => {
+  test("drops a truncated last record in LevelDB's write-ahead log as an interrupted write", async () => {
     await makeLog(9)
     const file = await theFile(/\.log$/)
     const good = await readFile(file)
@@ -102,7 +102,7 @@ describe('the write-ahead log', () => {
     }
   })
 
-  test('treats trailing zeros in the write-ahead log as a torn write', async () => {
+  test("treats trailing zeros in LevelDB's write-ahead log as an interrupted write", async () => {
     await makeLog(9)
     const file = await theFile(/\.log$/)
     const good = await readFile(file)
@@ -118,7 +118,7 @@ describe('the write-ahead log', () => {
     }
   })
 
-  test('treats damage in the middle of the write-ahead log as corruption', async () => {
+  test("treats damage in the middle of LevelDB's write-ahead log as corruption", async () => {
     await makeLog(30)
     const file = await theFile(/\.log$/)
     const good = await readFile(file)
@@ -128,7 +128,7 @@ describe('the write-ahead log', () => {
     await expectRefused('a hole')
   })
 
-  test('detects a missing write-ahead log', async () => {
+  test('detects a missing LevelDB write-ahead log', async () => {
     await makeLog(9)
     await reopen()
     await rm(await theFile(/\.log$/))
@@ -190,7 +190,7 @@ test('ignores temporary files left by a LevelDB crash', async () => {
   expect(await lastFound()).toBe(9)
 })
 
-test('distinguishes a one-bit error from a two-bit error by the checksum', () => {
+test('the LevelDB integrity check uses the checksum to tell one flipped bit from two', () => {
   const good = Buffer.from('the quick brown fox jumps over the lazy dog')
   const sum = crc32c(good)
   for (let bit = 0; bit < good.length * 8; bit++) {

@@ -39,7 +39,7 @@ async function sockets(): Promise<[Socket, Socket]> {
 const framed = (s: string) => frame(s.length, (w) => w.raw(Buffer.from(s)))
 
 describe('frames', () => {
-  test('reassembles frames from chunks of any size', () => {
+  test('reassembles Raft messages from network chunks of any size', () => {
     const words = ['', 'a', 'bc'.repeat(500), 'd']
     const wire = Buffer.concat(words.map(framed))
     for (const size of [1, 2, 7, 8, 9, 500, wire.length]) {
@@ -51,7 +51,7 @@ describe('frames', () => {
     }
   })
 
-  test('rejects a corrupt or oversized frame', () => {
+  test('rejects a corrupt or oversized Raft network frame', () => {
     const wire = framed('hello')
     wire[10] = 0
     expect(() => [...new FrameParser().push(wire)]).toThrow(/damaged/)
@@ -60,7 +60,7 @@ describe('frames', () => {
 })
 
 describe('peer streams', () => {
-  test('delivers messages over a peer stream in order', async () => {
+  test('a connection between Raft nodes delivers messages in order', async () => {
     const [a, b] = await sockets()
     const from = new PeerStream(a)
     const to = new PeerStream(b)
@@ -71,7 +71,7 @@ describe('peer streams', () => {
     expect(got).toEqual(Array.from({ length: 100 }, (_, i) => beat(i)))
   })
 
-  test('closes a peer stream on invalid data and refuses further sends', async () => {
+  test('a connection between Raft nodes closes for good after receiving invalid data', async () => {
     const [a, b] = await sockets()
     const to = new PeerStream(b)
     let messages = 0
@@ -84,7 +84,7 @@ describe('peer streams', () => {
     expect(to.send([beat(1)])).toBe(false)
   })
 
-  test('limits the bytes queued for a peer that does not read', () => {
+  test('limits the bytes queued for a Raft peer that has stopped reading', () => {
     const [a] = duplexPair()
     const from = new PeerStream(a, { maxQueued: 10_000 })
     let sent = 0
@@ -102,7 +102,7 @@ describe('snapshot streams', () => {
     }
   }
 
-  test('confirms to the sender that a snapshot was stored', async () => {
+  test('confirms to the sender that a Raft snapshot was stored', async () => {
     const [a, b] = await sockets()
     let stored = 0
     const receiving = receiveSnapshot(b, async (m, data) => {
@@ -114,7 +114,7 @@ describe('snapshot streams', () => {
     expect(stored).toBe(big.length)
   })
 
-  test('sends a snapshot from the requested offset, and rejects an offset beyond its end', async () => {
+  test('sends a Raft snapshot from the requested offset, and rejects an offset beyond its end', async () => {
     const whole = { ...snapshot, meta: { ...snapshot.meta, bytes: big.length } }
     for (const from of [1, 1_000_000, big.length]) {
       const [a, b] = await sockets()
@@ -136,7 +136,7 @@ describe('snapshot streams', () => {
     await expect(writeSnapshot(a, whole, () => image())).rejects.toMatchObject({ code: 'codec' })
   })
 
-  test('returns the reason and sends no data when the receiver refuses a snapshot', async () => {
+  test('the sender of a refused Raft snapshot learns the reason and sends no data', async () => {
     const [a, b] = await sockets()
     let reads = 0
     const receiving = receiveSnapshot(b, () => Promise.reject(new Error('another one is being received')))
@@ -148,7 +148,7 @@ describe('snapshot streams', () => {
     expect(reads).toBe(0)
   })
 
-  test('closes a snapshot stream on an oversized frame', async () => {
+  test('aborts a Raft snapshot transfer when a network frame is too large', async () => {
     const [a, b] = await sockets()
     a.on('error', () => {})
     const receiving = receiveSnapshot(b, () => Promise.resolve())
@@ -157,7 +157,7 @@ describe('snapshot streams', () => {
     expect(b.destroyed || b.writableEnded).toBe(true)
   })
 
-  test('fails both sides when the receiver aborts during a snapshot transfer', async () => {
+  test('a Raft snapshot transfer fails on both nodes when the receiver aborts', async () => {
     const [a, b] = await sockets()
     b.on('error', () => {})
     const receiving = receiveSnapshot(b, async (_m, data) => {
@@ -170,7 +170,7 @@ describe('snapshot streams', () => {
     expect(b.destroyed).toBe(true)
   })
 
-  test('closes a snapshot stream when the handler returns without reading it', async () => {
+  test('closes a Raft snapshot connection when the receiver finishes without reading the data', async () => {
     const [a, b] = await sockets()
     const receiving = receiveSnapshot(b, async () => {})
     await expect(writeSnapshot(a, snapshot, () => image())).rejects.toThrow()
@@ -178,7 +178,7 @@ describe('snapshot streams', () => {
     expect(b.destroyed).toBe(true)
   })
 
-  test('does not treat a sender failure as the end of a snapshot', async () => {
+  test('does not treat a Raft snapshot as complete when its sender fails midway', async () => {
     const [a, b] = await sockets()
     let ended = false
     const receiving = receiveSnapshot(b, async (_m, data) => {

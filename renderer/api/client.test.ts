@@ -27,7 +27,7 @@ function apiOver(...answers: (() => Response)[]) {
 const body = { name: 'a', command: 'true' }
 
 describe("the console's API client", () => {
-  test('retries a read while there is no leader', async () => {
+  test('the console retries a read request while the cluster has no leader', async () => {
     const { api, requests } = apiOver(
       () => problem('no_leader'),
       () => problem('busy'),
@@ -37,7 +37,7 @@ describe("the console's API client", () => {
     expect(requests).toHaveLength(3)
   })
 
-  test('reuses the idempotency key when it retries a POST', async () => {
+  test('the console reuses the idempotency key when it retries a POST', async () => {
     const { api, requests } = apiOver(
       () => problem('outcome_unknown'),
       () => problem('no_leader'),
@@ -48,26 +48,26 @@ describe("the console's API client", () => {
     expect(requests[0]?.key).toMatch(/^[0-9a-f]{32}$/)
   })
 
-  test('uses a new idempotency key for each submission', async () => {
+  test('the console uses a new idempotency key for each submitted request', async () => {
     const { api, requests } = apiOver(page)
     await api.call('experiments.create', { body })
     await api.call('experiments.create', { body })
     expect(requests[0]?.key).not.toBe(requests[1]?.key)
   })
 
-  test('does not retry a login', async () => {
+  test('the console does not retry a failed login request', async () => {
     const { api, requests } = apiOver(() => problem('no_leader'))
     await expect(api.call('login.create', { body: { user: 'a', password: 'b' } })).rejects.toThrow()
     expect(requests).toHaveLength(1)
   })
 
-  test("reads the agent's local data, marked as stale, when the cluster has no leader", async () => {
+  test("the console shows one agent's data, marked as stale, when the cluster has no leader", async () => {
     const { api, requests } = apiOver(() => problem('no_leader'), page)
     await expect(api.read('nodes.list', { query: { page_size: 5 } })).resolves.toMatchObject({ old: true })
     expect(requests[1]?.path).toContain('page_size=5&consistency=local')
   })
 
-  test('reads locally during a known leader outage, unless strong consistency is requested', async () => {
+  test('without a leader, the console accepts stale data unless a read needs strong consistency', async () => {
     const { api, requests, loseLeader } = apiOver(page)
     loseLeader()
     await expect(api.read('nodes.list', {})).resolves.toMatchObject({ old: true })
@@ -77,7 +77,7 @@ describe("the console's API client", () => {
     expect(requests.map(({ path }) => path.includes('consistency=local'))).toEqual([true, false])
   })
 
-  test('does not retry a read after a not_found error', async () => {
+  test('the console does not retry a read after a not_found error', async () => {
     const { api, requests } = apiOver(() => problem('not_found'))
     await expect(api.read('nodes.get', { params: { node: 'x' } })).rejects.toMatchObject({
       code: 'not_found',
@@ -85,7 +85,7 @@ describe("the console's API client", () => {
     expect(requests).toHaveLength(1)
   })
 
-  test('logs out on an unauthenticated response, but not on a wrong password', async () => {
+  test('the console logs out when its login is rejected, but not after a mistyped password', async () => {
     const out = apiOver(() => problem('unauthenticated'))
     await expect(out.api.call('me.get', {})).rejects.toThrow()
     expect(out.logouts()).toBe(1)
@@ -94,7 +94,7 @@ describe("the console's API client", () => {
     expect(wrong.logouts()).toBe(0)
   })
 
-  test('converts an unexpected exception to an internal error', () => {
+  test('the console converts an unexpected exception to an internal error', () => {
     expect(problemFrom(new TypeError('x is not a function'))).toMatchObject({
       code: 'internal',
       message: 'x is not a function',

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { href, match, mlflowHref, paths, searchOf } from './routes.ts'
 
 describe('console routes', () => {
-  test('routes every static path to its page', () => {
+  test('every console URL without parameters opens its page', () => {
     for (const [page, path] of Object.entries(paths))
       if (!path.includes('{')) expect(match(path)).toEqual({ page, params: {} })
   })
@@ -12,23 +12,23 @@ describe('console routes', () => {
     expect(match('/experiments/exp-1')).toEqual({ page: 'experiment', params: { id: 'exp-1' } })
   })
 
-  test('preserves special characters in route parameters', () => {
+  test('preserves special characters in console URL parameters', () => {
     for (const name of ['gpu-01', 'a b', 'ä/ö', '100%', '?x=#'])
       expect(match(href('node', { name }))).toEqual({ page: 'node', params: { name } })
   })
 
-  test('ignores a trailing slash and matches no unknown or malformed path', () => {
+  test('the console router ignores a trailing slash and rejects unknown or malformed paths', () => {
     expect(match('/nodes/')?.page).toBe('nodes')
     for (const path of ['/nodes/a/b', '/node', '/experiments/%zz']) expect(match(path)).toBeUndefined()
   })
 
-  test("MLflow's links lead to the run or the project", () => {
+  test('MLflow-style URLs open the matching run or project in the console', () => {
     expect(mlflowHref('#/experiments/3/runs/ab12/artifacts')).toBe('/runs/ab12')
     expect(mlflowHref('#/experiments/0')).toBe('/projects?number=0')
     expect(mlflowHref('#page')).toBeUndefined()
   })
 
-  test('omits empty filters from the URL', () => {
+  test('the console omits empty list filters from the page URL', () => {
     expect(searchOf({ q: '', state: undefined })).toBe('')
     expect(href('experiments', undefined, { state: 'Failed', q: 'a b' })).toBe(
       '/experiments?state=Failed&q=a+b',

@@ -18,9 +18,9 @@ test.each([
   [{ comand: 1 }, '未知字段；是否想写“command”？'],
   [{ placement: 'x' }, '应为以下之一：pack, spread'],
   [{ resources: { 'gpu.memory': 8 } }, '缺少单位，例如 8Gi 或 8Mi（单独的 8 表示字节）'],
-])('translates spec error %#', (fields, chinese) => expect(errorsOf(fields)).toEqual([chinese]))
+])('translates a spec validation error to Chinese (case %#)', (fields, chinese) => expect(errorsOf(fields)).toEqual([chinese]))
 
-test('translates the common errors of a spec', () => {
+test('translates common spec validation errors to Chinese', () => {
   const faults = errorsOf({
     name: 'a b',
     comand: 1,
@@ -33,7 +33,7 @@ test('translates the common errors of a spec', () => {
   expect(yamlFault('BAD_INDENT', 'All mapping items must start at the same column')).toBe('缩进不正确')
 })
 
-test('translates the field errors from an agent, and leaves unknown ones in English', () => {
+test('the console translates known API validation errors and leaves unknown ones in English', () => {
   const errors = [
     fieldError('/team', invalid('notFound', { kind: 'team', name: 'visoin' })),
     { pointer: '/name', message: 'from a newer agent', key: 'newer' },

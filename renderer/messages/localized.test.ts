@@ -43,11 +43,11 @@ test.each([
     message('start.pulling', { image: 'torch:2', bytes: 2 ** 30, total: 6 * 2 ** 30 }),
     '正在拉取镜像 torch:2（1 GiB / 6 GiB）。',
   ],
-])('renders $key in Chinese', (text, chinese) =>
+])('shows the message $key in Chinese', (text, chinese) =>
   expect(localized({ message: 'English', text })).toBe(chinese),
 )
 
-test('falls back to English for a missing or unknown message key, or invalid arguments', () => {
+test('the console falls back to English when it cannot translate a message', () => {
   for (const text of [undefined, { key: 'from.a_newer_agent' }, { key: 'image.imported' }])
     expect(localized({ message: 'English', text })).toBe('English')
 })

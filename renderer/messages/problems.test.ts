@@ -11,7 +11,7 @@ vi.mock(import('./language.ts'), async (original) => ({
     ) as never,
 }))
 
-test('an outage is explained without Raft terms', () => {
+test('the console explains a cluster outage without Raft jargon', () => {
   const { message, hint } = translated(
     new ProblemError('no_leader', 'A majority of the voters did not respond.'),
   )
@@ -26,7 +26,7 @@ test('has a Chinese message and hint for every error code', () => {
   expect(english).toEqual([])
 })
 
-test("prefixes an agent's error detail with the translated title only once", () => {
+test('translating an API error twice does not repeat its translated prefix', () => {
   const problem = translated(new ProblemError('conflict', 'gpu-01 runs 2 tasks', { hint: 'Drain it first.' }))
   expect(problem).toMatchObject({
     code: 'conflict',

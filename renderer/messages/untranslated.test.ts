@@ -14,13 +14,13 @@ const files = globSync('**/*.{ts,svelte}', { cwd: renderer }).filter(
 )
 
 describe('hard-coded text', () => {
-  test.each(files)('finds no hard-coded text in %s', (file) => {
+  test.each(files)('finds no untranslated UI text in %s', (file) => {
     expect(untranslated(readFileSync(path.join(renderer, file), 'utf8'), file.endsWith('.svelte'))).toEqual(
       [],
     )
   })
 
-  test('detects hard-coded text in markup, attributes, expressions and code', () => {
+  test('the translation check finds hard-coded UI text in markup, attributes, expressions and code', () => {
     expect(
       untranslated('<p class="a b">Stop it</p><Button label="Stop" />{on ? "yes" : "no"}', true),
     ).toEqual(['Stop it', 'Stop', 'yes', 'no'])

@@ -24,24 +24,24 @@ const event = (id: string): WatchEvent => ({
 })
 
 describe('watch events', () => {
-  test('applies a newer watch event and ignores an older one', () => {
+  test('the console ignores a live update that is older than the data it already has', () => {
     const newer = applied(before, [change('MODIFIED', { state: 'Succeeded', resource_version: 7 })])
     expect(newer.experiments.get('exp-1')?.state).toBe('Succeeded')
     const again = applied(newer, [change('MODIFIED', { state: 'Running', resource_version: 6 })])
     expect(again.experiments.get('exp-1')?.state).toBe('Succeeded')
   })
 
-  test('removes a deleted experiment without modifying the previous snapshot', () => {
+  test('the console removes a deleted experiment without mutating its previous state object', () => {
     expect(applied(before, [change('DELETED', { resource_version: 9 })]).experiments.size).toBe(0)
     expect(before.experiments.size).toBe(1)
   })
 
-  test('lists events newest first without duplicates', () => {
+  test('lists cluster events newest first without duplicates', () => {
     const { events } = applied(before, [event('1'), event('2'), event('1')])
     expect(events.map(({ id }) => id)).toEqual(['2', '1'])
   })
 
-  test("preserves live usage when a node's stored fields change", () => {
+  test("the console keeps a node's live resource usage when other details of the node change", () => {
     const updated = applied(before, [
       {
         kind: 'usage',

@@ -52,21 +52,21 @@ async function run(streams: (ServerEvent<WatchEvent> | Error)[][], lists: (numbe
 }
 
 describe('the watch stream', () => {
-  test('resumes a watch at the last seen version without listing again', async () => {
+  test('the console resumes live updates after a disconnect without reloading all data', async () => {
     const seen = await run([[modified('11'), modified('12')], [modified('13'), bookmark(20)], []])
     expect(seen.opened).toEqual([10, 12, 20])
     expect(seen.listed).toBe(1)
     expect(seen.changes).toBe(4)
   })
 
-  test('reloads all objects when a watch stream is too old to resume', async () => {
+  test('the console reloads all data when it has missed too many live updates to resume', async () => {
     const seen = await run([[modified('11'), new ProblemError('watch_expired')], []], [10, 500])
     expect(seen.opened).toEqual([10, 500])
     expect(seen.listed).toBe(2)
     expect(seen.connection).toEqual(['live'])
   })
 
-  test('reports a lost watch connection and reconnects with exponential backoff', async () => {
+  test('the console reports lost live updates and reconnects with exponential backoff', async () => {
     const down = () => [new ProblemError('no_leader')]
     const seen = await run([[modified('11')], down(), down(), down(), [modified('12')], []])
     expect(seen.connection).toEqual(['live', 'lost', 'live'])
@@ -74,12 +74,12 @@ describe('the watch stream', () => {
     expect(seen.waits.slice(0, 5)).toEqual([400, 800, 1600, 3200, 400])
   })
 
-  test('stops watching when the login expires', async () => {
+  test('the console stops live updates when the login expires', async () => {
     const seen = await run([[new ProblemError('unauthenticated')], [modified('11')]])
     expect(seen.opened).toEqual([10])
   })
 
-  test('retries the initial list until it succeeds', async () => {
+  test('the console retries its first load of the cluster state until it succeeds', async () => {
     const seen = await run([[]], [new ProblemError('no_leader'), new ProblemError('no_leader'), 30])
     expect(seen.opened).toEqual([30])
     expect(seen.connection).toEqual(['lost', 'live'])

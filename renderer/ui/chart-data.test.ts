@@ -7,7 +7,7 @@ const wave: Curve['points'] = Array.from({ length: 10_000 }, (_, x) => [
 ])
 
 describe('downsampling', () => {
-  test('preserves the first point, the last point and peaks when it downsamples', () => {
+  test('downsampling a chart curve preserves its first point, last point and peaks', () => {
     const thinned = thin(wave, 500)
     expect(thinned.length).toBeLessThanOrEqual(500)
     expect(thinned.length).toBeGreaterThan(250)
@@ -17,17 +17,17 @@ describe('downsampling', () => {
     expect(thinned.map(([x]) => x)).toEqual(thinned.map(([x]) => x).toSorted((a, b) => a - b))
   })
 
-  test('does not downsample a short curve', () => {
+  test('does not downsample a chart curve with few points', () => {
     expect(thin(wave.slice(0, 20), 20)).toEqual(wave.slice(0, 20))
   })
 
-  test('downsamples a curve with null values', () => {
+  test('downsamples a chart curve with null values', () => {
     const holes: Curve['points'] = wave.map(([x], at) => [x, at % 3 ? null : at])
     expect(thin(holes, 100).length).toBeLessThanOrEqual(100)
   })
 })
 
-test('aligns curves on one axis, with gaps for NaN but not for missing steps', () => {
+test('a chart with several curves shows gaps for NaN values, but not for missing steps', () => {
   const curves: Curve[] = [
     {
       label: 'a',

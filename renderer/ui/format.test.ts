@@ -6,7 +6,7 @@ const start = '2026-01-31T12:00:00.000Z'
 const at = (seconds: number) => Date.parse(start) + seconds * 1000
 
 describe('number and time formatting', () => {
-  test('shows an unknown value as a dash, not as zero', () => {
+  test('the console shows an unknown value as a dash, not as zero', () => {
     for (const text of [bytes(null), percent(undefined), cores(null), figure(null), duration(null, null, 0)])
       expect(text).toBe(unknown)
     expect([bytes(0), percent(0), figure(0)]).toEqual(['0 B', '0%', '0'])
@@ -18,13 +18,13 @@ describe('number and time formatting', () => {
     expect(localTime('2027-06-15T12:00:00Z', at(0))).toContain('2027')
   })
 
-  test('measures a duration up to its end or now, and never shows a negative one', () => {
+  test('elapsed time runs until the end time, or until now if there is none, and is never negative', () => {
     expect(duration(start, null, at(75))).toBe('1m 15s')
     expect(duration(start, new Date(at(3900)).toISOString(), at(99_999))).toBe('1h 5m')
     expect(duration(start, null, at(-3))).toBe('0s')
   })
 
-  test('formats an age in its largest unit', () => {
+  test('shows how long ago something happened in the largest fitting time unit', () => {
     expect([2, 42, 130, 7300, 200_000].map((seconds) => ago(start, at(seconds)))).toEqual([
       'just now',
       '42s ago',
@@ -57,12 +57,12 @@ describe('sorting a table', () => {
     number | null
   >[]
 
-  test('sorts unknown values last in both directions', () => {
+  test('a table puts unknown values last in both ascending and descending order', () => {
     expect(sorted([2, null, 1], columns, { key: 'n', descending: false })).toEqual([1, 2, null])
     expect(sorted([2, null, 1], columns, { key: 'n', descending: true })).toEqual([2, 1, null])
   })
 
-  test('cycles a column through ascending, descending and unsorted', () => {
+  test('cycles a table column through ascending, descending and unsorted', () => {
     const up = nextSort(undefined, 'n')
     const down = nextSort(up, 'n')
     expect([up, down, nextSort(down, 'n')]).toEqual([

@@ -28,7 +28,7 @@ describe('the log buffer', () => {
     expect(buffer.lines.map(({ begins }) => begins).filter(Boolean)).toEqual([2])
   })
 
-  test('retains the newest log lines up to its capacity and counts the dropped ones', () => {
+  test('a full log viewer drops its oldest lines and counts them', () => {
     const buffer = new LogBuffer(100)
     for (let at = 0; at < 1000; at += 10) buffer.push(lines(at, at + 10))
     expect(buffer.lines).toHaveLength(100)
@@ -69,7 +69,7 @@ describe('terminal colours', () => {
     expect(plainText('\u001b]0;title\u0007text')).toBe('text')
   })
 
-  test('a progress bar shows its last state', () => {
+  test('the log viewer shows only the latest state of a progress bar', () => {
     expect(plainText('10%\r50%\r100%')).toBe('100%')
     expect(plainText('100%\r')).toBe('100%')
   })
@@ -83,7 +83,7 @@ describe('terminal colours', () => {
     expect(third?.color).toBe('rgb(1, 2, 3)')
   })
 
-  test('highlights search matches inside coloured text', () => {
+  test('the log viewer highlights search matches inside coloured text', () => {
     const cut = marked(pieces('\u001b[31mloss LOSS\u001b[0m end'), 'loss')
     expect(cut.map(({ text, hit }) => [text, hit ?? false])).toEqual([
       ['loss', true],

@@ -8,7 +8,7 @@ const shown = (message: string, hint: string) =>
     '',
   )
 
-test('renders commands in an error hint as code', () => {
+test('the console renders commands in an error hint as code', () => {
   expect(shown('no room', '`submarine node get NAME` says what it has.')).toMatch(
     /<code[^>]*>submarine node get NAME<\/code> says what it has\./,
   )

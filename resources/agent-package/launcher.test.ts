@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 
-it('stores compiled code in the home directory, even if XDG_CACHE_HOME is shared', async () => {
+it('the CLI keeps its compile cache in the home directory, even if XDG_CACHE_HOME is shared', async () => {
   const home = await mkdtemp(path.join(tmpdir(), 'launcher-'))
   onTestFinished(() => rm(home, { recursive: true }))
   const launcher = path.join(home, 'submarine')

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, it } from 'vitest'
 import { installersIn } from './release.ts'
 
-it("includes only installers of the release's version and reports the others", async () => {
+it('a release includes only desktop installers of its own version and reports skipped ones', async () => {
   const dir = await mkdtemp(path.join(os.tmpdir(), 'submarine-release-'))
   const names = [
     '0.2.0_amd64.deb',

@@ -50,7 +50,7 @@ beforeEach(async () => {
 afterEach(() => rm(dir, { recursive: true, force: true }))
 
 describe('start-agent', () => {
-  it('starts the packaged agent and passes it the versions directory', async () => {
+  it('the start-agent script tells the agent which directory holds upgraded versions', async () => {
     await putVersion(
       path.join(dir, 'lib/submarine'),
       '1.9.0',
@@ -60,7 +60,7 @@ describe('start-agent', () => {
     expect(out).toBe(`1.9.0 agent start --data ${data} --name a --no-docker\n${data}/versions 1.9.0`)
   })
 
-  it('starts the upgraded agent version unless the packaged version is newer', async () => {
+  it('the start-agent script runs the newer of the upgraded agent and the originally installed one', async () => {
     await putVersion(inVersions('1.10.0'), '1.10.0', 'exit 0')
     await symlink('1.10.0', inVersions('current'))
     expect((await start()).out).toMatch(/^1\.10\.0 /)
@@ -82,7 +82,7 @@ describe('start-agent', () => {
     expect([await textOf('trial'), await textOf('starts')]).toEqual([undefined, undefined])
   })
 
-  it('start-agent forwards SIGTERM to a newly upgraded agent, and exits with 1 if it fails', async () => {
+  it('the start-agent script forwards SIGTERM to an upgraded agent, and exits with 1 if it fails', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'exit 2')
     await onTrial('2.0.0')
     expect((await start()).code).toBe(1)
@@ -110,7 +110,7 @@ describe('start-agent', () => {
     expect((await start()).out).toMatch(/^1\.9\.0 /)
   })
 
-  it('does not roll back an agent version that has caught up with the cluster', async () => {
+  it('does not roll back an upgrade once the new agent has synced with the cluster', async () => {
     await putVersion(inVersions('2.0.0'), '2.0.0', 'rm $versions/trial $versions/starts; sleep 2')
     await onTrial('2.0.0')
     expect((await start({ SUBMARINE_TRIAL_SECONDS: '1' })).code).toBe(0)

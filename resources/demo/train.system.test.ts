@@ -111,7 +111,7 @@ describe.each([
       expect(await written('model.json')).toMatchObject({ species: ['Adelie', 'Chinstrap', 'Gentoo'] })
     })
 
-    test("reports each epoch's metrics exactly once, retrying after a 503", async () => {
+    test("the demo training script reports each epoch's metrics exactly once, even after a 503", async () => {
       const server = http.createServer()
       const { received, port } = await startServer(server, { refusals: 1 })
       const lines = await train({
@@ -136,7 +136,7 @@ describe.each([
       expect(lines.filter((line) => line.includes('Cannot report metrics'))).toHaveLength(1)
     })
 
-    test("trusts the cluster's own certificate authority", async () => {
+    test("the demo training script trusts the cluster's certificate authority", async () => {
       const server = https.createServer(certificate)
       const { received, port } = await startServer(server)
       const ca = path.join(dir, 'ca.pem')
@@ -150,7 +150,7 @@ describe.each([
       server.close()
     })
 
-    test('continues training and warns once when the metrics API is unreachable', async () => {
+    test('the demo training script warns once and continues when the metrics API is unreachable', async () => {
       // Port 9 is the discard port, which is usually closed.
       const api = { SUBMARINE_API: 'http://127.0.0.1:9', SUBMARINE_EXPERIMENT_ID: 'e-1' }
       const lines = await train({ ...api, SUBMARINE_CA: '/no/such/file' })
@@ -160,7 +160,7 @@ describe.each([
   })
 })
 
-test('prints the same training results in Python and Node', needs.python, async () => {
+test('the Python and Node.js demo training scripts print the same results', needs.python, async () => {
   const results = await Promise.all(
     [
       ['python3', 'train.py'],

@@ -150,7 +150,7 @@ describe('host installation', () => {
     await expect(readFile(file())).rejects.toThrow('ENOENT')
   })
 
-  it("asks once for the sudo password, and for each host's key separately", async () => {
+  it('host setup asks for the sudo password once, but confirms each SSH host key separately', async () => {
     double.wants = ({ hostKey, sudoPassword }) =>
       hostKey === undefined
         ? new HostError('host_key_unknown', verbatim('new'), {
@@ -173,7 +173,7 @@ describe('host installation', () => {
     expect(JSON.stringify(hosts.list.view)).not.toContain('secret')
   })
 
-  it('skips a host with a failed check until it is repaired', async () => {
+  it('host setup skips a host that fails a preflight check until the host is fixed', async () => {
     double.broken.add('lab@b')
     const hosts = open()
     hosts.add({ target: 'lab@a' })
@@ -201,7 +201,7 @@ describe('host installation', () => {
     await settle(open(), 'installing')
   })
 
-  it('joins the cluster that was selected when the installation started', async () => {
+  it('a new host joins the intended cluster even if the user switches clusters during setup', async () => {
     const sent = Promise.withResolvers<void>()
     double.sending = sent.promise
     shown = { id: 'a', name: 'lab-a' }
@@ -221,7 +221,7 @@ describe('host installation', () => {
     expect(after.list.host('lab@a')?.cluster?.name).toBe('lab-a')
   })
 
-  it('cleans up a host after a failed installation', async () => {
+  it('cleans up a host after a failed agent installation', async () => {
     for (const target of ['lab@a', 'lab@b']) double.fails.add(target)
     const hosts = open()
     for (const target of ['lab@a', 'lab@b']) hosts.add({ target })
@@ -236,7 +236,7 @@ describe('host installation', () => {
     await expect(readFile(file())).rejects.toThrow('ENOENT')
   })
 
-  it('resumes a failed installation after an app restart, without saving passwords', async () => {
+  it('the desktop app resumes a failed host setup after a restart, without saving passwords', async () => {
     double.fails.add('lab@a')
     const before = open()
     before.add({ target: 'lab@a', password: 'secret', identity: '/key' })
@@ -257,7 +257,7 @@ describe('host installation', () => {
     expect(double.logins.at(-2)).toEqual({ target: 'lab@a', identity: '/key' })
   })
 
-  it('creates the cluster on the next host when the first is removed', async () => {
+  it('setup creates the cluster on the second host when the user removes the failed first host', async () => {
     double.fails.add('lab@a')
     const hosts = open()
     hosts.add({ target: 'lab@a' })
@@ -279,7 +279,7 @@ describe('host installation', () => {
       await settle(before, 'installing')
     })
 
-    it('completes the installation if the initial password was already changed', async () => {
+    it('a resumed cluster setup finishes even if the initial admin password was already changed', async () => {
       password = 'of her own'
       const after = open()
       await settle(after, 'done')
@@ -288,7 +288,7 @@ describe('host installation', () => {
       expect(open().isCreating).toBe(false)
     })
 
-    it('does not create a second cluster when the first host is removed', async () => {
+    it('setup creates no second cluster when the user removes the host that created the first', async () => {
       double.fails.add('lab@a')
       const after = open()
       after.add({ target: 'lab@b' })
@@ -302,7 +302,7 @@ describe('host installation', () => {
     })
   })
 
-  it('stops the installation when a new cluster rejects its initial password', async () => {
+  it('cluster setup stops when it cannot log in with the initial admin password', async () => {
     password = 'another'
     const hosts = open()
     hosts.add({ target: 'lab@a' })

@@ -7,7 +7,7 @@ import { CurrentCluster } from '../current-cluster.ts'
 import { ProfileStore } from '../profiles.ts'
 import { membershipOf } from './membership.ts'
 
-it('requests the join token from the target cluster, not the selected one', async () => {
+it('host setup gets the join token from the cluster being joined, not the one on screen', async () => {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-membership-'))
   const store = await ProfileStore.open(path.join(folder, 'connections.json'))
   const shown = new CurrentCluster()
@@ -29,7 +29,7 @@ it('requests the join token from the target cluster, not the selected one', asyn
   await rm(folder, { recursive: true, force: true })
 })
 
-it('saves the addresses of hosts that join at the same time', async () => {
+it('the desktop app saves the addresses of all hosts that join a cluster at the same time', async () => {
   const folder = await mkdtemp(path.join(os.tmpdir(), 'submarine-membership-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const file = path.join(folder, 'connections.json')

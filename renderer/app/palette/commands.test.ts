@@ -23,7 +23,7 @@ const all = commandsFor(
 )
 const first = (text: string, recent: string[] = []) => find(all, text, recent)[0]
 
-test('finds a page, node or experiment by part of its name', () => {
+test('the command palette finds a page, node or experiment by part of its name', () => {
   expect(first('imag')?.does).toEqual({ go: '/images' })
   expect(first('new exp')?.does).toEqual({ go: '/experiments/new' })
   expect(first('pu-02')?.does).toEqual({ go: '/nodes/gpu-02' })
@@ -31,7 +31,7 @@ test('finds a page, node or experiment by part of its name', () => {
   expect(find(all, 'no such thing', [])).toEqual([])
 })
 
-test('offers only applicable actions and links them to their confirmation dialogs', () => {
+test('the command palette offers only applicable actions and opens their confirmation dialogs', () => {
   expect(first('stop res')?.does).toEqual({ go: '/experiments/exp-1?do=stop' })
   expect(first('drain gpu-02')?.does).toEqual({ go: '/nodes/gpu-02?do=drain' })
   expect(first('delete digits')?.does).toEqual({ go: '/experiments/exp-2?do=delete' })
@@ -39,7 +39,7 @@ test('offers only applicable actions and links them to their confirmation dialog
   expect(find(all, 'delete resnet', [])).toEqual([])
 })
 
-test('finds tabs and their actions by name', () => {
+test('the command palette finds tabs and their actions by name', () => {
   const parts = partCommands(handlers, experiment({ id: 'exp-1', name: 'resnet-41' }))
   const among = (text: string) => find([...all, ...parts], text, [])[0]?.does
   expect(among('quotas')).toEqual({ go: '/queue?tab=quotas' })
@@ -48,7 +48,7 @@ test('finds tabs and their actions by name', () => {
   expect(among('clone digits')).toEqual({ go: '/experiments/new?from=exp-2' })
 })
 
-test('hides commands that the user may not run', () => {
+test('the command palette hides commands that the user may not run', () => {
   const viewer = { ...handlers, may: () => false }
   const few = [...commandsFor([node()], [experiment({ name: 'resnet-41' })], viewer), ...partCommands(viewer)]
   for (const text of ['drain', 'stop resnet', 'clone', 'new quota', 'audit log'])
@@ -69,7 +69,7 @@ test('switches the theme from the command palette', () => {
   expect(done).toEqual(['theme dark'])
 })
 
-test('lists recently used commands first among equally good matches', () => {
+test('the command palette lists recently used commands first among equally good matches', () => {
   expect(first('')?.key).toBe('overview')
   expect(first('', ['exp-2', 'nodes'])?.key).toBe('exp-2')
   // A better match still beats a recently used command.

@@ -11,7 +11,7 @@ const before = {
   canary_percent: 10,
 }
 
-test('preserves hidden and unchanged fields when an endpoint is edited', () => {
+test('preserves hidden and unchanged fields when a serving endpoint is edited', () => {
   const { id: _, ...unchanged } = before
   expect(bodyOf({ ...formOf(before), max_replicas: '3' }, before)).toEqual({
     ...unchanged,
@@ -20,7 +20,7 @@ test('preserves hidden and unchanged fields when an endpoint is edited', () => {
   })
 })
 
-test('the endpoint form shows the command and resources as text, and omits cleared fields', () => {
+test('the serving endpoint form shows the command and resources as text, and omits cleared fields', () => {
   const form = formOf(before)
   expect(form).toMatchObject({ command: "serve 'two words'", resources: 'cpu=2, gpu=1, gpu.model=A100' })
   expect(bodyOf({ ...form, command: ' ', image: '' }, before)).toMatchObject({

@@ -36,7 +36,7 @@ describe('curves', () => {
     expect(valueAt(curves[1]!, 1)).toBe('NaN')
   })
 
-  test('plots against the point index, the elapsed time or the wall-clock time', () => {
+  test("a metric chart's x-axis can show the point number, elapsed time or wall-clock time", () => {
     const lines = [line([0, 0], [5, 6])]
     expect(curvesOf(lines, 'step', 1, 0).map(xs)).toEqual([[0, 1]])
     expect(unitFor(lines)).toBe('minutes')
@@ -44,7 +44,7 @@ describe('curves', () => {
     expect(curvesOf(lines, 'time', 1000, 0).map(xs)).toEqual([[5, 605]])
   })
 
-  test('interpolates grouped runs between steps, but not beyond the end of a run', () => {
+  test('a chart of grouped runs interpolates between steps, but not past the end of a run', () => {
     const curves = curvesOf(
       [line([0, 2], [0, 4], 'g'), line([0, 1, 2, 3], [2, 6, 'Infinity', 9], 'g')],
       'step',
@@ -59,7 +59,7 @@ describe('curves', () => {
     expect(curves[2]).toMatchObject({ label: 'g (2)', marks: [[2, 'Infinity']] })
   })
 
-  test('CSV retains infinities and escapes formulas', async () => {
+  test("a chart's CSV export keeps infinite values and escapes spreadsheet formulas", async () => {
     expect(await csvOf([line([7], ['-Infinity'])])).toContain(`r,"'=a",loss,7,5000,-Infinity`)
   })
 })
@@ -76,7 +76,7 @@ describe('layout', () => {
     expect(layoutOf(subjects, 'LOSS').charts.map(({ title }) => title)).toEqual(['val_loss', 'train/loss'])
   })
 
-  test('runs of one group share a color', () => {
+  test('runs in the same group have the same color in a chart', () => {
     expect(linesOf(subjects, ['val_loss'], 'size').map(({ color }) => color)).toEqual([1, 0, 1])
   })
 })

@@ -12,7 +12,7 @@ const of = (input: object, tags = {}) => {
 }
 
 describe('settings comparison', () => {
-  test('extracts parameters from command options, variables and tags', () => {
+  test('the experiment comparison reads parameters from command options, variables and tags', () => {
     const { parameters, rest } = of(
       {
         command: 'SEED=1 python train.py --lr 3e-4 --name="a b" --amp optim.eps=1e-8 --shift -2 data',
@@ -33,7 +33,7 @@ describe('settings comparison', () => {
     expect(rest.get('command')).toBe('… python train.py … data')
   })
 
-  test('marks the settings that differ or are missing in one experiment', () => {
+  test('the experiment comparison marks settings that differ or are missing', () => {
     const both = [of({ command: 'a --lr 1 --n 2' }), of({ command: 'a --lr 3 --n 2 --amp', timeout: '1h' })]
     const parameters = compareSettings(both.map((one) => one.parameters))
     expect(parameters).toEqual([
@@ -62,7 +62,7 @@ describe('metrics comparison', () => {
     expect(resultsOf(subjects, 'other', false).winner).toBeUndefined()
   })
 
-  test('formats the difference from a baseline, including a zero or negative baseline', () => {
+  test("shows a metric's difference from the baseline run, even for a zero or negative baseline", () => {
     const differences = [
       [1.5, 1],
       [0.5, 1],

@@ -13,7 +13,7 @@ const about = (kind: Event['subject']['kind'], id: string): Event => ({
   actor: 'system',
 })
 
-test('hides task events for an experiment with a single task', () => {
+test('the console hides task events for an experiment with a single task', () => {
   const experiments = [
     experiment({ id: 'lone', tasks: [task({ id: 'lone-worker-0' })] }),
     experiment({ id: 'pair', tasks: [task({ id: 'pair-worker-0' }), task({ id: 'pair-worker-1' })] }),

@@ -16,7 +16,7 @@ const plan: Explanation = {
   help: [],
 }
 
-test('shows the node and any notes for a dry run that can start now', () => {
+test('a dry run shows the chosen node and any notes when the job could start now', () => {
   const help = ['no node has torch:2: it is pulled first, or `submarine image import` brings it']
   expect(dryRunSummary({ ...plan, help })).toEqual({
     text: 'The experiment can start now on lab-1.',
@@ -25,7 +25,7 @@ test('shows the node and any notes for a dry run that can start now', () => {
   })
 })
 
-test('shows the pending reason for a dry run that cannot start', () => {
+test('a dry run shows why the job could not start now', () => {
   const reason = { code: 'no_room', message: 'no node has room' }
   expect(dryRunSummary({ ...plan, placeable: false, reason, placements: [], help: ['wait'] })).toMatchObject({
     text: expect.stringContaining('No node has room') as string,

@@ -9,14 +9,14 @@ import { followLog, type LogPlace, type LogStatus } from './log-follow.ts'
 describe('the experiment list', () => {
   const all = [experiment(), experiment({ id: 'exp-2', name: 'unet-nuclei', owner: 'ana' })]
 
-  test('finds experiments that match every word by name, owner, tag or ID', () => {
+  test('the experiment search requires every word to match a name, owner, tag or ID', () => {
     expect(search(all, 'UNET ana').map(({ id }) => id)).toEqual(['exp-2'])
     expect(search(all, 'demo')).toHaveLength(2)
     expect(search(all, 'exp-2 digits')).toHaveLength(0)
     expect(search(all, ' ')).toBe(all)
   })
 
-  test('groups related states under one filter', () => {
+  test('an experiment state filter includes related states, such as Starting under Running', () => {
     expect(matches('Running', 'Starting')).toBe(true)
     expect(matches('Queued', 'Accepted')).toBe(true)
     expect(matches('open', 'Failed')).toBe(false)
@@ -48,7 +48,7 @@ describe('state explanations', () => {
     )
   }
 
-  test('shows the failure reason, with a hint for exit code 127', () => {
+  test('the console shows the failure reason, with a hint for exit code 127', () => {
     expect(failed(127, 'exit_code', 'it ended with exit code 127')).toEqual({
       text: 'It ended with exit code 127.',
       code: 'exit_code',
@@ -65,7 +65,7 @@ describe('state explanations', () => {
     )
   })
 
-  test('explains a pending or stopping experiment, but not a successful one', () => {
+  test('the console shows a status reason for pending or stopping experiments, not successful ones', () => {
     const reason = { code: 'no_room', message: 'waits for 1 GPU' }
     const pending = experiment({ state: 'Queued', tasks: [task({ state: 'Queued', reason })] })
     expect(explain(pending)?.text).toBe('Waits for 1 GPU.')
@@ -115,7 +115,7 @@ describe('following a log', () => {
     return { opened, got, states }
   }
 
-  test('resumes a broken log stream at the last offset and ends after the last line', async () => {
+  test('the console resumes a broken log stream at the last offset and ends after the last line', async () => {
     const { opened, got, states } = await follow([[1, 2, new ProblemError('node_unreachable')], [3], []], 2)
     expect(opened).toEqual([undefined, { id: '0:1:2', time: 'T2' }, { id: '0:1:3', time: 'T3' }])
     expect(got).toEqual([1, 2, 3])
@@ -125,7 +125,7 @@ describe('following a log', () => {
     )
   })
 
-  test('reopens a log stream that ends while the task is running', async () => {
+  test('the console reopens a log stream that ends while the task is running', async () => {
     const { opened } = await follow([[1], [], [2], []], 3)
     expect(opened).toHaveLength(4)
   })

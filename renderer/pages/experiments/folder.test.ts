@@ -12,7 +12,7 @@ describe('a selected directory', () => {
       webkitRelativePath,
     })
 
-  test('uses relative paths and skips .git and node_modules in a selected directory', async () => {
+  test('a directory upload in the console uses relative paths and skips .git and node_modules', async () => {
     const directory = await folderOf([
       file('proj/b/util.py'),
       file('proj/a.py', 10),
@@ -23,7 +23,7 @@ describe('a selected directory', () => {
     expect(directory?.entries.map(({ path }) => path)).toEqual(['a.py', 'b/util.py'])
   })
 
-  test('leaves out ignored files, .env files and private keys', async () => {
+  test('a directory upload in the console skips ignored files, .env files and private keys', async () => {
     const text = (path: string, content: string) =>
       Object.assign(new Blob([content]), { name: '', lastModified: 0, webkitRelativePath: path })
     const directory = await folderOf([
@@ -34,7 +34,7 @@ describe('a selected directory', () => {
     expect(directory?.entries.map(({ path }) => path)).toEqual(['src/.gitignore', 'y.npy'])
   })
 
-  test('returns no directory for an empty file selection', async () => {
+  test('the console has no directory to upload when the user selects no files', async () => {
     expect(await folderOf([])).toBeUndefined()
   })
 })

@@ -7,13 +7,13 @@ import { placeErrors } from './form-errors.ts'
 
 const filled = { ...emptyForm(), name: 'a', command: 'true' }
 
-test('converts mounts between form lines and the spec', () => {
+test('the experiment form converts mounts between text lines and spec fields', () => {
   const input = toInput({ ...filled, mounts: ' /data/my wiki:data \n\n/scratch:/s:rw' })
   expect(input.mounts).toEqual(['/data/my wiki:data', '/scratch:/s:rw'])
   expect(fromInput(input)?.mounts).toBe('/data/my wiki:/code/data\n/scratch:/s:rw')
 })
 
-test("converts and validates the form's inputs and sync interval", () => {
+test('the experiment form parses and validates input paths and the output sync interval', () => {
   const input = toInput({ ...filled, inputs: ' base/my model:/model \n\nother:data', syncInterval: '2 mins' })
   expect(specOf(input).sync_interval_seconds).toBe(120)
   expect(fromSpec(specOf(input))).toMatchObject({
@@ -38,7 +38,7 @@ const errorsOf = (values: Partial<typeof filled>) => {
 }
 
 describe('conversion between the form and a spec', () => {
-  test('builds a spec from a form with only a name and a command', () => {
+  test('the experiment form builds a spec from only a name and a command', () => {
     expect(toInput(filled)).toEqual({
       name: 'a',
       command: 'true',
@@ -47,7 +47,7 @@ describe('conversion between the form and a spec', () => {
     expect(specOf(toInput(filled)).roles['worker']?.command).toEqual(['/bin/sh', '-c', 'true'])
   })
 
-  test('builds a spec from a form with optional fields', () => {
+  test('the experiment form copies its optional fields into the spec', () => {
     const input = toInput(
       {
         ...filled,
@@ -112,7 +112,7 @@ describe('conversion between the form and a spec', () => {
     expect(fromInput({ name: '../' })).toBeUndefined()
   })
 
-  test('preserves GPU, queue and retry options, including those without a form field', () => {
+  test('the experiment form preserves GPU, queue and retry options, even those it does not show', () => {
     const input: ExperimentInput = {
       name: 'x',
       command: 'true',
@@ -161,7 +161,7 @@ describe('conversion between the form and a spec', () => {
     })
   })
 
-  test('shows commands with shell quoting and durations with units', () => {
+  test('the experiment form shows commands with shell quoting and durations with units', () => {
     expect(commandText(['python', 'a b.py', "it's"])).toBe("python 'a b.py' 'it'\\''s'")
     expect(fromInput({ name: 'x', command: 'true', timeout: '1h30m' })?.timeout).toBe('1h30m')
   })
@@ -208,7 +208,7 @@ describe('form validation errors', () => {
     expect(placed.rest).toEqual([{ pointer: '/elsewhere', message: 'odd' }])
   })
 
-  test('assigns no form field to an error in a custom role', () => {
+  test('the experiment form lists an error in a custom task role separately from its fields', () => {
     expect(placeErrors([{ pointer: '/roles/worker/command', message: 'x' }], true).rest).toHaveLength(1)
   })
 })

@@ -33,14 +33,14 @@ async function ended(feed: LogFeed) {
   feed.close()
 }
 
-test('marks a log as truncated only if it has more lines than are shown', async () => {
+test('the console marks a log as truncated only if it has more lines than are shown', async () => {
   const { model: short } = await read(3)
   expect([short.lines.length, short.isCut]).toEqual([3, false])
   const { model: long } = await read(9)
   expect([long.lines.length, long.isCut]).toEqual([4, true])
 })
 
-test('pages backwards through a log to its first line', async () => {
+test('the log viewer pages backwards through a log to its first line', async () => {
   const feed = await read(9)
   const shown = () => feed.model.lines.map(({ line }) => line.offset)
   expect([shown(), feed.isEarlier]).toEqual([[6, 7, 8, 9], false])

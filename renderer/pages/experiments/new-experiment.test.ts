@@ -4,7 +4,7 @@ import { Drafts } from '../../state/drafts.ts'
 import type { Uploads } from '../../state/uploads.svelte.ts'
 import { NewExperiment } from './new-experiment.svelte.ts'
 
-test('discards an outdated dry-run result and checks the edited spec', async () => {
+test('the experiment form discards a dry-run result and checks again after the spec is edited', async () => {
   const commands: string[] = []
   const answers: ((reply: object) => void)[] = []
   const api = {
@@ -27,7 +27,7 @@ test('discards an outdated dry-run result and checks the edited spec', async () 
   expect(form.plan).toBeNull()
 })
 
-test('discards the previously uploaded code only when the code URL in the YAML changes', () => {
+test("editing an experiment's YAML keeps its uploaded code unless the code URL changes", () => {
   const form = new NewExperiment({} as Api, {} as Uploads, new Drafts('ana', ''))
   const code = { url: 'https://git.lab/a.git', upload: 'a'.repeat(64), git: { commit: 'c', dirty: false } }
   form.beginWith({ name: 'a', command: 'true', code })

@@ -7,16 +7,16 @@ test('converts tags to and from KEY=VALUE lines', () => {
   expect(tagsFrom(' a = b \n\n')).toEqual({ tags: { a: 'b' } })
 })
 
-test('accepts tags without a value', () => {
+test('accepts experiment tags without a value', () => {
   expect(tagsFrom('best, good\nlr=1,2')).toEqual({ tags: { best: '', good: '', lr: '1,2' } })
   expect(tagLines({ best: '', lr: '1' })).toBe('best\nlr=1')
 })
 
-test.each([['=1'], ['a=1\na=2'], ['a\na']])('rejects the tag text %j', (text) =>
+test.each([['=1'], ['a=1\na=2'], ['a\na']])('rejects the experiment tags %j', (text) =>
   expect(tagsFrom(text)).toHaveProperty('error'),
 )
 
-test('sends only the changed description and tags', () => {
+test("editing an experiment's description and tags sends only the changes", () => {
   const before = { description: 'old', tags: { a: '1', b: '2', c: '3' } }
   expect(patchOf(before, { description: 'old', tags: { a: '1', b: '9', d: '4' } })).toEqual({
     tags: { b: '9', d: '4', c: null },

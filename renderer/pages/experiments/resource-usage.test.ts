@@ -62,13 +62,13 @@ test('uses seconds and MiB to chart a short run with low memory usage', () => {
   })
 })
 
-test('labels each usage curve with its task', () => {
+test('labels each curve of a resource usage chart with its task', () => {
   const all = [series('system/gpu_0_percent', 90, 0), series('system/gpu_0_percent', 3, 1)]
   const [chart] = usageCharts(experiment(2), all)
   expect(chart?.curves.map(({ label }) => label)).toEqual(['worker-0 GPU 0', 'worker-1 GPU 0'])
 })
 
-test('suggests fewer resources only after a long run in which every task underused them', () => {
+test('suggests requesting fewer resources only after a long job in which all tasks underused them', () => {
   const idle = [
     series('system/cpu_cores', 1.2),
     series('system/memory_bytes', 30 * GiB),

@@ -10,7 +10,7 @@ resources:
 queue: night
 `
 
-test('updates only the edited fields in the YAML and preserves comments', () => {
+test('editing the experiment form changes only those fields in the YAML and keeps comments', () => {
   const before = { name: 'train', command: 'python train.py', resources: { cpu: 4, memory: '1Gi' } }
   const after = { ...before, name: 'train-2', resources: { cpu: 8, memory: '1Gi' }, tags: ['a'] }
   expect(patched(written, before, after)).toBe(
@@ -22,7 +22,7 @@ test('updates only the edited fields in the YAML and preserves comments', () => 
   expect(patched(patched(written, before, after), after, before)).not.toContain('tags')
 })
 
-test('replaces an alias key in the YAML instead of adding a duplicate', () => {
+test('a form edit replaces a synonym in the YAML ("mem" for "memory") instead of keeping both', () => {
   const before = { resources: { cpu: 4, memory: '8Gi', gpu: { count: 1, model: 'A100' } } }
   const after = { resources: { cpu: 4, memory: '9Gi', gpu: { count: 2, model: 'A100' } } }
   const text = 'resources:\n  vcore: 4 # enough\n  mem: 8Gi\n  gpu: 1\n  gpu.model: A100\n'
@@ -31,7 +31,7 @@ test('replaces an alias key in the YAML instead of adding a duplicate', () => {
   )
 })
 
-test('locates each spec error at the text that caused it', () => {
+test('the YAML editor marks the text that caused each spec error', () => {
   const at = (text: string) =>
     readSpec(text).faults.map(({ from, to, message }) => [text.slice(from, to), message])
   expect(at(written)).toEqual([])
@@ -46,7 +46,7 @@ test('suggests a fix for a trailing comma in YAML', () => {
   expect(readSpec(text).faults).toEqual([{ from: 9, to: 10, message: 'remove the final ",": name: "a"' }])
 })
 
-test('replaces the ref of URL#REF in the YAML when the form changes it', () => {
+test('changing the git ref in the experiment form overrides the #ref of the URL in the YAML', () => {
   const code = { url: 'https://git.lab/a.git', sync_mode: 'git', ref: 'v1' }
   const text = patched('code:\n  url: https://git.lab/a.git#v1\n', { code }, { code: { ...code, ref: 'v2' } })
   expect(readSpec(text).input).toEqual({ code: { ...code, ref: 'v2' } })

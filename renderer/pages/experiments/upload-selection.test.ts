@@ -106,7 +106,7 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
       files a/keep a/b 'end ' end pad 1x ax '!b' ay dy c/d c/1/2/d c/e e1f e/f mq '[open' ']w'`,
       'an allow list': `put .gitignore '*' '!*/' '!*.py'; files a.py b c/d.py c/e`,
     }),
-  )('selects the same files as git with %s', async ([, script]) => {
+  )('a code upload selects the same files as git with %s', async ([, script]) => {
     const root = prepare(script)
     await expectSelected(root, gitFiles(root))
   })
@@ -119,7 +119,7 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
       'parent directories': `put .gitignore /x/y/a; put x/.gitignore b; files x/y/a x/y/b x/y/c; cd x/y`,
       'a worktree': `commit; put .git/info/exclude a; git worktree add -q ../other; cd ../other; files a b`,
     }),
-  )('applies ignore rules from %s, with and without git installed', async ([, script]) => {
+  )('a code upload applies ignore rules from %s, with and without git installed', async ([, script]) => {
     const root = prepare(script)
     const expected = gitFiles(root)
     await expectSelected(root, expected, { browser: false })
@@ -127,14 +127,14 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
     await expectSelected(root, expected, { browser: false })
   })
 
-  test('follows a conditional include of the git configuration', async () => {
+  test('a code upload respects ignore rules set through includeIf in the git configuration', async () => {
     const root =
       prepare(`git config --global includeIf.gitdir:~/repo/.path work; put ~/work '[core]' 'excludesFile=~/list'
       put ~/list a; files a b`)
     await expectSelected(root, gitFiles(root), { browser: false })
   })
 
-  test("applies git's ignore rules outside a repository", async () => {
+  test("a code upload applies git's ignore rules even outside a git repository", async () => {
     env['XDG_CONFIG_HOME'] = `${home}/settings`
     const root = prepare('put ~/settings/git/ignore a; put .gitignore b; files a b c')
     const expected = gitFiles(root)

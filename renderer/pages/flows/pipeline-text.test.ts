@@ -12,7 +12,7 @@ test('adding and then removing a pipeline step leaves the YAML unchanged', () =>
   expect(removeStep(linked, readPipeline(linked).steps[1]!)).toBe(text)
 })
 
-test('builds a graph from an incomplete pipeline', () => {
+test('the pipeline editor draws the step graph even from incomplete YAML', () => {
   const steps = 'steps: [null, {name: a, needs: 3}, {name: a}, {name: b, from: a/x, inputs: ["c:/in"]}]'
   expect(graphOf(steps)).toEqual([['a'], ['b', 'c', 'a']])
   expect(readPipeline('steps: *unknown').isReadable).toBe(false)

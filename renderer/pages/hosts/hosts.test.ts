@@ -19,7 +19,7 @@ test('computes the tolerated node failures for each cluster size', () => {
   expect([1, 2, 3, 4, 5, 20].map(mayFail)).toEqual([0, 0, 1, 1, 2, 2])
 })
 
-test('does not count a host with a failed check as ready, unless the check is ignored', () => {
+test('a host that fails a preflight check is not ready to install unless the user ignores the check', () => {
   const host = (phase: HostView['phase'], state?: 'ok' | 'failed') =>
     ({ phase, checks: state ? [{ id: 'gpu', state }] : [], ignored: [] as string[] }) as HostView
   const hosts = [host('ready', 'ok'), host('ready', 'failed'), host('asking'), host('waiting'), host('done')]
@@ -28,7 +28,7 @@ test('does not count a host with a failed check as ready, unless the check is ig
   expect(countHosts({ hosts: ignored })).toMatchObject({ ready: 2, open: 1 })
 })
 
-test('marks a host as partly installed after a failure, unless the host created the cluster', () => {
+test('a failed setup marks a host as partly installed, unless it already runs the new cluster', () => {
   const steps = [{ id: 'member', state: 'failed' }]
   const host = { target: 'lab@a', phase: 'stopped', steps, cluster: null } as unknown as HostView
   const withCluster = { ...host, cluster: { id: 'c1', name: 'lab' } }
@@ -36,7 +36,7 @@ test('marks a host as partly installed after a failure, unless the host created 
   expect(isPartlyInstalled(withCluster, 'lab@a')).toBe(false)
 })
 
-test('a host that joins is not counted twice, whether it is known by address or by name', () => {
+test('host setup does not count a joining host twice when it already appears in the node list', () => {
   const nodes = [
     { name: 'gpu-1', address: '10.0.0.5:7460' },
     { name: 'gpu-2', address: '10.0.0.6:7460' },

@@ -23,7 +23,7 @@ test.each([
     '512 B of 1 KiB',
   ],
   [on({ pull: { bytes: 512, total: null } }), 'coming', '512 B'],
-] as const)('shows the image status for the node %j', (node, kind, text) => {
+] as const)('shows the status of a container image on the node %j', (node, kind, text) => {
   expect(placeOf(node)).toMatchObject({ kind, text })
 })
 
@@ -38,7 +38,7 @@ test("summarizes an image's status across nodes and detects pulls in progress", 
   expect(isBusy([{ nodes: [on({ job: { kind: 'pull', reason } })] } as Image])).toBe(false)
 })
 
-test('loads every page of the image list', async () => {
+test('loads every page of the container image list', async () => {
   const pageTokens: unknown[] = []
   const api = {
     call: async (_: string, { query }: { query: { page_token?: string } }) => {

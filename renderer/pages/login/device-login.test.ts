@@ -17,7 +17,7 @@ function answers(...all: unknown[]) {
   return { call } as unknown as Api
 }
 
-test("polls at the provider's interval until the user confirms the device code", async () => {
+test("an OAuth device login polls at the provider's interval until the user confirms the code", async () => {
   const shown: string[] = []
   const waits: number[] = []
   const api = answers(begun, { login: null, interval: 10 }, { login: ana, interval: 10 })
@@ -27,7 +27,7 @@ test("polls at the provider's interval until the user confirms the device code",
   expect([shown, waits]).toEqual([['AB-CD'], [5_000, 10_000]])
 })
 
-test('fails a device login when the code expires, but not when the user cancels', async () => {
+test('an OAuth device login shows an error when its code expires, but not when the user cancels', async () => {
   const late = answers({ ...begun, expires_at: '2000-01-01T00:00:00Z' })
   const { signal } = new AbortController()
   await expect(logInWithDeviceCode(late, provider, () => undefined, signal)).rejects.toThrow('code expired')
@@ -36,7 +36,7 @@ test('fails a device login when the code expires, but not when the user cancels'
   ).toBeUndefined()
 })
 
-test('suggests a browser login when the provider has no device flow', async () => {
+test('suggests a browser login when the identity provider does not support OAuth device login', async () => {
   const api = answers(new ProblemError('unsupported', 'no devices'))
   const { signal } = new AbortController()
   const refused = logInWithDeviceCode(api, provider, () => undefined, signal)

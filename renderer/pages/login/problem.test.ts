@@ -3,7 +3,7 @@ import { problemIn } from './problem.ts'
 
 const encoded = (value: unknown) => encodeURIComponent(JSON.stringify(value))
 
-it('parses an encoded login error and ignores malformed values', () => {
+it('the login page decodes a login error passed to it, and ignores a malformed one', () => {
   expect(problemIn(encoded({ code: 'forbidden', detail: 'not in the group', hint: 'Ask.' }))).toMatchObject({
     code: 'forbidden',
     message: 'not in the group',

@@ -25,7 +25,7 @@ test('lists cluster problems by severity, each with a link', () => {
   expect(clusterProblems([node()], undefined)).toEqual([])
 })
 
-test('shows the missing-isolation warning as a note in demo mode', () => {
+test('demo mode shows "tasks run without isolation" as a note instead of a warning', () => {
   const text = 'gpu-01 may run tasks as plain processes, without isolation from the host and from each other.'
   const info = {
     warnings: [text],
@@ -53,7 +53,7 @@ test.each([
   },
 )
 
-test('only admins get warnings about voters', () => {
+test('only admins see warnings that the Raft quorum is at risk', () => {
   const warning = { warnings: ['If another voter fails'], warning_texts: [{ key: 'members.no_spare' }] }
   const info = { ...warning, leader: 'node-1', voters: 3, may_fail: 0 } as unknown as Cluster
   const nodes = [node({ liveness: 'unreachable' })]
@@ -61,7 +61,7 @@ test('only admins get warnings about voters', () => {
   expect(clusterProblems(nodes, info)).toMatchObject([{ text: 'gpu-01 is unreachable' }])
 })
 
-test("reports a node's fault once and links to the node", () => {
+test("the cluster overview lists a node's fault once, with a link to the node", () => {
   const text = 'The GPUs of this host cannot be read.'
   const faulty = node({ faults: [text], usage: usage({ warnings: [text] }) })
   expect(nodeNotices(faulty, String)).toEqual([{ text, bad: true }])
@@ -76,7 +76,7 @@ test("reports a node's fault once and links to the node", () => {
   ])
 })
 
-test('sums only reachable nodes and shows a dash if there are none', () => {
+test("the cluster's resource totals include only reachable nodes", () => {
   expect(totals([node(), node({ id: 'b', liveness: 'unreachable' })])[0]).toMatchObject({
     reserved: '2',
     of: '8',
@@ -85,12 +85,12 @@ test('sums only reachable nodes and shows a dash if there are none', () => {
   expect(totals([])[0]).toMatchObject({ reserved: '–', of: '–', value: null })
 })
 
-test('hides the stale usage of an unreachable node', () => {
+test('the console hides the stale usage of an unreachable node', () => {
   expect(memoryLevel(node({ usage: usage() })).value).toBe(0.25)
   expect(memoryLevel(node({ usage: usage(), liveness: 'unreachable' })).value).toBeNull()
 })
 
-test("scales both usage and allocation to the host's total capacity", () => {
+test("a node's usage bar shows used and allocated resources relative to the whole host", () => {
   const { memory_total } = usage()
   const allocatedNode = node({
     usage: usage(),
@@ -101,7 +101,7 @@ test("scales both usage and allocation to the host's total capacity", () => {
   expect(cpuLevel(allocatedNode).scarce).toBe(false)
 })
 
-test('distinguishes allocated, externally used, free and excluded GPUs', () => {
+test('the console shows each GPU as allocated, used outside the cluster, free or excluded', () => {
   const gpu = (index: number) => ({
     uuid: `G${index}`,
     index,
@@ -143,7 +143,7 @@ test('distinguishes allocated, externally used, free and excluded GPUs', () => {
   expect(refused).toMatchObject({ state: 'faulty', fault: 'not in this node’s GPU pool' })
 })
 
-test('does not show a MIG parent GPU as free, and lists processes once per slice', () => {
+test('the console does not show a GPU that is split into MIG slices as free', () => {
   const gpu = (uuid: string, more: object) => ({
     ...{ uuid, index: 0, vendor: 'nvidia' as const, model: 'A100', memory: 100 },
     ...more,
@@ -185,7 +185,7 @@ test('does not show a MIG parent GPU as free, and lists processes once per slice
   expect(new Set(rows.map(({ key }) => key)).size).toBe(2)
 })
 
-test("shows a node's reservations until they end", () => {
+test("the console shows a node's reservations until they end", () => {
   const own = node({})
   const course = {
     id: 'r',
@@ -206,7 +206,7 @@ test("shows a node's reservations until they end", () => {
   expect(noticesAt(course.ends_at)).toEqual([])
 })
 
-test('lists unavailable and under-replicated data', () => {
+test('the cluster overview warns about stored data that is unavailable or has too few replicas', () => {
   const data = { unavailable: { items: 1, bytes: 5 }, under_replicated: { items: 187, bytes: 1024 } }
   const [first, second] = clusterProblems([], undefined, {}, data)
   expect([first?.tone, second?.tone]).toEqual(['bad', 'warn'])

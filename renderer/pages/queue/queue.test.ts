@@ -32,7 +32,7 @@ test('lists the jobs that block a pending job, showing only the owner of private
   expect(heldBy(explanation(1, { reason, nodes: nodes as unknown as Explanation['nodes'] }))).toEqual([])
 })
 
-test('counts free GPUs only on reachable nodes', () => {
+test('the queue page counts free GPUs only on reachable nodes', () => {
   const gpus = (held: number) => ({
     allocatable: { cpu: 1, memory: 1, disk: 0, gpu: 4 },
     allocated: { cpu: 0, memory: 0, disk: 0, gpu: held },

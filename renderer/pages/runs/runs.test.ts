@@ -7,14 +7,14 @@ import { timeOf } from './subjects.ts'
 import { defaultFields, filterOf, keysFor, nested, orderBy, parseSort } from './table-view.ts'
 
 describe('the run table', () => {
-  test('parses column keys with commas, dots and spaces from the URL', () => {
+  test('the runs table reads column names with commas, dots and spaces from the URL', () => {
     const fields = ['params.a,b', 'min.val.top 1']
     expect(parseFields(fields.join())).toEqual(fields)
     expect(parseFields('none')).toEqual([])
     expect(orderBy(parseSort('-min.val.top 1'))).toEqual(['min.`val.top 1` DESC'])
   })
 
-  test('searches run names for plain words and passes filter expressions unchanged', () => {
+  test('the run search treats plain words as a name search and leaves filter expressions unchanged', () => {
     expect(filterOf(' mlp lr=0.1')).toBe(
       "attributes.run_name ILIKE '%mlp%' AND attributes.run_name ILIKE '%lr=0.1%'",
     )
@@ -32,18 +32,18 @@ describe('the run table', () => {
     ])
   })
 
-  test('lists child runs after their parent, and tolerates parent cycles', () => {
+  test('the runs table lists child runs after their parent, even if parent links form a cycle', () => {
     const parents = { child: 'parent', orphan: 'gone', parent: '', a: 'b', b: 'a' }
     const runs = Object.entries(parents).map(([id, parent]) => run({ id, tags: { [parentTag]: parent } }))
     expect(nested(runs).map(({ id }) => id)).toEqual(['orphan', 'parent', 'child', 'a', 'b'])
   })
 
-  test('returns null for a timestamp outside the Date range', () => {
+  test("treats a run's timestamp as unknown if it is too large for a JavaScript Date", () => {
     expect(timeOf(Number.MAX_SAFE_INTEGER)).toBeNull()
   })
 })
 
-test('images are grouped by key and ordered by step, without thumbnails, SVG and HTML', () => {
+test("groups a run's logged images by name and step, skipping thumbnails, SVG and HTML", () => {
   const series = imageSeriesOf([
     'images/val~x+step+10+timestamp+1+u.png',
     'images/val~x+step+10+timestamp+1+u+compressed.webp',

@@ -2,7 +2,7 @@ import { argon2Sync } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { backupKey } from './passphrase.ts'
 
-test('derives the same backup key in the browser as the agent does', async () => {
+test('the browser and the agent derive the same backup encryption key from a passphrase', async () => {
   const salt = new Uint8Array(16).fill(251)
   const cost = { memory: 64, passes: 2, parallelism: 1 }
   const derived = await backupKey('schön gru\u0308n', salt, cost)

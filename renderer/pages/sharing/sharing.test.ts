@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { sharingText, withoutShare, withShare } from './sharing.ts'
 
 describe('sharing', () => {
-  test("replaces or removes a user's existing share", () => {
+  test('the sharing dialog changes or removes the access that a user already has', () => {
     const once = withShare([], { with: 'user:ana', level: 'read' })
     const both = withShare(once, { with: 'team:bio', level: 'run' })
     expect(withShare(both, { with: 'user:ana', level: 'write' })).toEqual([
@@ -12,7 +12,7 @@ describe('sharing', () => {
     expect(withoutShare(both, 'user:ana')).toEqual([{ with: 'team:bio', level: 'run' }])
   })
 
-  test('summarizes visibility and shares in one line', () => {
+  test('summarizes in one line who can access a shared object', () => {
     const shares = [
       { with: 'user:ana', level: 'read' },
       { with: 'team:bio', level: 'run' },

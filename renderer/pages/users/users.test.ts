@@ -33,7 +33,7 @@ it('lets only team admins and cluster admins manage a team', () => {
   expect(canManageTeam(undefined, team)).toBe(false)
 })
 
-it('parses a list of scopes and treats an empty list as all scopes', () => {
+it("parses an API token's scopes and treats an empty list as all scopes", () => {
   expect(scopesFrom(' experiment:*,  *:read ')).toEqual(['experiment:*', '*:read'])
   expect(scopesFrom('')).toEqual(['*'])
   expect(scopesText(['*'])).toBe('all your permissions')

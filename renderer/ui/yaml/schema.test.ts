@@ -7,7 +7,7 @@ const named = (openApi('0') as unknown as { components: { schemas: Record<string
 const help: Help = { root: { $ref: '#/components/schemas/ExperimentInput' }, named }
 const names = (path: string[]) => fieldsAt(help, path).map(([name]) => name)
 
-test('derives the YAML path of a line from its indentation', () => {
+test('the YAML editor finds the parent keys of a line from its indentation', () => {
   const lines = ['name: a', 'roles:', '  worker:', '    replicas: 2', '', '    ', 'x']
   expect(pathAt(lines, 5)).toEqual(['roles', 'worker'])
   expect(pathAt(lines, 2)).toEqual(['roles'])
