@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { UsageError } from './failure.ts'
 
-/** Maps the verbs that users know from other tools to ours. The first one that a group has is used. */
+/** Maps the words that users know from other tools to ours. The first one that a group has is used. */
 const synonyms = new Map([
   ['ls', ['list', 'ps']],
   ['ps', ['list']],
@@ -13,6 +13,7 @@ const synonyms = new Map([
   ['describe', ['get']],
   ['create', ['set', 'add', 'register', 'submit']],
   ['add', ['create', 'set', 'register']],
+  ['job', ['experiment']],
   ['sbatch', ['submit']],
   ['set', ['edit']],
   ['edit', ['set']],
