@@ -4,10 +4,11 @@ import { SkipReport } from './test/setup/skips.ts'
 /** Slow or peripheral system tests, which `npm run test:system` runs only with `--full` or a filter. */
 const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
-  'test/cluster/{certificates,durability,gateway,members,recovery,refusal,remote,remote-faults,serve}.test.ts',
-  'test/docker/{abandoned,base-image,engine,images,logs,models,ports,usual-images,volumes}.test.ts',
+  'test/cluster/{attempts,certificates,durability,gateway,loss,members,recovery,refusal}.test.ts',
+  'test/cluster/{remote,remote-faults,replicas,serve,tracking}.test.ts',
+  'test/docker/{abandoned,base-image,engine,exec,image-setup,images,logs,models,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
-  'test/e2e/{accessibility,computes,data,flows,images,members,retention,serving}.test.ts',
+  'test/e2e/{accessibility,computes,data,files,flows,images,members,retention,serving,terminal,users}.test.ts',
   'test/e2e/desktop/{accessibility,around,double,first-minutes,package}.test.ts',
   'test/isolation/abuse.test.ts',
   'test/packaging/{agent-bundle,mini,upgrade}.test.ts',
