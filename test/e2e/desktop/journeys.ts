@@ -177,7 +177,7 @@ export function journeys(options: Omit<AppOptions, 'home'> = {}): void {
     const answer = await page().evaluate("fetch('/api/v2/version').then((response) => response.json())")
     expect(answer).toMatchObject({
       code: 'no_leader',
-      hint: expect.stringContaining('was not issued by this cluster') as string,
+      hint: expect.stringContaining("not signed by this cluster's CA") as string,
     })
   })
 }
