@@ -38,10 +38,13 @@ it('waits for a slow background task to finish, and pauses before running the ta
 it.each([
   [false, 2],
   [true, 1],
-])("retries the leader's failed background work (expects refusals: %s, warnings: %i)", async (expectsRefusals, warnings) => {
-  const { warn, work } = start({ expectsRefusals })
-  work.mockRejectedValueOnce(new ProblemError('no_leader')).mockRejectedValueOnce(new Error('bug'))
-  await vi.advanceTimersByTimeAsync(30)
-  expect(work).toHaveBeenCalledTimes(3)
-  expect(warn).toHaveBeenCalledTimes(warnings)
-})
+])(
+  "retries the leader's failed background work (expects refusals: %s, warnings: %i)",
+  async (expectsRefusals, warnings) => {
+    const { warn, work } = start({ expectsRefusals })
+    work.mockRejectedValueOnce(new ProblemError('no_leader')).mockRejectedValueOnce(new Error('bug'))
+    await vi.advanceTimersByTimeAsync(30)
+    expect(work).toHaveBeenCalledTimes(3)
+    expect(warn).toHaveBeenCalledTimes(warnings)
+  },
+)

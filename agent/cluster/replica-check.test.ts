@@ -24,7 +24,7 @@ describe('the verdict on replica digests', () => {
     })
   })
 
-  it('cannot decide which state is correct when no majority of nodes has the same checksum', () => {
+  it('reports the state checksum comparison as undecided when no majority of nodes agrees', () => {
     expect(verdictOf(of({ a: 1, b: 2 }), 'a')).toEqual({ right: ['a'], wrong: ['b'], undecided: true })
     expect(verdictOf(of({ a: 1, b: 2, c: 3 }), 'a')).toMatchObject({ undecided: true })
     expect(verdictOf(of({ a: 1, b: 1, c: 2, d: 2 }), 'a')).toMatchObject({ undecided: true })

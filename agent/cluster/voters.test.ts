@@ -65,7 +65,7 @@ describe('voters', () => {
     expect(nextStep(nodes('lrrr'), conf([1, 2, 3], [4]), 1)).toBeUndefined()
   })
 
-  it('reduces the number of voters when an admin removes one of three or five nodes', () => {
+  it('reduces the number of Raft voters when an admin removes a node', () => {
     expect(nextStep(nodes('rr-'), conf([1, 2, 3]), 1)).toEqual(change('~2 -3'))
     expect(nextStep(nodes('rr-'), conf([1, 2, 3]), 2)).toEqual(change('~1 -3'))
     expect(nextStep(nodes('rrrr-'), conf([1, 2, 3, 4, 5]), 2)).toEqual(change('~4 -5'))

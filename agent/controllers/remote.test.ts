@@ -123,20 +123,23 @@ test.each<[string, () => unknown]>([
 test.each([
   [{ survivor: 'node-2' }, 'c-1', ['task.adopt']],
   [{}, 'c-2', []],
-])('takes over jobs on remote clusters after quorum recovery, but not a backup restore (%j)', async (how, owner, steps) => {
-  await submit()
-  reconcile()
-  const at = new Date(world.now).toISOString()
-  const { state } = regroup(world.log.state, 1000, at, {
-    cluster: { id: 'c-2', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed', key: 'k' },
-    node: { name: 'new', address: 'new:7460' },
-    keepTokens: true,
-    ...how,
-    event: { code: 'cluster.restored', text: message('cluster.restored', { at }) },
-  })
-  expect(jobOwner(state)).toBe(owner)
-  expect([...planRemote(state, calm(world.now))].map(({ type }) => type)).toEqual(steps)
-})
+])(
+  'takes over jobs on remote clusters after quorum recovery, but not a backup restore (%j)',
+  async (how, owner, steps) => {
+    await submit()
+    reconcile()
+    const at = new Date(world.now).toISOString()
+    const { state } = regroup(world.log.state, 1000, at, {
+      cluster: { id: 'c-2', name: 'lab', ca: 'pem', sealed_ca_key: 'sealed', key: 'k' },
+      node: { name: 'new', address: 'new:7460' },
+      keepTokens: true,
+      ...how,
+      event: { code: 'cluster.restored', text: message('cluster.restored', { at }) },
+    })
+    expect(jobOwner(state)).toBe(owner)
+    expect([...planRemote(state, calm(world.now))].map(({ type }) => type)).toEqual(steps)
+  },
+)
 
 test('applies quotas to remote jobs in priority order, also in a dry run', async () => {
   propose({ type: 'quota.put', subject: 'user:ana', change: { limits: { cpu: 1 } } })

@@ -325,11 +325,14 @@ describe('limits', () => {
     ['/invocations', /{"error_code":"BAD_REQUEST","message":"The request body is larger than 64 ?MiB/],
     ['/v2/models/m/infer', /{"error":"The request body/],
     ['/v1/completions', /{"error":{"message":"The request.*"type":"invalid_request_error","param":null/],
-  ])('rejects an oversized inference request to %s in the error format that its clients expect', async (path, error) => {
-    const { received } = rig.open(`POST ${url}${path}`, `content-length: ${maxBytes + 1}`)
-    await expect.poll(received, soon).toMatch(error)
-    expect(received()).toContain('HTTP/1.1 413')
-  })
+  ])(
+    'rejects an oversized inference request to %s in the error format that its clients expect',
+    async (path, error) => {
+      const { received } = rig.open(`POST ${url}${path}`, `content-length: ${maxBytes + 1}`)
+      await expect.poll(received, soon).toMatch(error)
+      expect(received()).toContain('HTTP/1.1 413')
+    },
+  )
 
   it('rejects an oversized chunked request before the model server receives it', async () => {
     const replica = await rig.replica('ana/chat')

@@ -273,7 +273,10 @@ describe('/v1', () => {
     ['not JSON', undefined],
     [`{${'"a":1,'.repeat(255)}"model":"a"}`, 'a'],
     [`{${'"a":1,'.repeat(256)}"model":"a"}`, undefined],
-  ])('routes an inference request only by the top-level "model" field of its JSON (case %#)', async (json, model) => {
-    expect(await modelIn(Buffer.from(json))).toBe(model)
-  })
+  ])(
+    'routes an inference request only by the top-level "model" field of its JSON (case %#)',
+    async (json, model) => {
+      expect(await modelIn(Buffer.from(json))).toBe(model)
+    },
+  )
 })

@@ -86,14 +86,17 @@ test.each([
     },
     '',
   ],
-])('rejects a node with %s on every agent-to-agent protocol before reading data', async (_, credentials, reason) => {
-  const { port, arrivals, bytes, lines } = await openPort()
-  const presented = await credentials()
-  for (const protocol of Object.values(alpn))
-    await closed(await dial(port, { ...presented, ALPNProtocols: [protocol] }))
-  expect(await lines.with('rejected a connection')).toContain(reason)
-  expect([arrivals.all, bytes.all]).toEqual([[], []])
-})
+])(
+  'rejects a node with %s on every agent-to-agent protocol before reading data',
+  async (_, credentials, reason) => {
+    const { port, arrivals, bytes, lines } = await openPort()
+    const presented = await credentials()
+    for (const protocol of Object.values(alpn))
+      await closed(await dial(port, { ...presented, ALPNProtocols: [protocol] }))
+    expect(await lines.with('rejected a connection')).toContain(reason)
+    expect([arrivals.all, bytes.all]).toEqual([[], []])
+  },
+)
 
 test("an agent drops a removed node's connections only if they are for Raft messages or snapshots", async () => {
   const { port, arrivals, lines } = await openPort({ admits: (member) => member !== 3 })

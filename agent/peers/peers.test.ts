@@ -58,16 +58,20 @@ test("an agent rejects a removed node's new requests and ends those in progress"
   await expect(send()).rejects.toMatchObject({ code: 'removed' })
 })
 
-test.each(['GET', 'HEAD'] as const)('reuses one connection for consecutive %s requests between agents', async (method) => {
-  const { one, two } = await pair()
-  const ports = new Set<number | undefined>()
-  two.peers.serve('/port', async (_, request, response) => {
-    ports.add(request.socket.remotePort)
-    response.writeHead(200, { 'x-size': 1 }).end()
-  })
-  for (let i = 0; i < 3; i++) await text((await one.peers.request('node-2', { method, path: '/port' })).body)
-  expect(ports.size).toBe(1)
-})
+test.each(['GET', 'HEAD'] as const)(
+  'reuses one connection for consecutive %s requests between agents',
+  async (method) => {
+    const { one, two } = await pair()
+    const ports = new Set<number | undefined>()
+    two.peers.serve('/port', async (_, request, response) => {
+      ports.add(request.socket.remotePort)
+      response.writeHead(200, { 'x-size': 1 }).end()
+    })
+    for (let i = 0; i < 3; i++)
+      await text((await one.peers.request('node-2', { method, path: '/port' })).body)
+    expect(ports.size).toBe(1)
+  },
+)
 
 test("an agent learns another node's address from that node's request", async () => {
   const { one, two } = await pair()

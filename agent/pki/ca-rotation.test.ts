@@ -170,21 +170,24 @@ describe('a node that was offline during a CA rotation', () => {
     return { log, first, second, third }
   }
 
-  it.each([1, 2])('a node that missed %i CA rotation(s) rejoins by authenticating with its key', async (times) => {
-    const { log, first, second, third } = await missRotations(times)
-    expect(await reaches(first, third)).toBe(false)
-    // The node trusts its peer but is rejected, so it requests a new certificate.
-    expect(await reaches(third, first)).toBe(false)
+  it.each([1, 2])(
+    'a node that missed %i CA rotation(s) rejoins by authenticating with its key',
+    async (times) => {
+      const { log, first, second, third } = await missRotations(times)
+      expect(await reaches(first, third)).toBe(false)
+      // The node trusts its peer but is rejected, so it requests a new certificate.
+      expect(await reaches(third, first)).toBe(false)
 
-    await soon(async () => expect(await reaches(third, first)).toBe(true))
-    expect(await reaches(second, third)).toBe(true)
-    // The node's state is still stale, but its saved credentials are consistent.
-    expect(belongTogether(third.disk())).toBe(true)
-    third.behind = undefined
-    await third.certificates.look()
-    expectOnNewCa(log, third)
-    expect(row(log).former_ca).toBeUndefined()
-  })
+      await soon(async () => expect(await reaches(third, first)).toBe(true))
+      expect(await reaches(second, third)).toBe(true)
+      // The node's state is still stale, but its saved credentials are consistent.
+      expect(belongTogether(third.disk())).toBe(true)
+      third.behind = undefined
+      await third.certificates.look()
+      expectOnNewCa(log, third)
+      expect(row(log).former_ca).toBeUndefined()
+    },
+  )
 
   it('after a CA rotation, a node gets a new certificate even when one voter has stale state', async () => {
     const { log, first, second, third } = await missRotations(1)

@@ -29,13 +29,16 @@ test("gives an idle serving replica's GPU to a job, and queues inference request
 test.for([
   ['normal', 40],
   ['low', 240],
-] as const)('drains a busy serving replica to free its GPU for a %s-priority job after %i s', async ([priority, seconds]) => {
-  const sim = await serving(['chat'])
-  sim.requests.set('chat', 3)
-  sim.train('job', { priority })
-  expect(sim.until(() => sim.stateOf('job') === 'Running')).toBe(seconds + 2)
-  expect(yields(sim)).toBe(1)
-})
+] as const)(
+  'drains a busy serving replica to free its GPU for a %s-priority job after %i s',
+  async ([priority, seconds]) => {
+    const sim = await serving(['chat'])
+    sim.requests.set('chat', 3)
+    sim.train('job', { priority })
+    expect(sim.until(() => sim.stateOf('job') === 'Running')).toBe(seconds + 2)
+    expect(yields(sim)).toBe(1)
+  },
+)
 
 test('preempts a low-priority job after ten minutes when an endpoint scales up from zero', async () => {
   const sim = await serving(['chat'])

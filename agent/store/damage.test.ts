@@ -93,13 +93,16 @@ it('reads a file correctly from two replicas that are corrupt in different place
     await until(async () => content.equals(await readFile(blobFile(node, sha256))))
 })
 
-it.each(['a', 'c'])('returns only the intact byte ranges of a corrupt file (reading on node %s)', async (node) => {
-  const sha256 = await storeOn('a')
-  await damage(blobFile('a', sha256), flip(700_000))
-  await expectRange(node, sha256, 5, 300_000)
-  await expectRange(node, sha256, 1_000_000)
-  await expect(expectRange(node, sha256, 1)).rejects.toMatchObject({ code: 'data_damaged' })
-})
+it.each(['a', 'c'])(
+  'returns only the intact byte ranges of a corrupt file (reading on node %s)',
+  async (node) => {
+    const sha256 = await storeOn('a')
+    await damage(blobFile('a', sha256), flip(700_000))
+    await expectRange(node, sha256, 5, 300_000)
+    await expectRange(node, sha256, 1_000_000)
+    await expect(expectRange(node, sha256, 1)).rejects.toMatchObject({ code: 'data_damaged' })
+  },
+)
 
 it('reads an intact blob whose block checksums are damaged', async () => {
   const sha256 = await storeOn('a')
@@ -107,19 +110,22 @@ it('reads an intact blob whose block checksums are damaged', async () => {
   await expectRange('a', sha256, 1)
 })
 
-it.each(['a', 'c'])('reads an intact file that is packed into the same blob as a corrupt one (node %s)', async (node) => {
-  const { blobs, data } = rig.agent('a')
-  const writer = await TreeWriter.open(blobs, data)
-  for (const name of ['first', 'other'])
-    await writer.add({ path: name, type: 'file', mode: 0o644, mtime_us: 0, bytes: 5 }, Buffer.from(name))
-  const entries = await gather(readManifest(blobs, { sha256: await writer.finish(), holders: [] }))
-  await writer.close()
-  await damage(blobFile('a', entries[0]?.parts?.[0]?.[0] ?? ''), flip(2))
-  const files = new TreeContent(rig.agent(node).blobs, ['a'])
-  expect(
-    await Promise.allSettled(entries.map((entry) => text(files.read(entry, { start: 1, end: 4 })))),
-  ).toMatchObject([{ reason: { code: 'data_damaged' } }, { value: 'ther' }])
-})
+it.each(['a', 'c'])(
+  'reads an intact file that is packed into the same blob as a corrupt one (node %s)',
+  async (node) => {
+    const { blobs, data } = rig.agent('a')
+    const writer = await TreeWriter.open(blobs, data)
+    for (const name of ['first', 'other'])
+      await writer.add({ path: name, type: 'file', mode: 0o644, mtime_us: 0, bytes: 5 }, Buffer.from(name))
+    const entries = await gather(readManifest(blobs, { sha256: await writer.finish(), holders: [] }))
+    await writer.close()
+    await damage(blobFile('a', entries[0]?.parts?.[0]?.[0] ?? ''), flip(2))
+    const files = new TreeContent(rig.agent(node).blobs, ['a'])
+    expect(
+      await Promise.allSettled(entries.map((entry) => text(files.read(entry, { start: 1, end: 4 })))),
+    ).toMatchObject([{ reason: { code: 'data_damaged' } }, { value: 'ther' }])
+  },
+)
 
 it('detects corrupt or wrong data when reading a byte range from external storage', async () => {
   const [sha256, url] = [await storeOn('a'), path.join(rig.agent('a').data, 'storage')]

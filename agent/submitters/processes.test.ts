@@ -62,14 +62,18 @@ test.for([
   },
 )
 
-test("reuses a job submission plug-in's process after errors and replaces it after a crash", longTimeout, async () => {
-  const [first, second] = await Promise.all([inspect(), inspect()])
-  await expect(submit('refuse')).rejects.toMatchObject({ message: 'No quota.', permanent: true })
-  await expect(submitters.of('big').observe()).rejects.toThrow('invalid result at observe.0.replicas')
-  expect([second, await inspect()]).toEqual([first, first])
-  await expect(submit('exit')).rejects.toThrow('crashed')
-  await expect.poll(inspect, longTimeout).toHaveProperty('pids')
-})
+test(
+  "reuses a job submission plug-in's process after errors and replaces it after a crash",
+  longTimeout,
+  async () => {
+    const [first, second] = await Promise.all([inspect(), inspect()])
+    await expect(submit('refuse')).rejects.toMatchObject({ message: 'No quota.', permanent: true })
+    await expect(submitters.of('big').observe()).rejects.toThrow('invalid result at observe.0.replicas')
+    expect([second, await inspect()]).toEqual([first, first])
+    await expect(submit('exit')).rejects.toThrow('crashed')
+    await expect.poll(inspect, longTimeout).toHaveProperty('pids')
+  },
+)
 
 test(
   'restarts a job submission plug-in with the same credentials after its settings change',

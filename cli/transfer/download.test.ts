@@ -109,22 +109,25 @@ describe('downloading outputs', () => {
     return { part, size: fs.statSync(part).size }
   }
 
-  it.each(['intact', 'damaged', 'outdated'])('finishes an interrupted download when the partial local file is %s', async (state) => {
-    output('model', large)
-    const { part, size } = await interrupted(download, local())
-    if (state === 'damaged') fs.writeFileSync(part, Buffer.alloc(size, 1))
-    if (state === 'outdated') output('model', (at.cluster.artifacts.pop()?.data ?? large).subarray(1))
-    agent(1).requests.length = 0
-    expect((await download()).code).toBe(0)
-    const ranges = {
-      intact: [`bytes=${size}-`],
-      damaged: [`bytes=${size}-`, undefined],
-      outdated: [undefined],
-    }
-    expect(fetches(1).map(({ headers }) => headers.range)).toEqual(ranges[state as 'intact'])
-    expect(fs.readdirSync(local())).toEqual(['model'])
-    expect(hash('sha256', fs.readFileSync(local('model')))).toBe(at.cluster.artifacts[0]?.sha256)
-  })
+  it.each(['intact', 'damaged', 'outdated'])(
+    'finishes an interrupted download when the partial local file is %s',
+    async (state) => {
+      output('model', large)
+      const { part, size } = await interrupted(download, local())
+      if (state === 'damaged') fs.writeFileSync(part, Buffer.alloc(size, 1))
+      if (state === 'outdated') output('model', (at.cluster.artifacts.pop()?.data ?? large).subarray(1))
+      agent(1).requests.length = 0
+      expect((await download()).code).toBe(0)
+      const ranges = {
+        intact: [`bytes=${size}-`],
+        damaged: [`bytes=${size}-`, undefined],
+        outdated: [undefined],
+      }
+      expect(fetches(1).map(({ headers }) => headers.range)).toEqual(ranges[state as 'intact'])
+      expect(fs.readdirSync(local())).toEqual(['model'])
+      expect(hash('sha256', fs.readFileSync(local('model')))).toBe(at.cluster.artifacts[0]?.sha256)
+    },
+  )
 
   it('resumes an interrupted download of job outputs as an archive', async () => {
     at.cluster.archive = large
@@ -203,5 +206,7 @@ describe('hostile outputs', () => {
     ['.. ', '..%20'],
     ['nul.txt', '%6Eul.txt'],
     ['null.txt', 'null.txt'],
-  ])('gives the downloaded output file %j a safe name on Windows', (name, safe) => expect(windowsName(name)).toBe(safe))
+  ])('gives the downloaded output file %j a safe name on Windows', (name, safe) =>
+    expect(windowsName(name)).toBe(safe),
+  )
 })

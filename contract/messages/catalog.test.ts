@@ -18,6 +18,9 @@ test('translates a stored status message, including its nested messages, to Engl
   expect(render(JSON.parse(stored) as Message, 'zh')).toBe('bert 失败：磁盘已满，EIO')
 })
 
-test.for(['newer.key', 'constructor'])('shows the translation key %s itself when it has no translation', (key) => {
-  expect(render({ key })).toBe(key)
-})
+test.for(['newer.key', 'constructor'])(
+  'shows the translation key %s itself when it has no translation',
+  (key) => {
+    expect(render({ key })).toBe(key)
+  },
+)

@@ -193,5 +193,6 @@ describe('invalid specs', () => {
     ])
   })
 
-  it('the spec validation tests include at least 60 invalid specs', () => expect(bad.length).toBeGreaterThanOrEqual(60))
+  it('the spec validation tests include at least 60 invalid specs', () =>
+    expect(bad.length).toBeGreaterThanOrEqual(60))
 })

@@ -130,11 +130,14 @@ it('the API client treats a 404 on a retried DELETE as success, but not on the f
   expect((await transport.send('/', { method: 'DELETE' })).status).toBe(404)
 })
 
-it.each(['POST', 'DELETE'])('the API client finds a reachable agent before it streams the body of a %s request', async (method) => {
-  const transport = await transportTo([disconnect, echo])
-  const response = await transport.send('/', { method, body: new Blob(['data']).stream() })
-  expect(await response.text()).toBe('data')
-})
+it.each(['POST', 'DELETE'])(
+  'the API client finds a reachable agent before it streams the body of a %s request',
+  async (method) => {
+    const transport = await transportTo([disconnect, echo])
+    const response = await transport.send('/', { method, body: new Blob(['data']).stream() })
+    expect(await response.text()).toBe('data')
+  },
+)
 
 it('the API client reports an unknown outcome when a streamed upload loses its connection', async () => {
   const transport = await transportTo([

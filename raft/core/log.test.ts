@@ -36,13 +36,16 @@ describe('appending on a follower', () => {
     ['a conflict in a later entry', 2, 2, [entry(3, 3), entry(4, 5), entry(5, 5)], 5, [2, 3, 5, 5]],
     ['a mismatched previous term', 4, 2, [entry(5, 5)], undefined, [2, 3, 3]],
     ['a previous index beyond the log', 7, 3, [], undefined, [2, 3, 3]],
-  ])('a Raft follower handles an AppendEntries request with %s', (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
-    for (const stored of [0, 1, 3]) {
-      const log = make([2, 3, 3], stored)
-      expect(log.maybeAppend(prevIndex, prevTerm, entries, 0)).toBe(last)
-      expect(terms(log)).toEqual(after)
-    }
-  })
+  ])(
+    'a Raft follower handles an AppendEntries request with %s',
+    (_, prevIndex, prevTerm, entries: Entry[], last, after) => {
+      for (const stored of [0, 1, 3]) {
+        const log = make([2, 3, 3], stored)
+        expect(log.maybeAppend(prevIndex, prevTerm, entries, 0)).toBe(last)
+        expect(terms(log)).toEqual(after)
+      }
+    },
+  )
 
   test("a Raft follower commits only entries that are known to match the leader's log", () => {
     const log = make([2, 3, 3])

@@ -18,7 +18,9 @@ test.each([
   [{ comand: 1 }, '未知字段；是否想写“command”？'],
   [{ placement: 'x' }, '应为以下之一：pack, spread'],
   [{ resources: { 'gpu.memory': 8 } }, '缺少单位，例如 8Gi 或 8Mi（单独的 8 表示字节）'],
-])('translates a spec validation error to Chinese (case %#)', (fields, chinese) => expect(errorsOf(fields)).toEqual([chinese]))
+])('translates a spec validation error to Chinese (case %#)', (fields, chinese) =>
+  expect(errorsOf(fields)).toEqual([chinese]),
+)
 
 test('translates common spec validation errors to Chinese', () => {
   const faults = errorsOf({

@@ -3,14 +3,26 @@ import { expect, test } from 'vitest'
 import type { Row } from '../../bench/report.ts'
 import { bench } from './run-bench.ts'
 
-test('the soak benchmark prints its periodic measurements and a pass or fail result', { timeout: 300_000 }, async () => {
-  const { stdout, json } = await bench('soak', '--minutes', '0.2', '--sample-seconds', '4', '--rate', '1000')
-  expect(stdout.match(/^minute /gm)).toHaveLength(3)
-  expect(json).toMatchObject({
-    verdict: { ok: expect.any(Boolean), elections: expect.any(Number), why: expect.any(Array) },
-    samples: [{ members: [{}, {}, {}] }, {}, {}],
-  })
-})
+test(
+  'the soak benchmark prints its periodic measurements and a pass or fail result',
+  { timeout: 300_000 },
+  async () => {
+    const { stdout, json } = await bench(
+      'soak',
+      '--minutes',
+      '0.2',
+      '--sample-seconds',
+      '4',
+      '--rate',
+      '1000',
+    )
+    expect(stdout.match(/^minute /gm)).toHaveLength(3)
+    expect(json).toMatchObject({
+      verdict: { ok: expect.any(Boolean), elections: expect.any(Number), why: expect.any(Array) },
+      samples: [{ members: [{}, {}, {}] }, {}, {}],
+    })
+  },
+)
 
 test('reports every measurement of the scheduler benchmark', { timeout: 300_000 }, async () => {
   const { json } = await bench('schedule', '--nodes', '400', '--pending', '1000', '--agents', '3', '--quick')

@@ -269,9 +269,12 @@ describe('the Python SDK', needs.python, () => {
     expect(stdout.trim().split('\n').toSorted()).toEqual(entries.map((entry) => entry.path).toSorted())
   })
 
-  test('the Python SDK uploads a directory exactly as the CLI does, and resends only changed files', needs.git, async () => {
-    const env = { HOME: lab.folder, XDG_CACHE_HOME: path.join(lab.folder, 'cache') }
-    await python(String.raw`
+  test(
+    'the Python SDK uploads a directory exactly as the CLI does, and resends only changed files',
+    needs.git,
+    async () => {
+      const env = { HOME: lab.folder, XDG_CACHE_HOME: path.join(lab.folder, 'cache') }
+      await python(String.raw`
       import subprocess
       Path("tree/empty").mkdir(parents=True)
       os.chdir("tree")
@@ -285,13 +288,13 @@ describe('the Python SDK', needs.python, () => {
       subprocess.run(check=True, shell=True, args="""ln -s a/b link && chmod 755 a.b && git init -q &&
         git add a.b gone key .env .aws data && git -c user.name=a -c user.email=a@b commit -qm first &&
         rm -r gone key .aws data && echo edited | tee a.b .env""")`)
-    const terminal = { env, cwd: lab.folder, err: () => undefined } as unknown as Terminal
-    const connection = connect(terminal, { addresses: [lab.agents[0]!.url], token: lab.token })
-    onTestFinished(() => connection.transport.close())
-    /** Uploads with both clients, and returns the size of each blob that the SDK has sent. */
-    async function uploadWithBoth(directory: string) {
-      const { stdout } = await python(
-        `
+      const terminal = { env, cwd: lab.folder, err: () => undefined } as unknown as Terminal
+      const connection = connect(terminal, { addresses: [lab.agents[0]!.url], token: lab.token })
+      onTestFinished(() => connection.transport.close())
+      /** Uploads with both clients, and returns the size of each blob that the SDK has sent. */
+      async function uploadWithBoth(directory: string) {
+        const { stdout } = await python(
+          `
         import json
         client, sent = submarine.Client(), []
         def call(operation, original=client.call, **fields):
@@ -299,17 +302,18 @@ describe('the Python SDK', needs.python, () => {
           return original(operation, **fields)
         client.call = call
         print(json.dumps([submarine.upload_code("${directory}", client=client), sent]))`,
-        env,
-      )
-      const [code, sent] = JSON.parse(stdout) as [unknown, number[]]
-      const listing = await listDirectory(terminal, path.join(lab.folder, directory))
-      expect(code).toEqual(await uploadDirectory(terminal, connection, listing))
-      return sent
-    }
-    expect((await uploadWithBoth('tree')).length).toBeGreaterThan(3)
-    expect(await uploadWithBoth('tree')).toEqual([])
-    await writeFile(path.join(lab.folder, 'tree/a/b'), '12345')
-    expect(await uploadWithBoth('tree')).toEqual([5])
-    expect(await uploadWithBoth('tree/empty')).toEqual([])
-  })
+          env,
+        )
+        const [code, sent] = JSON.parse(stdout) as [unknown, number[]]
+        const listing = await listDirectory(terminal, path.join(lab.folder, directory))
+        expect(code).toEqual(await uploadDirectory(terminal, connection, listing))
+        return sent
+      }
+      expect((await uploadWithBoth('tree')).length).toBeGreaterThan(3)
+      expect(await uploadWithBoth('tree')).toEqual([])
+      await writeFile(path.join(lab.folder, 'tree/a/b'), '12345')
+      expect(await uploadWithBoth('tree')).toEqual([5])
+      expect(await uploadWithBoth('tree/empty')).toEqual([])
+    },
+  )
 })

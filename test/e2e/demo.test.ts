@@ -140,37 +140,41 @@ describe('the demo', () => {
       },
     )
 
-    it('`demo` refuses to run twice at once, and stops even its orphaned tasks on Ctrl-C', needs.fullRun, async () => {
-      const first = new Demo([], noEngine)
-      const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
-      const login = await first.says(/Login +(admin \/ \S+)/)
-      const second = new Demo(['--once'], noEngine)
-      expect(await second.ended()).toBe(1)
-      expect(second.stdout).toBe('')
-      expect(second.stderr).toContain('already running')
-      expect(second.stderr).toContain(address)
-      expect(second.stderr).toContain(login)
+    it(
+      '`demo` refuses to run twice at once, and stops even its orphaned tasks on Ctrl-C',
+      needs.fullRun,
+      async () => {
+        const first = new Demo([], noEngine)
+        const address = await first.says(/Console +(http:\/\/localhost:\d+)/)
+        const login = await first.says(/Login +(admin \/ \S+)/)
+        const second = new Demo(['--once'], noEngine)
+        expect(await second.ended()).toBe(1)
+        expect(second.stdout).toBe('')
+        expect(second.stderr).toContain('already running')
+        expect(second.stderr).toContain(address)
+        expect(second.stderr).toContain(login)
 
-      const [, password = ''] = login.split(' / ')
-      const session = await fetch(`${address}/api/v2/login`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json', origin: address },
-        body: JSON.stringify({ user: 'admin', password }),
-      })
-      expect(session.ok).toBe(true)
-      expect(await (await fetch(`${address}/`)).text()).toContain('<script type="module"')
+        const [, password = ''] = login.split(' / ')
+        const session = await fetch(`${address}/api/v2/login`, {
+          method: 'POST',
+          headers: { 'content-type': 'application/json', origin: address },
+          body: JSON.stringify({ user: 'admin', password }),
+        })
+        expect(session.ok).toBe(true)
+        expect(await (await fetch(`${address}/`)).text()).toContain('<script type="module"')
 
-      await first.says(/(Press Ctrl-C to stop it)/)
-      const curl = await first.says(/^ +(curl .*)$/m)
-      const answer = execSync(curl, { encoding: 'utf8', stdio: 'pipe', env: { PATH: process.env.PATH } })
-      expect(JSON.parse(answer)).toEqual({ predictions: ['Adelie', 'Gentoo'] })
-      const { token } = (await session.json()) as { token: string }
-      await killUnderTask(address, token)
-      first.interrupt()
-      expect(await first.ended(), first.stderr).toBe(0)
-      expect(await leftovers()).toEqual([])
-      await expect(fetch(address)).rejects.toThrow()
-    })
+        await first.says(/(Press Ctrl-C to stop it)/)
+        const curl = await first.says(/^ +(curl .*)$/m)
+        const answer = execSync(curl, { encoding: 'utf8', stdio: 'pipe', env: { PATH: process.env.PATH } })
+        expect(JSON.parse(answer)).toEqual({ predictions: ['Adelie', 'Gentoo'] })
+        const { token } = (await session.json()) as { token: string }
+        await killUnderTask(address, token)
+        first.interrupt()
+        expect(await first.ended(), first.stderr).toBe(0)
+        expect(await leftovers()).toEqual([])
+        await expect(fetch(address)).rejects.toThrow()
+      },
+    )
 
     it('stops all demo processes on Ctrl-C during the experiment', needs.fullRun, async () => {
       const demo = new Demo(['--once'], noEngine)

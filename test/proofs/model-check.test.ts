@@ -96,12 +96,23 @@ describe('planted Raft bugs', () => {
     ],
   ]
 
-  test.each(bugs)('the model checker finds a Raft violation when %s', { timeout: 300_000 }, (_, profile, edit, violation) => {
-    const { reports } = search('--profile', profile, '--edits', JSON.stringify([edit]), '--states', '1500000')
-    const found = reports[profile]?.violation
-    expect(found?.what).toMatch(violation)
-    expect(found?.path.length).toBeGreaterThan(0)
-  })
+  test.each(bugs)(
+    'the model checker finds a Raft violation when %s',
+    { timeout: 300_000 },
+    (_, profile, edit, violation) => {
+      const { reports } = search(
+        '--profile',
+        profile,
+        '--edits',
+        JSON.stringify([edit]),
+        '--states',
+        '1500000',
+      )
+      const found = reports[profile]?.violation
+      expect(found?.what).toMatch(violation)
+      expect(found?.path.length).toBeGreaterThan(0)
+    },
+  )
 
   test('the model checker throws when a deliberate bug cannot be inserted into the Raft source code', () => {
     const edit = { file: 'log.ts', from: 'no such line', to: '' }

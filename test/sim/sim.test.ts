@@ -3,9 +3,13 @@ import { expectSeedsToPass } from './expect-seeds.ts'
 import { runSeed } from './run.ts'
 
 // `npm run test:proofs` runs 2,000 seeds.
-test('100 simulated Raft clusters keep every invariant under random faults', { timeout: 300_000 }, async () => {
-  await expectSeedsToPass(100, 1)
-})
+test(
+  '100 simulated Raft clusters keep every invariant under random faults',
+  { timeout: 300_000 },
+  async () => {
+    await expectSeedsToPass(100, 1)
+  },
+)
 
 test(
   'the Raft simulation gives identical runs for one seed and different runs for different seeds',

@@ -118,7 +118,9 @@ describe('retention', () => {
     expect([await expired('source'), await expired(id)]).toEqual(['logs,metrics,outputs', ''])
   })
 
-  it('the retention policy does not delete outputs that a running or pinned pipeline needs', async ({ onTestFinished }) => {
+  it('the retention policy does not delete outputs that a running or pinned pipeline needs', async ({
+    onTestFinished,
+  }) => {
     const runner = new ControllerRunner({
       cluster: world.cluster,
       controllers: [services.flowController],

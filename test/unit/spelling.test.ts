@@ -76,13 +76,17 @@ it('does not reformat the parameter values of a scheduled sweep', async () => {
   expect(trials('nightly', experiment)).toEqual(inYaml)
 })
 
-it('passes float parameters from Python to a job in a form that PyYAML reads as floats', needs.python, async () => {
-  const sweep = `{"algorithm": "grid", "parameters": {"x": [1.0, 1e-7, 2.5e-7, 2**64, 'a"1e-7']}}`
-  const script = `import submarine; submarine.create_experiment("sdk", ["echo", "{{x}}"], sweep=${sweep}).run()`
-  const PYTHONPATH = path.join(import.meta.dirname, '../../sdk/python')
-  await promisify(execFile)('python3', ['-Bc', script], { env: { ...process.env, ...env, PYTHONPATH } })
-  expect(trials('sdk')).toEqual(['1.0', '1.0e-07', '2.5e-07', '18446744073709551616', 'a"1e-7'])
-})
+it(
+  'passes float parameters from Python to a job in a form that PyYAML reads as floats',
+  needs.python,
+  async () => {
+    const sweep = `{"algorithm": "grid", "parameters": {"x": [1.0, 1e-7, 2.5e-7, 2**64, 'a"1e-7']}}`
+    const script = `import submarine; submarine.create_experiment("sdk", ["echo", "{{x}}"], sweep=${sweep}).run()`
+    const PYTHONPATH = path.join(import.meta.dirname, '../../sdk/python')
+    await promisify(execFile)('python3', ['-Bc', script], { env: { ...process.env, ...env, PYTHONPATH } })
+    expect(trials('sdk')).toEqual(['1.0', '1.0e-07', '2.5e-07', '18446744073709551616', 'a"1e-7'])
+  },
+)
 
 it('a sweep writes each sampled float parameter with a decimal point', () => {
   const parameters = { a: 'loguniform:1e-7:1', b: 'uniform:0:1', c: 'int:1:2' }
@@ -98,19 +102,22 @@ worker: { replicas: *one, env: { A: *one, TRUE: 3.10 } }`)
   expect(worker('plain')).toMatchObject({ command: ['echo', ...inYaml], env: { A: '1.0', TRUE: '3.10' } })
 })
 
-it.each(['json', 'yaml'])('the Apache Submarine API does not reformat the values of a job submitted in %s', async (type) => {
-  const meta = `{"name": "v1-${type}", "cmd": "echo {{a}} {{b}}", "envVars": {"A": 3.10, "B": "\\\\\\"1.0"}}`
-  const parameters = '[{"name": "a", "value": 1.0}, {"name": "b"}]'
-  const spec = `{"meta": ${meta}, "spec": {"Worker": {"replicas": 1}}}`
-  await post(
-    'v1/template',
-    `{"name": "${type}", "parameters": ${parameters}, "experimentSpec": ${spec}}`,
-    type,
-  )
-  await post(`v1/experiment/${type}`, '{"params": {"b": 1.0e-7}}', type)
-  expect(worker(`v1-${type}`)?.command.at(-1)).toBe('echo 1.0 1.0e-7')
-  expect(worker(`v1-${type}`)?.env).toEqual({ A: '3.10', B: '\\"1.0' })
-})
+it.each(['json', 'yaml'])(
+  'the Apache Submarine API does not reformat the values of a job submitted in %s',
+  async (type) => {
+    const meta = `{"name": "v1-${type}", "cmd": "echo {{a}} {{b}}", "envVars": {"A": 3.10, "B": "\\\\\\"1.0"}}`
+    const parameters = '[{"name": "a", "value": 1.0}, {"name": "b"}]'
+    const spec = `{"meta": ${meta}, "spec": {"Worker": {"replicas": 1}}}`
+    await post(
+      'v1/template',
+      `{"name": "${type}", "parameters": ${parameters}, "experimentSpec": ${spec}}`,
+      type,
+    )
+    await post(`v1/experiment/${type}`, '{"params": {"b": 1.0e-7}}', type)
+    expect(worker(`v1-${type}`)?.command.at(-1)).toBe('echo 1.0 1.0e-7')
+    expect(worker(`v1-${type}`)?.env).toEqual({ A: '3.10', B: '\\"1.0' })
+  },
+)
 
 it('does not reformat numbers such as 3.10 when a template is exported and run', async () => {
   const template = `parameters:

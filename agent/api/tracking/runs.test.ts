@@ -69,7 +69,9 @@ describe('run search', () => {
     ['metrics.loss', 'badc'],
     ['metrics.loss DESC', 'abdc'],
     ['params.size', 'bacd'],
-  ])('sorts tracked runs by %s', async (order, found) => expect(await names({ order_by: [order] })).toBe(found))
+  ])('sorts tracked runs by %s', async (order, found) =>
+    expect(await names({ order_by: [order] })).toBe(found),
+  )
 
   it.each([
     'loss < 1',
@@ -254,10 +256,13 @@ describe('model registration from an experiment', () => {
     ['kernel.lock.yml', 'model', 'mlflow'],
     ['model.joblib', undefined, 'sklearn'],
     ['weights', 'weights', 'other'],
-  ])('registers the training output %s with the path %s as a model of format %s', async (output, path, format) => {
-    await train(output)
-    expect(await register(path)).toMatchObject({ format })
-  })
+  ])(
+    'registers the training output %s with the path %s as a model of format %s',
+    async (output, path, format) => {
+      await train(output)
+      expect(await register(path)).toMatchObject({ format })
+    },
+  )
 
   it("registers the model of a job's top-level run, even if a nested run logged a newer one", async () => {
     const task = taskOf('exp-1')

@@ -51,7 +51,7 @@ it("builds the demo job's image only once, and uploads the demo's Python code", 
   await api.close()
 })
 
-it('creates no second demo job when its submission is retried with different file timestamps', async () => {
+it('creates the demo experiment only once when the request is retried', async () => {
   const api = services()
   const { id } = await api.demo.run(admin, 'key')
   await utimes(`${shippedFiles.demo}/penguins.csv`, new Date(), new Date())

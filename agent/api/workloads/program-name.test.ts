@@ -18,4 +18,6 @@ it.each([
   ['submarine on gpu-1', 'submarine on gpu-1'],
   ['Mozilla/5.0 (something else)', 'Mozilla/5.0 (something else)'],
   ['curl\u0007/8', 'curl/8'],
-])('turns the User-Agent %j into the client program name %j', (header, name) => expect(programName(header)).toBe(name))
+])('turns the User-Agent %j into the client program name %j', (header, name) =>
+  expect(programName(header)).toBe(name),
+)

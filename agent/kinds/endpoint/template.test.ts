@@ -85,21 +85,29 @@ describe('runtime selection', () => {
     [{ resources: { cpu: 'many' } }, 'gguf', '/resources/cpu'],
     [{ queue: 'none' }, 'gguf', '/queue'],
     [{ mounts: ['/etc'] }, 'gguf', '/mounts/0'],
-  ])('rejects the endpoint spec %j for model format %s, and names the field %s', async (source, format, pointer) => {
-    await expect(deploy(source, format ? model(format) : undefined)).rejects.toMatchObject(pointerOf(pointer))
-  })
+  ])(
+    'rejects the endpoint spec %j for model format %s, and names the field %s',
+    async (source, format, pointer) => {
+      await expect(deploy(source, format ? model(format) : undefined)).rejects.toMatchObject(
+        pointerOf(pointer),
+      )
+    },
+  )
 })
 
 test.each([
   ['mlflow>=3', /^ml:1$/],
   ['mlflow-skinny', /latest-full$/],
-])('with the package %s in the default environment, serves an MLflow model in the image %s', async (requirement, image) => {
-  await services
-    .resources('environment')
-    .put(ana, 'ml', { 'docker-image': 'ml:1', kernel: { pip: [requirement] } })
-  await services.environmentDefaults.set(ana, 'user', 'ml')
-  expect((await roleOf({}, model('mlflow')))?.image).toMatch(image)
-})
+])(
+  'with the package %s in the default environment, serves an MLflow model in the image %s',
+  async (requirement, image) => {
+    await services
+      .resources('environment')
+      .put(ana, 'ml', { 'docker-image': 'ml:1', kernel: { pip: [requirement] } })
+    await services.environmentDefaults.set(ana, 'user', 'ml')
+    expect((await roleOf({}, model('mlflow')))?.image).toMatch(image)
+  },
+)
 
 test("serves a model in the default environment's image if the runtime specifies no image", async () => {
   await services.resources('environment').put(ana, 'torch', { 'docker-image': 'torch:1' })

@@ -34,12 +34,15 @@ it.each([
   ['skip', ['Accepted']],
   ['allow', ['Accepted', 'Accepted']],
   ['replace', ['Accepted', 'Stopped']],
-])("starts a schedule's missed runs as a single run under the overlap policy %s", async (overlap, expected) => {
-  await put({ overlap })
-  for (const day of [1, 2, 9, 9]) await tick(day)
-  expect(states()).toEqual(expected)
-  expect(await get()).toMatchObject({ next_run: '2026-03-10T02:00:00.000Z', last_runs: { length: 2 } })
-})
+])(
+  "starts a schedule's missed runs as a single run under the overlap policy %s",
+  async (overlap, expected) => {
+    await put({ overlap })
+    for (const day of [1, 2, 9, 9]) await tick(day)
+    expect(states()).toEqual(expected)
+    expect(await get()).toMatchObject({ next_run: '2026-03-10T02:00:00.000Z', last_runs: { length: 2 } })
+  },
+)
 
 it('submits a scheduled run once, even with two leaders or a crash after submission', async () => {
   await put({ overlap: 'allow' })

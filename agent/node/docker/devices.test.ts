@@ -97,14 +97,23 @@ test.for([
   [18, 'Failed to initialize NVML: Driver/library version mismatch'],
   [139, ''],
   [0, ''],
-] as const)("a container's GPU check only warns when nvidia-smi exits with %i and prints %j", async ([exitCode, output]) => {
-  await files('nvidia3')
-  const { mismatch, warning } = await checkDevices(engine({ output, exitCode }), 'id', ['GPU-a'], host, proc)
-  expect(mismatch).toBeUndefined()
-  expect(warning).toContain(output || `code ${exitCode}`)
-  await files('nvidia0')
-  expect((await check(engine({ output, exitCode }), ['GPU-a']))?.code).toBe('gpu_mismatch')
-})
+] as const)(
+  "a container's GPU check only warns when nvidia-smi exits with %i and prints %j",
+  async ([exitCode, output]) => {
+    await files('nvidia3')
+    const { mismatch, warning } = await checkDevices(
+      engine({ output, exitCode }),
+      'id',
+      ['GPU-a'],
+      host,
+      proc,
+    )
+    expect(mismatch).toBeUndefined()
+    expect(warning).toContain(output || `code ${exitCode}`)
+    await files('nvidia0')
+    expect((await check(engine({ output, exitCode }), ['GPU-a']))?.code).toBe('gpu_mismatch')
+  },
+)
 
 test.for([0, 1, 128, 137])(
   "a container's GPU check reports no error if the task exits meanwhile (exit code %i)",

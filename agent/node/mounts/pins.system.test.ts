@@ -40,22 +40,26 @@ describe('host paths', needs.namespaces, () => {
     expect(await readdir(at('data/moved/disk'))).toEqual(['page'])
   })
 
-  test('a hung file system does not block resolving mount paths on other file systems', needs.fuse, async () => {
-    // A FUSE mount without a server behaves like a dead NFS server.
-    const fuse = openSync('/dev/fuse', 'r+')
-    try {
-      const options = 'fd=3,rootmode=40000,user_id=0,group_id=0'
-      execFileSync('mount', ['-i', '-t', 'fuse', '-o', options, 'dead', at('data/nfs')], {
-        stdio: ['ignore', 'ignore', 'pipe', fuse],
-      })
-      const requests = ['data/nfs/a', 'data/nfs/b', 'data'].map((name) => ({
-        root: at('data'),
-        path: at(name),
-      }))
-      const results = await new PathResolver(at('agent'), 1500).resolve(requests, never)
-      expect(results.map(({ status }) => status)).toEqual(['unresponsive', 'unresponsive', 'found'])
-    } finally {
-      closeSync(fuse)
-    }
-  })
+  test(
+    'a hung file system does not block resolving mount paths on other file systems',
+    needs.fuse,
+    async () => {
+      // A FUSE mount without a server behaves like a dead NFS server.
+      const fuse = openSync('/dev/fuse', 'r+')
+      try {
+        const options = 'fd=3,rootmode=40000,user_id=0,group_id=0'
+        execFileSync('mount', ['-i', '-t', 'fuse', '-o', options, 'dead', at('data/nfs')], {
+          stdio: ['ignore', 'ignore', 'pipe', fuse],
+        })
+        const requests = ['data/nfs/a', 'data/nfs/b', 'data'].map((name) => ({
+          root: at('data'),
+          path: at(name),
+        }))
+        const results = await new PathResolver(at('agent'), 1500).resolve(requests, never)
+        expect(results.map(({ status }) => status)).toEqual(['unresponsive', 'unresponsive', 'found'])
+      } finally {
+        closeSync(fuse)
+      }
+    },
+  )
 })

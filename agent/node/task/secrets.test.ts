@@ -43,20 +43,28 @@ it('provides secrets to a task as in-memory files and environment variables', ne
   expect(requests).toEqual(['ana/s3', 'ben/git'].map((id) => ({ task: 'exp-1-worker-0', attempt: 2, id })))
 })
 
-it('fails a task with secret_refused when its owner has lost access to a secret it uses', needsMemory, async () => {
-  const refuse = () => Promise.reject(new ProblemError('forbidden', 'the secret ana/s3: it is gone'))
-  await expect(openSecrets([{ name: 's3', file: 's3' }], refuse)).rejects.toMatchObject({
-    code: 'secret_refused',
-    message: 'the secret ana/s3: it is gone',
-  })
-})
+it(
+  'fails a task with secret_refused when its owner has lost access to a secret it uses',
+  needsMemory,
+  async () => {
+    const refuse = () => Promise.reject(new ProblemError('forbidden', 'the secret ana/s3: it is gone'))
+    await expect(openSecrets([{ name: 's3', file: 's3' }], refuse)).rejects.toMatchObject({
+      code: 'secret_refused',
+      message: 'the secret ana/s3: it is gone',
+    })
+  },
+)
 
-it("does not report access to a task's secret as denied when the cluster is unreachable", needsMemory, async () => {
-  const unreachable = () => Promise.reject(new ProblemError('node_unreachable'))
-  await expect(openSecrets([{ name: 's3', file: 's3' }], unreachable)).rejects.toMatchObject({
-    code: 'node_unreachable',
-  })
-})
+it(
+  "does not report access to a task's secret as denied when the cluster is unreachable",
+  needsMemory,
+  async () => {
+    const unreachable = () => Promise.reject(new ProblemError('node_unreachable'))
+    await expect(openSecrets([{ name: 's3', file: 's3' }], unreachable)).rejects.toMatchObject({
+      code: 'node_unreachable',
+    })
+  },
+)
 
 it('accepts a binary secret as a file but not as an environment variable', needsMemory, async () => {
   const bytes = async () => Buffer.from([0, 255, 1]).toString('base64')
@@ -67,13 +75,17 @@ it('accepts a binary secret as a file but not as an environment variable', needs
   expect([...(await readFile(path.join(found?.folder ?? '', 'k')))]).toEqual([0, 255, 1])
 })
 
-it("refuses to write a task's secrets to a directory that is on disk instead of in memory", needsMemory, async () => {
-  const disk = await mkdtemp('/var/tmp/secrets-test-')
-  try {
-    const opening = openSecrets([{ name: 's3', file: 's3' }], () => base64('hunter2'), disk)
-    await expect(opening).rejects.toMatchObject({ code: 'secret_refused' })
-    expect(await readdir(path.join(disk, 'node'))).toEqual([])
-  } finally {
-    await rm(disk, { recursive: true, force: true })
-  }
-})
+it(
+  "refuses to write a task's secrets to a directory that is on disk instead of in memory",
+  needsMemory,
+  async () => {
+    const disk = await mkdtemp('/var/tmp/secrets-test-')
+    try {
+      const opening = openSecrets([{ name: 's3', file: 's3' }], () => base64('hunter2'), disk)
+      await expect(opening).rejects.toMatchObject({ code: 'secret_refused' })
+      expect(await readdir(path.join(disk, 'node'))).toEqual([])
+    } finally {
+      await rm(disk, { recursive: true, force: true })
+    }
+  },
+)

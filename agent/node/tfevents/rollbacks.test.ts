@@ -70,13 +70,16 @@ describe.for([true, false])('event files (read while they grow: %s)', (isLive) =
     ],
     // As with --load_fast=false. The fast loader drops step 2 if it reads the files after the end.
     ['writers that take turns', ['a x 0 1', 'b x 1 2', 'a x 2 1', 'b x 3 2'], { x: '0:1 1:2 2:1 3:2' }],
-  ])("imported metrics match TensorBoard's curves for %s, even when imported twice", async ([, events, curves]) => {
-    const { collect, usage } = await cluster()
-    expect(await collect(events, { isLive })).toEqual(curves)
-    const before = await usage()
-    expect(await collect(events, { isLive })).toEqual(curves)
-    expect(await usage()).toEqual(before)
-  })
+  ])(
+    "imported metrics match TensorBoard's curves for %s, even when imported twice",
+    async ([, events, curves]) => {
+      const { collect, usage } = await cluster()
+      expect(await collect(events, { isLive })).toEqual(curves)
+      const before = await usage()
+      expect(await collect(events, { isLive })).toEqual(curves)
+      expect(await usage()).toEqual(before)
+    },
+  )
 
   test('discards TensorBoard steps that a resumed run replaces, even with equal timestamps', async () => {
     const { collect } = await cluster()

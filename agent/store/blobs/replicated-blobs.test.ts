@@ -78,16 +78,19 @@ describe('blob replication', () => {
     expect(await rig.agent('a').blobs.replicate(sha256)).toEqual(['a'])
   })
 
-  test.each(failures)('replicates a blob to another node when the first chosen node %s', async (_, injectFailure) => {
-    rig = await Rig.start('a', 'b', 'c')
-    const { sha256 } = await store(rig.agent('a'), large)
-    const [first, second] = orderOf('a')
-    await injectFailure(first!)
-    expect(await rig.agent('a').blobs.replicate(sha256)).toEqual(['a', second!.node])
-    expect(await first!.blobs.size(sha256)).toBeUndefined()
-    expect(digestOf(await buffer(second!.blobs.read(sha256)))).toBe(sha256)
-    await until(async () => (await readdir(path.join(first!.data, 'blobs', 'tmp'))).length === 0)
-  })
+  test.each(failures)(
+    'replicates a blob to another node when the first chosen node %s',
+    async (_, injectFailure) => {
+      rig = await Rig.start('a', 'b', 'c')
+      const { sha256 } = await store(rig.agent('a'), large)
+      const [first, second] = orderOf('a')
+      await injectFailure(first!)
+      expect(await rig.agent('a').blobs.replicate(sha256)).toEqual(['a', second!.node])
+      expect(await first!.blobs.size(sha256)).toBeUndefined()
+      expect(digestOf(await buffer(second!.blobs.read(sha256)))).toBe(sha256)
+      await until(async () => (await readdir(path.join(first!.data, 'blobs', 'tmp'))).length === 0)
+    },
+  )
 
   test('retries blob replication until an offline node comes back', async () => {
     rig = await Rig.start('a', 'b')

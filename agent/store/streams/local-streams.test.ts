@@ -45,9 +45,12 @@ describe('stream names', () => {
     },
   )
 
-  test.each([0, -1, 1.5, NaN, Infinity])('rejects the attempt number %d in the name of a log or metrics file', (attempt) => {
-    expect(() => streamName({ ...key, attempt })).toThrow('Invalid stream name')
-  })
+  test.each([0, -1, 1.5, NaN, Infinity])(
+    'rejects the attempt number %d in the name of a log or metrics file',
+    (attempt) => {
+      expect(() => streamName({ ...key, attempt })).toThrow('Invalid stream name')
+    },
+  )
 
   test("formats and parses the names of a task's log and metrics files", () => {
     expect(streamName(key)).toBe(name)

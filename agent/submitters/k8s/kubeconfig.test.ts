@@ -26,10 +26,13 @@ describe('a kubeconfig', () => {
       config({ [key]: '/etc/shadow' }),
     ]),
     ['certificate-authority', config({}, { 'certificate-authority': '/etc/shadow' })],
-  ])("accepts %s in a kubeconfig only if the agent's host is configured to allow it", (key = '', source = '') => {
-    expect(() => readKubeconfig(source, undefined, false)).toThrow(`"${key}", but this host`)
-    expect(readKubeconfig(source, undefined, true).server).toBe('https://k8s.lab')
-  })
+  ])(
+    "accepts %s in a kubeconfig only if the agent's host is configured to allow it",
+    (key = '', source = '') => {
+      expect(() => readKubeconfig(source, undefined, false)).toThrow(`"${key}", but this host`)
+      expect(readKubeconfig(source, undefined, true).server).toBe('https://k8s.lab')
+    },
+  )
 
   it.each([
     ['auth-provider', config({ 'auth-provider': { name: 'gcp' } })],

@@ -16,7 +16,7 @@ const plan: Explanation = {
   help: [],
 }
 
-test('a dry run shows the chosen node and any notes when the job could start now', () => {
+test('a dry run shows the node on which the job could start now', () => {
   const help = ['no node has torch:2: it is pulled first, or `submarine image import` brings it']
   expect(dryRunSummary({ ...plan, help })).toEqual({
     text: 'The experiment can start now on lab-1.',

@@ -82,27 +82,35 @@ describe('cluster setup on bare hosts', allOf(needs.engine, needs.chromium), () 
     },
   )
 
-  it("the desktop app fixes a new host's setup problems and adds the host to the cluster", { timeout: 600_000, retry: 0 }, async () => {
-    const nodes = new NodesPage(page)
-    await nodes.go('Nodes')
-    await page.getByRole('link', { name: 'Add hosts' }).click()
-    const [, , third] = hosts as [BareHost, BareHost, BareHost]
-    await logInTo([third])
-    await button('Fix automatically', card(third)).click(longWait)
-    await button('Install on 1 host').click(longWait)
-    await button('View nodes').click(longWait)
-    await expect
-      .poll(() => nodes.states(), longWait)
-      .toEqual({ 'gpu-1': 'Ready', 'gpu-2': 'Ready', 'gpu-3': 'Ready' })
-  })
+  it(
+    "the desktop app fixes a new host's setup problems and adds the host to the cluster",
+    { timeout: 600_000, retry: 0 },
+    async () => {
+      const nodes = new NodesPage(page)
+      await nodes.go('Nodes')
+      await page.getByRole('link', { name: 'Add hosts' }).click()
+      const [, , third] = hosts as [BareHost, BareHost, BareHost]
+      await logInTo([third])
+      await button('Fix automatically', card(third)).click(longWait)
+      await button('Install on 1 host').click(longWait)
+      await button('View nodes').click(longWait)
+      await expect
+        .poll(() => nodes.states(), longWait)
+        .toEqual({ 'gpu-1': 'Ready', 'gpu-2': 'Ready', 'gpu-3': 'Ready' })
+    },
+  )
 
-  it('the desktop app runs the demo and shows its chart without internet access', { timeout: 600_000 }, async () => {
-    const experiment = new ExperimentPage(page)
-    await experiment.go('Overview')
-    await button('Run demo').click()
-    await page.waitForURL('**/experiments/*', longWait)
-    await expect.poll(() => experiment.state(), longWait).toBe('Succeeded')
-    const { last } = await experiment.chart('accuracy')
-    expect(last).toBeGreaterThan(0.9)
-  })
+  it(
+    'the desktop app runs the demo and shows its chart without internet access',
+    { timeout: 600_000 },
+    async () => {
+      const experiment = new ExperimentPage(page)
+      await experiment.go('Overview')
+      await button('Run demo').click()
+      await page.waitForURL('**/experiments/*', longWait)
+      await expect.poll(() => experiment.state(), longWait).toBe('Succeeded')
+      const { last } = await experiment.chart('accuracy')
+      expect(last).toBeGreaterThan(0.9)
+    },
+  )
 })

@@ -103,29 +103,38 @@ describe('models', outside(!!bin, 'Python and PyPI'), () => {
     expect(await predict(`a,b,c,d\n${rows.join('\n')}\n`, 'text/csv; charset=utf-8')).toEqual([0, 2])
   })
 
-  it.each(['model.skops', 'model.pkl'])('the model server matches input columns by name for the model %s', async (file) => {
-    const { address, predict } = await serve([`--model=${file}`])
-    const labels = ['setosa', 'virginica']
-    expect(await predict({ dataframe_records: rows.map(([a, b, c, d]) => ({ d, c, b, a })) })).toEqual(labels)
-    expect(await check('triton', address, 'input', 'FP32')).toMatchObject({ outputs: labels })
-  })
+  it.each(['model.skops', 'model.pkl'])(
+    'the model server matches input columns by name for the model %s',
+    async (file) => {
+      const { address, predict } = await serve([`--model=${file}`])
+      const labels = ['setosa', 'virginica']
+      expect(await predict({ dataframe_records: rows.map(([a, b, c, d]) => ({ d, c, b, a })) })).toEqual(
+        labels,
+      )
+      expect(await check('triton', address, 'input', 'FP32')).toMatchObject({ outputs: labels })
+    },
+  )
 
-  it('the model server loads a TorchScript model, but rejects a bare PyTorch state_dict', outside(!!pytorch, 'conda-forge'), async () => {
-    const torch = path.join(pytorch ?? '', 'bin/python')
-    const save = [
-      'import torch',
-      'net = torch.nn.Linear(2, 1, bias=False)',
-      'net.weight.data = torch.tensor([[2.0, 3.0]])',
-      'torch.jit.script(net).save("model.pt")',
-      'torch.save(net.state_dict(), "weights.pt")',
-    ]
-    await exec(torch, ['-c', save.join('\n')], { cwd })
-    const { address, predict } = await serve(['--model=model.pt'], [torch])
-    expect(await predict({ inputs: [[1, 2]] })).toEqual([[8]])
-    const answer = await check('triton', address, 'input', 'FP32', '[[1, 0.5]]')
-    expect(answer).toMatchObject({ outputs: [[3.5]], datatype: 'FP32' })
-    expect(await lastError(['--model=weights.pt'], [torch])).toMatch(/use --script\.$/)
-  })
+  it(
+    'the model server loads a TorchScript model, but rejects a bare PyTorch state_dict',
+    outside(!!pytorch, 'conda-forge'),
+    async () => {
+      const torch = path.join(pytorch ?? '', 'bin/python')
+      const save = [
+        'import torch',
+        'net = torch.nn.Linear(2, 1, bias=False)',
+        'net.weight.data = torch.tensor([[2.0, 3.0]])',
+        'torch.jit.script(net).save("model.pt")',
+        'torch.save(net.state_dict(), "weights.pt")',
+      ]
+      await exec(torch, ['-c', save.join('\n')], { cwd })
+      const { address, predict } = await serve(['--model=model.pt'], [torch])
+      expect(await predict({ inputs: [[1, 2]] })).toEqual([[8]])
+      const answer = await check('triton', address, 'input', 'FP32', '[[1, 0.5]]')
+      expect(answer).toMatchObject({ outputs: [[3.5]], datatype: 'FP32' })
+      expect(await lastError(['--model=weights.pt'], [torch])).toMatch(/use --script\.$/)
+    },
+  )
 
   it('the model server suggests a fix for a corrupt model or a missing package', async () => {
     await writeFile(path.join(cwd, 'corrupt.onnx'), 'not a model')

@@ -104,7 +104,7 @@ describe('an endpoint under load', allOf(needs.engine, commands('wrk')), () => {
     expect(outcomes(result)).toEqual(['three'])
   })
 
-  it('rolls back an endpoint with no failed request', async () => {
+  it('fails no request while an endpoint is rolled back', async () => {
     const result = await load('gpu-1', async (saw) => {
       await cluster.cli('endpoint', 'rollback', 'app', '--to', '2')
       await saw('two')

@@ -114,19 +114,22 @@ describe('storage clients', allOf(needs.namespaces, commands('micromamba', 'java
       }
     })
 
-    test.each([0, 40])('keeps the old file on external storage if overwriting it fails after %i MiB', async (size) => {
-      const remote = await open(type)
-      await put(remote, 'data/failed/file', 'old')
-      function* broken() {
-        for (let sent = 0; sent < size; sent++) yield Buffer.alloc(1024 ** 2)
-        throw new ProblemError('conflict', 'The source broke.')
-      }
-      expect(await failure(remote.write('data/failed/file', Readable.from(broken())))).toContain(
-        'source broke',
-      )
-      expect(await keys(remote, 'data/failed')).toEqual(['data/failed/file'])
-      expect(await text((await remote.read('data/failed/file')).body)).toBe('old')
-    })
+    test.each([0, 40])(
+      'keeps the old file on external storage if overwriting it fails after %i MiB',
+      async (size) => {
+        const remote = await open(type)
+        await put(remote, 'data/failed/file', 'old')
+        function* broken() {
+          for (let sent = 0; sent < size; sent++) yield Buffer.alloc(1024 ** 2)
+          throw new ProblemError('conflict', 'The source broke.')
+        }
+        expect(await failure(remote.write('data/failed/file', Readable.from(broken())))).toContain(
+          'source broke',
+        )
+        expect(await keys(remote, 'data/failed')).toEqual(['data/failed/file'])
+        expect(await text((await remote.read('data/failed/file')).body)).toBe('old')
+      },
+    )
 
     test('rejects path traversal in a file path on external storage', async () => {
       expect(await failure((await open(type)).read('data/../../etc/passwd'))).toContain('is not supported')

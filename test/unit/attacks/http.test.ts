@@ -206,10 +206,13 @@ describe('attack: path traversal and open redirects', () => {
     const { status } = await send('GET', `/api/v2/experiments/e/tasks/t/artifacts/${path}`, bearer())
     expect([400, 404]).toContain(status)
   })
-  it.each(paths)('does not expose a host file when a browser requests the static file path %s', async (path) => {
-    const { text } = await send('GET', `/assets/${path}`)
-    expect(text).not.toContain('root:')
-  })
+  it.each(paths)(
+    'does not expose a host file when a browser requests the static file path %s',
+    async (path) => {
+      const { text } = await send('GET', `/assets/${path}`)
+      expect(text).not.toContain('root:')
+    },
+  )
   it('never redirects a login to another site', async () => {
     for (const query of [
       '?return_to=https://evil.example',

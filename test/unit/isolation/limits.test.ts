@@ -104,15 +104,18 @@ test.each([
   ['blobs', 'application/octet-stream', 16, 8],
   ['images', 'application/octet-stream', 16, 8],
   ['experiments', 'application/json', 550, 6],
-])("one user's slow requests to /%s do not block another user's requests", async (path, type, count, refused) => {
-  const slow = Array.from({ length: count }, () => slowRequest(path, type))
-  await vi.waitFor(() => expect(slow.filter(({ status }) => status === 429)).toHaveLength(refused), 20_000)
-  await lab.ana.raw('blobs.create', {}, Buffer.from('code'))
-  await submit(lab.ana, {})
-  for (const one of slow) one.end()
-  await vi.waitFor(() => lab.mallory.raw('blobs.create', {}, Buffer.from('code')), 10_000)
-  await vi.waitFor(() => submit(lab.mallory, {}), 10_000)
-})
+])(
+  "one user's slow requests to /%s do not block another user's requests",
+  async (path, type, count, refused) => {
+    const slow = Array.from({ length: count }, () => slowRequest(path, type))
+    await vi.waitFor(() => expect(slow.filter(({ status }) => status === 429)).toHaveLength(refused), 20_000)
+    await lab.ana.raw('blobs.create', {}, Buffer.from('code'))
+    await submit(lab.ana, {})
+    for (const one of slow) one.end()
+    await vi.waitFor(() => lab.mallory.raw('blobs.create', {}, Buffer.from('code')), 10_000)
+    await vi.waitFor(() => submit(lab.mallory, {}), 10_000)
+  },
+)
 
 test('the API server disconnects a client that leaves thousands of responses unread', async () => {
   const socket = connect(Number(new URL(lab.served.origin).port), '127.0.0.1').on('error', () => undefined)

@@ -110,9 +110,12 @@ describe('outputs', () => {
   test.each([
     [['node-1'], true],
     [['node-1', 'node-2'], false],
-  ])("retains a task's interim outputs until its final ones are replicated (nodes %j, retained: %s)", (holders, isRetained) => {
-    const last = sync({ model: 'synced' })
-    served.world.finish(task, { artifacts: { ...served.world.keep({ model: 'final' }), holders } })
-    expect(served.world.log.state.tasks.get(task)?.artifacts?.previous?.sha256 === last).toBe(isRetained)
-  })
+  ])(
+    "retains a task's interim outputs until its final ones are replicated (nodes %j, retained: %s)",
+    (holders, isRetained) => {
+      const last = sync({ model: 'synced' })
+      served.world.finish(task, { artifacts: { ...served.world.keep({ model: 'final' }), holders } })
+      expect(served.world.log.state.tasks.get(task)?.artifacts?.previous?.sha256 === last).toBe(isRetained)
+    },
+  )
 })

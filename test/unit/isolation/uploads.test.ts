@@ -115,18 +115,22 @@ test('a code upload applies every .gitignore in the repository, and lets .submar
   expect(stderr).toContain('Not uploaded (ignored): data/ (3 MiB).')
 })
 
-test('a code upload includes a git-tracked file listed in .gitignore, unless it may hold credentials', needs.git, async () => {
-  await create({
-    'repo/.gitignore': 'lib/\n.env',
-    'repo/.submarineignore': '!data/**',
-    ...Object.fromEntries(
-      ['.env', 'data/.env', 'lib/built.py', 'lib/util.py'].map((name) => [`repo/${name}`, name]),
-    ),
-  })
-  execFileSync('sh', ['-c', 'git init -q && git add -f lib/util.py .env'], { cwd: path.join(home, 'repo') })
-  await run('repo')
-  expect(await uploaded()).toEqual(['.gitignore', '.submarineignore', 'lib/util.py'])
-})
+test(
+  'a code upload includes a git-tracked file listed in .gitignore, unless it may hold credentials',
+  needs.git,
+  async () => {
+    await create({
+      'repo/.gitignore': 'lib/\n.env',
+      'repo/.submarineignore': '!data/**',
+      ...Object.fromEntries(
+        ['.env', 'data/.env', 'lib/built.py', 'lib/util.py'].map((name) => [`repo/${name}`, name]),
+      ),
+    })
+    execFileSync('sh', ['-c', 'git init -q && git add -f lib/util.py .env'], { cwd: path.join(home, 'repo') })
+    await run('repo')
+    expect(await uploaded()).toEqual(['.gitignore', '.submarineignore', 'lib/util.py'])
+  },
+)
 
 test("reusing an experiment's code requires the Run permission on it, not just Read", async () => {
   await create({ 'project/train.py': 'print()' })

@@ -41,20 +41,23 @@ describe.each([
     expect(rows.map(([route]) => route).sort()).toEqual(Object.keys(routes).sort())
   })
 
-  it.each(columns)('every MLflow or Apache Submarine API route enforces the permissions of the caller "%s"', async (caller) => {
-    const { as, mlflowFields } = await open()
-    for (const [route, statuses, own] of rows) {
-      const fields = { ...(api === 'MLflow' && mlflowFields), ...own }
-      const { status, text } = await as(caller)(route, fields)
-      expect
-        .soft(status === 200 ? '+' : String(status), `${route}: ${text}`)
-        .toBe(statuses.split(/ +/)[columns.indexOf(caller)])
-      // Later rows need the effect of this one.
-      if (status !== 200) await as('owner')(route, fields)
-      else if (!mayKnow.includes(caller)) expect.soft(text, route).not.toMatch(/classified|exp-own|ses-lab/)
-      else if (route.endsWith('/search')) expect.soft(text, route).toContain(marker)
-    }
-  })
+  it.each(columns)(
+    'every MLflow or Apache Submarine API route enforces the permissions of the caller "%s"',
+    async (caller) => {
+      const { as, mlflowFields } = await open()
+      for (const [route, statuses, own] of rows) {
+        const fields = { ...(api === 'MLflow' && mlflowFields), ...own }
+        const { status, text } = await as(caller)(route, fields)
+        expect
+          .soft(status === 200 ? '+' : String(status), `${route}: ${text}`)
+          .toBe(statuses.split(/ +/)[columns.indexOf(caller)])
+        // Later rows need the effect of this one.
+        if (status !== 200) await as('owner')(route, fields)
+        else if (!mayKnow.includes(caller)) expect.soft(text, route).not.toMatch(/classified|exp-own|ses-lab/)
+        else if (route.endsWith('/search')) expect.soft(text, route).toContain(marker)
+      }
+    },
+  )
 
   it('rejects cross-origin requests on every MLflow or Apache Submarine API route', async () => {
     const { as } = await open()
