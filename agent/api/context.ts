@@ -35,7 +35,7 @@ export type SpecStep = (
   spec: ExperimentSpec,
 ) => Promise<ExperimentSpec | void>
 
-/** What the shared services need from the features in `agent/kinds/`. */
+/** The hooks that the shared services need from the features in `agent/kinds/`. */
 export interface Features {
   readonly tableOf: (kind: KindName) => KindTable<KindName>
   /** These steps authorize what a spec names, and pin it to its current version. They change nothing in the cluster. */
