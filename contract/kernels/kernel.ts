@@ -42,6 +42,26 @@ export const Kernel = z
   )
 export type Kernel = z.output<typeof Kernel>
 
+const Selectors = z.array(line(100).regex(/^[A-Za-z0-9][\w.-]*$/, 'expected a name such as "dev"')).max(32)
+
+/** The kernel of a run. Unless it has a `name` or lists packages itself, the files in the run's code define it. */
+export const RunKernel = Kernel.safeExtend({
+  file: z
+    .union([line(1024).min(1), z.literal(false)], 'expected a path in the code, or false')
+    .optional()
+    .describe(
+      'The file in the code that defines the packages, or false to read none. Default: it is found by its name, such as uv.lock or requirements.txt.',
+    ),
+  extras: Selectors.optional().describe("The project's optional dependencies to install."),
+  groups: Selectors.optional().describe('Dependency groups to install, besides the default ones.'),
+  with: z
+    .array(withoutPassword(500).regex(/^[^-\s]/, 'expected a package such as "wandb" or "numpy<2"'))
+    .max(64)
+    .optional()
+    .describe('Pip packages to install in addition.'),
+})
+export type RunKernel = z.output<typeof RunKernel>
+
 /** Returns what a kernel installs. Kernels with equal results are interchangeable. */
 export function packagesOf({ channels = [], dependencies = [], pip = [], constraints = [] }: Kernel) {
   const named = channels.filter((channel) => channel !== 'nodefaults')
@@ -64,6 +84,11 @@ export const KernelUse = z.strictObject({
   name: z.string(),
   build: z.string().optional().describe('ID of the build. Absent for a kernel that is part of the image.'),
   inactive: z.literal(true).optional().describe('It is mounted, but not added to PATH.'),
+  files: z.array(z.string()).optional().describe('The files in the code that define it.'),
+  notes: z
+    .array(z.string())
+    .optional()
+    .describe('Sentences about the parts of the project that it leaves out.'),
 })
 export type KernelUse = z.output<typeof KernelUse>
 

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { formatBytes } from '../grammar/bytes.ts'
 import { parseDuration } from '../grammar/duration.ts'
-import { Kernel, KernelUse } from '../kernels/kernel.ts'
+import { KernelUse, RunKernel } from '../kernels/kernel.ts'
 import { faultsOfSecrets, secretsFields, secretsInput, secretUses } from '../kinds/secret.ts'
 import { faultsOfVolumes, volumeFieldsOf, volumesFields, volumesInput } from '../kinds/volume.ts'
 import { containerAsks, containerFields, containerInput } from '../cluster/policy.ts'
@@ -164,7 +164,7 @@ const SpecInput = z.strictObject({
   environment: Environment.optional().describe(
     "The name of an environment, or {image: …}. Default: your default environment, or else the cluster's.",
   ),
-  kernel: Kernel.optional().describe(
+  kernel: RunKernel.optional().describe(
     'Packages to install on top of the environment, such as {pip: [numpy]}.',
   ),
   code: CodeInput.optional().describe('Files to place in /code: an upload, a git repository or an archive.'),
@@ -252,7 +252,7 @@ export const ExperimentSpec = z
     description: z.string().optional(),
     type: z.enum([...supportedTypes, 'pipeline', 'sweep', 'register', 'deploy']),
     sweep: Sweep.optional(),
-    kernel: Kernel.optional(),
+    kernel: RunKernel.optional(),
     code: Code.optional(),
     tags: z.array(z.string()),
     timeout_seconds: z.int().optional(),
