@@ -19,6 +19,7 @@ export const shippedFiles = {
   tools: path.join(lib, 'tools'),
   pythonSdk: path.join(lib, 'python'),
   micromamba: path.join(lib, 'micromamba'),
+  uv: path.join(lib, 'uv'),
   templates: path.join(lib, 'templates'),
   demo: path.join(lib, 'demo'),
   cli: path.join(lib, 'cli/submarine.mjs'),
