@@ -3,7 +3,15 @@ import type { EnvironmentSettings } from '../../../contract/kinds/environment.ts
 
 export type EnvironmentCommand =
   /** Starts a build, unless one with the same key is running or has succeeded. */
-  | { type: 'build.ensure'; key: string; environment: string | null; owner: string; spec: WorkloadSpec }
+  | {
+      type: 'build.ensure'
+      key: string
+      environment: string | null
+      owner: string
+      spec: WorkloadSpec
+      /** See `BuildOf.base`. Needs state level 2. */
+      base?: string | undefined
+    }
   /** Queues or fails a workload after the build that it awaits has ended. */
   | { type: 'workload.kernel_ended'; id: string }
   | { type: 'environment.settings'; settings: EnvironmentSettings }

@@ -19,7 +19,7 @@ export const environmentRules: Rules<EnvironmentCommand> = {
 
 function ensureBuild(
   tx: Transaction,
-  { key, environment, owner, spec }: CommandOf<'build.ensure'>,
+  { key, environment, owner, spec, base = '' }: CommandOf<'build.ensure'>,
 ): { id: string } {
   const known = usableBuild(tx.state, key)
   if (known) return { id: known.id }
@@ -27,9 +27,11 @@ function ensureBuild(
   create(tx, { type: 'workload.create', kind: 'build', id, spec, owner })
   evictOldest(tx, owner)
   const shared = environment === null ? undefined : resourceOf(tx.state, 'environment', environment)
+  const earlier = kernelTreeOf(tx.state, base) && tx.get('workloads', base)
+  const isReusable = earlier?.owner === owner && earlier.build?.environment === environment
   tx.put('workloads', id, {
     ...tx.getOrThrow('workloads', id, 'workload'),
-    build: { key, environment, used_at: tx.at },
+    build: { key, environment, used_at: tx.at, ...(isReusable && { base }) },
     ...(shared && { sharing: buildSharing(shared) }),
   })
   return { id }

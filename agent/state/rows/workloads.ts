@@ -64,6 +64,8 @@ export interface BuildOf {
   /** ID of the environment whose users share the kernel, or null if only the build's owner uses it. */
   readonly environment: string | null
   readonly used_at: string
+  /** ID of an earlier build of the same owner and environment, whose files this one starts with. It may be deleted. */
+  readonly base?: string
 }
 
 /** Marks a workload that runs JupyterLab. */
