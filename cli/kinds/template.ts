@@ -1,17 +1,18 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
-import { type Document, isDocument, omitFields } from '../../contract/flows/document.ts'
+import { type Document, isDocument, merge, omitFields } from '../../contract/flows/document.ts'
 import { typeOf } from '../../contract/flows/parameters.ts'
 import { escapePlaceholders, wordsOf } from '../../contract/flows/placeholders.ts'
 import type { BuiltinTemplate, TemplateParameter } from '../../contract/kinds/template.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import type { Part } from '../../contract/grammar/spelling.ts'
 import { UsageError, ifMissing } from '../failure.ts'
-import { kernelField } from '../kernels/project.ts'
+import { kernelField } from '../kernels/options.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
-import { uploadCode } from '../pack/code.ts'
+import { listCodeOption, uploadCode } from '../pack/code.ts'
+import { uploadDirectory } from '../pack/upload.ts'
 import { warnOfRemovedCode } from '../pack/notices.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { withDownloads } from '../verbs/data-options.ts'
@@ -187,18 +188,19 @@ export async function runTemplate(
 ): Promise<void> {
   const { terminal } = tool
   const values = options.values ? (await readDocument(tool, options.values, 'values')).input : {}
-  const overrides = {
-    ...omitFields(specOf(terminal, [], options), options.name ? [] : ['name']),
-    ...(await kernelField(terminal, options, undefined)),
-  }
+  const overrides = omitFields(specOf(terminal, [], options), options.name ? [] : ['name'])
+  const listing = options.code
+    ? await listCodeOption(terminal, options.code, { ...options, dryRun: false })
+    : undefined
   const call = { ...overrides, ...more, parameters: { ...values, ...Object.fromEntries(options.set ?? []) } }
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     const { client } = connection
     const expanded = await client.call('templates.expand', { params: { template }, body: call })
-    const document = omitFields(expanded, options.kernel === false ? ['kernel'] : []) as ExperimentInput
+    const kernel = await kernelField(terminal, options, { listing, code: expanded.code })
+    const document = merge(expanded, kernel) as ExperimentInput
     await client.call('experiments.create', { query: { dry_run: '1' }, body: document })
     if (options.dryRun) return print(terminal, options.output, document)
-    if (options.code) document.code = await uploadCode(terminal, connection, options.code, options)
+    if (listing) document.code = await uploadDirectory(terminal, connection, listing)
     const body = await withDownloads(terminal, client, document)
     await follow(terminal, connection, await client.call('experiments.create', { body }), options)
   })

@@ -1,20 +1,20 @@
-import path from 'node:path'
 import { type Command, Option } from 'commander'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import type { Experiment } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { merge, unwrap } from '../../contract/flows/document.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import { isFinal, type RunState, runStates } from '../../contract/workload/states.ts'
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { Exit, UsageError } from '../failure.ts'
+import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
 import { explanationText } from '../output/explain.ts'
 import { eventLine, experimentDetails, unreachableWarnings } from '../output/describe.ts'
 import { experimentTable } from '../output/experiment-table.ts'
 import { unpinnedImagesNote } from '../output/unpinned-images.ts'
 import { print } from '../output/print.ts'
 import { stateLine } from '../output/run-status.ts'
-import { listDirectory } from '../pack/listing.ts'
-import { showListing } from '../pack/notices.ts'
+import { listCodeOption } from '../pack/code.ts'
 import { uploadDirectory, withFields } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
@@ -60,7 +60,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   describeArguments(experiment, { id: 'Experiment ID or name', ids: 'Experiment IDs or names' })
 }
 
-interface SubmitOptions extends CommonOptions {
+interface SubmitOptions extends CommonOptions, KernelOptions {
   file: string
   code?: string
   forceUpload?: boolean
@@ -70,10 +70,11 @@ interface SubmitOptions extends CommonOptions {
 }
 
 function submitVerb(experiment: Command, tool: Tool): void {
-  verb(experiment, 'submit', 'Submit an experiment from a spec file')
+  const command = verb(experiment, 'submit', 'Submit an experiment from a spec file')
     .requiredOption('-f, --file <file>', 'Spec file in YAML or JSON (- for stdin)')
     .option('--code <dir>', "Upload this directory as the experiment's code")
     .option('--force-upload', 'Upload the --code directory even if it is your home directory or /')
+  kernelOptions(command)
     .option('--wait', 'Wait for the experiment to finish, and exit with its exit code')
     .option(
       '--wait-timeout <duration>',
@@ -88,10 +89,11 @@ function submitVerb(experiment: Command, tool: Tool): void {
 async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
   const { terminal } = tool
   const spec = await readSpecFile(terminal, options.file)
-  const directory = options.code === undefined ? undefined : path.resolve(terminal.cwd, options.code)
   const listing =
-    directory === undefined ? undefined : await listDirectory(terminal, directory, options.forceUpload)
-  if (listing) showListing(terminal, listing, options)
+    options.code === undefined ? undefined : await listCodeOption(terminal, options.code, options)
+  const { document } = unwrap(spec.input)
+  const { kernel } = merge(document, await kernelField(terminal, options, { listing, code: document.code }))
+  let input = kernel ? withFields(spec.input, { kernel }) : spec.input
   await connected(tool, options, async (connection) => {
     const create = (body: ExperimentInput, query: { dry_run?: '1' } = {}) =>
       connection.client.call('experiments.create', { query, body }).catch((error: unknown) => {
@@ -100,11 +102,10 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
       })
     const show = (e: Experiment, text: () => string) => print(terminal, options.output, e, text)
     if (options.dryRun) {
-      const checked = await create(spec.input, { dry_run: '1' })
+      const checked = await create(input, { dry_run: '1' })
       const plan = checked.plan ? explanationText(terminal, checked.plan, checked.tasks.length) : ''
       return show(checked, () => `${checked.name} is valid.\n${plan}`)
     }
-    let { input } = spec
     if (listing) {
       // Validate first, so that an invalid spec does not cost an upload.
       await create(input, { dry_run: '1' })

@@ -7,7 +7,7 @@ import { type DistributedType, distributedTypes } from '../../contract/workload/
 import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import { Exit } from '../failure.ts'
-import { kernelField, type KernelOptions, kernelOptions } from '../kernels/project.ts'
+import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
 import { experimentDetails } from '../output/describe.ts'
 import { explanationText } from '../output/explain.ts'
 import { print } from '../output/print.ts'
@@ -160,7 +160,7 @@ export async function run(
       ? await listDirectory(terminal, terminal.cwd, options.forceUpload)
       : undefined
   if (listing) showListing(terminal, listing, options)
-  Object.assign(spec, await kernelField(terminal, options, listing?.root))
+  Object.assign(spec, await kernelField(terminal, options, { listing }))
   if (options.dryRun) return dryRun(tool, spec, options)
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (listing?.entries.length) {

@@ -7,7 +7,7 @@ import { curlExample, exampleRequest } from '../../contract/serving/examples.ts'
 import { servingProtocols } from '../../contract/serving/protocols.ts'
 import type { Connection } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
-import { kernelField, type KernelOptions, kernelOptions } from '../kernels/project.ts'
+import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
 import { registerModel } from '../kinds/register-model.ts'
 import { urlLines } from '../output/endpoint.ts'
 import { print } from '../output/print.ts'
@@ -104,8 +104,10 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     const remote = codeOf(options)
     if (remote) body.code = await download(terminal, connection.client, { code: remote })
     const listing =
-      !remote && (options.code ?? script) && (await listCode(terminal, code, script, source?.from, options))
-    Object.assign(body, await kernelField(terminal, options, listing ? listing.root : undefined))
+      !remote && (options.code ?? script)
+        ? await listCode(terminal, code, script, source?.from, options)
+        : undefined
+    Object.assign(body, await kernelField(terminal, options, { listing }))
     if (source) body.model = source.ref
     if (source?.from) {
       const version = await registerModel({ terminal, connection }, source.name, source.from)

@@ -9,7 +9,7 @@ import { isActive, type Session, SessionInput, sessionSizes } from '../../contra
 import type { Connection } from '../connection/open.ts'
 import { Exit, exitCode } from '../failure.ts'
 import { followBuilds } from '../kernels/follow.ts'
-import { kernelField, type KernelOptions, kernelOptions } from '../kernels/project.ts'
+import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
@@ -163,7 +163,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
     ...taskFieldsOf(terminal, options),
     ...dataFieldsOf(options),
     ...schedulingOf(options),
-    ...(await kernelField(terminal, options, listing?.root)),
+    ...(await kernelField(terminal, options, { listing })),
   })
   if (error)
     throw new ProblemError('invalid_spec', 'The options are not valid.', { errors: fieldErrors(error, []) })

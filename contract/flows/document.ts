@@ -61,13 +61,12 @@ export const omitFields = (document: Document, fields: readonly string[]): Docum
   Object.fromEntries(Object.entries(document).filter(([field]) => !fields.includes(field)))
 
 const lists = 'tags inputs datasets models mounts volumes secrets storages localize_artifacts constraints'
-/** Setting a field removes these others from the base: its alias, or the packages that were meant for another image. */
+/** Setting a field removes its alias from the base. */
 const replaced = new Map([
   ['command', 'parameter'],
   ['parameter', 'command'],
   ['resources', 'resource_constraint'],
   ['resource_constraint', 'resources'],
-  ['environment', 'kernel'],
 ])
 
 /** The list items `NAME` and `{name: NAME}` mean the same. */
@@ -76,7 +75,9 @@ const keyOf = (item: unknown): string => JSON.stringify(typeof item === 'string'
 /** Applies overrides to a document. Variables and resources are merged by key, and lists such as `mounts` are joined. */
 export function merge(base: Document, overrides: Document): Document {
   const dropped = Object.keys(overrides).flatMap((field) => replaced.get(field) ?? [])
-  const merged = { ...omitFields(base, dropped), ...overrides }
+  const merged = { ...omitFields(base, [...dropped, 'kernel']), ...overrides }
+  const kernel = mergedKernel(base, overrides)
+  if (kernel !== undefined) merged.kernel = kernel
   for (const field of lists.split(' ')) {
     const both: unknown[] = [overrides[field], base[field]]
     // The overrides come first, so that an error has the index that the user sees.
@@ -91,6 +92,24 @@ export function merge(base: Document, overrides: Document): Document {
     merged.resources = Object.fromEntries([...unchanged, ...after])
   }
   return merged
+}
+
+/** These fields of a kernel add to its definition. */
+const kernelAdditions = ['extras', 'groups', 'with', 'apt']
+
+/** A kernel that has only additions extends the one of the base. Any other replaces it. */
+function mergedKernel(base: Document, { kernel, environment }: Document): unknown {
+  if (!isDocument(base.kernel)) return kernel ?? base.kernel
+  // A list of packages was meant for the base's image, but the choices for the code still apply.
+  const inherited = environment ? pickFields(base.kernel, ['file', ...kernelAdditions]) : base.kernel
+  if (kernel === undefined) return Object.keys(inherited).length ? inherited : undefined
+  const added = isDocument(kernel) ? Object.entries(kernel) : []
+  if (!added.length || added.some(([field]) => !kernelAdditions.includes(field))) return kernel
+  const joined = added.map(([field, items]): [string, unknown] => [
+    field,
+    Array.isArray(items) ? [...new Set([items, inherited[field] ?? []].flat())] : items,
+  ])
+  return { ...inherited, ...Object.fromEntries(joined) }
 }
 
 function resourceEntries(resources: unknown): [string, unknown][] | undefined {

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { Reason } from '../api/reason.ts'
 import { ArtifactPath, line, Name, text, Time } from '../grammar/text.ts'
-import { Kernel } from '../kernels/kernel.ts'
+import { RunKernel } from '../kernels/kernel.ts'
 import { servingProtocols } from '../serving/protocols.ts'
 import { PriorityClass } from '../workload/scheduling.ts'
 import { defineKind } from './define.ts'
@@ -29,7 +29,9 @@ export const Deployment = z.object({
     .union([z.string(), z.strictObject({ image: z.string() })])
     .optional()
     .describe("The name of an environment, or {image: …}. Default: the runtime's image."),
-  kernel: Kernel.optional().describe('Packages to install on top of the environment.'),
+  kernel: RunKernel.optional().describe(
+    "Packages to install on top of the environment. Default: those of the code's project.",
+  ),
   code: Code.optional().describe('Files to place in /code: an upload, a git repository or an archive.'),
   script: ArtifactPath.optional().describe('A Python file in the code that defines `load` and `predict`.'),
   command: z

@@ -3,17 +3,16 @@ import os from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { processTerminal } from '../terminal.ts'
-import { kernelField } from './project.ts'
+import { readDefinition } from './definition-file.ts'
 
-async function kernelOf(files: Record<string, string | Buffer>, project = '.') {
+async function kernelOf(files: Record<string, string | Buffer>, file = Object.keys(files)[0] ?? '') {
   const cwd = await mkdtemp(path.join(os.tmpdir(), 'project-'))
   onTestFinished(() => rm(cwd, { recursive: true }))
   for (const [name, content] of Object.entries(files)) {
     await mkdir(path.dirname(path.join(cwd, name)), { recursive: true })
     await writeFile(path.join(cwd, name), content)
   }
-  return (await kernelField({ ...processTerminal(), cwd, err: () => undefined }, {}, path.join(cwd, project)))
-    .kernel
+  return (await readDefinition({ ...processTerminal(), cwd, err: () => undefined }, file)).kernel
 }
 
 test('reads a pip requirements file and the files it includes, skipping local packages', async () => {
@@ -30,14 +29,9 @@ test('reads a pip requirements file and the files it includes, skipping local pa
   })
 })
 
-test('looks for dependencies in environment.yml, then pyproject.toml, then requirements.txt', async () => {
-  const files = { 'pyproject.toml': '[tool.ruff]\n', 'requirements.txt': 'six' }
-  expect(await kernelOf(files)).toEqual({ pip: ['six'] })
-  expect(await kernelOf({ ...files, 'pyproject.toml': '[project]\ndependencies = ["rich"]' })).toEqual({
-    pip: ['rich'],
-  })
+test('reads the requirements file that a conda file includes', async () => {
   const conda = 'name: null\ndependencies: [python=3.10, {pip: [-r requirements.txt]}]'
-  expect(await kernelOf({ ...files, 'environment.yml': conda })).toEqual({
+  expect(await kernelOf({ 'environment.yml': conda, 'requirements.txt': 'six' })).toEqual({
     dependencies: ['python=3.10', { pip: ['six'] }],
   })
 })
@@ -112,8 +106,8 @@ test.for([
 test('applies the package sources of a uv workspace only to the projects in that workspace', async () => {
   const root = `${uvSource('{ workspace = true }')}[tool.uv.workspace]\nmembers = ["./apps/*"]\nexclude = ["apps/b"]`
   const files = { 'pyproject.toml': root, 'apps/a/pyproject.toml': project, 'apps/b/pyproject.toml': project }
-  await expect(kernelOf(files, 'apps/a')).rejects.toThrow('my-lib')
-  expect((await kernelOf(files, 'apps/b'))?.pip).toHaveLength(1)
+  await expect(kernelOf(files, 'apps/a/pyproject.toml')).rejects.toThrow('my-lib')
+  expect((await kernelOf(files, 'apps/b/pyproject.toml'))?.pip).toHaveLength(1)
 })
 
 test('rejects a file:// pip requirement instead of installing the PyPI package of that name', async () => {

@@ -1,62 +1,19 @@
 // Reads a kernel from the files that a project already has.
-import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
-import type { Command } from 'commander'
 import { limits } from '../../contract/api/limits.ts'
-import { ProblemError } from '../../contract/api/problem.ts'
 import {
   checkDefinition,
   type Definition,
   parseDefinition,
   requirementLines,
 } from '../../contract/kernels/definition.ts'
-import { countPackages, type Kernel } from '../../contract/kernels/kernel.ts'
+import type { Kernel } from '../../contract/kernels/kernel.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { dependenciesIn, unsupportedSource } from './pyproject.ts'
-
-const projectFiles = ['environment.yml', 'environment.yaml', 'pyproject.toml', 'requirements.txt']
-
-export interface KernelOptions {
-  kernel?: string | false
-}
-
-export const kernelOptions = (command: Command): Command =>
-  command
-    .option(
-      '--kernel <file>',
-      'Install the packages in this file (default: the environment.yml, pyproject.toml or requirements.txt of the uploaded code)',
-    )
-    .option('--no-kernel', "Do not install the project's packages")
-
-/** Returns the `kernel` field of a spec. `directory` is the code that is uploaded, if any. */
-export async function kernelField(
-  terminal: Terminal,
-  { kernel: named }: KernelOptions,
-  directory?: string,
-): Promise<{ kernel?: Kernel }> {
-  if (named) return { kernel: (await readDefinition(terminal, named)).kernel ?? {} }
-  if (named === false || !directory) return {}
-  for (const file of projectFiles
-    .map((name) => path.join(directory, name))
-    .filter((one) => existsSync(one))) {
-    const { kernel } = await readDefinition(terminal, await within(directory, file)).catch(
-      (error: unknown) => {
-        const hint = 'Fix the file, or use --no-kernel to run without it.'
-        throw error instanceof ProblemError
-          ? new ProblemError(error.code, error.message, { errors: error.errors, hint })
-          : error
-      },
-    )
-    if (!kernel || !countPackages(kernel)) continue
-    terminal.err(`Using the packages in ${path.basename(file)} (--no-kernel skips them).\n`)
-    return { kernel }
-  }
-  return {}
-}
 
 /** Reads an environment or conda file (YAML), a pyproject.toml, or a requirements file. */
 export async function readDefinition(terminal: Terminal, given: string): Promise<Definition> {
