@@ -2,7 +2,7 @@
 // --setup or CI=true, the Debian packages. Plain JavaScript that Node 18 can run.
 import { ensureInstalled } from '../cli/install.js'
 import { become, orFail } from '../cli/node24.js'
-import { installPackages, systemPackages, wantsSetup } from './setup/packages.js'
+import { installPackages, installUv, systemPackages, wantsSetup } from './setup/packages.js'
 
 orFail(() => {
   const [file, ...args] = process.argv.slice(2)
@@ -11,6 +11,7 @@ orFail(() => {
   if (wantsSetup(args))
     installPackages([...systemPackages, 'etcd-server', 'etcd-client'], args.includes('--setup'))
   ensureInstalled()
+  if (['bench/main.ts', 'test/chaos/main.ts'].includes(file)) installUv()
   become(
     file,
     args.filter((arg) => arg !== '--setup'),

@@ -15,7 +15,7 @@ import { ensureInstalled } from '../cli/install.js'
 import { become, findNode, findScript, orFail } from '../cli/node24.js'
 import { findElectron, howToGetElectron } from '../main/electron-binary.js'
 import { chooseSuites } from './interop/suites.js'
-import { installPackages, systemPackages, wantsSetup } from './setup/packages.js'
+import { installPackages, installUv, systemPackages, wantsSetup } from './setup/packages.js'
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const without = (args, flag) => args.filter((arg) => arg !== flag)
@@ -40,7 +40,8 @@ const tiers = {
   interop: (args) => {
     const { suites, rest } = chooseSuites(args)
     return {
-      packages: suites.flatMap((suite) => suite.debian ?? []),
+      // Downloading uv needs Python.
+      packages: ['python3-venv', ...suites.flatMap((suite) => suite.debian ?? [])],
       alwaysInstall: true,
       console: suites.some((suite) => suite.console),
       vitest: ['--project', 'interop', ...suites.map(({ name }) => `test/interop/${name}/`), ...rest],
@@ -77,7 +78,10 @@ orFail(() => {
     return
   }
   if (tier.console) buildConsole()
-  if (name === 'system' || name === 'interop') process.env.SUBMARINE_TEST_CLI ??= packageAgent()
+  if (name === 'system' || name === 'interop') {
+    installUv()
+    process.env.SUBMARINE_TEST_CLI ??= packageAgent()
+  }
   Object.assign(process.env, tier.env)
   become(findScript('vitest'), ['run', ...tier.vitest])
 })

@@ -29,7 +29,7 @@ export const shippedFiles = {
   pythonSdk: here('../../sdk/python'),
   /** Only a packaged agent has it. Otherwise builds use the micromamba on the host's PATH. */
   micromamba: here('../../dist/micromamba'),
-  /** Only a packaged agent has it. Otherwise builds use the uv on the host's PATH. */
+  /** resources/agent-package/uv.ts downloads it. Without it, builds use the uv on the host's PATH. */
   uv: here('../../dist/uv'),
   /** One directory for each built-in template. */
   templates: here('../../resources/templates'),

@@ -10,6 +10,7 @@ import { namesBelow, writeAr, writeTar } from './archive.ts'
 import { bundleCode, bundleConsole, bundleStandaloneCli, modules, root } from './code.ts'
 import { licencesOf } from './licences.ts'
 import { publicPem, signFile, signingKey } from './signature.ts'
+import { stageUv } from './uv.ts'
 
 const here = import.meta.dirname
 
@@ -59,7 +60,7 @@ export async function packageAgent(
     await stageMicromamba(tree, architecture).catch(({ message }: Error) =>
       log(`micromamba is not included, so nodes need their own to build conda kernels: ${message}`),
     )
-    await stageTree(tree, architecture)
+    await stageTree(tree, architecture, log)
     packed.push({
       platform: `linux-${architecture.name}`,
       tar: await packTar(outDir, tree, version, architecture),
@@ -75,12 +76,12 @@ export async function packageAgent(
   return { files: [...files, ...signatures, pub], packed, key }
 }
 
-/** Writes the agent for this machine into `tree`, without using the network. It has no micromamba and no release key. */
+/** Writes the agent for this machine into `tree`, without micromamba and a release key. Offline, it has uv only if that is cached. */
 export async function stageAgent(tree: string, addConsole = bundleConsole): Promise<void> {
   const architecture = architectures.find(({ name }) => name === process.arch)
   if (!architecture) throw new Error(`The agent does not run on ${process.arch}. Use x64 or arm64.`)
   await stageCommon(tree, manifest.version, undefined, addConsole)
-  await stageTree(tree, architecture)
+  await stageTree(tree, architecture, console.error)
 }
 
 /** Stages the files that are the same on every architecture. */
@@ -140,7 +141,14 @@ async function stageMicromamba(tree: string, { name: arch }: Architecture): Prom
 }
 
 /** Stages the binaries of one architecture. */
-async function stageTree(tree: string, { name: arch, node, level }: Architecture): Promise<void> {
+async function stageTree(
+  tree: string,
+  { name: arch, node, level }: Architecture,
+  log: (line: string) => void,
+): Promise<void> {
+  await stageUv(tree, arch).catch(({ message }: Error) =>
+    log(`uv is not included, so nodes need their own to install Python packages: ${message}`),
+  )
   await copyFile(path.join(modules, node, 'bin/node'), path.join(tree, 'bin/node'))
   await chmod(path.join(tree, 'bin/node'), 0o755)
   const binding = path.join(tree, 'lib/classic-level.node')

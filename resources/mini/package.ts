@@ -1,4 +1,5 @@
-// `npm run package:mini`: builds the whole system as one image, from this machine's own programs and without a network.
+// `npm run package:mini`: builds the whole system as one image, from this machine's own programs.
+// Only uv is downloaded. Without a network, the image gets the cached uv, or else this machine's.
 // See docs/decisions/0036-mini-submarine.md.
 import { spawnSync } from 'node:child_process'
 import { createWriteStream, existsSync, globSync } from 'node:fs'
@@ -16,7 +17,7 @@ const engine =
   'dockerd containerd containerd-shim-runc-v2 runc docker-init docker-proxy iptables iptables-restore'.split(
     ' ',
   )
-const optional =
+const optionalPrograms =
   'micromamba git ssh rsync sftp-server curl gzip bzip2 xz zstd ip ip6tables ip6tables-restore'.split(' ')
 /** The files that these programs load, in the places of the common distributions. */
 const supportFiles = [
@@ -35,7 +36,7 @@ const find = (name: string) =>
     .find(existsSync)
 const missing = (names: string[]) => names.filter((name) => !find(name)).join(', ')
 
-async function collectHostFiles() {
+async function collectHostFiles(optional: string[]) {
   const image = await collectBaseSystem()
   if (missing(required))
     throw new Error(`Cannot build the image. Install these programs: ${missing(required)}.`)
@@ -54,9 +55,10 @@ async function collectHostFiles() {
 }
 
 async function writeImage(file: string, staging: string): Promise<void> {
-  const image = await collectHostFiles()
   console.log('Building the agent and the console …')
   await stageAgent(staging)
+  const hasUv = existsSync(path.join(staging, 'lib/uv'))
+  const image = await collectHostFiles(hasUv ? optionalPrograms : [...optionalPrograms, 'uv'])
   for (const name of await namesBelow(staging)) {
     const source = path.join(staging, name)
     const stats = await stat(source)

@@ -1,7 +1,8 @@
-// Installs the Debian packages that tests need. Plain JavaScript that Node 18 can run.
+// Installs the Debian packages and the uv that tests need. Plain JavaScript that Node 18 can run.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { findNode } from '../../cli/node24.js'
 
 /** The packages of the system tier. Each interop suite lists its own in suite.json. */
 export const systemPackages = [
@@ -36,6 +37,12 @@ export function installPackages(packages, required) {
   const script = fileURLToPath(new URL('debian.sh', import.meta.url))
   const { status, error } = spawnSync('bash', [script, ...new Set(packages)], { stdio: 'inherit' })
   if (status !== 0) throw new Error(`Installing Debian packages failed${error ? `: ${error.message}` : ''}.`)
+}
+
+/** Provides uv to agents that run from source. A failure is only printed, because most tests build no kernel. */
+export function installUv() {
+  const script = fileURLToPath(new URL('../../resources/agent-package/uv.ts', import.meta.url))
+  spawnSync(findNode(), [script], { stdio: 'inherit' })
 }
 
 function isDebian() {
