@@ -45,6 +45,7 @@ import { type Rules, Transaction } from './transaction.ts'
 import { moved, setOutputStorage } from './output-storage.ts'
 import { updatePublicAccess } from './rules/public-access.ts'
 import { adopt } from './rules/remote.ts'
+import { recordBuiltImage } from './image-builds.ts'
 
 /** These rules check every invariant of the cluster. */
 const rules: Rules<Command> = {
@@ -119,6 +120,7 @@ const rules: Rules<Command> = {
   'image.import': images.importImage,
   'image.remove': images.remove,
   'image.job': images.ask,
+  'image.built': recordBuiltImage,
   'image.done': images.done,
   'image.policy': images.setPolicy,
   'node.images': images.report,

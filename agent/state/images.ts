@@ -163,6 +163,9 @@ export function wantedNames({ workloads, nodes, imageJobs }: Wanting): Set<strin
         if (image_digest !== undefined) wanted.add(image_digest)
         else if (image) wanted.add(normalImage(image))
       }
+  // An image with system packages has no name, and is retained as long as its build.
+  for (const { build, spec } of workloads.values())
+    if (build?.image && spec.image_recipe && 'apt' in spec.image_recipe) wanted.add(build.image)
   for (const { inventory } of nodes.values())
     if (inventory?.default_image) wanted.add(normalImage(inventory.default_image))
   for (const { kind, image, reason } of imageJobs.values())

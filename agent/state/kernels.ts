@@ -11,6 +11,7 @@ import {
   theCluster,
   type WorkloadRow,
 } from './state.ts'
+import { builtImageOf } from './image-builds.ts'
 
 export type BuildRow = WorkloadRow & { readonly build: BuildOf }
 
@@ -26,11 +27,15 @@ export function kernelTreeOf({ workloads, tasks, nodes }: State, id: string): St
   return tree?.holders.some((node) => nodes.has(node)) ? tree : undefined
 }
 
+/** Whether a build has succeeded, and its image or kernel still exists. */
+export const isBuilt = (state: State, id: string): boolean =>
+  !!(state.workloads.get(id)?.spec.image_recipe ? builtImageOf(state, id) : kernelTreeOf(state, id))
+
 /** Returns the build with this key that has succeeded or still can. */
 export const usableBuild = (state: State, key: string): WorkloadRow | undefined =>
   workloadRefs
     .find(state.workloads, `build-key:${key}`)
-    .find((row) => (isFinal(row.state) ? kernelTreeOf(state, row.id) : !row.stop_requested))
+    .find((row) => (isFinal(row.state) ? isBuilt(state, row.id) : !row.stop_requested))
 
 /** Whether an active workload or a retained revision of an endpoint needs a build. */
 export const isBuildInUse = (state: State, id: string): boolean =>

@@ -7,9 +7,11 @@ import type { Ref, ResourceRow, State, WorkloadRow } from './state.ts'
 import { TableIndex } from './table-index.ts'
 import { datasetsOf, dataUploadsOf } from './datasets.ts'
 
-/** Returns the IDs of the kernel builds that a spec mounts. */
+/** Returns the IDs of the image and kernel builds that a spec needs. */
 export const buildsOf = ({ roles }: WorkloadRow['spec']): string[] =>
-  Object.values(roles).flatMap(({ kernels = [] }) => kernels.flatMap(({ build }) => build ?? []))
+  Object.values(roles).flatMap(({ image_build, kernels = [] }) =>
+    [image_build, ...kernels.map(({ build }) => build)].filter((id) => id !== undefined),
+  )
 
 /** Indexes workloads by what they refer to. Resources count only while the workload is active. */
 export const workloadRefs = new TableIndex<WorkloadRow>(

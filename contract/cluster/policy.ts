@@ -125,6 +125,15 @@ export const ContainerPolicy = z
       .default([]),
     host_network: Subjects.default([]).describe('Users and teams that can use the host network.'),
     root: Subjects.default([]).describe('Users and teams whose containers can run as root.'),
+    apt: Subjects.optional().describe(
+      'Users and teams that can add system packages to official images and to those of admins. Default: all users.',
+    ),
+    dockerfile: Subjects.optional().describe(
+      'Users and teams that can build Dockerfiles, which run any command as root in a container. Default: only admins.',
+    ),
+    push: Subjects.optional().describe(
+      'Users and teams that can push their images to configured registries, under their own prefix. Default: only admins.',
+    ),
     network: z
       .strictObject({ allow: Destinations, deny: Destinations })
       .optional()
@@ -152,6 +161,14 @@ export const defaultContainerPolicy: ContainerPolicy = {
   host_network: [],
   root: [],
 }
+
+/** The parts of the policy that concern images. Admins may always use them. */
+export const imageActions = ['apt', 'dockerfile', 'push'] as const
+export type ImageAction = (typeof imageActions)[number]
+
+/** Returns the users and teams that may use an action, with its default applied. */
+export const imageSubjects = (policy: Pick<ContainerPolicy, ImageAction>, action: ImageAction): string[] =>
+  policy[action] ?? (action === 'apt' ? ['*'] : [])
 
 const Mount = z.strictObject({ path: HostPath, target: HostPath, read_only: z.boolean() })
 export type Mount = z.output<typeof Mount>
@@ -267,18 +284,19 @@ export interface PolicySubject {
   readonly teams: readonly string[]
 }
 
-const includes = (subjects: readonly string[], { name, teams }: PolicySubject): boolean =>
+/** Whether a list of `*`, `user:NAME` and `team:NAME` includes a user. */
+export const isAmong = (subjects: readonly string[], { name, teams }: PolicySubject): boolean =>
   ['*', `user:${name}`, ...teams.map((team) => `team:${team}`)].some((one) => subjects.includes(one))
 
 /** Returns the mount rules that apply to a user. */
 export const mountRulesFor = (policy: ContainerPolicy, who: PolicySubject): ContainerPolicy['mounts'] =>
-  policy.mounts.filter((rule) => includes(rule.for, who))
+  policy.mounts.filter((rule) => isAmong(rule.for, who))
 
 /** A device rule for this directory gives distributed experiments the RDMA devices of their nodes. */
 export const infinibandDirectory = '/dev/infiniband'
 
 export const allowsInfiniband = (policy: ContainerPolicy, who: PolicySubject): boolean =>
-  policy.devices.some((rule) => rule.path === infinibandDirectory && includes(rule.for, who))
+  policy.devices.some((rule) => rule.path === infinibandDirectory && isAmong(rule.for, who))
 
 /** A host directory that the caller may mount. */
 export const AllowedMount = z
@@ -292,7 +310,7 @@ export type AllowedMount = z.infer<typeof AllowedMount>
 
 /** Returns an error for each request that the policy does not allow for this user. */
 export function policyFaults(asks: ContainerAsks, policy: ContainerPolicy, who: PolicySubject): FieldError[] {
-  const isFor = (subjects: readonly string[]) => includes(subjects, who)
+  const isFor = (subjects: readonly string[]) => isAmong(subjects, who)
   const faults: FieldError[] = []
   const refuse = (pointer: string, what: string, where: string) =>
     faults.push({

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { limits } from '../api/limits.ts'
 import { Reason } from '../api/reason.ts'
+import { AptPackages } from '../cluster/image-build.ts'
 import { line, Name, Time } from '../grammar/text.ts'
 import { runStates } from '../workload/states.ts'
 
@@ -52,6 +53,7 @@ export const RunKernel = Kernel.safeExtend({
     .describe(
       'The file in the code that defines the packages, or false to read none. Default: it is found by its name, such as uv.lock or requirements.txt.',
     ),
+  apt: AptPackages.optional(),
   extras: Selectors.optional().describe("The project's optional dependencies to install."),
   groups: Selectors.optional().describe('Dependency groups to install, besides the default ones.'),
   with: z

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { AptPackages } from '../cluster/image-build.ts'
 import { ImageInput } from '../cluster/images.ts'
 import { line, Sha256 } from '../grammar/text.ts'
 import { Kernel, withoutPassword } from '../kernels/kernel.ts'
@@ -15,6 +16,7 @@ export const environmentKind = defineKind({
     'vm-image': line(256)
       .optional()
       .describe('A virtual machine image. It is stored, but this cluster does not use it.'),
+    apt: AptPackages.optional(),
     kernel: Kernel.optional().describe('Conda and pip packages to install on top of the image.'),
     packages: Sha256.optional().describe(
       'An uploaded tree with the packages of a pack. The kernel is built from it offline.',

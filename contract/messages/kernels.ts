@@ -16,6 +16,29 @@ export const kernels = templates({
     'Its files could not all be saved. Check the storage quota of its owner.',
     '其文件未能全部保存。请检查其所有者的存储配额。',
   ],
+  'image_build.building': [
+    ({ build }: Args<'build'>) => `Waiting for the image build ${build}.`,
+    ({ build }) => `正在等待镜像构建 ${build}。`,
+  ],
+  'image_build.failed': [
+    ({ build, cause }: Args<'build' | 'cause'>) =>
+      `The system packages were not installed. ${ended(cause)} For details, run \`submarine logs ${build}\`.`,
+    ({ build, cause }) =>
+      `系统软件包未能安装。${ended(cause, '。')}运行 \`submarine logs ${build}\` 查看详情。`,
+  ],
+  'image_build.incomplete': [
+    'The built image no longer exists. Submit the run again.',
+    '构建的镜像已不存在。请重新提交。',
+  ],
+  'image_build.unfiltered': [
+    'This node does not enforce the network rules, so only admins can run their own build steps on it. Ask an admin to check the node, or choose another one.',
+    '此节点未执行网络规则，因此只有管理员可以在其上运行自己的构建步骤。请联系管理员检查该节点，或选择其他节点。',
+  ],
+  'image_build.private': [
+    ({ image }: Args<'image'>) =>
+      `The image ${image} is private. Ask its owner to build it with --public, or under a team's prefix.`,
+    ({ image }) => `镜像 ${image} 是私有的。请让其所有者使用 --public 或团队前缀构建。`,
+  ],
   'start.fetching_kernel': [
     ({ name, done }: Args<'name' | 'done'>) => `Fetching kernel ${name} (${done})`,
     ({ name, done }) => `正在获取内核 ${name}（${done}）`,

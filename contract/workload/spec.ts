@@ -42,6 +42,7 @@ import { dataFields, dataFieldsOf, dataInput, faultsOfData } from '../data/spec-
 import { faultsOfSql, sandboxImage } from '../data/sql.ts'
 import { Sweep } from '../flows/sweep.ts'
 import { isDocument } from '../flows/document.ts'
+import { ImageRecipe } from '../cluster/image-build.ts'
 
 /** The experiment types in the requirements (E2). `adhoc` is an alias of `script`. */
 export const experimentTypes = [
@@ -235,6 +236,10 @@ const Role = z.strictObject({
     .array(Architecture)
     .optional()
     .describe('CPU architectures of the imported image. Tasks run only on matching nodes.'),
+  image_build: z
+    .string()
+    .optional()
+    .describe('ID of the build that adds system packages to the image. Tasks run its result.'),
   kernels: z.array(KernelUse).optional().describe('Kernels in the order of their activation.'),
   resources: Resources,
   gpu: GpuNeed.optional(),
@@ -253,6 +258,7 @@ export const ExperimentSpec = z
     type: z.enum([...supportedTypes, 'pipeline', 'sweep', 'register', 'deploy']),
     sweep: Sweep.optional(),
     kernel: RunKernel.optional(),
+    image_recipe: ImageRecipe.optional().describe('Set for a build that produces an image.'),
     code: Code.optional(),
     tags: z.array(z.string()),
     timeout_seconds: z.int().optional(),

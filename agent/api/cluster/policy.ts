@@ -11,6 +11,7 @@ import { teamsOf } from '../../state/user-ids.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { checkSubjectExists } from '../users/subjects.ts'
+import { imageActions } from '../../../contract/cluster/policy.ts'
 
 export function createPolicy({ cluster }: ServiceDeps) {
   return {
@@ -51,8 +52,8 @@ function checkHolders(state: State, policy: ContainerPolicy): void {
 }
 
 function* holdersOf(policy: ContainerPolicy): Generator<[subject: string, pointer: string]> {
-  for (const part of ['host_network', 'root'] as const)
-    for (const [at, subject] of policy[part].entries()) yield [subject, `/${part}/${at}`]
+  for (const part of ['host_network', 'root', ...imageActions] as const)
+    for (const [at, subject] of policy[part]?.entries() ?? []) yield [subject, `/${part}/${at}`]
   for (const part of ['mounts', 'devices', 'capabilities'] as const)
     for (const [row, allowed] of policy[part].entries())
       for (const [at, subject] of allowed.for.entries()) yield [subject, `/${part}/${row}/for/${at}`]

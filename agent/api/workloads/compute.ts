@@ -168,5 +168,6 @@ function needsKernel(
   const [id = '', version] = environment.split('@')
   const row = resourceOf(state, 'environment', id)
   const used = row && [row, ...row.past].find((one) => one.version === Number(version))
+  if (kernel?.apt?.length || used?.spec.apt?.length) return true
   return usesJupyter(command) || countPackages(kernel) + countPackages(used?.spec.kernel) > 0
 }

@@ -43,7 +43,7 @@ const buildSeconds = 2 * 3600
 export function buildKey(layer: Layer, { role, below }: Base): string {
   const { name, kernel, owner, environment, packages, cuda } = layer
   // The image runs the build, so its author decides what even a portable kernel contains.
-  const image = role.image_digest ?? role.image
+  const image = role.image_build ?? role.image_digest ?? role.image
   const parts = [owner, environment, name, packagesOf(kernel), packages, cuda, image, role.image_arch, below]
   return hash('sha256', JSON.stringify(parts))
 }
@@ -71,9 +71,9 @@ export function buildSpec(
     CONDA_OVERRIDE_CUDA: layer.cuda ?? oldestCuda(state),
     CONDA_OVERRIDE_GLIBC: layer.isPortable && !layer.packages ? '2.17' : undefined,
   })
-  const { image, image_digest, image_arch } = role
+  const { image, image_digest, image_arch, image_build } = role
   const build = {
-    ...present({ image, image_digest, image_arch }),
+    ...present({ image, image_digest, image_arch, image_build }),
     ...(below.length ? { kernels: [...below] } : {}),
     replicas: 1,
     resources: resourcesOf(role, nodes),

@@ -1,6 +1,6 @@
 import { isFinal } from '../../../contract/index.ts'
 import type { Controller } from '../../controllers/controller.ts'
-import { allBuilds, isBuildInUse, kernelTreeOf } from '../../state/kernels.ts'
+import { allBuilds, isBuildInUse, isBuilt } from '../../state/kernels.ts'
 import { workloadRefs } from '../../state/references.ts'
 
 const dayMs = 24 * 3600_000
@@ -17,7 +17,7 @@ export const buildController: Controller = {
     const row = state.workloads.get(id)
     if (!row?.build || !isFinal(row.state)) return {}
     const unusedMs = now - Date.parse(row.build.used_at)
-    if (unusedMs > retainedMs[kernelTreeOf(state, id) ? 'succeeded' : 'failed'] && !isBuildInUse(state, id))
+    if (unusedMs > retainedMs[isBuilt(state, id) ? 'succeeded' : 'failed'] && !isBuildInUse(state, id))
       return { commands: [{ type: 'workload.delete', id, if_version: row.resource_version }] }
     const waiting = workloadRefs.find(state.workloads, `build:${id}`).filter(({ awaits }) => awaits === id)
     return { commands: waiting.map(({ id }) => ({ type: 'workload.kernel_ended', id })), runAt: now + dayMs }

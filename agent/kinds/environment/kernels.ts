@@ -14,6 +14,7 @@ import { usesJupyter } from '../../../contract/workload/notebook-job.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion } from '../../api/resources.ts'
+import { hasSystemPackages, withSystemPackages } from '../../image-build/system-packages.ts'
 import { runtimeFor } from '../../scheduler/fit.ts'
 import { imageToRun, isMadeOnHost } from '../../state/images.ts'
 import { environmentSettingsOf, usableBuild } from '../../state/kernels.ts'
@@ -56,19 +57,22 @@ async function roleWithKernels(request: Request, requested: RoleSpec): Promise<R
     const kernel = { pip: notebookPackages }
     layers.push({ name: 'ipykernel', kernel, owner, packages: lab.layer.packages, needsPython: true })
   }
-  if (!layers.length) return requested
+  if (!layers.length && !hasSystemPackages(request, requested)) return requested
   const { arch, nodes } = chooseNodes(cluster.state(), spec, requested)
   const role = { ...(await withDigest(request, requested)), image_arch: [arch] }
   const base = { role, nodes, queue: spec.queue, constraints: spec.constraints }
   const kernels: KernelUse[] = []
-  for (const layer of layers) kernels.push(await use(request, layer, { ...base, below: kernels }))
+  for (const layer of layers) {
+    const withApt = await withSystemPackages(request, role, !!layer.environment)
+    kernels.push(await use(request, layer, { ...base, role: withApt, below: kernels }))
+  }
   if (lab) {
     const built = await use(request, lab.layer, { ...base, role: { ...role, ...lab.image }, below: [] })
     kernels.push({ ...built, inactive: true })
   }
   const variables = layers.flatMap(({ kernel }) => Object.entries(kernel.variables ?? {}))
   const env = { ...Object.fromEntries(variables.map(([name, value]) => [name, String(value)])), ...role.env }
-  return { ...role, kernels, env }
+  return { ...(await withSystemPackages(request, role)), kernels, env }
 }
 
 /** The spec's pip packages go on top of the environment's kernel. Its conda packages replace that kernel. */

@@ -4,7 +4,14 @@ import type { CommandOf } from '../../state/commands.ts'
 import { awaitKernels } from '../../state/rules/kernel-use.ts'
 import { theCluster } from '../../state/state.ts'
 import type { EnvironmentCommand } from './commands.ts'
-import { allBuilds, buildSharing, isBuildInUse, kernelTreeOf, usableBuild } from '../../state/kernels.ts'
+import {
+  allBuilds,
+  buildSharing,
+  isBuildInUse,
+  isBuilt,
+  kernelTreeOf,
+  usableBuild,
+} from '../../state/kernels.ts'
 import { resourceKey, resourceOf } from '../../state/references.ts'
 import type { Rules, Transaction } from '../../state/transaction.ts'
 import { create, remove } from '../../state/rules/workloads.ts'
@@ -44,7 +51,7 @@ function evictOldest(tx: Transaction, owner: string): void {
   const unused = own
     .filter(({ id, state }) => isFinal(state) && !isBuildInUse(tx.state, id))
     .sort((a, b) => Date.parse(a.build.used_at) - Date.parse(b.build.used_at))
-  const oldest = unused.find(({ id }) => !kernelTreeOf(tx.state, id)) ?? unused[0]
+  const oldest = unused.find(({ id }) => !isBuilt(tx.state, id)) ?? unused[0]
   if (!oldest)
     throw new ProblemError('limit_exceeded', `${owner} already has ${own.length} kernels in use.`, {
       hint: 'Wait until some runs have finished. See `submarine environment kernel list`.',

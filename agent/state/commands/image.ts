@@ -23,6 +23,8 @@ export type ImageCommand =
   | { type: 'image.job'; kind: 'pull' | 'remove'; image: string; nodes: readonly string[] }
   /** A node finished an image job, or failed for a reason that a retry cannot fix. */
   | { type: 'image.done'; kind: 'pull' | 'remove'; node: string; image: string; reason?: StoredReason }
+  /** Records an imported image as the result of a running build. */
+  | { type: 'image.built'; id: string; digest: string }
   | { type: 'image.policy'; policy: ImagePolicy }
   /** Replaces the list of images in a node's engine. */
   | { type: 'node.images'; node: string; images: readonly EngineImage[] }

@@ -66,6 +66,8 @@ export interface BuildOf {
   readonly used_at: string
   /** ID of an earlier build of the same owner and environment, whose files this one starts with. It may be deleted. */
   readonly base?: string
+  /** The digest of the image that an image build has produced. */
+  readonly image?: string
 }
 
 /** Marks a workload that runs JupyterLab. */

@@ -1,6 +1,6 @@
 import { isFinal, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { kernelTreeOf } from '../kernels.ts'
+import { isBuilt } from '../kernels.ts'
 import { buildsOf } from '../references.ts'
 import type { Transaction } from '../transaction.ts'
 import { tasksOf, updateStatus } from './status.ts'
@@ -18,16 +18,17 @@ export function useKernels(tx: Transaction, spec: WorkloadSpec): void {
 /** Holds a new workload back while one of its kernels is being built, and fails it if one was not built. */
 export function awaitKernels(tx: Transaction, { id }: { id: string }): void {
   const row = tx.getOrThrow('workloads', id, 'workload')
-  const missing = buildsOf(row.spec).find((build) => !kernelTreeOf(tx.state, build))
+  const missing = buildsOf(row.spec).find((build) => !isBuilt(tx.state, build))
   if (row.awaits === null || isFinal(row.state) || (!missing && !row.awaits)) return
   const build = missing === undefined ? undefined : tx.getOrThrow('workloads', missing, 'kernel build')
   const hasFailed = !!build && isFinal(build.state)
-  const cause = build?.reason?.text ?? message('kernel.incomplete')
+  const kind = build?.spec.image_recipe ? 'image_build' : 'kernel'
+  const cause = build?.reason?.text ?? message(`${kind}.incomplete`)
   const reason = !build
     ? null
     : hasFailed
-      ? { code: 'kernel_failed', text: message('kernel.failed', { build: build.id, cause }) }
-      : { code: 'kernel_building', text: message('kernel.building', { build: build.id }) }
+      ? { code: 'kernel_failed', text: message(`${kind}.failed`, { build: build.id, cause }) }
+      : { code: 'kernel_building', text: message(`${kind}.building`, { build: build.id }) }
   const change = hasFailed
     ? ({ state: 'Failed', finished_at: tx.at } as const)
     : ({ state: 'Queued' } as const)

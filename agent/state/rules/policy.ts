@@ -14,6 +14,7 @@ import { environmentSettingsOf } from '../kernels.ts'
 import { teamsOf } from '../user-ids.ts'
 import type { State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
+import { checkImageAction } from '../image-builds.ts'
 
 const key = 'self'
 
@@ -42,8 +43,10 @@ type Readable = Pick<State, 'policy' | 'teams' | 'cluster' | 'users'>
 
 /** Throws ProblemError `invalid_spec` if a spec requests host access that the policy does not allow its owner. */
 export function checkContainer(state: Readable, spec: WorkloadSpec, owner: string): void {
+  const action = spec.image_recipe && ('apt' in spec.image_recipe ? 'apt' : 'dockerfile')
+  if (action) checkImageAction(state, action, owner)
   for (const { image } of Object.values(spec.roles))
-    if (image && spec.type !== 'sql') checkApproved(state, image, owner)
+    if (image && spec.type !== 'sql' && action !== 'dockerfile') checkApproved(state, image, owner)
   const who = { name: owner, teams: teamsOf(state, owner) }
   if (hasPeers(spec) && !spec.cluster) checkGangNetwork(state, who)
   const errors = policyFaults(hasPeers(spec) ? { ...spec, network: undefined } : spec, policyOf(state), who)
@@ -64,7 +67,8 @@ function checkGangNetwork(state: Readable, who: PolicySubject): void {
   )
 }
 
-function checkApproved(state: Readable, image: string, owner: string): void {
+/** Throws ProblemError `invalid_spec` if members are limited to other images. */
+export function checkApproved(state: Readable, image: string, owner: string): void {
   const { approved_images: approved = [] } = environmentSettingsOf(state)
   if (!approved.length || state.users.get(owner)?.role === 'admin') return
   const matches = (pattern: string) =>

@@ -33,6 +33,7 @@ import { checkVersion } from './versions.ts'
 import { checkVolumes, ensureHome } from './volume-use.ts'
 import { dataUploadsOf } from '../datasets.ts'
 import { wholeFamily } from '../flows.ts'
+import { dropBuiltImage } from '../image-builds.ts'
 
 export function create(
   tx: Transaction,
@@ -214,6 +215,7 @@ export function remove(tx: Transaction, { id, if_version }: CommandOf<'workload.
       throw new ProblemError('conflict', `${row.name} is still ${row.state}.`, { hint: 'Stop it first.' })
     for (const task of row.tasks) tx.delete('tasks', task)
     tx.delete('workloads', row.id)
+    dropBuiltImage(tx, row)
     workloadEvent(tx, row, 'deleted', message('workload.deleted', { who: tx.who, name: row.name }))
   }
 }

@@ -1,0 +1,129 @@
+// Starts the builds that add apt packages to the image of a run.
+import { hash } from 'node:crypto'
+import {
+  type Actor,
+  normalImage,
+  parseImage,
+  permits,
+  ProblemError,
+  type RoleSpec,
+  type WorkloadSpec,
+} from '../../contract/index.ts'
+import type { SpecOf } from '../../contract/kinds/index.ts'
+import type { ServiceDeps } from '../api/context.ts'
+import { ownerOf } from '../api/images/names.ts'
+import { present } from '../api/present.ts'
+import { findVersion } from '../api/resources.ts'
+import { allowsImageAction, checkImageAction } from '../state/image-builds.ts'
+import { imageToRun } from '../state/images.ts'
+import { environmentSettingsOf, usableBuild } from '../state/kernels.ts'
+import { resourceRefs, resourceTarget } from '../state/references.ts'
+import type { State } from '../state/state.ts'
+import { userActorOf } from '../state/user-ids.ts'
+import { defaultQueue, queueOf } from '../state/workloads.ts'
+import { imageBuildSpec } from './workload.ts'
+
+interface Request extends Pick<ServiceDeps, 'cluster'> {
+  readonly actor: Actor
+  readonly owner: string
+  readonly spec: WorkloadSpec
+}
+
+const environmentOf = ({ cluster, actor }: Request, { environment }: RoleSpec) =>
+  environment ? findVersion(actor, cluster.state(), 'environment', environment) : undefined
+
+export const hasSystemPackages = (request: Request, role: RoleSpec): boolean =>
+  !!request.spec.kernel?.apt?.length || !!environmentOf(request, role)?.spec.apt?.length
+
+/**
+ * Sets `image_build` if the run or its environment lists apt packages, and starts that build if it is missing. With
+ * `isShared`, only the environment's packages count. Throws ProblemError `forbidden` or `invalid_spec`.
+ */
+export async function withSystemPackages(
+  request: Request,
+  role: RoleSpec,
+  isShared = false,
+): Promise<RoleSpec> {
+  const { cluster, actor, spec } = request
+  const { apt, owner, environment } = selectPackages(request, role, isShared)
+  if (!apt.length) return role
+  const state = cluster.state()
+  const { image = defaultImages(state)[0], image_digest, image_arch } = role
+  if (!image)
+    throw new ProblemError('invalid_spec', 'System packages need an image.', {
+      hint: 'Use --image or --environment.',
+    })
+  checkImageAction(state, 'apt', owner)
+  checkBase(state, { ...role, image }, owner)
+  const base = image_digest ?? [image, idsOnEngines(state, image)]
+  const key = hash('sha256', JSON.stringify(['apt', owner, environment, base, image_arch, apt]))
+  const fields = {
+    name: 'apt',
+    image_recipe: { apt },
+    queue: queueOf(state, defaultQueue).open ? defaultQueue : (spec.queue ?? defaultQueue),
+    // The image may exist only on the run's nodes.
+    constraints:
+      spec.constraints?.filter(({ attribute }) => !environment && !attribute.startsWith('gpu.')) ?? [],
+  }
+  const build = imageBuildSpec(state, fields, present({ image, image_digest, image_arch }))
+  const { id } =
+    usableBuild(state, key) ??
+    (await cluster.propose({ type: 'build.ensure', key, environment, owner, spec: build }, actor))
+  return { ...role, image, image_build: id }
+}
+
+/** The environment's owner builds for all users who add no packages of their own. */
+function selectPackages(request: Request, role: RoleSpec, isShared: boolean) {
+  const row = environmentOf(request, role)
+  const listed = new Set(row?.spec.apt)
+  const apt = [...listed.union(new Set(isShared ? [] : request.spec.kernel?.apt))].sort()
+  const author = row && userActorOf(request.cluster.state(), row.owner)
+  return row &&
+    author &&
+    apt.length === listed.size &&
+    permits(author, 'environment:edit', resourceTarget(row))
+    ? { apt, owner: row.owner, environment: row.id }
+    : { apt, owner: request.owner, environment: null }
+}
+
+const defaultImages = ({ nodes }: State): string[] =>
+  [...nodes.values()].flatMap(({ inventory }) => inventory?.default_image ?? []).sort()
+
+/** An image that was built or loaded on a host has no digest, but its ID changes with its content. */
+function idsOnEngines({ engineImages }: State, image: string): string[] {
+  const named = [...engineImages.values()]
+    .flatMap(({ images }) => images)
+    .filter(({ names, brought, digests }) => !brought && !digests && names.includes(normalImage(image)))
+  return [...new Set(named.map(({ id }) => id))].sort()
+}
+
+/** The image's own apt-get runs as root, so a user who supplies the image could run anything as root. */
+function checkBase(state: State, role: RoleSpec & { image: string }, owner: string): void {
+  if (allowsImageAction(state, 'dockerfile', owner) || isTrustedBase(state, role)) return
+  throw new ProblemError(
+    'forbidden',
+    `Cannot add system packages to ${role.image}: its programs would run as root, and no admin has chosen this image.`,
+    {
+      hint: `Use an official image, or one that an admin has imported or put in an environment. Or ask an admin to run: submarine admin policy allow dockerfile user:${owner}`,
+    },
+  )
+}
+
+const publishers = /^(docker\.io\/(library|pytorch|tensorflow|nvidia|rocm)|nvcr\.io\/nvidia)\//
+
+/** Whether a role's image comes from an admin or from a well-known publisher. */
+export function isTrustedBase(state: State, { image = '', image_digest }: RoleSpec): boolean {
+  const isAdmin = (user: string) => state.users.get(user)?.role === 'admin'
+  const imported = imageToRun(state, image_digest ?? image)
+  if (imported) return isAdmin(ownerOf(imported))
+  const chosen = resourceRefs
+    .find(state.resources, 'kind:environment')
+    .flatMap(({ owner, spec }) => (isAdmin(owner) ? (spec as SpecOf<'environment'>)['docker-image'] : []))
+  if ([...chosen, ...defaultImages(state)].map(normalImage).includes(normalImage(image))) return true
+  // A digest selects any image of the engine, whatever name precedes it.
+  if (image.includes('sha256:')) return false
+  // An image that is not in this list is refused when the build is created.
+  if (environmentSettingsOf(state).approved_images?.length) return true
+  const { registry = 'docker.io', repository = '' } = parseImage(image) ?? {}
+  return publishers.test(`${registry}/${repository}`) || idsOnEngines(state, image).length > 0
+}
