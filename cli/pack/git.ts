@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { isBelow } from '../../contract/trees/path.ts'
+import { encodeName, isBelow } from '../../contract/trees/path.ts'
+import { type GitRecord, gitRecordLimits, recordCommit } from '../../contract/workload/git-record.ts'
 import { holdsKey } from '../../contract/workload/upload-rules.ts'
 
 const exec = promisify(execFile)
@@ -42,6 +43,30 @@ export async function readGitState(directory: string): Promise<GitState | undefi
   if (!commit || commit === '(initial)') return undefined
   const dirty = lines.some((line) => !line.startsWith('# '))
   return { commit, ...(branch && branch !== '(detached)' ? { branch: branch.slice(0, 256) } : {}), dirty }
+}
+
+/** Returns the record for a task's `.git`. Covers only the paths that `mayShow` accepts, and no private key. */
+export async function readGitRecord(
+  directory: string,
+  { commit, dirty }: GitState,
+  mayShow: (path: string) => boolean,
+): Promise<GitRecord> {
+  const text = async (...args: string[]) => (await git(directory, ...args))?.toString() ?? ''
+  const record = await recordCommit(text, commit)
+  if (!dirty) return record
+  const untracked = fieldsOf(await git(directory, 'ls-files', '-z', '--others', '--exclude-standard'))
+  record.untracked = untracked.filter(mayShow).slice(0, gitRecordLimits.untracked).map(encodeName)
+  const raw = await text(...plainDiff, '--raw', '-z', '--no-abbrev', '--ignore-submodules', commit, '--')
+  let bytesLeft: number = gitRecordLimits.contentBytes
+  for (const [, mode = '', id = '', path = ''] of raw.matchAll(/:(\d+) \d+ (\w+) [^\0]+\0([^\0]+)\0/g)) {
+    if (record.changes.length === gitRecordLimits.changes) break
+    if (!mayShow(path)) continue
+    const old = await git(directory, 'cat-file', 'blob', id)
+    const isShown = old && old.length <= bytesLeft && !holdsKey(old.toString('latin1'))
+    if (isShown) bytesLeft -= old.length
+    record.changes.push({ path: encodeName(path), mode, base64: isShown ? old.toString('base64') : null })
+  }
+  return record
 }
 
 /**

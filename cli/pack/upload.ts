@@ -2,12 +2,13 @@ import { lstatSync } from 'node:fs'
 import path from 'node:path'
 import { gitDiffPath } from '../../contract/trees/entry.ts'
 import { encodeName } from '../../contract/trees/path.ts'
+import { gitRecordPath } from '../../contract/workload/git-record.ts'
 import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import type { Connection } from '../connection/open.ts'
 import type { Terminal } from '../terminal.ts'
 import type { LocalEntry } from '../transfer/scan.ts'
 import { uploadEntries } from '../transfer/upload.ts'
-import { readGitDiff } from './git.ts'
+import { type GitState, readGitDiff, readGitRecord } from './git.ts'
 import type { Listing } from './listing.ts'
 
 /** Uploads a listed directory with its uncommitted git changes, and returns the spec's `code` field. */
@@ -17,22 +18,29 @@ export async function uploadDirectory(
   listing: Listing,
 ): Promise<NonNullable<ExperimentInput['code']>> {
   const { git, entries, cache } = listing
-  const diff = git?.dirty ? await diffEntry(listing, git.commit) : []
-  const tree = await uploadEntries(terminal, connection, [...entries, ...diff], cache)
+  const ofGit = git ? await gitEntries(listing, git) : []
+  const tree = await uploadEntries(terminal, connection, [...entries, ...ofGit], cache)
   return { upload: tree.sha256, ...(git ? { git } : {}) }
 }
 
-async function diffEntry({ root, entries, isExcluded }: Listing, commit: string): Promise<LocalEntry[]> {
+async function gitEntries({ root, entries, isExcluded }: Listing, git: GitState): Promise<LocalEntry[]> {
   const uploaded = new Set(entries.map((entry) => entry.path))
   // Git also reports a file as deleted that is only untracked now, often because it was a secret.
   const mayShow = (at: string) =>
     uploaded.has(encodeName(at)) || (!isExcluded(at) && !exists(path.join(root, at)))
-  const content = await readGitDiff(root, commit, mayShow)
-  if (!content) return []
-  const location = Buffer.alloc(0)
+  const [diff, record] = await Promise.all([
+    git.dirty ? readGitDiff(root, git.commit, mayShow) : undefined,
+    readGitRecord(root, git, mayShow),
+  ])
   return [
-    { path: gitDiffPath, type: 'file', mode: 0o644, mtime_us: 0, bytes: content.length, location, content },
+    ...(diff ? [fileEntry(gitDiffPath, diff)] : []),
+    fileEntry(gitRecordPath, Buffer.from(JSON.stringify(record))),
   ]
+}
+
+function fileEntry(at: string, content: Buffer<ArrayBuffer>): LocalEntry {
+  const location = Buffer.alloc(0)
+  return { path: at, type: 'file', mode: 0o644, mtime_us: 0, bytes: content.length, location, content }
 }
 
 function exists(file: string): boolean {

@@ -170,7 +170,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (body.code)
       body.code = await download(terminal, connection.client, { code: body.code, storages: body.storages })
-    if (listing) body.code = { upload: (await uploadDirectory(terminal, connection, listing)).upload }
+    if (listing) body.code = await uploadDirectory(terminal, connection, listing)
     const earlier = await connection.client
       .call('sessions.get', { params: { session: name } })
       .catch(() => undefined)

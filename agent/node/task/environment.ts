@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { WorkloadRow, TaskRow } from '../../state/state.ts'
+import { gitEnvironment } from '../git/repository.ts'
 
 /** Returns a new API token for an attempt. */
 export function newToken(): string {
@@ -13,6 +14,7 @@ export function taskEnvironment(
   api: { readonly url: string; readonly token: string },
 ): Record<string, string> {
   return {
+    ...gitEnvironment(workload.spec.code),
     ...workload.spec.roles[task.role]?.env,
     SUBMARINE_API: api.url,
     SUBMARINE_TOKEN: api.token,

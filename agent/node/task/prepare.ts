@@ -6,6 +6,7 @@ import { notebookFileOf } from '../../../contract/workload/notebook-job.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { WorkloadRow } from '../../state/state.ts'
 import type { TreeRef } from '../../store/trees/manifest.ts'
+import { BadGitRecord, createRepository } from '../git/repository.ts'
 import { StartFailure } from '../runtime.ts'
 import { fetchTree, isDiskLow, isHopeless, noRoom, type TreeSource } from './restore.ts'
 import { BadArchive, unpack } from './unpack.ts'
@@ -14,7 +15,7 @@ export interface CodeSource extends TreeSource {
   readonly cluster: Pick<Cluster, 'state'>
 }
 
-/** Downloads the workload's code, which is a tree or a tar file. Throws StartFailure if that is not possible. */
+/** Downloads the workload's code, which is a tree or a tar file, and adds its `.git`. Throws StartFailure. */
 export async function fetchCode(
   workload: WorkloadRow,
   directory: string,
@@ -26,10 +27,12 @@ export async function fetchCode(
   const { holders = [], tree } = source.cluster.state().blobs.get(sha256) ?? {}
   try {
     await (tree ? fetchTree : fetchArchive)({ sha256, holders }, directory, source, signal)
+    await createRepository(directory, workload.spec.code ?? {}, signal)
   } catch (error) {
     signal.throwIfAborted()
     if (isDiskLow(error)) throw noRoom(null, error)
-    const code = error instanceof BadArchive ? 'code_invalid' : 'code_missing'
+    const code =
+      error instanceof BadArchive || error instanceof BadGitRecord ? 'code_invalid' : 'code_missing'
     throw new StartFailure(code, message(`start.${code}`, { cause: (error as Error).message }), error)
   }
 }

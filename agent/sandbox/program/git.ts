@@ -6,6 +6,7 @@ import { limits } from '../../../contract/api/limits.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { serverUrl } from '../../../contract/data/url.ts'
 import { formatBytes } from '../../../contract/grammar/bytes.ts'
+import { gitRecordPath, recordCommit } from '../../../contract/workload/git-record.ts'
 import { refuseLinkLocal } from '../../external-storage/network.ts'
 import { contentName, type InputOf, type OutputOf, workPath } from '../protocol.ts'
 
@@ -14,7 +15,7 @@ type Git = (...args: string[]) => Promise<string>
 
 const exec = promisify(execFile)
 
-/** Checks out one revision with its submodules, and removes git's own files. Throws ProblemError. */
+/** Checks out one revision with its submodules, and replaces git's own files with a record. Throws ProblemError. */
 export async function checkOut(request: Request, onBytes: (total: number) => void): Promise<OutputOf<'git'>> {
   const { url, ref = 'HEAD' } = request
   // The node's firewall covers redirects, submodules and names that change their address.
@@ -35,13 +36,14 @@ export async function checkOut(request: Request, onBytes: (total: number) => voi
   const watch = setInterval(() => void measure(onBytes, tooLarge), 1000)
   const env = await environmentOf(request)
   const git: Git = async (...args) =>
-    (await exec('git', args, { cwd, env, signal: tooLarge.signal, maxBuffer: 2 ** 26 })).stdout.trim()
+    (await exec('git', args, { cwd, env, signal: tooLarge.signal, maxBuffer: 2 ** 26 })).stdout
   try {
     await git('init', '--quiet')
     await git('remote', 'add', '--', 'origin', url)
     const isCommit = await fetchRevision(git, ref)
     await git('submodule', '--quiet', 'update', '--init', '--recursive')
     const [commit = '', seconds] = (await git('log', '-1', '--format=%H %ct')).split(' ')
+    await writeRecord(git, commit)
     await removeMetadata(cwd)
     return { commit, ...(!isCommit && request.ref && { branch: ref }), directory, seconds: Number(seconds) }
   } catch (error) {
@@ -54,17 +56,41 @@ export async function checkOut(request: Request, onBytes: (total: number) => voi
 /** Returns whether `ref` is a commit. Servers may refuse to send one by its ID, and never know a short ID. */
 async function fetchRevision(git: Git, ref: string): Promise<boolean> {
   const mayBeCommit = /^[0-9a-f]{4,64}$/.test(ref)
-  let revision = 'FETCH_HEAD'
-  await git('fetch', '--quiet', '--depth=1', 'origin', ref).catch(async (error: Error) => {
+  let revision = 'refs/fetched'
+  // With a destination, git also fetches the tags of the commit.
+  const refspec = `${ref}:refs/fetched`
+  await git('fetch', '--quiet', '--depth=1', 'origin', refspec).catch(async (error: Error) => {
     if (/does not support shallow/.test(error.message) && !mayBeCommit)
-      return git('fetch', '--quiet', 'origin', ref)
+      return git('fetch', '--quiet', 'origin', refspec)
     if (!mayBeCommit) throw error
     await git('fetch', '--quiet', '--tags', 'origin')
     revision = ref
   })
-  const commit = await git('rev-parse', '--verify', `${revision}^{commit}`)
+  const commit = (await git('rev-parse', '--verify', `${revision}^{commit}`)).trim()
   await git('checkout', '--quiet', '--detach', commit)
   return commit.startsWith(ref)
+}
+
+/** Finding the nearest tag takes the list of all commits, so only projects that derive their version from it wait for that. */
+async function writeRecord(git: Git, commit: string): Promise<void> {
+  const tools =
+    'setuptools.scm|use_scm_version|hatch.vcs|versioneer|versioningit|(dynamic|git).versioning|"scm"'
+  const needsTag = await git('grep', '-lE', tools, '--', '*pyproject.toml', '*setup.py', '*setup.cfg').catch(
+    (error: Error & { code?: unknown }) => (error.code === 1 ? '' : Promise.reject(error)),
+  )
+  if (needsTag && (await git('rev-parse', '--is-shallow-repository')).trim() === 'true')
+    await git(
+      'fetch',
+      '--quiet',
+      '--unshallow',
+      '--tags',
+      '--filter=tree:0',
+      '--no-recurse-submodules',
+      'origin',
+    )
+  const file = path.join(workPath, contentName, gitRecordPath)
+  await mkdir(path.dirname(file))
+  await writeFile(file, JSON.stringify(await recordCommit(git, commit)))
 }
 
 /** Credentials reach git through files in memory, and only for the server that they belong to. */

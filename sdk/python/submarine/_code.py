@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import base64
+import json
 import os
 import re
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
-from typing import Iterator
+from typing import Callable, Iterator
 
 from ._client import Client, Json, default_client
 from ._errors import SubmarineError, warn
@@ -31,6 +33,8 @@ _DIFF_FAILED = b"# The changes were not recorded: `git diff` failed, timed out o
 _MOST_DIFF_BYTES = 1024**2
 #: Windows limits a command line to 32,767 characters.
 _MOST_PATH_CHARACTERS = 24_000
+_MOST_CHANGES, _MOST_UNTRACKED = 200, 10_000
+_TAG_FILTERS = ["", "--tags", "--tags --match=*[0-9]*", "--tags --match=v[0-9]*"]
 
 
 def upload_code(directory: str | os.PathLike[str], *, client: Client | None = None) -> Json:
@@ -46,30 +50,58 @@ def upload_code(directory: str | os.PathLike[str], *, client: Client | None = No
         code["git"] = {"commit": commit, "dirty": bool(run_git(root, "status", "--porcelain", "--", "."))}
         if branch := run_git(root, "branch", "--show-current"):
             code["git"]["branch"] = branch[:256]
-        if code["git"]["dirty"] and (diff := _read_diff(root, commit, set(files))):
-            parent = {"path": ".submarine", "type": "directory", "mode": 0o755, "mtime_us": 0, "bytes": 0}
-            entry = {**parent, "path": ".submarine/git.diff", "type": "file", "mode": 0o644, "content": diff}
-            entries += [parent, entry]
+        may_show = partial(_may_show, root, set(files), *_own_rules(root))
+        parent = {"path": ".submarine", "type": "directory", "mode": 0o755, "mtime_us": 0, "bytes": 0}
+        regular = {**parent, "type": "file", "mode": 0o644}
+        entries.append(parent)
+        if code["git"]["dirty"] and (diff := _read_diff(root, commit, may_show)):
+            entries.append({**regular, "path": ".submarine/git.diff", "content": diff})
+        entries.append({**regular, "path": ".submarine/git.json", "content": _read_record(root, commit, may_show)})
     return {"upload": upload_tree(client or default_client(), entries, f"code {root}"), **code}
 
 
-def _read_diff(root: Path, commit: str, uploaded: set[Path]) -> bytes:
+def _may_show(root: Path, uploaded: set[Path], own: list[Rule], credentials: list[Rule], name: str) -> bool:
+    path = root / name
+    # Git also reports a file as deleted that is only untracked now, often because it was a secret.
+    if path in uploaded or os.path.lexists(path):
+        return path in uploaded
+    return not any(
+        one.name in _NEVER or verdict(one, own, one != path) or verdict(one, credentials, one != path)
+        for one in (path, *path.parents)[: name.count("/") + 1]
+    )
+
+
+def _read_record(root: Path, commit: str, may_show: Callable[[str], bool]) -> bytes:
+    """Returns the JSON from which a node creates a task's `.git`. See contract/workload/git-record.ts."""
+
+    def text(*args: str) -> str:
+        return (git_bytes(root, *args) or b"").decode(errors="replace")
+
+    raw = text(*_DIFF, "--raw", "-z", "--no-abbrev", "--ignore-submodules", commit, "--")
+    changed = [one for one in re.findall(r":(\d+) \d+ (\w+) [^\0]+\0([^\0]+)\0", raw) if may_show(one[2])]
+    changes, bytes_left = [], _MOST_DIFF_BYTES
+    for mode, blob, name in changed[:_MOST_CHANGES]:
+        old, content = git_bytes(root, "cat-file", "blob", blob), None
+        if old is not None and len(old) <= bytes_left and not _KEY.search(old):
+            content, bytes_left = base64.b64encode(old).decode(), bytes_left - len(old)
+        changes.append({"path": encode_name(name), "mode": mode, "base64": content})
+    url = text("config", "--get", "remote.origin.url").strip()
+    untracked = text("ls-files", "-z", "--others", "--exclude-standard").split("\0")[:-1]
+    record = {
+        "commit": text("cat-file", "commit", commit),
+        "descriptions": [text("describe", "--long", "--always", *one.split(), commit).strip() for one in _TAG_FILTERS],
+        "origin": "" if re.search(r"\s|::", url) else re.sub(r"^(?!git@)([\w+]+://)?.*@|[?#].*", r"\1", url),
+        "untracked": [encode_name(name) for name in untracked if may_show(name)][:_MOST_UNTRACKED],
+        "changes": changes,
+    }
+    return json.dumps(record, ensure_ascii=False, separators=(",", ":")).encode()
+
+
+def _read_diff(root: Path, commit: str, may_show: Callable[[str], bool]) -> bytes:
     """Returns the uncommitted changes like `readGitDiff` in cli/pack/git.ts, without files that are left out or held a key."""
     if (names := run_git(root, *_DIFF, "--name-only", "-z", commit, "--")) is None:
         return _DIFF_FAILED
     changed = names.split("\0")[:-1]
-    own, credentials = _own_rules(root)
-
-    def may_show(name: str) -> bool:
-        path = root / name
-        # Git also reports a file as deleted that is only untracked now, often because it was a secret.
-        if path in uploaded or os.path.lexists(path):
-            return path in uploaded
-        return not any(
-            one.name in _NEVER or verdict(one, own, one != path) or verdict(one, credentials, one != path)
-            for one in (path, *path.parents)[: name.count("/") + 1]
-        )
-
     # A path also selects everything below it, which matters if a file has replaced a directory.
     hidden = {one for name in changed if not may_show(name) for one in (Path(name), *Path(name).parents)}
     shown, characters = [], 0

@@ -44,7 +44,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     first = server.commit('vision.git', { 'version.txt': 'one\n' })
     server.git('vision.git', 'tag', '--annotate', '--message', 'v1', 'v1')
     server.git('vision.git', 'submodule', 'add', '../layers.git', 'layers')
-    second = server.commit('vision.git', { 'version.txt': 'two\n' })
+    second = server.commit('vision.git', { 'version.txt': 'two\n', 'setup.cfg': '[versioneer]\n' })
     server.git('vision.git', 'branch', 'feature/v2')
     vision = `${server.https}/vision.git`
   }, 300_000)
@@ -68,7 +68,7 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
   it('checks out a branch with its submodule over HTTPS, and records the commit', async () => {
     const output = await ana.ok(
       sh(
-        'pwd; cat version.txt layers/layer.py; ls -A . layers; env',
+        'pwd; cat version.txt layers/layer.py; ls -A layers; cat .git/config ../.submarine/git.json; env',
         '--git',
         `${vision}#feature/v2`,
         '--name',
@@ -77,13 +77,16 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
     )
     expect(output).toContain('/code/vision\ntwo\nfrom the submodule\n')
     expect(output).not.toMatch(new RegExp(`^\\.git$|${gitToken}`, 'm'))
+    expect(output).toContain(`"v1-1-g${second.slice(0, 7)}"`)
     const { spec } = await ana.json<Experiment>('experiment', 'get', 'branch')
     expect(spec.code).toMatchObject({ url: vision, git: { commit: second, branch: 'feature/v2' } })
   })
 
   it("checks out a job's code from git by tag, full commit hash or short commit hash", async () => {
     for (const ref of ['v1', first, first.slice(0, 8)])
-      expect(await ana.ok(sh('cat version.txt', '--git', `${vision}#${ref}`))).toContain('one\n')
+      expect(await ana.ok(sh('cat version.txt .git/packed-refs', '--git', `${vision}#${ref}`))).toMatch(
+        /one\n[^]*refs\/tags\/v1\n/,
+      )
   })
 
   it('reruns a job at its original commit after the branch has moved, without contacting git', async () => {
