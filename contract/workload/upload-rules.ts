@@ -30,6 +30,15 @@ const credentialFiles = [
   '**/.docker/config.json',
 ].join('\n')
 const credentials = ignore().add(credentialFiles)
+/** These files decide which packages a run gets, so they are uploaded even if git ignores them. */
+const versionFiles = [
+  'uv.lock',
+  'poetry.lock',
+  'pylock.toml',
+  'pylock.*.toml',
+  '*.py.lock',
+  '.python-version',
+]
 
 /** Why a path is not uploaded. */
 export type Exclusion = 'tool' | 'key' | 'credentials' | 'ignored' | 'environment'
@@ -57,7 +66,8 @@ export class UploadRules {
     // The directory itself is uploaded even if the repository around it ignores it.
     const opened = parentsOf(base).map((directory) => `!/${escaped(directory)}`)
     this.#rules = ignore({ ignorecase: ignoreCase, allowRelativePaths: true })
-    this.#add([...git, ...opened, ...patternsIn(base, credentialFiles)])
+    const restored = versionFiles.map((name) => `!${name}`)
+    this.#add([...git, ...opened, ...restored, ...patternsIn(base, credentialFiles)])
     for (const pattern of patternsIn(base, own)) this.#addOwn(pattern)
   }
 

@@ -155,6 +155,18 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
     ])
   })
 
+  test('uploads locks and .python-version that git ignores, unless .submarineignore excludes them', async () => {
+    const root = prepare(`put .gitignore '*.lock' .python-version old/; put .submarineignore poetry.lock
+      files uv.lock app/uv.lock old/uv.lock poetry.lock other.lock .python-version`)
+    await expectSelected(root, [
+      '.gitignore',
+      '.python-version',
+      '.submarineignore',
+      'app/uv.lock',
+      'uv.lock',
+    ])
+  })
+
   test('a "!" rule in .submarineignore includes one file from an ignored git repository', async () => {
     const root = prepare(
       `put .gitignore data/; put .submarineignore '!data/a/b'; git init -q data; files data/a/b data/a/c data/d`,

@@ -18,6 +18,8 @@ from ._trees import encode_name, entry_of, upload_tree
 _NEVER = ".git node_modules __pycache__ .submarine .venv .ipynb_checkpoints .mypy_cache .ssh .gnupg".split()
 _CREDENTIALS = """.env .env.* *.env .envrc !.env.example !.env.sample !.env.template .netrc .git-credentials .pypirc
     .npmrc .aws/ .kube/ **/.docker/config.json""".split()
+#: These files decide which packages a run gets, so they are uploaded even if git ignores them.
+_VERSION_FILE = re.compile(r"(uv|poetry|.*\.py)\.lock|pylock(\..*)?\.toml|\.python-version")
 _KEY = re.compile(
     rb"-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----(?:\\[rn]|\s)+(?:[\w-]+: .*\n\s*){0,8}[A-Za-z0-9+/]{40}"
     rb'|^PuTTY-User-Key-File-\d|^AGE-SECRET-KEY-1|"token": *"sdc_[\w-]{43}"',
@@ -164,7 +166,8 @@ def _select(root: Path, home: Path) -> Iterator[Path]:
         for path in sorted(directory.iterdir()):
             chosen = verdict(path, own)
             by_own = in_own_ignored if chosen is None else chosen
-            by_git = chosen is None and (in_git_ignored or bool(verdict(path, git.rules)))
+            matches_git = bool(verdict(path, git.rules)) and not _VERSION_FILE.fullmatch(path.name)
+            by_git = chosen is None and (in_git_ignored or matches_git)
             is_ignored = by_own or (by_git and path not in git.tracked)
             if path.name in _NEVER or (is_ignored and path not in opened) or _is_confidential(path, credentials):
                 continue
