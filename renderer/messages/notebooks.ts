@@ -62,7 +62,6 @@ export const t = texts({
   gpus: ['Number of GPUs', 'GPU 数量'],
   image: ['Container image', '容器镜像'],
   mounts: ['Mounts', '挂载'],
-  packages: ['Pip packages, one on each line', 'Pip 软件包（每行一个）'],
   models: ['Models', '模型'],
   code: ['Code', '代码'],
   access: ['Access', '访问权限'],

@@ -1,6 +1,5 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { requirementLines } from '../../../contract/kernels/definition.ts'
   import type { Notebook } from '../../../contract/kinds/notebook.ts'
   import { formatParameters, parseParameters } from '../../../contract/workload/notebook-job.ts'
   import { getConsole } from '../../app/context.ts'
@@ -8,7 +7,10 @@
   import { t } from '../../messages/notebooks.ts'
   import FormDialog from '../../ui/FormDialog.svelte'
   import TextFields from '../../ui/TextFields.svelte'
+  import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
+  import { fromKernel, kernelOf } from '../environment/kernel-form.ts'
+  import KernelFields from '../environment/KernelFields.svelte'
 
   const { notebook, close }: { notebook: Notebook; close: () => void } = $props()
   const { api, router } = getConsole()
@@ -17,8 +19,9 @@
     resources: 'cpu=1,memory=2Gi,gpu=0',
     environment: '',
     image: '',
-    kernel: '',
   })
+  let kernel = $state(fromKernel())
+  let codeField = $state<DialogCodeField>()
   const fields = $derived({
     image: !form.environment && {
       label: t.image,
@@ -26,7 +29,6 @@
       optional: true,
       example: 'python:3.12',
     },
-    kernel: { label: t.packages, optional: true, rows: 2 },
     parameters: { label: t.parameters, hint: t.parametersHint, optional: true, rows: 4 },
     resources: { label: t.resources },
   })
@@ -40,7 +42,8 @@
         notebook: `${notebook.id}@${notebook.version}`,
         parameters: parseParameters(form.parameters.split('\n')),
         resources: form.resources,
-        kernel: { pip: requirementLines(form.kernel) },
+        code: await codeField?.resolve(),
+        ...kernelOf(kernel),
         environment: form.environment || (image ? { image } : undefined),
       },
     })
@@ -51,4 +54,6 @@
 <FormDialog title={t.run} verb={t.run} {close} {save}>
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form {fields} />
+  <DialogCodeField label={t.code} bind:this={codeField} />
+  <KernelFields bind:form={kernel} />
 </FormDialog>

@@ -1,6 +1,5 @@
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { requirementLines } from '../../../contract/kernels/definition.ts'
   import { sessionSizes } from '../../../contract/notebooks/session.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
@@ -14,6 +13,8 @@
   import DataFields from '../DataFields.svelte'
   import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
+  import { fromKernel, kernelOf } from '../environment/kernel-form.ts'
+  import KernelFields from '../environment/KernelFields.svelte'
 
   const { name, close }: { name: string; close: () => void } = $props()
   const { api, router } = getConsole()
@@ -25,8 +26,9 @@
       memory: '8Gi',
       gpu: '0',
     },
-    ...{ cluster: '', environment: '', image: '', kernel: '', mounts: '', models: '', shared: '' },
+    ...{ cluster: '', environment: '', image: '', mounts: '', models: '', shared: '' },
   })
+  let kernel = $state(fromKernel())
   let data = $state({ datasets: '', storages: '' })
   let codeField = $state<DialogCodeField>()
   const sizes = Object.entries(sessionSizes).map(
@@ -53,7 +55,6 @@
       optional: true,
       example: 'python:3.12',
     },
-    kernel: { label: t.packages, optional: true, rows: 2 },
     mounts: { label: t.mounts, optional: true, example: '/data' },
     models: { label: t.models, optional: true, example: 'resnet@champion' },
   })
@@ -68,7 +69,7 @@
       environment: form.environment || (image ? { image } : undefined),
       cluster: form.cluster || undefined,
       mounts: listFrom(form.mounts),
-      kernel: { pip: requirementLines(form.kernel) },
+      ...kernelOf(kernel),
       models: listFrom(form.models),
       shared: !!form.shared,
       datasets: data.datasets.match(/\S(.*\S)?/g) ?? [],
@@ -87,4 +88,5 @@
   <TextFields bind:form fields={more} />
   <DataFields bind:form={data} />
   <DialogCodeField label={t.code} bind:this={codeField} />
+  <KernelFields bind:form={kernel} />
 </FormDialog>

@@ -2,6 +2,7 @@
   import { isDistributed } from '../../../contract/workload/distributed.ts'
   import DataFields from '../../kinds/DataFields.svelte'
   import EnvironmentField from '../../kinds/environment/EnvironmentField.svelte'
+  import KernelFields from '../../kinds/environment/KernelFields.svelte'
   import VolumesField from '../../kinds/volume/VolumesField.svelte'
   import { t as datasets } from '../../messages/datasets.ts'
   import { t, typeHints, typeNames } from '../../messages/new-experiment.ts'
@@ -84,6 +85,7 @@
     </Field>
   {/if}
   {#if type !== 'sql' || code || form.folder}<CodeField {form} error={fields.code} />{/if}
+  {#if type !== 'sql'}<KernelFields bind:form={form.values} errors={fields} />{/if}
   <DataFields bind:form={form.values} errors={fields} />
   <MountsField bind:value={form.values.mounts} error={fields.mounts} />
   <VolumesField bind:value={form.values.volumes} error={fields.volumes} />

@@ -9,7 +9,7 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
 
-  type Row = Input | ModelMount | DatasetMount | Localized | { build: string; target: string }
+  type Row = Input | ModelMount | DatasetMount | Localized
   const { inputs }: { inputs: readonly Row[] } = $props()
   const columns: Column<Row>[] = [
     { key: 'source', title: t.inputSource, cell: source, grow: true },
@@ -21,7 +21,6 @@
   {#if 'model' in row}<a href={modelHref(row.model)}>{row.model}</a>
   {:else if 'dataset' in row}<a href={datasetHref(row.dataset)}>{row.dataset}</a>
   {:else if 'url' in row}<code title={row.url}>{row.url}</code>
-  {:else if 'build' in row}<a href={href('experiment', { id: row.build }, { tab: 'log' })}>{row.build}</a>
   {:else}
     {@const { experiment, path } = row}
     <a href={href('experiment', { id: experiment }, { tab: 'artifacts', input: path })}

@@ -1,7 +1,6 @@
 <script lang="ts">
   import type { Experiment } from '../../../contract/api/objects.ts'
   import { retentionKinds } from '../../../contract/cluster/retention.ts'
-  import { kernelPath } from '../../../contract/kernels/kernel.ts'
   import { isFinal } from '../../../contract/workload/states.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
@@ -17,6 +16,7 @@
   import LatestLog from './LatestLog.svelte'
   import TaskTable from './TaskTable.svelte'
   import ResourceUsage from './ResourceUsage.svelte'
+  import Packages from './Packages.svelte'
   import PendingReason from './PendingReason.svelte'
   import QueryResult from './QueryResult.svelte'
 
@@ -24,21 +24,11 @@
   const { api } = getConsole()
   const feed = new MetricsFeed(api)
   const id = $derived(experiment.id)
-  const kernels = $derived(
-    new Map(
-      Object.values(experiment.spec.roles).flatMap(({ kernels = [] }) =>
-        kernels.flatMap(({ name, build }) =>
-          build ? [[build, { build, target: kernelPath(name) }] as const] : [],
-        ),
-      ),
-    ),
-  )
   const inputs = $derived([
     ...(experiment.spec.inputs ?? []),
     ...(experiment.spec.models ?? []),
     ...(experiment.spec.datasets ?? []),
     ...(experiment.spec.localize_artifacts ?? []),
-    ...kernels.values(),
   ])
   const expired = $derived(experiment.expired ?? {})
   const running = $derived(!isFinal(experiment.state))
@@ -56,6 +46,7 @@
   {#if experiment.spec.query && !expired.outputs}<QueryResult {experiment} />{/if}
   <ExperimentSummary {experiment} series={feed.series ?? []} />
   {#if isWaiting(experiment)}<PendingReason {experiment} />{/if}
+  <Packages {experiment} />
   {#if experiment.state === 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}
   <ExperimentMetrics {experiment} {running} />
   {#if experiment.state !== 'Failed' && !expired.logs}<LatestLog {experiment} />{/if}

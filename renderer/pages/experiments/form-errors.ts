@@ -3,7 +3,7 @@ import { fieldErrorText } from '../../../contract/messages/validation.ts'
 import { language } from '../../messages/language.ts'
 import type { FormValues } from './form.ts'
 
-export type FieldName = Exclude<keyof FormValues, 'roles' | 'beside'>
+export type FieldName = Exclude<keyof FormValues, 'roles' | 'beside' | 'otherKernel'>
 
 export interface PlacedErrors {
   readonly fields: Partial<Record<FieldName, string>>
@@ -42,6 +42,10 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/sync_interval/, 'syncInterval'],
   [/^\/volumes/, 'volumes'],
   [/^\/code/, 'code'],
+  [/^\/kernel\/file/, 'kernelFile'],
+  [/^\/kernel\/extras/, 'extras'],
+  [/^\/kernel\/groups/, 'groups'],
+  [/^\/kernel\/with/, 'packages'],
   [/^\/array/, 'array'],
   [/^\/cluster/, 'cluster'],
   [/^\/queue/, 'queue'],

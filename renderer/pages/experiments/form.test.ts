@@ -220,3 +220,12 @@ test('preserves the project and TensorBoard settings in a clone or rerun', () =>
   expect(toInput(fromSpec(parsed.spec))).toMatchObject(fields)
   expect(specToInput(parsed.spec)).toMatchObject(fields)
 })
+
+test.for([
+  { file: 'gpu.txt', extras: ['train', 'viz'], groups: ['test'], with: ['numpy>=1,<2', 'wandb'] },
+  { file: false, with: ['wandb'] },
+  { pip: ['six'], with: ['wandb'] },
+])('the experiment form preserves the kernel of a cloned experiment: %j', (kernel) => {
+  const clone = specToInput(specOf({ name: 'a', command: 'true', kernel }))
+  expect(toInput(fromSpec(specOf(clone))).kernel).toEqual(kernel)
+})

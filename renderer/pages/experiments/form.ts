@@ -13,10 +13,11 @@ import {
   parseSpec,
   type RoleSpec,
 } from '../../../contract/workload/spec.ts'
+import { fromKernel, kernelOf, type KernelValues } from '../../kinds/environment/kernel-form.ts'
 import { codeAsTyped, dataOf, fromData } from './form-data.ts'
 
 /** The form's values, as typed. */
-export interface FormValues {
+export interface FormValues extends KernelValues {
   name: string
   type: NonNullable<ExperimentInput['type']>
   query: string
@@ -113,6 +114,7 @@ export const emptyForm = (): FormValues => ({
   env: [],
   code: null,
   roles: null,
+  ...fromKernel(),
 })
 
 const numeric = (text: string): string | number =>
@@ -223,6 +225,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     ...given({ inputs: inputs ?? '', sync_interval: values.syncInterval.trim() }),
     ...(volumes ? { volumes } : {}),
     ...given({ models: values.models.match(/\S(.*\S)?/g) ?? '' }),
+    ...(values.type !== 'sql' && kernelOf(values)),
     ...dataOf(values),
     ...schedulingOf(values),
   }
@@ -274,6 +277,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   volumes: ['volumes'],
   env: ['env'],
   code: ['code'],
+  kernel: ['install', 'kernelFile', 'extras', 'groups', 'packages', 'otherKernel'],
   array: ['array'],
   cluster: ['cluster'],
   queue: ['queue'],
@@ -342,6 +346,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     syncInterval: spec.sync_interval_seconds ? secondsText(spec.sync_interval_seconds) : '',
     volumes: (spec.volumes ?? []).map(formatVolumeMount).join('\n'),
     code: spec.code ?? null,
+    ...fromKernel(spec.kernel),
     ...fromData(spec),
     ...fromScheduling(spec),
   }

@@ -1,0 +1,41 @@
+<script lang="ts">
+  import { t } from '../../messages/environments.ts'
+  import TextFields from '../../ui/TextFields.svelte'
+  import type { KernelValues } from './kernel-form.ts'
+
+  /** Chooses the packages of a run: those of the project in its code, and further ones. */
+  interface Props {
+    form: KernelValues
+    errors?: Partial<Record<keyof KernelValues, string>>
+  }
+  let { form = $bindable(), errors = {} }: Props = $props()
+  const field = (key: keyof KernelValues, at: string, label: string, example: string) => ({
+    label,
+    example,
+    at: `/kernel/${at}`,
+    optional: true,
+    error: errors[key],
+  })
+  const options = [
+    ['', t.install],
+    ['no', t.doNotInstall],
+  ] as const
+  const project = $derived({
+    install: { label: t.dependencies, options },
+    kernelFile: !form.install && field('kernelFile', 'file', t.dependencyFile, t.detected),
+    extras: !form.install && field('extras', 'extras', t.extras, 'training'),
+    groups: !form.install && field('groups', 'groups', t.groups, 'test'),
+  })
+  const packages = $derived({ ...field('packages', 'with', t.morePackages, 'wandb'), rows: 2 })
+</script>
+
+<div><TextFields bind:form fields={project} /></div>
+<TextFields bind:form fields={{ packages }} />
+
+<style>
+  div {
+    display: grid;
+    grid-template-columns: repeat(2, minmax(0, 1fr));
+    gap: 1rem;
+  }
+</style>
