@@ -8,7 +8,7 @@ import sys
 import time
 from functools import partial
 from pathlib import Path
-from typing import Any, Iterator, Mapping, Sequence
+from typing import Any, Iterator, Literal, Mapping, Sequence
 
 from ._client import Client, Json, default_client
 from ._code import upload_code
@@ -45,7 +45,11 @@ class Experiment:
         if artifacts := spec.get("localize_artifacts"):
             listed = [{"url": one} if isinstance(one, str) else one for one in artifacts]
             spec["localize_artifacts"] = [{**self._download(artifact=one["url"]), **one} for one in listed]
-        self._id = self._client.experiments.create(**spec)["id"]
+        created = self._client.experiments.create(**spec)
+        self._id = created["id"]
+        kernels = [one for role in created["spec"]["roles"].values() for one in role.get("kernels", [])]
+        for note in dict.fromkeys(note for one in kernels for note in one.get("notes", [])):
+            warn(note)
         return self
 
     def _download(self, **source: Any) -> Json:
@@ -191,6 +195,10 @@ def create_experiment(
     code: str | os.PathLike[str] | Json | None = None,
     git: str | None = None,
     archive: str | None = None,
+    kernel: str | Literal[False] | Mapping[str, Any] | None = None,
+    extras: Sequence[str] = (),
+    groups: Sequence[str] = (),
+    with_packages: Sequence[str] = (),
     client: Client | None = None,
     **spec: Any,
 ) -> Experiment:
@@ -200,6 +208,9 @@ def create_experiment(
     the cluster can fetch `git` (URL or URL#REF) or `archive` (the URL or host path of a tar or zip file). `spec` takes the
     other fields of an experiment spec, such as resources="cpu=4, gpu=1", datasets=["imagenet:/data"] or nodes=2.
     steps=[...] defines a pipeline, and sweep={...} a hyperparameter search. cluster="NAME" chooses a compute cluster.
+
+    The cluster installs the project in the code, with its `extras`, its dependency `groups` and the pip packages in
+    `with_packages`. `kernel` is the file in the code that defines the packages, False for none, or the spec's field.
     """
     if [code, git, archive].count(None) < 2:
         raise TypeError("create_experiment takes only one of code, git and archive.")
@@ -207,7 +218,11 @@ def create_experiment(
         code = {"url": git, "sync_mode": "git"}
     elif archive is not None:
         code = {"url": archive}
-    spec.update(name=name, command=command, environment=environment, code=code)
+    chosen: Json = {"file": kernel} if isinstance(kernel, (str, bool)) else dict(kernel or {})
+    for field, names in {"extras": extras, "groups": groups, "with": with_packages}.items():
+        if names:
+            chosen[field] = [*chosen.get(field, []), *([names] if isinstance(names, str) else names)]
+    spec.update(name=name, command=command, environment=environment, code=code, kernel=chosen or None)
     return Experiment(client or default_client(), {key: value for key, value in spec.items() if value is not None})
 
 
