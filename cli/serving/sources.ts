@@ -55,6 +55,8 @@ export async function findModelSource(
   return { name: path.posix.basename(model), ref: given }
 }
 
+const projectFile = /\.(toml|lock|cfg|txt|in|ya?ml|md|rst|python-version)$|^LICEN[CS]E/
+
 /** Lists the code to upload, without the files of a local model. Throws UsageError if the script is not included. */
 export async function listCode(
   terminal: Terminal,
@@ -66,9 +68,9 @@ export async function listCode(
   const all = await listDirectory(terminal, directory, options.forceUpload)
   const local = model && path.isAbsolute(model) ? await realpath(model).catch(() => model) : undefined
   const prefix = local && `${encodeName(path.relative(all.root, local).replaceAll(path.sep, '/'))}/`
-  // The script and its modules may be in the model's directory.
-  const isModel = (at: string) =>
-    !!prefix && (prefix === '/' || `${at}/`.startsWith(prefix)) && !at.endsWith('.py')
+  // The script and its modules may be in the model's directory, and so may the files that install the project.
+  const isCode = (at: string) => at.endsWith('.py') || (prefix === '/' && projectFile.test(at))
+  const isModel = (at: string) => !!prefix && (prefix === '/' || `${at}/`.startsWith(prefix)) && !isCode(at)
   const entries = all.entries.filter((entry) => entry.type === 'directory' || !isModel(entry.path))
   if (script && !entries.some((entry) => entry.path === encodeName(script)))
     throw new UsageError(

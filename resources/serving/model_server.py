@@ -395,7 +395,7 @@ def main():
         message = f"Failed to load the model ({summary(error, 160)}). {remedy}."
         if isinstance(error, ModuleNotFoundError) and error.name:
             package = PACKAGES.get(error.name, error.name)
-            message = f"The Python package {package} is not installed. Add --kernel requirements.txt, or use an --image or --environment that has it."
+            message = f"The Python package {package} is not installed. Add --with {package}, or use an --image or --environment that has it."
         traceback.print_exc()
         # The node reports the last line of this form as the reason.
         sys.exit(f"LoadError: {error if isinstance(error, Refusal) else message}")

@@ -61,6 +61,7 @@ export function createDemo(deps: ServiceDeps, { images, blobs, experiments }: Pa
         cluster: 'local',
         tags: ['demo'],
         code: { upload: sha256 },
+        kernel: { file: false },
         command: [program, script],
         ...(inContainers ? { environment: { image: imageOf(language) } } : {}),
         resources: 'cpu=0.5, memory=256Mi',

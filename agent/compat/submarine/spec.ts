@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { Scalar } from '../../../contract/flows/placeholders.ts'
 import { resourceOf, resourceParts } from '../../../contract/grammar/resources.ts'
 import type { RoleSpec } from '../../../contract/index.ts'
-import { Kernel, packagesOf } from '../../../contract/kernels/kernel.ts'
+import { packagesOf, RunKernel } from '../../../contract/kernels/kernel.ts'
 import { present } from '../../api/present.ts'
 import { invalid } from '../mlflow/errors.ts'
 import { Integer, optional, Text, Texts } from './route.ts'
@@ -55,10 +55,15 @@ export function toKernel({ kernelSpec = {} }: EnvironmentSpec) {
   return dependencies?.length || pip?.length ? { name, channels, dependencies, pip } : undefined
 }
 
-export function kernelView(kernel: Kernel | undefined) {
+export function kernelView(kernel: RunKernel | undefined) {
   if (!kernel) return null
   const { channels, conda, pip } = packagesOf(kernel)
-  return { name: kernel.name ?? null, channels, condaDependencies: conda, pipDependencies: pip }
+  return {
+    name: kernel.name ?? null,
+    channels,
+    condaDependencies: conda,
+    pipDependencies: [...pip, ...(kernel.with ?? [])],
+  }
 }
 
 /** Returns the fields `environment` and `kernel`. An image takes precedence over a name. */
@@ -148,7 +153,7 @@ const Role = z.object({
   ...{ command: ifValid(Text), env: ifValid(Values), resources: ifValid(Values) },
 })
 const Viewable = Role.extend({
-  ...{ name: ifValid(Text), type: ifValid(Text), tags: ifValid(Texts), kernel: ifValid(Kernel) },
+  ...{ name: ifValid(Text), type: ifValid(Text), tags: ifValid(Texts), kernel: ifValid(RunKernel) },
   code: ifValid(z.object({ sync_mode: z.literal('git'), url: Text, ref: Text })),
   roles: ifValid(z.record(z.string(), Role)),
 })

@@ -111,7 +111,8 @@ function specOf(
   cluster: string | undefined,
 ): WorkloadSpec {
   const environment = source.environment ?? runtime.environment
-  const { kernel, code, secrets, mounts, resources, queue, priority, constraints } = source
+  const kernel = kernelOf(source, runtime)
+  const { code, secrets, mounts, resources, queue, priority, constraints } = source
   const parsed = parseSpec(
     present({
       ...{ name, cluster, kernel, code, secrets, mounts, resources, queue, priority, constraints },
@@ -138,6 +139,14 @@ function specOf(
   }
   const limit = queueOf(state, queue ?? defaultQueue).max_runtime_seconds
   return { ...parsed.spec, ...present({ timeout_seconds: limit ?? undefined }), roles: { server } }
+}
+
+/** These servers only read files of the code, such as a chat template. A project's packages could break them. */
+const selfContained = ['llama.cpp', 'vllm', 'triton']
+
+function kernelOf({ kernel, code, command }: Deployment, { name }: ServingRuntime): Deployment['kernel'] {
+  const wantsProject = command ?? kernel?.file ?? kernel?.extras ?? kernel?.groups
+  return code && !wantsProject && selfContained.includes(name) ? { ...kernel, file: false } : kernel
 }
 
 function commandOf(

@@ -11,7 +11,7 @@ import {
   type TrialValues,
   type WrittenDistribution,
 } from '../../../contract/flows/sweep.ts'
-import { Kernel, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
+import { packagesOf, RunKernel, toolsPath } from '../../../contract/kernels/kernel.ts'
 import { floatText, spelled } from '../../../contract/grammar/spelling.ts'
 import { invalidSpec } from '../template/expand.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
@@ -68,7 +68,7 @@ export function samplerDocument({ nodes }: State, document: Document): Document 
   const hasDocker = nodes.some(({ inventory }) => !!inventory?.runtimes.includes('docker'))
   const packages = ['optuna', samplerPackages[sweep.algorithm] ?? []].flat()
   // An image that gets its Python from conda packages may have none of its own.
-  const usesConda = packagesOf(Kernel.safeParse(trial.kernel).data ?? {}).conda.length > 0
+  const usesConda = packagesOf(RunKernel.safeParse(trial.kernel).data ?? {}).conda.length > 0
   const sampler = {
     ...pickFields(trial, ['name', 'environment', 'team', 'queue']),
     ...(hasDocker && { kernel: usesConda ? { dependencies: packages } : { pip: packages }, entrypoint: '' }),
