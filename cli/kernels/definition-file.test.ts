@@ -3,21 +3,25 @@ import os from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { processTerminal } from '../terminal.ts'
-import { readDefinition } from './definition-file.ts'
+import { readDefinition, readPackDefinition } from './definition-file.ts'
 
-async function kernelOf(files: Record<string, string | Buffer>, file = Object.keys(files)[0] ?? '') {
+async function kernelOf(
+  files: Record<string, string | Buffer>,
+  file = Object.keys(files)[0] ?? '',
+  read = readDefinition,
+) {
   const cwd = await mkdtemp(path.join(os.tmpdir(), 'project-'))
   onTestFinished(() => rm(cwd, { recursive: true }))
   for (const [name, content] of Object.entries(files)) {
     await mkdir(path.dirname(path.join(cwd, name)), { recursive: true })
     await writeFile(path.join(cwd, name), content)
   }
-  return (await readDefinition({ ...processTerminal(), cwd, err: () => undefined }, file)).kernel
+  return (await read({ ...processTerminal(), cwd, err: () => undefined }, file)).kernel
 }
 
-test('reads a pip requirements file and the files it includes, skipping local packages', async () => {
+test('reads a pip requirements file and the files it includes', async () => {
   const requirements =
-    '# tools\r\nsix==1.16.0 \\\r\n  --hash=sha256:ab # old\r\n-e .\n-r more.txt\n-c pins.txt\nidna @ file:///work\n'
+    '# tools\r\nsix==1.16.0 \\\r\n  --hash=sha256:ab # old\r\n-r more.txt\n-c pins.txt\nidna\n'
   const files = {
     'requirements.txt': requirements,
     'more.txt': '-r requirements.txt\nrich',
@@ -70,7 +74,7 @@ test.for([
   needing('my-lib @ file:///${PROJECT_ROOT}/work'),
   needing('my-lib@{root:uri}/lib'),
 ])('rejects a Python dependency with a custom source: %j', async (text) => {
-  await expect(kernelOf({ 'pyproject.toml': text })).rejects.toThrow(/Cannot install.*my-lib/)
+  await expect(kernelOf({ 'pyproject.toml': text })).rejects.toThrow(/would be ignored|is a local path/)
 })
 
 test.for([
@@ -80,38 +84,45 @@ test.for([
   { 'pyproject.toml': `${project}[[tool.poetry.source]]\n${lab}priority = "supplemental"` },
   { 'pyproject.toml': project, 'uv.toml': `[[index]]\n${lab}` },
 ])('rejects a Python project that uses an additional package index: %j', async (files) => {
-  await expect(kernelOf(files as Record<string, string>)).rejects.toThrow('additional package index')
-})
-
-test.for([
-  `[[tool.uv.index]]\n${lab}default = true`,
-  `[[tool.poetry.source]]\n${lab}`,
-  `[[tool.pdm.source]]\n${lab.replace('lab', 'pypi')}`,
-])('uses the package index that pyproject.toml sets instead of PyPI: %j', async (text) => {
-  const kernel = await kernelOf({ 'pyproject.toml': project + text })
-  expect(kernel?.pip).toEqual(['--index-url https://index.lab/simple', 'My_Lib[fast]>=1'])
-})
-
-test.for([
-  `${project}[tool.uv.sources]\nlinter = { path = "linter" }\n[[tool.uv.index]]\n${lab}explicit = true`,
-  uvSource(`{ index = "lab", marker = "sys_platform == 'win32'" }`),
-  uvSource('{ index = "lab", extra = "cuda" }'),
-  `${uvSource('{ index = "pypi" }')}[[tool.uv.index]]\nname = "pypi"\nurl = "https://pypi.org/simple/"`,
-  `${project}[tool.poetry.dependencies]\nmy-lib = { version = "^1", source = "PyPI" }`,
-  needing('my-lib @ git+https://git.lab/lib'),
-])('accepts a custom Python package source that does not affect what is installed: %j', async (text) => {
-  expect((await kernelOf({ 'pyproject.toml': text }))?.pip).toHaveLength(1)
+  await expect(kernelOf(files as Record<string, string>)).rejects.toThrow('would be ignored')
 })
 
 test('applies the package sources of a uv workspace only to the projects in that workspace', async () => {
   const root = `${uvSource('{ workspace = true }')}[tool.uv.workspace]\nmembers = ["./apps/*"]\nexclude = ["apps/b"]`
   const files = { 'pyproject.toml': root, 'apps/a/pyproject.toml': project, 'apps/b/pyproject.toml': project }
-  await expect(kernelOf(files, 'apps/a/pyproject.toml')).rejects.toThrow('my-lib')
+  await expect(kernelOf(files, 'apps/a/pyproject.toml')).rejects.toThrow('its uv workspace')
   expect((await kernelOf(files, 'apps/b/pyproject.toml'))?.pip).toHaveLength(1)
 })
 
-test('rejects a file:// pip requirement instead of installing the PyPI package of that name', async () => {
-  await expect(kernelOf({ 'requirements.txt': 'six @ file:///home/ana/code/six' })).rejects.toThrow(
-    'Cannot install',
-  )
+test.for(['six @ file:///work', '-e .', '.[train]', 'libs/six', 'six-1-py3-none-any.whl', '-f wheels'])(
+  'an environment rejects the local requirement %s',
+  async (line) => {
+    await expect(kernelOf({ 'requirements.txt': line })).rejects.toThrow('is a local path')
+  },
+)
+
+test('an environment accepts requirements with remote sources', async () => {
+  const pip = [
+    'a @ git+https://git.lab/a@v1',
+    'git+https://git.lab/b@v1',
+    '-e git+https://git.lab/c#egg=c',
+    '--find-links https://files.lab/',
+  ]
+  expect(await kernelOf({ 'requirements.txt': pip.join('\n') })).toEqual({ pip })
+})
+
+test.for<[string, Record<string, string>]>([
+  ['uv.lock would be ignored', { 'pyproject.toml': project, 'uv.lock': '' }],
+  ['not listed in project.dependencies', { 'pyproject.toml': '[project]\ndynamic = ["dependencies"]' }],
+  ['with their hashes', { 'requirements.txt': `six==1 --hash=sha256:${'a'.repeat(64)}\n`.repeat(1000) }],
+  ['only its own tool', { 'poetry.lock': '' }],
+])('an environment rejects a definition of which it would lose a part: %s', async ([message, files]) => {
+  await expect(kernelOf(files)).rejects.toThrow(message)
+})
+
+test("a pack of a pyproject.toml includes the project's build backend", async () => {
+  const files = { 'pyproject.toml': `${needing('six')}[build-system]\nrequires = ["Hatchling>=1"]` }
+  expect(await kernelOf(files, undefined, readPackDefinition)).toEqual({
+    pip: ['six', 'Hatchling>=1', 'editables'],
+  })
 })

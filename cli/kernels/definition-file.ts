@@ -1,4 +1,4 @@
-// Reads a kernel from the files that a project already has.
+// Reads a definition that is sent without any code: that of an environment, or a --kernel file outside the upload.
 import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import { limits } from '../../contract/api/limits.ts'
@@ -8,35 +8,61 @@ import {
   parseDefinition,
   requirementLines,
 } from '../../contract/kernels/definition.ts'
-import type { Kernel } from '../../contract/kernels/kernel.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
-import { dependenciesIn, unsupportedSource } from './pyproject.ts'
+import {
+  buildRequirements,
+  declaredRequirements,
+  lockedRequirements,
+  needsProject,
+} from './project-requirements.ts'
 
-/** Reads an environment or conda file (YAML), a pyproject.toml, or a requirements file. */
+/**
+ * Reads an environment or conda file (YAML), a uv.lock, a pyproject.toml, or a requirements file. Throws UsageError if a part
+ * of it would be lost, and ProblemError `invalid_spec`.
+ */
 export async function readDefinition(terminal: Terminal, given: string): Promise<Definition> {
-  const [file, source] = [path.resolve(terminal.cwd, given), path.basename(given)]
-  const text = await readText(terminal, given)
-  const constraints: string[] = []
-  const expand = (lines: string[]) => expanded(terminal, lines, [file], constraints)
-  const definition = /\.(ya?ml|json)$/.test(file)
-    ? parseDefinition(text, source)
-    : {
-        kernel: {
-          pip: file.endsWith('.toml') ? dependenciesIn(terminal, file, text) : requirementLines(text),
-        } as Kernel,
-      }
-  const { kernel } = definition
-  for (const part of [kernel, ...(kernel?.dependencies ?? [])])
-    if (typeof part === 'object' && part.pip) part.pip = await expand(part.pip)
-  if (kernel && constraints.length) kernel.constraints = [...(kernel.constraints ?? []), ...constraints]
-  if (kernel?.pip && JSON.stringify(kernel).length > limits.kernelBytes && text.includes('--hash')) {
-    terminal.err(`warning: ${source} is too large with its hashes, so they are not checked.\n`)
-    kernel.pip = kernel.pip.map((line) => line.replaceAll(/ --hash[= ]\S+/g, ''))
-  }
+  const [definition, source] = [await readUnchecked(terminal, given), path.basename(given)]
+  const json = JSON.stringify(definition.kernel ?? {})
+  if (json.length > limits.kernelBytes && json.includes('--hash'))
+    throw needsProject(
+      source,
+      `with their hashes, the list exceeds ${limits.kernelBytes / 1024} KiB`,
+      'Use `submarine environment pack`, or a requirements file without hashes.',
+    )
   return checkDefinition(definition, source)
+}
+
+/** Like `readDefinition`, but adds a project's build backend, which an offline cluster cannot download. `writePack` validates the result. */
+export async function readPackDefinition(terminal: Terminal, given: string): Promise<Definition> {
+  const definition = await readUnchecked(terminal, given)
+  if (['pyproject.toml', 'uv.lock'].includes(path.basename(given)))
+    definition.kernel?.pip?.push(...buildRequirements(path.dirname(path.resolve(terminal.cwd, given))))
+  return definition
+}
+
+async function readUnchecked(terminal: Terminal, given: string): Promise<Definition> {
+  const [file, text] = [path.resolve(terminal.cwd, given), await readText(terminal, given)]
+  const definition: Definition = /\.(ya?ml|json)$/.test(file)
+    ? parseDefinition(text, path.basename(file))
+    : { kernel: { pip: await requirementsIn(terminal, file, text) } }
+  const { kernel } = definition
+  const constraints: string[] = []
+  for (const part of [kernel, ...(kernel?.dependencies ?? [])])
+    if (typeof part === 'object' && part.pip)
+      part.pip = await expanded(terminal, part.pip, [file], constraints)
+  if (kernel && constraints.length) kernel.constraints = [...(kernel.constraints ?? []), ...constraints]
+  return definition
+}
+
+async function requirementsIn(terminal: Terminal, file: string, text: string): Promise<string[]> {
+  const name = path.basename(file)
+  if (name === 'uv.lock') return lockedRequirements(terminal, file)
+  if (/^(pylock\.|poetry\.lock|pdm\.lock|Pipfile|setup\.cfg)|\.py(\.lock)?$/.test(name))
+    throw needsProject(file, 'only its own tool can read it', 'Export a requirements file.')
+  return name.endsWith('.toml') ? declaredRequirements(file) : requirementLines(text)
 }
 
 /** `pip freeze > requirements.txt` writes UTF-16 in PowerShell. */
@@ -45,10 +71,11 @@ async function readText(terminal: Terminal, file: string): Promise<string> {
   return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
 }
 
-/** `pip freeze` in a conda environment prints the directories in which conda-build built the packages. */
-const condaBuildPath = / @ file:\S*(\/work(\s|$)|_\d{10,13}\/work\/|\/(conda-bld|feedstock_root|croot)\/)/
+/** Matches a requirement that is a path, such as `-e .`, `libs/a` or `a @ file:///a`. */
+const localPath =
+  /^(-e|--editable)(?!.*(https?|ssh|git):\/\/)|^(-f|--find-links)[ =](?!\/|\w+:)|^(\.|(\w+\+)?file:|(\w[\w.-]*)?[/\\]|[\w.+-]+\.(whl|zip|tar\.gz)\b)|^\w[^@;:]*@(?! *(\w+\+)?(https?|ssh|git):)/
 
-/** A build does not get the project's files, so included files are read here, and local packages are left out. */
+/** A build does not get the project's files, so included files are read here, and local packages are refused. */
 async function expanded(
   terminal: Terminal,
   lines: string[],
@@ -72,19 +99,13 @@ async function expanded(
         constraints,
       )
       ;(/^-+c/.test(option ?? '') ? constraints : all).push(...inner)
-    } else if (/^(-e|--editable)(?!.*\+\w+:\/\/)|^([./]|file:)/.test(line))
-      terminal.err(
-        `warning: Skipped the local package "${plain(line)}". To import it, add its directory to PYTHONPATH.\n`,
+    } else if (localPath.test(line))
+      throw needsProject(
+        files.at(-1) ?? '',
+        `"${line}" is a local path`,
+        'Use a requirements file without that line. In a conda environment, `pip list --format=freeze` prints one.',
       )
-    else if (line.includes(' @ file:') && !condaBuildPath.test(line))
-      throw unsupportedSource(path.basename(files.at(-1) ?? ''), `${line.split(' ')[0]} is a local package`)
-    else
-      all.push(
-        line
-          .replace(/ @ file:\S+/, '')
-          .replace(/^-i /, '--index-url ')
-          .replace(/^-f /, '--find-links '),
-      )
+    else all.push(line.replace(/^-i /, '--index-url ').replace(/^-f /, '--find-links '))
   }
   return all
 }
@@ -93,5 +114,5 @@ async function expanded(
 async function within(directory: string, file: string): Promise<string> {
   const [root, real] = [await realpath(directory), await realpath(file).catch(() => undefined)]
   if (!real || real.startsWith(path.join(root, path.sep))) return file
-  throw new UsageError(`${plain(file)} is outside ${directory}.`, 'Copy it there, or use --no-kernel.')
+  throw new UsageError(`${plain(file)} is outside ${directory}.`, 'Copy it there.')
 }

@@ -6,6 +6,7 @@ import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { Exit, exitCode, UsageError } from '../failure.ts'
 import type { Terminal } from '../terminal.ts'
+import { packageName } from './project-requirements.ts'
 
 export interface Target {
   readonly arch: 'x64' | 'arm64'
@@ -18,6 +19,17 @@ export interface Target {
 type CondaRecord = Record<'name' | 'version' | 'fn' | 'subdir' | 'url' | 'channel', string>
 
 const micromambaVersion = '2.9.0'
+
+export const hashOption = / --hash[= ][\w:]+/g
+
+/** Adds the hashes of the requirements to the pins. Pip needs those with and those without hashes in separate files. */
+function withHashes(pins: string[], requirements: string[]): string[][] {
+  const byName = Map.groupBy(requirements, packageName)
+  const lines = pins.map(
+    (pin) => pin + (byName.get(packageName(pin))?.join(' ').match(hashOption)?.join('') ?? ''),
+  )
+  return [...Map.groupBy(lines, (line) => line.includes(' --hash')).values()]
+}
 
 export class Downloader {
   readonly #terminal: Pick<Terminal, 'env' | 'err'>
@@ -102,10 +114,12 @@ export class Downloader {
       ...tags.map((tag) => `--platform=${tag}_${machine}`),
     ]
     this.#terminal.err(`Downloading ${pins.length} wheels for Python ${python} …\n`)
-    await pip(pins, download).catch(async () => {
-      // A package without a wheel is built here, which gives a usable wheel if it is pure Python.
-      for (const pin of pins) await pip([pin], download).catch(() => pip([pin], ['wheel', '-w', directory]))
-    })
+    for (const group of withHashes(pins, [...requirements, ...constraints]))
+      await pip(group, download).catch(async () => {
+        // A package without a wheel is built here, which gives a usable wheel if it is pure Python.
+        for (const pin of group)
+          await pip([pin], download).catch(() => pip([pin], ['wheel', '-w', directory]))
+      })
   }
 
   /** Runs a program in the temporary directory and returns its stdout. Throws Exit with its output if it fails. */

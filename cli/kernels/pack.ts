@@ -4,7 +4,12 @@ import { cp, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/prom
 import os from 'node:os'
 import path from 'node:path'
 import { create, extract } from 'tar'
-import { type Definition, formatDefinition, parseDefinition } from '../../contract/kernels/definition.ts'
+import {
+  checkDefinition,
+  type Definition,
+  formatDefinition,
+  parseDefinition,
+} from '../../contract/kernels/definition.ts'
 import { packagesOf } from '../../contract/kernels/kernel.ts'
 import { notebookPackages } from '../../contract/kernels/presets.ts'
 import type { Environment } from '../../contract/kinds/environment.ts'
@@ -17,7 +22,7 @@ import type { Terminal } from '../terminal.ts'
 import { scanDirectory } from '../transfer/scan.ts'
 import { UploadCache } from '../transfer/upload-cache.ts'
 import { uploadEntries } from '../transfer/upload.ts'
-import { Downloader, type Target } from './download.ts'
+import { Downloader, hashOption, type Target } from './download.ts'
 
 export interface PackOptions {
   readonly arch: Target['arch']
@@ -36,11 +41,16 @@ async function inTemporary<T>(parent: string, job: (directory: string) => Promis
 /** Downloads everything that an environment needs, and writes it to one file. It needs no cluster. */
 export function writePack(
   terminal: Terminal,
-  definition: Definition,
+  given: Definition,
   file: string,
   options: PackOptions,
 ): Promise<void> {
-  const { channels, conda, pip, constraints } = packagesOf(definition.kernel ?? {})
+  // The download checks the hashes. A wheel that it builds has a new one, and the cluster installs only the pack's files.
+  const unhashed: unknown = JSON.parse(
+    JSON.stringify(given).replaceAll(hashOption, '').replaceAll('"--require-hashes",', ''),
+  )
+  const definition = checkDefinition(unhashed, 'The environment')
+  const { channels, conda, pip, constraints } = packagesOf(given.kernel ?? {})
   const isLab = definition.kernel?.name === 'jupyterlab'
   return inTemporary(path.dirname(file), async (work) => {
     const [root, packages] = [path.join(work, 'pack'), path.join(work, 'pack/packages')]

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { stringify } from 'yaml'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { counted } from '../../contract/grammar/counted.ts'
-import { checkDefinition, type Definition, formatDefinition } from '../../contract/kernels/definition.ts'
+import { type Definition, formatDefinition } from '../../contract/kernels/definition.ts'
 import { countPackages, lockFile } from '../../contract/kernels/kernel.ts'
 import { type PresetName, presets } from '../../contract/kernels/presets.ts'
 import { type Environment, environmentKind } from '../../contract/kinds/environment.ts'
@@ -12,7 +12,7 @@ import type { Connection } from '../connection/open.ts'
 import { Exit, exitCode, UsageError, ifMissing } from '../failure.ts'
 import { followBuild } from '../kernels/follow.ts'
 import type { PackOptions } from '../kernels/pack.ts'
-import { readDefinition } from '../kernels/definition-file.ts'
+import { readDefinition, readPackDefinition } from '../kernels/definition-file.ts'
 import { print } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
@@ -55,7 +55,7 @@ const definitionOptions = (command: Command) =>
     .option('--image <image>', 'Container image, such as python:3.12')
     .option(
       '-f, --file <file>',
-      'Environment file, conda environment.yml, pyproject.toml or requirements.txt',
+      'Environment file, conda environment.yml, uv.lock, pyproject.toml or requirements.txt',
     )
     .addOption(
       new Option('--preset <name>', 'Use a built-in definition')
@@ -68,12 +68,17 @@ const definitionOptions = (command: Command) =>
     .option('--description <text>', 'Description')
 
 /** Returns the fields that the options specify. "" stands for a field to remove. */
-async function definitionOf(terminal: Terminal, given: string | undefined, options: DefinitionOptions) {
+async function definitionOf(
+  terminal: Terminal,
+  given: string | undefined,
+  options: DefinitionOptions,
+  readFile = readDefinition,
+) {
   const { file, preset, image, vmImage, cuda, driver, description } = options
   const read: Definition = preset
     ? { name: preset, ...presets[preset] }
     : file
-      ? await readDefinition(terminal, file)
+      ? await readFile(terminal, file)
       : {}
   const name = given ?? read.name
   if (!name) throw new UsageError('The environment needs a name.', 'Specify it as the first argument.')
@@ -188,7 +193,7 @@ function packVerbs(group: Command, tool: Tool, show: Show): void {
       new Option('--arch <arch>', 'CPU architecture of the nodes').choices(['x64', 'arm64']).default('x64'),
     )
     .action(async (given: string | undefined, options: DefinitionOptions & PackOptions & { to?: string }) => {
-      const definition = checkDefinition(await definitionOf(terminal, given, options), 'The environment')
+      const definition = await definitionOf(terminal, given, options, readPackDefinition)
       requireImage(definition)
       const file = path.resolve(terminal.cwd, options.to ?? `${definition.name}.pack.tar`)
       await (await load()).writePack(terminal, definition, file, options)
