@@ -190,7 +190,7 @@ async function roundTrip(site: Site, name: string, project: string): Promise<Row
 }
 
 /** Returns the largest resident set size among the agents, in MiB. */
-function largestRss({ agents }: Lab): number {
+export function largestRss({ agents }: Lab): number {
   const statuses = agents.map(({ process }) => readFileSync(`/proc/${process?.pid}/status`, 'utf8'))
   return Math.max(...statuses.map((status) => Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1024))
 }

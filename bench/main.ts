@@ -4,6 +4,7 @@ import { cliGoals, compareCli } from './cli.ts'
 import { compareNotebooks, notebookGoals } from './notebooks.ts'
 import { compare } from './raft/compare.ts'
 import { compareAllReduce, distributedGoals } from './distributed/compare.ts'
+import { compareEnvironments, environmentGoals } from './environments.ts'
 import { compareFiles, filesGoals, largeFiles } from './files.ts'
 import { images, imagesGoals } from './images.ts'
 import { soakCluster } from './placements/soak.ts'
@@ -29,6 +30,9 @@ const usage = `Usage: npm run bench -- NAME [options]
       Compare the gateway with nginx, and a model's cold start with Ollama (requires root on Debian, and micromamba)
   notebooks [--quick] [--json FILE]
       Compare a session with a bare JupyterLab container, and starts with and without a kernel (same requirements)
+  environments --vs uv [--quick] [--json FILE]
+      Compare a first build with torch, and adding a package, with uv and docker run (requires root on Debian, uv and
+      15 GB of disk). --quick installs numpy instead of torch
   tracking --vs mlflow [--quick] [--json FILE]
       Compare logging and searching runs with an MLflow server, then measure 100,000 runs and 10 million points
   distributed [--quick] [--json FILE]
@@ -89,6 +93,16 @@ async function main(): Promise<number> {
   }
   if (positionals[0] === 'notebooks') {
     await report(await compareNotebooks({ quick: values.quick }), values.json, 'peer', notebookGoals)
+    return 0
+  }
+  if (positionals[0] === 'environments') {
+    if (values.vs !== undefined && values.vs !== 'uv') misused(`--vs must be uv, not ${values.vs}.`, usage)
+    await report(
+      await compareEnvironments(values.quick ? 'numpy' : 'torch'),
+      values.json,
+      'uv',
+      environmentGoals,
+    )
     return 0
   }
   if (positionals[0] === 'tracking') {

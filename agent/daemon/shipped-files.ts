@@ -10,6 +10,7 @@ export const shippedFiles = {
   shim: here('../node/process/shim.ts'),
   pathWalker: here('../node/mounts/walker.ts'),
   trackingWorker: here('../tracking/sqlite/worker.ts'),
+  digestWorker: here('../store/trees/digest-worker.ts'),
   yamlWorker: here('../http/yaml-worker.ts'),
   submitterHost: here('../submitters/child.ts'),
   /** One directory for each built-in submitter. */

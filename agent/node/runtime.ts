@@ -170,6 +170,8 @@ export interface Launch {
   /** Folders of this host: shown to the task as /code and /output, or as they are where there is no container. */
   readonly codeFolder: string
   readonly outputFolder: string
+  /** The files in `outputFolder` are hard links to a kernel, so the task must not be able to write to them. */
+  readonly sharesOutputFiles?: boolean
   /** Inputs, volumes, and the host paths of `asks.mounts` after they were checked. */
   readonly binds?: readonly Bind[]
   /** The kernels to activate, and the mounts that they need. These hold no files of other users. */

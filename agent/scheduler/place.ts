@@ -11,7 +11,7 @@ import type { Surroundings } from './surroundings.ts'
 export type Bounds = ReadonlyMap<number, Bound>
 export const noBounds: Bounds = new Map()
 
-export interface PlaceContext extends Pick<Surroundings, 'images' | 'upload'> {
+export interface PlaceContext extends Pick<Surroundings, 'images' | 'upload' | 'kernels'> {
   readonly view: CapacityView
   /** Returns the node of each other replica of the same revision, if the workload is a replica. */
   readonly siblings?: (workload: string) => readonly (string | null | undefined)[]
@@ -26,7 +26,7 @@ const mostTries = 200
  */
 export function placeGang(context: PlaceContext, gang: Gang, bounds: Bounds = noBounds): Take[] | undefined {
   if (!hasRoom(context.view, gang, bounds)) return undefined
-  const wishes = { ...context, gang, failed: failedOn(gang), data: dataOf(gang, context.upload) }
+  const wishes = { ...context, gang, failed: failedOn(gang), data: dataOf(gang, context) }
   if (!gang.workload.volumes) return placeAll(wishes, bounds)
   // A volume moves only if the gang does not fit on its current node.
   const current = gang.workload.volumes.flatMap(({ node }) => context.view.nodeCap(node ?? '') ?? [])
@@ -339,12 +339,13 @@ function failedOn({ tasks }: Gang): ReadonlySet<string> {
 
 const bytesPerPoint = 100 * 1024 ** 2
 
-/** Returns, by node, the bytes of the gang's code and earlier outputs that are already stored there. */
-function dataOf({ workload, tasks }: Gang, upload: Surroundings['upload']): ReadonlyMap<string, number> {
+/** Returns, by node, the bytes of the gang's code, kernels and earlier outputs that are already stored there. */
+function dataOf({ workload, tasks }: Gang, { upload, kernels }: PlaceContext): ReadonlyMap<string, number> {
   const data = new Map<string, number>()
   const code = workload.code === null ? undefined : upload(workload.code)
   for (const stored of [
     code && { ...code, bytes: code.tree?.bytes ?? code.bytes },
+    ...(kernels?.(workload.id) ?? []),
     ...tasks.map(({ past }) => continuedFrom(past)?.artifacts),
   ])
     for (const node of stored?.holders ?? []) data.set(node, (data.get(node) ?? 0) + (stored?.bytes ?? 0))

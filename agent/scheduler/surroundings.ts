@@ -1,6 +1,7 @@
 import type { Liveness, StoredReason } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { imagesOn } from '../state/images.ts'
+import { cachedKernelsOf } from '../state/kernels.ts'
 import type { BlobRow } from '../state/state.ts'
 import { blockedGpus } from './blocked.ts'
 
@@ -16,6 +17,8 @@ export interface Surroundings {
   readonly images: (node: string) => ReadonlySet<string>
   /** Returns the size of an upload and the nodes that store it. */
   readonly upload: (sha256: string) => Pick<BlobRow, 'bytes' | 'holders' | 'tree'> | undefined
+  /** Returns the size of each kernel that a workload starts with, and the node that built it. */
+  readonly kernels?: (workload: string) => readonly Pick<BlobRow, 'bytes' | 'holders'>[]
 }
 
 const nothingBlocked: ReadonlyMap<string, StoredReason> = new Map()
@@ -42,5 +45,6 @@ export function surroundingsOf(cluster: Cluster, now: () => number): Surrounding
     blockedGpus: (node) => blockedGpus(state.nodes.get(node)?.gpus ?? [], live.get(node)?.usage ?? null),
     images: (node) => imagesOn(state, node),
     upload: (sha256) => state.blobs.get(sha256),
+    kernels: (workload) => cachedKernelsOf(state, workload),
   }
 }

@@ -31,6 +31,15 @@ export function kernelTreeOf({ workloads, tasks, nodes }: State, id: string): St
 export const isBuilt = (state: State, id: string): boolean =>
   !!(state.workloads.get(id)?.spec.image_recipe ? builtImageOf(state, id) : kernelTreeOf(state, id))
 
+/** Returns the kernels that a workload runs or builds on. Each has one holder: its first, which built and cached it. */
+export function cachedKernelsOf(state: State, id: string): Pick<StoredOutput, 'bytes' | 'holders'>[] {
+  const row = state.workloads.get(id)
+  return (row ? buildsOf(row.spec) : [])
+    .concat(row?.build?.base ?? [])
+    .flatMap((build) => kernelTreeOf(state, build) ?? [])
+    .map(({ bytes, holders }) => ({ bytes, holders: holders.slice(0, 1) }))
+}
+
 /** Returns the build with this key that has succeeded or still can. */
 export const usableBuild = (state: State, key: string): WorkloadRow | undefined =>
   workloadRefs

@@ -41,6 +41,10 @@ export async function followBuild(
     for await (const { text } of readLogs(client, build, { follow: true }, signal))
       if (text.trim()) printLine(text)
   }
-  const [ended] = await Promise.all([pollExperiment(client, id, show, signal), printLog()])
-  return ended
+  const over = new AbortController()
+  const printed = printLog()
+  // The log ends with the build, up to a second before the next poll.
+  const polled = pollExperiment(client, id, show, AbortSignal.any([signal, over.signal]))
+  await Promise.race([printed, polled.then(() => printed)]).finally(() => over.abort())
+  return pollExperiment(client, id, show, signal)
 }

@@ -125,6 +125,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, version)
   const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
   const yaml = await bundle('yaml-worker', 'agent/http/yaml-worker.ts', outDir, version)
+  const digest = await bundle('digest-worker', 'agent/store/trees/digest-worker.ts', outDir, version)
   const copier = await bundle('copier', 'agent/node/docker/copier.ts', outDir, version)
   const sandbox = await bundle(
     'main',
@@ -136,7 +137,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const submitters = [await bundle('submitter-host', 'agent/submitters/child.ts', outDir, version)]
   for (const name of ['submitters/k8s', 'submitters/yarn'])
     submitters.push(await bundle('index', `agent/${name}/index.ts`, path.join(outDir, name), version))
-  return [shim, watchdog, walker, copier, tracking, yaml, sandbox, ...submitters].reduce(
+  return [shim, watchdog, walker, copier, tracking, yaml, digest, sandbox, ...submitters].reduce(
     (all, one) => all.union(one),
     cli,
   )

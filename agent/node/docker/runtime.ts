@@ -48,7 +48,7 @@ import { homeOf, makePerson, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, type Listed, ReadyNetworks } from './ready-networks.ts'
 import { containerName, containerSpec, type Host, labelFilter, mountTargets } from './spec.ts'
 import type { Owner } from './owner.ts'
-import { giveTo, openUp } from './workspace.ts'
+import { giveDirectoriesTo, giveTo, openUp } from './workspace.ts'
 import { sandboxImageId } from './sandbox.ts'
 
 export interface DockerOptions {
@@ -418,16 +418,13 @@ async function handOver(launch: Launch, host: Host): Promise<void> {
   const { codeFolder, outputFolder, ownFolder, asks, person, secrets } = launch
   if (process.getuid?.() !== 0 || host.ownUsers) {
     await openUp(codeFolder, 'a+rX').catch(absent)
+    if (launch.sharesOutputFiles) return giveDirectoriesTo(outputFolder, 'everyone')
     return openUp(outputFolder, 'a+rwX').catch(absent)
   }
   const uid = asks.user === 'root' ? 0 : person.uid
   // The engine reports a missing directory later.
-  for (const directory of [
-    codeFolder,
-    outputFolder,
-    personFiles(ownFolder).home,
-    ...(secrets ? [secrets.folder] : []),
-  ])
+  await (launch.sharesOutputFiles ? giveDirectoriesTo : giveTo)(outputFolder, uid).catch(absent)
+  for (const directory of [codeFolder, personFiles(ownFolder).home, ...(secrets ? [secrets.folder] : [])])
     await giveTo(directory, uid).catch(absent)
   if (secrets?.ticket) await chmod(path.join(secrets.folder, ticketFiles.cache), 0o600)
 }

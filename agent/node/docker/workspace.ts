@@ -18,6 +18,12 @@ export async function openUp(directory: string, permissions: 'a+rX' | 'a+rwX'): 
   await chmod(directory, 0o777)
 }
 
+/** Lets a UID add and remove files anywhere below a directory, but not write to the existing ones. */
+export async function giveDirectoriesTo(directory: string, uid: number | 'everyone'): Promise<void> {
+  const command = uid === 'everyone' ? ['chmod', 'a+rwx'] : ['chown', `+${uid}:+${uid}`]
+  await run('find', [directory, '-type', 'd', '-exec', ...command, '{}', '+'])
+}
+
 async function isEmpty(directory: string): Promise<boolean> {
   for await (const _ of await opendir(directory)) return false
   return true

@@ -3,6 +3,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { StoredTree } from '../../state/state.ts'
 import { inheritanceOfPeers, withoutEventFiles } from '../gang/resume.ts'
+import { linkBase } from '../kernels/cache.ts'
 import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
@@ -73,6 +74,7 @@ async function fill(
     await restoreOutputs(withoutEventFiles(one, blobs), directory.root, source, signal)
   if (attempt.savesOutputs || attempt.workload.build) await writeBaseline(directory, signal)
   if (outputs) await restoreOutputs(outputs, directory.root, source, signal)
+  else await linkBase(attempt, context, source, signal)
   await provideInputs(attempt, context, source, signal)
   await provideModels(attempt, context, source, reportProgress, signal)
   await provideData({ attempt, context, source, signal }, reportProgress)

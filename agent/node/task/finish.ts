@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { StoredOutput } from '../../state/state.ts'
 import type { StreamKey } from '../../store/store.ts'
 import { timeLimited } from '../../time/time-limit.ts'
+import { breaksKernel } from '../kernels/save.ts'
 import type { Attempt, Finished } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { appendNotes } from './notes.ts'
@@ -51,7 +52,7 @@ async function saveOutputs(
       const { tree, notes, isRolledBack } = await collectOutputs(attempt, context, signal)
       if (isRolledBack) await attempt.revokeSuccess()
       await appendNotes(context, id, number, notes)
-      return attempt.workload.build && notes.length ? nothing : { artifacts: tree, rescued: null }
+      return attempt.workload.build && notes.some(breaksKernel) ? nothing : { artifacts: tree, rescued: null }
     } catch (error) {
       signal.throwIfAborted()
       // With nothing to save, a full disk must not keep the task from ending.

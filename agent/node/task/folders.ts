@@ -115,7 +115,9 @@ export class AttemptFolders {
   /** Attempts that have a folder. */
   async all(): Promise<{ task: string; attempt: number }[]> {
     const found: { task: string; attempt: number }[] = []
-    for (const name of ((await readdir(this.root).catch(absent)) ?? []).filter((one) => one !== '.rescued'))
+    for (const name of ((await readdir(this.root).catch(absent)) ?? []).filter(
+      (one) => !['.rescued', '.kernels'].includes(one),
+    ))
       for (const attempt of (await readdir(path.join(this.root, name)).catch(absent)) ?? []) {
         const parsed = parseKey(`${name}.${attempt}`)
         if (parsed) found.push(parsed)

@@ -12,6 +12,7 @@ import { readableVersion } from '../../state/models.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { locateInput } from '../../store/trees/inputs.ts'
 import { TreeView } from '../../store/trees/view.ts'
+import { cacheKernel } from '../kernels/cache.ts'
 import { makeMountPoint } from '../mounts/mount-points.ts'
 import { StartFailure } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
@@ -80,15 +81,10 @@ export async function provideKernels(
     try {
       const tree = kernelTreeOf(context.cluster.state(), build)
       if (!tree) throw new Error('Its files were lost with their nodes.')
-      const view = await patiently(() => TreeView.open(context.blobs, tree), context, signal)
       const onProgress = (bytes: number) =>
         reportProgress(() => message('start.fetching_kernel', { name, done: formatBytes(bytes) }))
-      await mount(
-        attempt,
-        context,
-        { view, path: 'output', target: kernelPath(name) },
-        { ...source, onProgress },
-        signal,
+      await mountCached(attempt, context, context.trees.kernelPath(build, tree), kernelPath(name), () =>
+        cacheKernel({ build, tree }, context, { ...source, onProgress }, signal),
       )
     } catch (error) {
       signal.throwIfAborted()

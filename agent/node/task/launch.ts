@@ -83,7 +83,7 @@ async function prepare(attempt: Attempt, context: RunnerContext, signal: AbortSi
   if (attempt.record.token) await announce(attempt, context, signal)
   signal.throwIfAborted()
   const cache = cacheOf(attempt, context)
-  const diskBaseline = baselineOf({ files: 0, layers: 0, inodes: 0 }, 0, levels)
+  const diskBaseline = baselineOf({ files: attempt.record.base?.bytes ?? 0, layers: 0, inodes: 0 }, 0, levels)
   await attempt.save({
     phase: 'starting',
     bootId: bootId(),
@@ -260,6 +260,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     binds: record.inputs ?? [],
     codeFolder: directory.code,
     outputFolder: directory.output,
+    ...(record.base && { sharesOutputFiles: true }),
     ownFolder: directory.own,
     caFile: api.caFile ? directory.ca : null,
   }

@@ -1,4 +1,4 @@
-import { chmod, lchown, mkdir, readdir } from 'node:fs/promises'
+import { chmod, lchown, lstat, mkdir, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { failedWith } from '../../../contract/index.ts'
@@ -13,13 +13,14 @@ import { type Saved, type SaveOptions, saveTree } from '../../store/trees/save.t
 import { walk } from '../../store/trees/walk.ts'
 import { absent, readJson, removeTree, writeJson } from '../files.ts'
 import { Flushes } from '../flushes.ts'
+import { breaksKernel, KernelSaver, type KernelSaveOptions } from '../kernels/save.ts'
 import type { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
 import { readBaseline } from './baseline.ts'
 import { OutputRules, unsyncedPrefix } from './output-rules.ts'
 import { bootOf } from './records.ts'
 
-export interface SavedOutputs extends Pick<Saved, 'tree' | 'changing' | 'unstable'> {
+export interface SavedOutputs extends Pick<Saved, 'tree' | 'blobs' | 'changing' | 'unstable'> {
   /** Sentences for the task's log about files that were not saved. */
   readonly notes: readonly string[]
   /** Whether the host crashed, and newer files than those of the last sync were set aside. */
@@ -56,25 +57,34 @@ export async function collectOutputs(
   const staging = path.join(folders.of(attempt.task.id, attempt.task.attempt).root, 'staging')
   const result = path.join(staging, 'saved.json')
   const mayBeOpen = await mayStillBeOpen(attempt, context)
+  const { build, spec } = attempt.workload
+  const kernel =
+    build && !spec.image_recipe ? new KernelSaver(attempt, context, mayBeOpen, signal) : undefined
+  const stageWith = (options: KernelSaveOptions) =>
+    stage(attempt, context, { ...options, linkInto: staging, mayBeOpen, signal })
   // A file that enters the store gets a new owner and time, so the result is recorded first.
   const saved =
     ((await readJson(result)) as SavedOutputs | undefined) ??
-    (await stage(attempt, context, { linkInto: staging, mayBeOpen, signal }))
+    (await (kernel ? kernel.save(stageWith) : stageWith({})))
   const linked = ((await readdir(staging).catch(absent)) ?? []).filter((name) => /^[0-9a-f]{64}$/.test(name))
-  if (linked.length) await writeJson(result, saved)
+  if (linked.length || kernel) await writeJson(result, saved)
   for (const sha256 of linked) {
     // Other users' trees and images may depend on the stored blob.
     if (mayBeOpen && (await blobs.size(sha256)) !== undefined) continue
     const file = path.join(staging, sha256)
     if (process.getuid?.() === 0) await lchown(file, 0, 0)
-    await chmod(file, 0o600)
+    // The blob of a kernel is also the file that tasks run.
+    await chmod(file, kernel ? (await lstat(file)).mode & 0o755 : 0o600)
     await blobs.adopt?.(file, sha256)
   }
-  return replicated(saved, attempt, context, signal).catch(async (error: unknown) => {
+  const publishing = kernel ? kernel.publish(saved) : replicated(saved, attempt, context, signal)
+  const published = await publishing.catch(async (error: unknown) => {
     // A blob was collected meanwhile. The files are still in the attempt's directory.
     if (failedWith(error, 'not_found')) await removeTree(staging)
     throw error
   })
+  if (!saved.notes.some(breaksKernel)) await kernel?.cache(saved)
+  return published
 }
 
 /** Whether an ended attempt has written any file. It needs no disk space. */
@@ -100,8 +110,10 @@ export async function hasOutputs(
  * Whether a process may still have the files of an ended attempt open. A task can pass descriptors through a Unix socket
  * in its owner's cache or volumes, in a host directory, or in the host's network.
  */
-async function mayStillBeOpen({ workload: { owner, spec } }: Attempt, { records }: RunnerContext) {
+async function mayStillBeOpen({ workload: { owner, spec, build } }: Attempt, { records }: RunnerContext) {
   if (spec.mounts?.length || spec.network) return true
+  // A build has no cache and no volumes.
+  if (build) return false
   return (await records.all()).some(
     (one) => one.owner === owner && ['starting', 'running'].includes(one.phase),
   )
@@ -110,7 +122,7 @@ async function mayStillBeOpen({ workload: { owner, spec } }: Attempt, { records 
 async function stage(
   attempt: Attempt,
   context: RunnerContext,
-  options: { linkInto: string; mayBeOpen: boolean; signal: AbortSignal },
+  options: KernelSaveOptions & { linkInto: string; mayBeOpen: boolean; signal: AbortSignal },
 ): Promise<SavedOutputs> {
   const { task, record, workload } = attempt
   const [{ folders }, { skip }] = [context, new OutputRules(workload.spec)]
@@ -144,7 +156,8 @@ function lastSync(attempt: Attempt, { cluster }: Pick<RunnerContext, 'cluster'>)
 async function save(
   attempt: Attempt,
   { blobs, cluster, folders, space, scratch }: RunnerContext,
-  options: Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'>,
+  options: KernelSaveOptions &
+    Pick<SaveOptions, 'stableMs' | 'retainMs' | 'fillMs' | 'linkInto' | 'mayBeOpen' | 'signal'>,
 ): Promise<SavedOutputs> {
   const { task, workload } = attempt
   const directory = folders.of(task.id, task.attempt)
@@ -153,7 +166,7 @@ async function save(
   const rules = new OutputRules(workload.spec)
   const added = new Provisional(blobs)
   try {
-    const { tree, notes, unsaved, changing, unstable } = await saveTree(directory.root, {
+    const { notes, unsaved, ...saved } = await saveTree(directory.root, {
       ...options,
       blobs: added,
       space,
@@ -166,7 +179,7 @@ async function save(
     })
     const lines = [...notes.map((note) => `/${note}`), ...rules.skipped].map((note) => `Not saved: ${note}`)
     if (unsaved > notes.length) lines.push(`Not saved: ${unsaved - notes.length} more files`)
-    return { tree, notes: lines, changing, unstable }
+    return { ...saved, notes: lines }
   } catch (error) {
     added.undo()
     throw error

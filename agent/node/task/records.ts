@@ -54,6 +54,8 @@ export interface AttemptRecord {
   readonly eventsDirectory?: string
   /** The mounts of its inputs, which stay cached while the record exists. */
   readonly inputs?: readonly Bind[]
+  /** For a build: the cached kernel whose files are linked into its output directory, and their size. */
+  readonly base?: { readonly source: string; readonly bytes: number } | undefined
   /** The name of its owner's cache on this node. */
   readonly cache?: string
   /** The warnings about the image and the working directory are in the log. */

@@ -23,6 +23,8 @@ const contentName = 'content'
 /** Caches parts of trees on this node, in `<data>/trees`, for tasks to mount read-only. */
 export class TreeCache {
   readonly #root: string
+  /** Hard links and renames work only within the file system of the builds. */
+  readonly #kernels: string
   readonly #records: Pick<AttemptRecords, 'all'>
   readonly #space: Pick<Space, 'check'>
   readonly #filling = new Map<string, Promise<void>>()
@@ -32,6 +34,7 @@ export class TreeCache {
 
   constructor(dataDir: string, records: Pick<AttemptRecords, 'all'>, space: Pick<Space, 'check'>) {
     this.#root = path.join(dataDir, 'trees')
+    this.#kernels = path.join(dataDir, 'tasks', '.kernels')
     this.#records = records
     this.#space = space
   }
@@ -46,6 +49,11 @@ export class TreeCache {
   /** Like `pathOf`, for one version of the dataset with this `cacheKeyOf`. */
   datasetPath(key: string, version: string): string {
     return path.join(this.#root, `dataset-${key}-${version}`, contentName)
+  }
+
+  /** Like `pathOf`, for the kernel of a build. Builds never share an entry. */
+  kernelPath(build: string, { sha256 }: { sha256: string }): string {
+    return path.join(this.#kernels, hash('sha256', `${bootId()}/${sha256}/${build}`), contentName)
   }
 
   /** Returns the keys of the cached datasets. */
@@ -98,25 +106,26 @@ export class TreeCache {
 
   async #evict(bytes: number): Promise<void> {
     this.#wanted.clear()
-    const names = (await readdir(this.#root).catch(absent)) ?? []
-    if (!names.length) return
+    const list = async (root: string) =>
+      ((await readdir(root).catch(absent)) ?? []).map((name) => path.join(root, name))
+    const entries = [...(await list(this.#root)), ...(await list(this.#kernels))]
+    if (!entries.length) return
     const records = await this.#records.all()
     const used = new Set(
-      records.flatMap(({ inputs = [] }) => inputs.map(({ source }) => path.dirname(source))),
+      records
+        .flatMap(({ inputs = [], base }) => [...inputs, ...(base ? [base] : [])])
+        .map(({ source }) => path.dirname(source)),
     )
-    const timeOf = async (name: string) => ({
-      name,
-      mtimeMs: (await stat(path.join(this.#root, name)).catch(absent))?.mtimeMs ?? 0,
-    })
-    for (const { name, mtimeMs } of (await Promise.all(names.map(timeOf))).sort(
+    const timeOf = async (at: string) => ({ at, mtimeMs: (await stat(at).catch(absent))?.mtimeMs ?? 0 })
+    for (const { at, mtimeMs } of (await Promise.all(entries.map(timeOf))).sort(
       (a, b) => a.mtimeMs - b.mtimeMs,
     )) {
-      const at = path.join(this.#root, name)
       const entry = at.replace(/\.[\w-]+$/, '')
       // The day counts from the end of the last use. A server may have run for weeks.
       if (used.has(at)) await utimes(at, new Date(), new Date()).catch(absent)
       if (used.has(entry) || this.#wanted.has(entry) || this.#filling.has(entry)) continue
-      if (at !== entry || Date.now() - mtimeMs > unusedMs(name) || this.#isLow(bytes)) await discard(at)
+      if (at !== entry || Date.now() - mtimeMs > unusedMs(path.basename(at)) || this.#isLow(bytes))
+        await discard(at)
     }
   }
 

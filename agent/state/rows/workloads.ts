@@ -107,6 +107,8 @@ export interface StoredOutput {
   readonly holders: readonly string[]
   /** For trees: the total size of the blobs, in bytes. */
   readonly stored?: number
+  /** For kernels: the largest blobs, as `DIGEST_PREFIX:BYTES`. See kernel-storage.ts. */
+  readonly blobs?: readonly string[]
   /** For trees: all changes up to this time are included, by the clock of the saving node. */
   readonly as_of?: string
   /** For trees: the previous sync, retained while the task runs or this tree has a single replica. */
@@ -114,7 +116,7 @@ export interface StoredOutput {
 }
 
 /** A tree that a node has saved. */
-export type StoredTree = Required<Omit<StoredOutput, 'previous'>>
+export type StoredTree = Required<Omit<StoredOutput, 'previous' | 'blobs'>>
 
 export interface TaskRow extends Versioned {
   readonly id: string

@@ -2,6 +2,7 @@ import { Map as ImmutableMap } from 'immutable'
 import { formatBytes, limits, ProblemError, type WorkloadSpec } from '../../../contract/index.ts'
 import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { derived } from '../derived.ts'
+import { sharedKernelBytes } from '../kernel-storage.ts'
 import { modelsOwnedBy, treesOfModel } from '../models.ts'
 import type { BlobRow, State, TaskRow } from '../state.ts'
 import { volumeBytesOf } from '../volumes.ts'
@@ -30,7 +31,7 @@ export function storageParts(
   const runs = state.tracking.first()?.usage.find(([owner]) => owner === user)?.[1] ?? 0
   return {
     uploads: uploadsByUser(state).get(user, 0),
-    outputs: outputsByUser(state).get(user, 0) + archived + runs,
+    outputs: outputsByUser(state).get(user, 0) - sharedKernelBytes(state, user) + archived + runs,
     volumes: volumeBytesOf(state, user),
     models: modelBytesOf(state, user),
   }

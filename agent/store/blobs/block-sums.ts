@@ -5,7 +5,7 @@ import { crc32 } from 'node:zlib'
 import { ProblemError } from '../../../contract/index.ts'
 import { hasCode, readBlocks } from '../disk.ts'
 
-const blockBytes = 256 * 1024
+export const blockBytes = 256 * 1024
 const headerBytes = 10
 
 /** Stored content does not match its digest. */
@@ -31,6 +31,15 @@ export class BlockSums {
     this.sha256 = sha256
     this.bytes = encoded.readUIntBE(4, 6)
     this.encoded = encoded
+  }
+
+  /** `sums` has the CRC-32 of each block. */
+  static of(sha256: string, bytes: number, sums: readonly number[]): BlockSums {
+    const encoded = Buffer.alloc(headerBytes + 4 * sums.length)
+    encoded.writeUIntBE(bytes, 4, 6)
+    for (const [block, sum] of sums.entries()) encoded.writeUInt32BE(sum, headerBytes + 4 * block)
+    encoded.writeUInt32BE(sealOf(sha256, encoded))
+    return new BlockSums(sha256, encoded)
   }
 
   /** Returns undefined if the sums are missing, damaged or those of another file. */
@@ -120,11 +129,7 @@ export class Digester {
   finish(expected?: string): BlockSums {
     const sha256 = this.#hash.digest('hex')
     if (expected !== undefined && sha256 !== expected) throw new Damaged(`File ${expected}`)
-    const encoded = Buffer.alloc(headerBytes + 4 * this.#sums.length)
-    encoded.writeUIntBE(this.#bytes, 4, 6)
-    for (const [block, sum] of this.#sums.entries()) encoded.writeUInt32BE(sum, headerBytes + 4 * block)
-    encoded.writeUInt32BE(sealOf(sha256, encoded))
-    return new BlockSums(sha256, encoded)
+    return BlockSums.of(sha256, this.#bytes, this.#sums)
   }
 }
 

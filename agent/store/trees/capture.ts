@@ -7,6 +7,7 @@ import { largestPackedFile } from '../../../contract/trees/entry.ts'
 import { Digester } from '../blobs/block-sums.ts'
 import { hasCode, readBlocks } from '../disk.ts'
 import type { Blobs, Space } from '../store.ts'
+import type { Digests } from './digest-ahead.ts'
 import type { Found } from './walk.ts'
 
 export interface CaptureOptions {
@@ -16,6 +17,10 @@ export interface CaptureOptions {
   readonly linkInto?: string | undefined
   /** Another process may have the files open and change them later, so one is linked only if its copy does not fit. */
   readonly mayBeOpen?: boolean
+  /** The digests of large files that are already being computed. */
+  readonly digests?: Digests | undefined
+  /** The files stay in use, and those with several names belong to other directories too, as in a kernel. */
+  readonly sharesInodes?: boolean
   readonly signal: AbortSignal
 }
 
@@ -35,8 +40,8 @@ export async function capture(found: Found, options: CaptureOptions): Promise<Bu
   // The task may have swapped the file for a symlink or a pipe.
   const file = await open(found.at, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
-    if (bytes <= largestPackedFile) return await readSmall(file, found)
-    await checkUnchanged(file, found.stats)
+    if (bytes <= largestPackedFile) return await readSmall(file, found, options)
+    await checkUnchanged(file, found.stats, options)
     return await storeLarge(file, found, options)
   } finally {
     await file.close()
@@ -54,32 +59,51 @@ async function storeLarge(file: FileHandle, found: Found, options: CaptureOption
   })
 }
 
-async function checkUnchanged(file: FileHandle, before: BigIntStats): Promise<void> {
+async function checkUnchanged(
+  file: FileHandle,
+  before: BigIntStats,
+  { sharesInodes }: CaptureOptions,
+): Promise<void> {
   const now = await file.stat({ bigint: true })
-  if ((['ino', 'size', 'mtimeNs', 'ctimeNs'] as const).some((key) => now[key] !== before[key]))
-    throw new Changed()
+  // The times of a shared inode change whenever it gets another name, or its blob is used.
+  const times = sharesInodes && before.nlink > 1n ? [] : (['mtimeNs', 'ctimeNs'] as const)
+  if ((['ino', 'size', ...times] as const).some((key) => now[key] !== before[key])) throw new Changed()
 }
 
-async function readSmall(file: FileHandle, { entry, stats }: Found): Promise<Buffer> {
+async function readSmall(
+  file: FileHandle,
+  { entry, stats }: Found,
+  options: CaptureOptions,
+): Promise<Buffer> {
   const content = Buffer.allocUnsafe(entry.bytes)
   const read = await file.read(content, 0, content.length, 0).catch(async (error: unknown) => {
-    await checkUnchanged(file, stats)
+    await checkUnchanged(file, stats, options)
     throw error
   })
-  await checkUnchanged(file, stats)
+  await checkUnchanged(file, stats, options)
   if (read.bytesRead !== content.length) throw new Changed()
   return content
 }
 
-async function* copyOf(file: FileHandle, { entry, stats }: Found, { space, signal }: CaptureOptions) {
+async function* copyOf(file: FileHandle, { entry, stats }: Found, options: CaptureOptions) {
+  const { space, signal } = options
   let blocks = 0
   for await (const block of readBlocks(file, 0, entry.bytes)) {
     signal.throwIfAborted()
     space.check(spareFloors)
-    if (++blocks % 256 === 0) await checkUnchanged(file, stats)
+    if (++blocks % 256 === 0) await checkUnchanged(file, stats, options)
     yield block
   }
-  await checkUnchanged(file, stats)
+  await checkUnchanged(file, stats, options)
+}
+
+async function digestOf(file: FileHandle, bytes: number, signal: AbortSignal) {
+  const digester = new Digester()
+  for await (const block of readBlocks(file, 0, bytes)) {
+    signal.throwIfAborted()
+    digester.update(block)
+  }
+  return digester.finish()
 }
 
 /** Returns undefined if the file must be copied. */
@@ -89,14 +113,12 @@ async function linkLarge(file: FileHandle, { at, entry, stats }: Found, options:
   // A second name could be used to change the blob later.
   if (linkInto === undefined || !isOurs || stats.nlink !== 1n || Number(stats.dev) !== blobs.device)
     return undefined
-  const digester = new Digester()
-  for await (const block of readBlocks(file, 0, entry.bytes)) {
-    signal.throwIfAborted()
-    digester.update(block)
-  }
+  // The store changes the time of a blob, and Python would then discard the module's bytecode.
+  if (options.sharesInodes && entry.path.endsWith('.py')) return undefined
+  const known = await options.digests?.get(stats.ino)
+  const sums = known?.bytes === entry.bytes ? known : await digestOf(file, entry.bytes, signal)
   await file.sync()
-  await checkUnchanged(file, stats)
-  const sums = digester.finish()
+  await checkUnchanged(file, stats, options)
   const { sha256 } = sums
   const staged = path.join(linkInto, sha256)
   try {

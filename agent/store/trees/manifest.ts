@@ -33,16 +33,26 @@ export async function* blocksOf(
 export const linesIn = (block: Buffer): string[] => block.toString().split('\n').slice(0, -1)
 
 /** Parses a manifest that an agent wrote or has validated. */
-export async function* parseManifest(chunks: AsyncIterable<Buffer>): AsyncGenerator<TreeEntry> {
+export async function* parseManifest(
+  chunks: AsyncIterable<Buffer>,
+  includes?: (path: string) => boolean,
+): AsyncGenerator<TreeEntry> {
   for await (const { lines } of blocksOf(chunks))
-    for (const line of linesIn(lines)) yield JSON.parse(line) as TreeEntry
+    for (const line of linesIn(lines)) {
+      const entry = JSON.parse(line) as TreeEntry
+      if (!includes || includes(entry.path)) yield entry
+    }
 }
 
 /** Yields the entries of a tree in order, in constant memory. Throws ProblemError `not_found` or `node_unreachable`. */
-export async function* readManifest(blobs: Pick<Blobs, 'open'>, tree: TreeRef): AsyncGenerator<TreeEntry> {
+export async function* readManifest(
+  blobs: Pick<Blobs, 'open'>,
+  tree: TreeRef,
+  includes?: (path: string) => boolean,
+): AsyncGenerator<TreeEntry> {
   const { body } = await blobs.open(tree.sha256, tree.holders)
   try {
-    yield* parseManifest(body)
+    yield* parseManifest(body, includes)
   } finally {
     body.destroy()
   }

@@ -1,10 +1,10 @@
 import { failedWith, formatBytes } from '../../../contract/index.ts'
-import { largestPackedFile, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
+import { largestPackedFile, type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import type { StoredTree } from '../../state/state.ts'
 import type { Blobs } from '../store.ts'
 import { capture, type CaptureOptions, Changed } from './capture.ts'
-import { blobsOfTree, Cursor, readManifest } from './manifest.ts'
+import { blobsOfTree, Cursor, readManifest, type TreeRef } from './manifest.ts'
 import { type Found, type Omitted, reasonOf, walk, type WalkOptions } from './walk.ts'
 import { TreeWriter } from './writer.ts'
 
@@ -16,6 +16,11 @@ export interface SaveOptions extends CaptureOptions, WalkOptions {
   readonly budget: number
   /** An earlier tree of this directory. Files that have not changed since its `as_of` are not read again. */
   readonly previous?: StoredTree | undefined
+  /**
+   * Takes the place of `previous`. `has` accepts the paths that are as in `tree`, with everything below them. These are
+   * not walked, and do not count against the budget.
+   */
+  readonly reused?: { readonly tree: TreeRef; readonly has: (path: string) => boolean } | undefined
   /** Lists what the directory held at `as_of`. The tree then has only the differences, with `deleted` entries. */
   readonly baseline?: { readonly entries: () => AsyncIterable<TreeEntry>; readonly as_of: string } | undefined
   /** A file that changed within this many ms stays at its previous version. 0 means that nothing writes any more. */
@@ -31,9 +36,13 @@ export interface SaveOptions extends CaptureOptions, WalkOptions {
   readonly skipContent?: (path: string, content: Buffer) => boolean
 }
 
+type BlobSize = readonly [sha256: string, bytes: number]
+
 export interface Saved {
   /** The tree, stored on this node only. Its `holders` are empty. */
   readonly tree: StoredTree
+  /** The tree's blobs, including its manifest. */
+  readonly blobs: readonly BlobSize[]
   /** The first files that could not be saved, as `PATH (reason)`, and the number of all of them. */
   readonly notes: readonly string[]
   readonly unsaved: number
@@ -98,10 +107,12 @@ class Pass {
   }
 
   async run(directory: string): Promise<Saved & { retained: number }> {
-    const { blobs, scratch, previous, baseline, stableMs } = this.#options
+    const { blobs, scratch, previous, reused, baseline, stableMs } = this.#options
     this.#writer = await TreeWriter.open(blobs, scratch)
     try {
-      this.#previous = await Cursor.open(previous && readManifest(blobs, previous))
+      this.#previous = await Cursor.open(
+        reused ? readManifest(blobs, reused.tree, reused.has) : previous && readManifest(blobs, previous),
+      )
       this.#baseline = await Cursor.open(baseline?.entries())
       await this.#merge(directory)
       const { files, bytes } = this.#writer
@@ -109,14 +120,17 @@ class Pass {
       const known = previous ? Date.parse(previous.as_of) : 0
       const as_of = Math.max(Math.min(known, this.#began), this.#began - Math.max(stableMs, tickMs))
       const tree = { sha256, files, bytes, as_of: new Date(as_of).toISOString(), holders: [] }
-      return { ...this.#result, tree: { ...tree, stored: await storedBytes(blobs, tree) } }
+      const sizes = await blobSizes(blobs, sha256, this.#writer.parts.values())
+      return { ...this.#result, blobs: sizes, tree: { ...tree, stored: totalOf(sizes) } }
     } finally {
       await Promise.all([this.#writer.close(), this.#previous.close(), this.#baseline.close()])
     }
   }
 
   async #merge(directory: string): Promise<void> {
-    for await (const batch of walk(directory, this.#options))
+    const { skip, reused } = this.#options
+    const isSkipped = (found: Found) => !!reused?.has(found.entry.path) || !!skip?.(found)
+    for await (const batch of walk(directory, { ...this.#options, skip: isSkipped }))
       try {
         for (const one of batch) await this.#visit(one)
         await this.#write()
@@ -132,6 +146,11 @@ class Pass {
     const path = 'entry' in one ? one.entry.path : one.path
     await this.#passGone(path)
     const [before, base] = [await this.#previous.take(path), await this.#baseline.take(path)]
+    if (this.#options.reused?.has(path)) {
+      if (!before) throw new Error(`The reused tree has no entry for ${path}.`)
+      this.#closed = { path, keeps: true }
+      return this.#queue(this.#carry(before))
+    }
     if (!('entry' in one)) {
       const keeps = one.why !== 'skipped' && before?.type === 'directory'
       this.#closed = { path, keeps }
@@ -260,10 +279,10 @@ class Pass {
 
   /** Retains an entry of the previous tree. This node must have every blob of its own tree. */
   async #carry(entry: TreeEntry): Promise<Step> {
-    const { blobs, previous } = this.#options
+    const { blobs, previous, reused } = this.#options
     for (const [blob] of partsOf(entry))
       await this.#local(blob, async () => {
-        const { body } = await blobs.open(blob, previous?.holders ?? [])
+        const { body } = await blobs.open(blob, (reused?.tree ?? previous)?.holders ?? [])
         await blobs.put(body, { sha256: blob }).finally(() => body.destroy())
       })
     return { entry }
@@ -302,7 +321,17 @@ export async function storedBytes(
   blobs: SaveOptions['blobs'],
   tree: Pick<StoredTree, 'sha256' | 'holders'>,
 ): Promise<number> {
-  let stored = (await blobs.size(tree.sha256)) ?? 0
-  for await (const [blob, , length] of blobsOfTree(blobs, tree)) stored += (await blobs.size(blob)) ?? length
-  return stored
+  return totalOf(await blobSizes(blobs, tree.sha256, blobsOfTree(blobs, tree)))
+}
+
+const totalOf = (sizes: readonly BlobSize[]) => sizes.reduce((sum, [, bytes]) => sum + bytes, 0)
+
+async function blobSizes(
+  blobs: SaveOptions['blobs'],
+  manifest: string,
+  parts: Iterable<Part> | AsyncIterable<Part>,
+): Promise<BlobSize[]> {
+  const sizes: BlobSize[] = [[manifest, (await blobs.size(manifest)) ?? 0]]
+  for await (const [blob, , length] of parts) sizes.push([blob, (await blobs.size(blob)) ?? length])
+  return sizes
 }

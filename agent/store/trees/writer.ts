@@ -4,7 +4,7 @@ import { type FileHandle, open, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { Readable } from 'node:stream'
 import { limits } from '../../../contract/index.ts'
-import type { Part, TreeEntry } from '../../../contract/trees/entry.ts'
+import { type Part, partsOf, type TreeEntry } from '../../../contract/trees/entry.ts'
 import { isBelow } from '../../../contract/trees/path.ts'
 import { writeAll } from '../disk.ts'
 import type { Blobs } from '../store.ts'
@@ -17,6 +17,8 @@ const waitingBytes = 4 * 1024 ** 2
 export class TreeWriter {
   files = 0
   bytes = 0
+  /** One part in each blob that the written entries refer to. */
+  readonly parts = new Map<string, Part>()
   readonly #blobs: Pick<Blobs, 'put'>
   readonly #draft: string
   readonly #handle: FileHandle
@@ -94,6 +96,7 @@ export class TreeWriter {
       )
       for (const { part } of packed) part[0] = sha256
     }
+    for (const entry of this.#waiting) for (const part of partsOf(entry)) this.parts.set(part[0], part)
     const lines = Buffer.from(this.#waiting.map((entry) => `${JSON.stringify(entry)}\n`).join(''))
     await writeAll(this.#handle, lines, null)
     this.#manifestBytes += lines.length

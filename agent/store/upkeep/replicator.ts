@@ -153,7 +153,9 @@ export class Replicator {
     const free = [...nodes.keys()].filter((node) => nodes.get(node) === 'ready' && !intact.includes(node))
     if ((!sources && !isOrphan) || (!free.length && staying.length < target)) return undefined
     // The parts of an upload stay together, because a model that is made of them needs a node with all of them.
-    const others = ranked(item.source === 'upload' ? String(item.owner) : item.id, free).slice(0, 3)
+    // A user's kernels stay together, because they share most of their blobs.
+    const isByOwner = item.source === 'upload' || item.category === 'kernels'
+    const others = ranked(isByOwner ? String(item.owner) : item.id, free).slice(0, 3)
     const safety = isOrphan || this.#failed.has(item.sha256) ? 100 : sources + staying.length
     const priority = 100 * safety + DataCategory.options.indexOf(item.category)
     return { item, candidates: [...staying, ...others], priority }

@@ -10,6 +10,7 @@ export const shippedFiles = {
   shim: path.join(lib, 'shim.js'),
   pathWalker: path.join(lib, 'path-walker.js'),
   trackingWorker: path.join(lib, 'tracking-worker.js'),
+  digestWorker: path.join(lib, 'digest-worker.js'),
   yamlWorker: path.join(lib, 'yaml-worker.js'),
   submitterHost: path.join(lib, 'submitter-host.js'),
   submitters: path.join(lib, 'submitters'),
