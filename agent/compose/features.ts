@@ -1,6 +1,7 @@
 import type { Features } from '../api/context.ts'
 import { withDownloads } from '../api/data/downloads.ts'
 import { withCluster } from '../api/workloads/compute.ts'
+import { withDefaultResources } from '../api/workloads/default-resources.ts'
 import { withInputs } from '../api/workloads/inputs.ts'
 import { checkTeam, withImportedImages, withRegistryImages, withSecrets } from '../api/workloads/submit.ts'
 import { withData } from '../kinds/dataset/spec.ts'
@@ -26,6 +27,7 @@ export const features: Features = {
     withData,
     withNotebook,
     withSecrets,
+    withDefaultResources,
   ],
   provisionSteps: [withDownloads, withRegistryImages, withKernels],
   submitDocument,

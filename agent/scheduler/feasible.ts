@@ -106,7 +106,7 @@ const passing: ReadonlySet<string | undefined> = new Set([
 ])
 
 /** Returns the node without its temporary conditions: a cordon and transient GPU faults. */
-function atItsBest(row: NodeRow): NodeRow {
+export function atItsBest(row: NodeRow): NodeRow {
   const sick = row.inventory?.gpus?.filter((gpu) => passing.has(gpu.fault?.code) && !gpu.mig_mode)
   const gpus = [...new Set([...row.gpus, ...(sick?.map(({ uuid }) => uuid) ?? [])])]
   const allocatable = row.allocatable && { ...row.allocatable, gpu: gpus.length }

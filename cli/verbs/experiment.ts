@@ -12,6 +12,7 @@ import { explanationText } from '../output/explain.ts'
 import { eventLine, experimentDetails, unreachableWarnings } from '../output/describe.ts'
 import { experimentTable } from '../output/experiment-table.ts'
 import { unpinnedImagesNote } from '../output/unpinned-images.ts'
+import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { stateLine } from '../output/run-status.ts'
 import { listCodeOption } from '../pack/code.ts'
@@ -103,6 +104,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
     const show = (e: Experiment, text: () => string) => print(terminal, options.output, e, text)
     if (options.dryRun) {
       const checked = await create(input, { dry_run: '1' })
+      terminal.err(defaultsNote(checked.spec.roles))
       const plan = checked.plan ? explanationText(terminal, checked.plan, checked.tasks.length) : ''
       return show(checked, () => `${checked.name} is valid.\n${plan}`)
     }
@@ -112,7 +114,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
       input = withFields(input, { code: await uploadDirectory(terminal, connection, listing) })
     }
     const created = await create(await withDownloads(terminal, connection.client, input))
-    terminal.err(unpinnedImagesNote(created))
+    terminal.err(defaultsNote(created.spec.roles) + unpinnedImagesNote(created))
     const { interactive } = created.spec
     if (!interactive && !options.wait && options.waitTimeout === undefined)
       return show(created, () => `${created.id}\n`)

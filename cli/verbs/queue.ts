@@ -1,4 +1,6 @@
 import { type Command, Option } from 'commander'
+import { formatBytes, parseSize } from '../../contract/grammar/bytes.ts'
+import { parseCpu } from '../../contract/grammar/resources.ts'
 import { formatConstraint, parseConstraint } from '../../contract/grammar/constraint.ts'
 import { formatDuration, parseDuration } from '../../contract/grammar/duration.ts'
 import type { QueueInput } from '../../contract/cluster/queues.ts'
@@ -22,6 +24,8 @@ interface QueueOptions extends CommonOptions {
   maxPriority?: PriorityClass
   maxRuntime?: Limit
   defaultRuntime?: Limit
+  defaultCpuPerGpu?: Limit
+  defaultMemoryPerGpu?: Limit
   constraint?: string[]
   constraints?: boolean
   cluster?: string | false
@@ -50,6 +54,16 @@ export function queueVerbs(parent: Command, tool: Tool): void {
     .addOption(new Option('--max-priority <priority>', 'Highest priority allowed').choices(priorityClasses))
     .option('--max-runtime <duration>', 'Longest time limit allowed, such as 12h, or "none"', runtimeOption)
     .option('--default-runtime <duration>', 'Default time limit, such as 4h, or "none"', runtimeOption)
+    .option(
+      '--default-cpu-per-gpu <cpus>',
+      'CPUs per GPU for tasks without --cpu, or "none" for a share of the node',
+      limitOption(parseCpu),
+    )
+    .option(
+      '--default-memory-per-gpu <size>',
+      'Memory per GPU for tasks without --memory, or "none" for a share of the node',
+      limitOption(parseSize),
+    )
     .option(
       '--constraint <text>',
       'Node constraint for every experiment in the queue, such as "label.pool = batch" (repeatable)',
@@ -86,6 +100,8 @@ function queueChange(options: QueueOptions): QueueInput {
     max_priority: maxPriority,
     max_runtime: limitOrNull(maxRuntime),
     default_runtime: limitOrNull(defaultRuntime),
+    default_cpu_per_gpu: limitOrNull(options.defaultCpuPerGpu),
+    default_memory_per_gpu: limitOrNull(options.defaultMemoryPerGpu),
     constraints: options.constraints === false ? [] : constraint,
     cluster: options.cluster === false ? null : options.cluster,
     open: close ? false : open,
@@ -93,6 +109,9 @@ function queueChange(options: QueueOptions): QueueInput {
 }
 
 const runtime = (seconds: number | null) => (seconds === null ? '-' : formatDuration(seconds))
+
+const perGpu = ({ default_cpu_per_gpu: cpu, default_memory_per_gpu: memory }: Queue) =>
+  [cpu && `${cpu} CPU`, memory && formatBytes(memory)].filter(Boolean).join(', ')
 
 const queueTable = (queues: readonly Queue[]) =>
   table<Queue>(
@@ -105,6 +124,7 @@ const queueTable = (queues: readonly Queue[]) =>
       { title: 'MAX PRIORITY', cell: (q) => q.max_priority },
       { title: 'MAX RUNTIME', cell: (q) => runtime(q.max_runtime_seconds) },
       { title: 'DEFAULT RUNTIME', cell: (q) => runtime(q.default_runtime_seconds) },
+      ...(queues.some(perGpu) ? [{ title: 'PER GPU', cell: (q: Queue) => perGpu(q) || '-' }] : []),
       ...(queues.some((q) => q.cluster) ? [{ title: 'CLUSTER', cell: (q: Queue) => q.cluster ?? '-' }] : []),
       { title: 'CONSTRAINTS', cell: (q) => plain(q.constraints.map(formatConstraint).join('; ')) || '-' },
     ],

@@ -10,6 +10,7 @@ import { Exit } from '../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
 import { experimentDetails } from '../output/describe.ts'
 import { explanationText } from '../output/explain.ts'
+import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { listDirectory } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
@@ -91,7 +92,10 @@ export const distributedOptions = (command: Command): Command =>
 
 export function runOptions(command: Command): Command {
   command.option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
-  taskOptions(command, { image: 'the image of your default environment', memory: '1Gi' })
+  taskOptions(command, {
+    image: 'the image of your default environment',
+    memory: "1Gi, or the GPUs' share of a node",
+  })
   dataOptions(codeOptions(command)).option(
     '--localize <url>',
     'Download a file or directory once, and mount it at /code/NAME (repeatable)',
@@ -184,6 +188,7 @@ export async function follow(
   experiment: Experiment,
   { detach, output }: Pick<RunOptions, 'detach' | 'output'>,
 ): Promise<void> {
+  terminal.err(defaultsNote(experiment.spec.roles))
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
   terminal.err(`Console: ${connection.transport.answering ?? ''}/experiments/${experiment.id}\n`)
@@ -217,6 +222,7 @@ async function dryRun(tool: Tool, spec: ExperimentInput, options: RunOptions): P
   const { terminal } = tool
   await connected(tool, options, async ({ client }) => {
     const preview = await client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
+    terminal.err(defaultsNote(preview.spec.roles))
     print(terminal, options.output, preview, () =>
       preview.plan
         ? explanationText(terminal, preview.plan, preview.tasks.length)

@@ -10,6 +10,7 @@ import { UsageError } from '../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
 import { registerModel } from '../kinds/register-model.ts'
 import { urlLines } from '../output/endpoint.ts'
+import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { properties } from '../output/table.ts'
 import { uploadDirectory } from '../pack/upload.ts'
@@ -119,6 +120,8 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
       endpoint: options.name ?? source?.name ?? nameFrom(options.image?.replace(/[:@][^/]*$/, '') ?? code),
     }
     const deployed = await connection.client.call('endpoints.put', { params, body })
+    const server = deployed.revisions.find(({ revision }) => revision === deployed.revision) ?? {}
+    terminal.err(defaultsNote({ server }))
     if (options.detach) return print(terminal, options.output, deployed, () => `${deployed.id}\n`)
     const endpoint = await awaitRollout(terminal, connection, deployed)
     const text = options.output === 'table' ? await howToCall(terminal, connection, endpoint) : ''

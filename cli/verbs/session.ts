@@ -10,6 +10,7 @@ import type { Connection } from '../connection/open.ts'
 import { Exit, exitCode } from '../failure.ts'
 import { followBuilds } from '../kernels/follow.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
+import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { localTime } from '../output/time.ts'
@@ -33,7 +34,7 @@ export interface OpenOptions extends CommonOptions {
 }
 
 interface StartOptions extends OpenOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
-  size: string
+  size?: string
   code?: string
   model?: string[]
   volume?: string[]
@@ -122,7 +123,11 @@ function startVerb(group: Command, tool: Tool): void {
   const sizes = Object.entries(sessionSizes).map(([name, size]) => `${name}: ${sizeText(size)}`)
   const command = verb(group, 'start', 'Start JupyterLab, and open it in the browser')
     .argument('[name]', 'Name of the session; a notebook with this name is opened in it', 'notebook')
-    .addOption(new Option('--size <size>', sizes.join('; ')).choices(Object.keys(sessionSizes)).default('S'))
+    .addOption(
+      new Option('--size <size>', `${sizes.join('; ')} (default: S, or the GPUs' share of a node)`).choices(
+        Object.keys(sessionSizes),
+      ),
+    )
     .addOption(
       new Option('--notebook <name>', 'Add one of your notebooks to the session, and show it').conflicts(
         'detach',
@@ -175,6 +180,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
       .call('sessions.get', { params: { session: name } })
       .catch(() => undefined)
     const session = await connection.client.call('sessions.create', { body })
+    terminal.err(defaultsNote({ lab: { ...session, image: session.environment } }))
     if (earlier?.workspace === session.workspace && earlier.workspace !== 'home' && earlier.node)
       terminal.err(savedEdits(earlier))
     if (options.detach) return print(terminal, options.output, session, () => `${session.id}\n`)

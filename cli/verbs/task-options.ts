@@ -32,7 +32,11 @@ export function taskOptions(command: Command, defaults: { image: string; memory:
         'Environment to run in, instead of --image (NAME, OWNER/NAME or NAME@VERSION)',
       ).conflicts('image'),
     )
-    .option('--cpu <cpus>', 'Number of CPUs, such as 4, 0.5 or 500m (default: 1)', cpuOption)
+    .option(
+      '--cpu <cpus>',
+      "Number of CPUs, such as 4, 0.5 or 500m (default: 1, or the GPUs' share of a node)",
+      cpuOption,
+    )
     .option('--memory <size>', `Memory, such as 8Gi or 2048M (default: ${defaults.memory})`, bytesOption)
     .option('--disk <size>', 'Disk space, such as 50Gi; the task is stopped if it uses more', bytesOption)
     .option('--gpu <n>', 'Number of GPUs (default: 0)', gpuOption)

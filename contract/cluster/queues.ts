@@ -1,10 +1,12 @@
 import { z } from 'zod'
-import { parseBytes } from '../grammar/bytes.ts'
+import { parseBytes, parseSize } from '../grammar/bytes.ts'
+import { parseCpu } from '../grammar/resources.ts'
 import { ConstraintList, parsedBy, seconds } from '../workload/scheduling-input.ts'
 import { Limits, PriorityClass, Quota, Reservation } from '../workload/scheduling.ts'
 import { Name, Time } from '../grammar/text.ts'
 
 const runtime = seconds(1, 366 * 86_400)
+const Amount = z.union([z.string().max(100), z.number()], { error: 'expected a string or a number' })
 
 /** A queue update. Omitted fields are unchanged, or get the built-in defaults in a new queue. */
 export const QueueInput = z
@@ -19,6 +21,16 @@ export const QueueInput = z
       .nullable()
       .optional()
       .describe('Time limit for experiments that do not set one.'),
+    default_cpu_per_gpu: parsedBy(Amount, parseCpu)
+      .nullable()
+      .optional()
+      .describe("CPUs per GPU for tasks that set none. Null means the GPU's share of its node."),
+    default_memory_per_gpu: parsedBy(Amount, parseSize)
+      .nullable()
+      .optional()
+      .describe(
+        "Memory per GPU for tasks that set none, such as 32Gi. Null means the GPU's share of its node.",
+      ),
     constraints: ConstraintList.optional(),
     cluster: Name.nullable().optional().describe('Compute cluster for work that names none.'),
     open: z.boolean('expected true or false').optional(),

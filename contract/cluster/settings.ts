@@ -15,7 +15,11 @@ const option =
 const isSet = '✓'
 
 export function settingsOf({ spec, tags }: Experiment): Settings {
-  const { name: _, description: __, ...written } = specToInput(spec)
+  // Defaults can differ between two experiments, so they are compared too.
+  const roles = Object.entries(spec.roles).map(
+    ([name, role]) => [name, { ...role, defaulted: undefined }] as const,
+  )
+  const { name: _, description: __, ...written } = specToInput({ ...spec, roles: Object.fromEntries(roles) })
   const parameters = new Map<string, string>()
   const rest = new Map<string, string>()
   const collect = (value: unknown, path: readonly string[]): void => {

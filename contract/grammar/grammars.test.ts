@@ -87,8 +87,11 @@ describe('resource strings', () => {
   })
 
   it('uses the default amount for each resource that a job does not request', () => {
-    expect(parseResourceRequest('gpu=2')).toEqual({ resources: { ...defaultResources, gpu: 2 } })
-    expect(parseResourceRequest({})).toEqual({ resources: defaultResources })
+    expect(parseResourceRequest('gpu=2')).toEqual({
+      resources: { ...defaultResources, gpu: 2 },
+      defaulted: ['cpu', 'memory'],
+    })
+    expect(parseResourceRequest({})).toEqual({ resources: defaultResources, defaulted: ['cpu', 'memory'] })
   })
 
   it('never throws on an arbitrary resource string', () => {

@@ -1,5 +1,11 @@
 import { parseSize } from './bytes.ts'
-import { collectResources, type ResourceErrors, resourceParts, type Resources } from './resources.ts'
+import {
+  collectResources,
+  type ResourceErrors,
+  resourceOf,
+  resourceParts,
+  type Resources,
+} from './resources.ts'
 import type { GpuNeed } from '../workload/scheduling.ts'
 import { type Invalid } from '../messages/validation.ts'
 
@@ -7,6 +13,8 @@ import { type Invalid } from '../messages/validation.ts'
 export interface ResourceRequest {
   readonly resources: Resources
   readonly gpu?: GpuNeed
+  /** The resources that the request leaves to the cluster. */
+  readonly defaulted?: ('cpu' | 'memory')[]
 }
 
 type Value = string | number
@@ -30,7 +38,11 @@ export function parseResourceRequest(
   const resources = collectResources(plain, (key) => pathOf.get(key) ?? [])
   const { gpu, errors } = gpuOf(flat.given.filter((part) => !isPlain(part)))
   if (Array.isArray(resources)) return { errors: [...resources, ...errors] }
-  if (!gpu || errors.length) return errors.length ? { errors } : { resources }
+  const defaulted = (['cpu', 'memory'] as const).filter(
+    (kind) => !plain.some(([key]) => resourceOf(key) === kind),
+  )
+  const open = defaulted.length ? { defaulted } : {}
+  if (!gpu || errors.length) return errors.length ? { errors } : { resources, ...open }
   // A GPU requirement without a count implies one GPU.
   const isCounted = plain.some(([key]) => /^(nvidia\.com\/)?gpu$/i.test(key))
   if (isCounted && resources.gpu === 0)
@@ -39,7 +51,7 @@ export function parseResourceRequest(
         { path: pathOf.get('gpu') ?? [], message: 'expected at least 1 GPU when GPU requirements are set' },
       ],
     }
-  return { resources: isCounted ? resources : { ...resources, gpu: 1 }, gpu }
+  return { resources: isCounted ? resources : { ...resources, gpu: 1 }, gpu, ...open }
 }
 
 type Flat = { given: Given[] } | { errors: ResourceErrors }

@@ -13,6 +13,10 @@ export const Resources = z
   .meta({ id: 'Resources' })
 export type Resources = z.infer<typeof Resources>
 
+export const Defaulted = z
+  .array(z.enum(['cpu', 'memory', 'image']))
+  .describe('The values that the cluster chose because the request left them out.')
+
 export const defaultResources: Resources = { cpu: 1, memory: 1024 ** 3, gpu: 0, disk: 0 }
 
 /** Parses a number of CPUs such as `4`, `0.5` or `500m` (thousandths). */

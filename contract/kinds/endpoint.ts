@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { Defaulted, Resources } from '../grammar/resources.ts'
 import { Reason } from '../api/reason.ts'
 import { ArtifactPath, line, Name, text, Time } from '../grammar/text.ts'
 import { RunKernel } from '../kernels/kernel.ts'
@@ -134,6 +135,8 @@ const Revision = z.object({
   model: z.string().nullable().describe('OWNER/NAME@VERSION.'),
   runtime: z.string(),
   image: z.string().nullable(),
+  resources: Resources.optional().describe('The resources of each replica.'),
+  defaulted: Defaulted.optional(),
   traffic_percent: z.int().describe('The share of requests that it is meant to get.'),
   failure: Reason.nullable().describe('Why its last replica failed, until another one is ready.'),
   created_at: Time,

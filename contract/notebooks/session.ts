@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { Reason } from '../api/reason.ts'
 import { Sharing } from '../api/sharing.ts'
-import { Resources } from '../grammar/resources.ts'
+import { Defaulted, Resources } from '../grammar/resources.ts'
 import { Name, Time } from '../grammar/text.ts'
 import { Deployment } from '../kinds/endpoint.ts'
 
@@ -19,7 +19,7 @@ export const SessionInput = z
     name: Name.default('notebook').describe(
       'If you have a notebook with this name, a private session opens it.',
     ),
-    size: z.enum(['S', 'M', 'L']).default('S'),
+    size: z.enum(['S', 'M', 'L']).optional().describe('Default: S, or with GPUs their share of a node.'),
     resources: z
       .record(z.string(), z.union([z.string(), z.number()]))
       .optional()
@@ -74,6 +74,7 @@ export const Session = z
     cluster: Name.optional().describe('Its compute cluster. Absent for the built-in cluster.'),
     environment: z.string().nullable().describe('Its environment, or else its image.'),
     resources: Resources,
+    defaulted: Defaulted.optional(),
     created_at: Time,
     stops_at: Time.nullable().describe('Set while the session is about to be stopped for being idle.'),
   })

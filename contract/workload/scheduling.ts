@@ -117,6 +117,16 @@ export const Queue = z
     max_priority: PriorityClass.describe('Highest priority allowed.'),
     max_runtime_seconds: z.int().nullable().describe('Maximum time limit. Null means no limit.'),
     default_runtime_seconds: z.int().nullable().describe('Time limit for experiments that do not set one.'),
+    default_cpu_per_gpu: z
+      .number()
+      .nullable()
+      .optional()
+      .describe("CPUs per GPU for tasks that set none. Default: the GPU's share of its node."),
+    default_memory_per_gpu: z
+      .int()
+      .nullable()
+      .optional()
+      .describe('Bytes of memory per GPU for tasks that set none.'),
     constraints: z.array(Constraint).describe('Constraints added to every experiment in the queue.'),
     cluster: Name.nullable().optional().describe('Compute cluster for work that names none.'),
     open: z.boolean().describe('Whether the queue accepts new experiments.'),

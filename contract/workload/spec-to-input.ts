@@ -10,7 +10,7 @@ type RoleSpec = ExperimentSpec['roles'][string]
 
 /**
  * Converts a stored spec with roles back to input, for editing or resubmitting. `parseSpec` returns the same spec, except that
- * image names are resolved again.
+ * image names and default resources are resolved again.
  */
 export function specToInput(spec: ExperimentSpec): ExperimentInput {
   const {
@@ -70,6 +70,7 @@ function roleText({
   resources,
   gpu,
   env,
+  defaulted = [],
 }: RoleSpec) {
   const { cpu, memory, disk } = resources
   const { memory: each, share, ...of } = gpu ?? {}
@@ -85,8 +86,8 @@ function roleText({
     ...(entrypoint ? { entrypoint } : {}),
     ...(workdir ? { workdir } : {}),
     resources: {
-      cpu,
-      memory: bytesText(memory),
+      ...(defaulted.includes('cpu') ? {} : { cpu }),
+      ...(defaulted.includes('memory') ? {} : { memory: bytesText(memory) }),
       gpu: gpu ? gpus : resources.gpu,
       ...(disk ? { disk: bytesText(disk) } : {}),
     },

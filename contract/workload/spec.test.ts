@@ -19,6 +19,7 @@ describe('valid specs', () => {
         worker: {
           replicas: 1,
           resources: { cpu: 1, memory: GiB, gpu: 0, disk: 0 },
+          defaulted: ['cpu', 'memory'],
           command: ['/bin/sh', '-c', 'echo hello'],
           env: {},
         },

@@ -16,7 +16,7 @@ import { limits } from '../api/limits.ts'
 import { fieldErrors, type FieldError } from '../api/problem-schema.ts'
 import { pointer } from '../api/problem.ts'
 import { Architecture } from '../cluster/nodes.ts'
-import { defaultResources, Resources } from '../grammar/resources.ts'
+import { Defaulted, defaultResources, Resources } from '../grammar/resources.ts'
 import {
   distributedInput,
   distributedTypes,
@@ -184,8 +184,8 @@ const SpecInput = z.strictObject({
     .max(64, 'expected at most 64 tags')
     .default([])
     .describe('Tags for searching and filtering.'),
-  resources: ResourceSpec.default({ resources: defaultResources }).describe(
-    'Resources for each task, such as cpu: 4, memory: 16Gi, gpu: 1, gpu.model: A100, gpu.memory: 40Gi. Default: 1 CPU and 1 GiB.',
+  resources: ResourceSpec.default({ resources: defaultResources, defaulted: ['cpu', 'memory'] }).describe(
+    'Resources for each task, such as cpu: 4, memory: 16Gi, gpu: 1, gpu.model: A100, gpu.memory: 40Gi. Default: 1 CPU and 1 GiB, or with GPUs their share of a node.',
   ),
   timeout: Timeout.optional().describe('Time limit, such as 12h or 30 mins.'),
   interactive: z
@@ -243,6 +243,7 @@ const Role = z.strictObject({
   kernels: z.array(KernelUse).optional().describe('Kernels in the order of their activation.'),
   resources: Resources,
   gpu: GpuNeed.optional(),
+  defaulted: Defaulted.optional(),
   command: z.array(z.string()).describe("Empty to run the image's CMD."),
   entrypoint: z.array(z.string()).optional(),
   workdir: z.string().optional(),

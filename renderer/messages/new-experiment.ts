@@ -115,8 +115,17 @@ export const t = texts({
     'Number of workers or executors. The resources are for each.',
     'Worker 或 Executor 的数量。资源按每个计算。',
   ],
-  cpuHint: ['Number of CPUs: 4, 0.5, 500m', 'CPU 数量，例如 4、0.5、500m'],
-  memoryHint: ['For example 8Gi or 512Mi', '例如 8Gi、512Mi'],
+  cpuHint: ["Default: 1, or the GPUs' share of a node", '默认为 1，或按 GPU 占节点的比例分配'],
+  memoryHint: ["Default: 1Gi, or the GPUs' share of a node", '默认为 1Gi，或按 GPU 占节点的比例分配'],
+  chosenResources: [
+    (role: string, cpu: number, memory: string) =>
+      `Each ${role} task gets ${cpu} CPU and ${memory} of memory.`,
+    (role, cpu, memory) => `每个 ${role} 任务分配 ${cpu} 个 CPU 和 ${memory} 内存。`,
+  ],
+  chosenImage: [
+    (role: string, image: string) => `Each ${role} task runs in the image ${image}.`,
+    (role, image) => `每个 ${role} 任务在镜像 ${image} 中运行。`,
+  ],
   gpus: ['GPUs', 'GPU'],
   gpusHint: ['Number of GPUs', 'GPU 数量'],
   gpuModel: ['GPU model', 'GPU 型号'],

@@ -58,6 +58,7 @@ export const t = texts({
     (cpu: number, memory: string, gpu: number) => `${cpu} CPU, ${memory}${gpu ? `, ${gpu} GPU` : ''}`,
     (cpu, memory, gpu) => `${cpu} 个 CPU，${memory}${gpu ? `，${gpu} 个 GPU` : ''}`,
   ],
+  defaultSize: ["Default: S, or the GPUs' share of a node", '默认：S，或按 GPU 占节点的比例分配'],
   custom: ['Custom', '自定义'],
   gpus: ['Number of GPUs', 'GPU 数量'],
   image: ['Container image', '容器镜像'],

@@ -22,7 +22,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/add-hosts', 'Add hosts', ''],
   ['/experiments', 'Experiments', 'gone-wrong'],
   // This text is in the editor, which is loaded lazily.
-  ['/experiments/new', 'New experiment', 'memory: 1Gi'],
+  ['/experiments/new', 'New experiment', 'gpu: 0'],
   ['/experiments/{ended}', 'penguins', 'accuracy'],
   ['/experiments/{ended}?tab=log', 'penguins', 'epoch'],
   ['/experiments/{ended}?tab=artifacts', 'penguins', 'model.json'],

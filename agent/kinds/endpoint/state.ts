@@ -94,11 +94,14 @@ const replicaView = ({ nodes }: State, { workload, task, revision, state }: Repl
 })
 
 function revisionView(row: EndpointRow, { revision, model, template, failure, created_at }: Revision) {
+  const { image = null, resources, defaulted } = Object.values(template.spec.roles)[0] ?? {}
   return {
     revision,
     model: model && `${model.id}@${model.version}`,
     runtime: template.runtime,
-    image: Object.values(template.spec.roles)[0]?.image ?? null,
+    image,
+    resources,
+    defaulted,
     traffic_percent: trafficOf(row, revision),
     failure: failure && !failure.recovered ? reasonView(failure.reason) : null,
     created_at,

@@ -25,6 +25,7 @@ import { chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
+import { withDefaultResources } from '../../api/workloads/default-resources.ts'
 
 export interface DeployRequest {
   readonly name: string
@@ -63,12 +64,13 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   )
   const resolved = await withSecrets(deps, actor, withImage, owner)
   const role = resolved.roles['server'] as RoleSpec
-  const spec = model
+  const sized = model
     ? {
         ...resolved,
         roles: { server: sizedFor(resolved.cluster ? undefined : state, role, source, runtime, model) },
       }
     : resolved
+  const spec = await withDefaultResources(deps, actor, sized, owner)
   checkSecrets(state, spec.secrets, owner)
   checkQueue(state, spec)
   for (const user of [owner, actor.kind === 'user' ? actor.name : owner]) checkContainer(state, spec, user)

@@ -1,4 +1,5 @@
 import { type Actor, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
+import { parseResourceRequest } from '../../../contract/grammar/resource-request.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { type SessionInput, sessionSizes } from '../../../contract/notebooks/session.ts'
 import { labProgram } from '../../../contract/workload/notebook-job.ts'
@@ -24,10 +25,12 @@ export async function sessionSpec(
   await deps.cluster.barrier()
   // Volumes are on our own nodes, so a remote session works in /code.
   const remote = chooseCluster(deps.cluster.state(), actor, input)
+  const request = parseResourceRequest(input.resources ?? {})
+  const hasGpus = 'resources' in request && request.resources.gpu > 0
   const fields = {
     ...input,
     cluster: remote ?? 'local',
-    resources: { ...sessionSizes[size], ...input.resources },
+    resources: { ...(hasGpus && !size ? {} : sessionSizes[size ?? 'S']), ...input.resources },
     command: [
       labProgram,
       '{host}',

@@ -108,7 +108,7 @@ export class SessionService {
 export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
   const { id, name, owner, created_at, session } = row
   const task = tasks.get(row.tasks[0] ?? '') as TaskRow
-  const { environment, image = null, resources } = row.spec.roles[task.role] as RoleSpec
+  const { environment, image = null, resources, defaulted } = row.spec.roles[task.role] as RoleSpec
   const node = nodes.get(task.node ?? '')
   const isLost = !!node?.unreachable_since && !isFinal(row.state)
   const state = stateOf(row, task.server?.ready === true && !isLost)
@@ -118,7 +118,7 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
       ? { code: 'node_unreachable', text: message('session.node_lost', { node: node.name }) }
       : task.reason
   return {
-    ...{ id, name, owner, state, resources, created_at },
+    ...{ id, name, owner, state, resources, defaulted, created_at },
     shared: session.shared,
     workspace: session.workspace,
     ...(session.tensorboard && { tensorboard: [...session.tensorboard] }),

@@ -7,6 +7,9 @@ export interface QueueRow extends Versioned {
   readonly max_priority: PriorityClass
   readonly max_runtime_seconds: number | null
   readonly default_runtime_seconds: number | null
+  readonly default_cpu_per_gpu?: number | null
+  /** In bytes. */
+  readonly default_memory_per_gpu?: number | null
   readonly constraints: readonly Constraint[]
   /** The compute cluster for work that names none. */
   readonly cluster?: string | null

@@ -1,6 +1,7 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import type { Notebook } from '../../../contract/kinds/notebook.ts'
+  import { sessionSizes } from '../../../contract/notebooks/session.ts'
   import { formatParameters, parseParameters } from '../../../contract/workload/notebook-job.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
@@ -16,7 +17,7 @@
   const { api, router } = getConsole()
   let form = $state({
     parameters: untrack(() => formatParameters(notebook.parameters)),
-    resources: 'cpu=1,memory=2Gi,gpu=0',
+    resources: '',
     environment: '',
     image: '',
   })
@@ -30,7 +31,7 @@
       example: 'python:3.12',
     },
     parameters: { label: t.parameters, hint: t.parametersHint, optional: true, rows: 4 },
-    resources: { label: t.resources },
+    resources: { label: t.resources, optional: true, example: 'gpu=1' },
   })
 
   async function save(): Promise<undefined> {
@@ -41,7 +42,7 @@
         type: 'notebook',
         notebook: `${notebook.id}@${notebook.version}`,
         parameters: parseParameters(form.parameters.split('\n')),
-        resources: form.resources,
+        resources: form.resources.trim() || sessionSizes.S,
         code: await codeField?.resolve(),
         ...kernelOf(kernel),
         environment: form.environment || (image ? { image } : undefined),

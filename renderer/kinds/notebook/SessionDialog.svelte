@@ -21,7 +21,7 @@
   let form = $state({
     ...{
       name: untrack(() => name),
-      size: 'S',
+      size: 'default',
       cpu: '2',
       memory: '8Gi',
       gpu: '0',
@@ -36,7 +36,10 @@
   )
   const fields = $derived({
     name: { label: words.name },
-    size: { label: words.size, options: [...sizes, ['', t.custom] as const] },
+    size: {
+      label: words.size,
+      options: [['default', t.defaultSize] as const, ...sizes, ['', t.custom] as const],
+    },
     cpu: !form.size && { label: words.cpu, at: '/resources/cpu' },
     memory: !form.size && { label: words.memory, at: '/resources/memory' },
     gpu: { label: t.gpus, at: '/resources/gpu' },
@@ -65,7 +68,8 @@
     const code = await codeField?.resolve(storages)
     const body = {
       name: form.name.trim(),
-      resources: { ...(size ? sessionSizes[size as keyof typeof sessionSizes] : { cpu, memory }), gpu },
+      size: size in sessionSizes ? (size as keyof typeof sessionSizes) : undefined,
+      resources: { ...(size ? {} : { cpu, memory }), gpu },
       environment: form.environment || (image ? { image } : undefined),
       cluster: form.cluster || undefined,
       mounts: listFrom(form.mounts),

@@ -1,6 +1,8 @@
 <script lang="ts">
   import CircleCheck from '@lucide/svelte/icons/circle-check'
   import Hourglass from '@lucide/svelte/icons/hourglass'
+  import { t } from '../../messages/new-experiment.ts'
+  import { bytes } from '../../ui/format.ts'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { dryRunSummary } from './dry-run.ts'
   import type { NewExperiment } from './new-experiment.svelte.ts'
@@ -8,6 +10,14 @@
   const { form }: { form: NewExperiment } = $props()
   const rest = $derived(form.errors.rest)
   const answer = $derived(form.plan === undefined ? undefined : dryRunSummary(form.plan))
+  const chosen = $derived(
+    Object.entries(form.plannedRoles).flatMap(([role, { image = '', resources, defaulted = [] }]) => [
+      ...(defaulted.includes('image') ? [t.chosenImage(role, image)] : []),
+      ...(resources.gpu && defaulted.length
+        ? [t.chosenResources(role, resources.cpu, bytes(resources.memory))]
+        : []),
+    ]),
+  )
 </script>
 
 {#if form.problem}<ProblemView problem={form.problem} />{/if}
@@ -24,7 +34,7 @@
     {#if answer.waits}<Hourglass size={16} />{:else}<CircleCheck size={16} />{/if}
     <span>
       {answer.text}
-      {#each answer.notes as note, at (at)}<span class="note">{note}</span>{/each}
+      {#each [...answer.notes, ...chosen] as note, at (at)}<span class="note">{note}</span>{/each}
     </span>
   </p>
 {/if}

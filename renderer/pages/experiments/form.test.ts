@@ -42,7 +42,7 @@ describe('conversion between the form and a spec', () => {
     expect(toInput(filled)).toEqual({
       name: 'a',
       command: 'true',
-      resources: { cpu: 1, memory: '1Gi', gpu: 0 },
+      resources: { gpu: 0 },
     })
     expect(specOf(toInput(filled)).roles['worker']?.command).toEqual(['/bin/sh', '-c', 'true'])
   })
@@ -157,7 +157,7 @@ describe('conversion between the form and a spec', () => {
     expect(toInput({ ...filled, gpus: '', replicas: '' })).toEqual({
       name: 'a',
       command: 'true',
-      resources: { cpu: 1, memory: '1Gi' },
+      resources: {},
     })
   })
 

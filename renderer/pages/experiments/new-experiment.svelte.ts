@@ -3,7 +3,7 @@ import type { ProblemError } from '../../../contract/api/problem.ts'
 import type { Document } from '../../../contract/flows/document.ts'
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
-import { type ExperimentInput, parseSpec } from '../../../contract/workload/spec.ts'
+import { type ExperimentInput, type ExperimentSpec, parseSpec } from '../../../contract/workload/spec.ts'
 import { type Api, newKey, problemFrom } from '../../api/client.ts'
 import { downloadsOf } from '../../api/downloads.ts'
 import { t } from '../../messages/new-experiment.ts'
@@ -38,6 +38,8 @@ export class NewExperiment {
   #errors = $state.raw<PlacedErrors>(noErrors)
   #problem = $state.raw<ProblemError>()
   #plan = $state.raw<Explanation | null>()
+  /** The roles that `plan` is for, with the cluster's defaults. */
+  plannedRoles = $state.raw<ExperimentSpec['roles']>({})
   /** Whether the form changed during a dry run, which must then be repeated. */
   #isOutdated = false
   #text = $state('')
@@ -268,8 +270,11 @@ export class NewExperiment {
       const body = { ...this.#input }
       if (this.folder) delete body.code
       requestedText = this.#text
-      const { plan = null } = await this.#api.call('experiments.create', { body, query: { dry_run: '1' } })
-      if (this.#text === requestedText) this.#plan = plan
+      const { plan = null, spec } = await this.#api.call('experiments.create', {
+        body,
+        query: { dry_run: '1' },
+      })
+      if (this.#text === requestedText) [this.#plan, this.plannedRoles] = [plan, spec.roles]
     })
     // Discard the result if the user edited the spec during the request.
     if (requestedText !== undefined && this.#text !== requestedText) this.touched()

@@ -19,10 +19,10 @@ test('the experiment form discards a dry-run result and checks again after the s
   form.type('name: a\ncommand: second')
   // The debounce delay ends while the first request is still in flight.
   await form.checkQuietly()
-  answers[0]?.({ plan: null })
+  answers[0]?.({ plan: null, spec: { roles: {} } })
   await expect.poll(() => commands).toEqual(['first', 'second'])
   expect(form.plan).toBeUndefined()
-  answers[1]?.({ plan: null })
+  answers[1]?.({ plan: null, spec: { roles: {} } })
   await checked
   expect(form.plan).toBeNull()
 })

@@ -3,6 +3,7 @@
   import { formatConstraint } from '../../../contract/grammar/constraint.ts'
   import { formatDuration } from '../../../contract/grammar/duration.ts'
   import type { Queue } from '../../../contract/workload/scheduling.ts'
+  import { bytesText } from '../../../contract/workload/spec-to-input.ts'
   import { getConsole } from '../../app/context.ts'
   import ClusterField from '../../kinds/compute/ClusterField.svelte'
   import { classes, t } from '../../messages/queue.ts'
@@ -26,6 +27,8 @@
   let most = $state(before?.max_priority ?? 'high')
   let usual = $state(time(before?.default_runtime_seconds))
   let longest = $state(time(before?.max_runtime_seconds))
+  let cpu = $state(String(before?.default_cpu_per_gpu ?? ''))
+  let memory = $state(before?.default_memory_per_gpu ? bytesText(before.default_memory_per_gpu) : '')
   let cluster = $state(before?.cluster ?? '')
   let nodes = $state(before?.constraints.map(formatConstraint).join('\n') ?? '')
 
@@ -38,6 +41,8 @@
         max_priority: most,
         default_runtime: usual.trim() || null,
         max_runtime: longest.trim() || null,
+        default_cpu_per_gpu: cpu.trim() || null,
+        default_memory_per_gpu: memory.trim() || null,
         constraints: nodes.split('\n').filter((line) => line.trim()),
       },
     })
@@ -85,6 +90,14 @@
     hint={t.noLimitHint}
     bind:value={longest}
     example="12h"
+  />
+  <TextField label={t.cpuPerGpu} at="/default_cpu_per_gpu" hint={t.perGpuHint} bind:value={cpu} example="8" />
+  <TextField
+    label={t.memoryPerGpu}
+    at="/default_memory_per_gpu"
+    hint={t.perGpuHint}
+    bind:value={memory}
+    example="32Gi"
   />
   <ClusterField bind:value={cluster} />
   <TextField

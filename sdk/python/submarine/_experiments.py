@@ -50,6 +50,12 @@ class Experiment:
         kernels = [one for role in created["spec"]["roles"].values() for one in role.get("kernels", [])]
         for note in dict.fromkeys(note for one in kernels for note in one.get("notes", [])):
             warn(note)
+        for name, role in created["spec"]["roles"].items():
+            defaulted, resources = set(role.get("defaulted", [])), role["resources"]
+            if "image" in defaulted:
+                warn(f"Each {name} task runs in the default image {role['image']}.")
+            if resources["gpu"] and defaulted - {"image"}:
+                warn(f"Each {name} task gets {resources['cpu']} CPU and {resources['memory'] / 1024**3:g} GiB of memory.")
         return self
 
     def _download(self, **source: Any) -> Json:
