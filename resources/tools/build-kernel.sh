@@ -1,47 +1,58 @@
 #!/bin/sh
 # Usage: build-kernel.sh NAME
-# Installs a kernel and writes its lock. agent/kinds/environment/build-spec.ts sets the KERNEL_ variables.
+# Installs a kernel's conda packages or finds its Python, and runs kernel_build for the pip packages.
+# agent/kinds/environment/build-spec.ts sets the KERNEL_ variables. The kernel's directory may start with the files of an
+# earlier build, which can be deleted but not changed.
 set -e
 prefix=/opt/submarine/kernels/$1
 lock=$prefix/kernel.lock.yml
-work=/tmp/kernel-build
+# Downloads are on the kernel's own mount, so that installing them needs only hard links.
+work=$prefix/.build
+steps=${0%/*}/kernel_build
 mkdir -p "$work"
-trap 'rm -rf "$work"' EXIT
-: >"$work/log"
+trap 'rm -rf "$work" 2>/dev/null || { chmod -R u+w "$work" && rm -rf "$work"; }' EXIT
 
 certificates=/run/submarine/certificates.pem
 export SSL_CERT_FILE=$certificates PIP_CERT=$certificates GIT_SSL_CAINFO=$certificates MAMBA_SSL_VERIFY=$certificates
-export MAMBA_ROOT_PREFIX=$work/mamba CONDA_PKGS_DIRS=$work/packages XDG_CACHE_HOME=$work/cache
+export REQUESTS_CA_BUNDLE=$certificates GIT_TERMINAL_PROMPT=0 NO_COLOR=1 UV_NO_WRAP=1 UV_PYTHON_DOWNLOADS=never
+export MAMBA_ROOT_PREFIX=$work/mamba CONDA_PKGS_DIRS=$work/packages XDG_CACHE_HOME=$work/cache UV_CACHE_DIR=$work/uv
 export PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 PIP_PROGRESS_BAR=off PIP_RETRIES=2 PIP_USER=0
-if [ -f /run/secrets/netrc ]; then export NETRC=/run/secrets/netrc; fi
-if [ -n "$KERNEL_PACK" ]; then KERNEL_INDEX=file://$KERNEL_PACK/wheels; fi
-case $KERNEL_INDEX in
-file:*) export PIP_NO_INDEX=1 PIP_FIND_LINKS="$KERNEL_INDEX" ;;
-http:*) host=${KERNEL_INDEX#http://} && export PIP_INDEX_URL="$KERNEL_INDEX" PIP_TRUSTED_HOST="${host%%/*}" ;;
-https:*) export PIP_INDEX_URL="$KERNEL_INDEX" ;;
-esac
+export KERNEL_PREFIX=$prefix
+# An image can set these for its own environment.
+unset UV_PYTHON UV_SYSTEM_PYTHON UV_FROZEN UV_LOCKED UV_NO_SYNC UV_NO_CACHE UV_LINK_MODE UV_COMPILE_BYTECODE
+if [ -f /run/secrets/netrc ]; then
+  export NETRC=/run/secrets/netrc
+  # Git reads only this path.
+  ln -s "$NETRC" "$HOME/.netrc" 2>/dev/null || true
+fi
+uv=/run/submarine/uv
+subject=${KERNEL_FILE:+$KERNEL_FILE: }
 
 # The last line that starts with "Error:" becomes the failure reason.
 fail() {
-  echo "Error: $*" >&2
+  echo "Error: $subject$*" >&2
   exit 1
 }
 
 explain() {
-  if grep -Eq 'Download error|resolve (host|proxy)|Connect(ion|Timeout)?Error|ProxyError|SSLError|not loaded' "$work/log"; then
-    fail "Cannot reach a conda channel or the package index. Check its name, ask your admin for a mirror," \
+  if grep -Eq 'Download error|resolve (host|proxy)|not loaded' "$work/log"; then
+    fail "Cannot reach a conda channel. Check its name, ask your admin for a mirror," \
       "or use \`submarine environment pack\` on a connected machine."
   fi
-  cause=$(grep -E 'does not exist|installable|nothing provides|No matching|Cannot install|Invalid req' "$work/log" | head -n 1)
+  cause=$(grep -E 'does not exist|not installable|nothing provides' "$work/log" | head -n 1)
   [ -n "$cause" ] || cause=$(grep -Ei 'error|critical' "$work/log" | tail -n 1)
-  cause=$(printf '%s' "$cause" | sed 's/^[^A-Za-z0-9_]*//; s/^ERROR: //; s/[.;]$//' | cut -c 1-170)
-  if [ -n "$KERNEL_PACK" ]; then fail "$cause. Create the pack again for these packages and this image's Python."; fi
-  fail "$cause. Check the package names, and relax version and build pins."
+  cause=$(printf '%s' "$cause" | sed 's/^[^A-Za-z0-9_]*//; s/[.;]$//' | cut -c 1-300)
+  fail "$cause.${KERNEL_PACK:+ Create the pack again for these packages.}"
 }
 
 logged() {
   { "$@" 2>&1 || : >"$work/failed"; } | tee "$work/log"
   if [ -e "$work/failed" ]; then explain; fi
+}
+
+# Deletes the files of the earlier build.
+start_empty() {
+  for entry in "$prefix"/* "$prefix"/.[!.]*; do [ "$entry" = "$work" ] || rm -rf "$entry"; done
 }
 
 # conda_install PREFIX PACKAGES, with one package on each line.
@@ -51,9 +62,9 @@ conda_install() {
   done
   [ -n "$micromamba" ] || fail "This kernel needs micromamba. Ask your admin to install it on the nodes, or use a pack."
   "$micromamba" --version >/dev/null || fail "Conda packages need an image with glibc, such as Debian or Ubuntu."
-  mkdir -p "$1/conda-meta"
+  target=$1
   printf '%s\n' "$2" >"$work/packages.txt"
-  set -- --prefix "$1" --file "$work/packages.txt"
+  set -- --yes --no-rc --override-channels --file "$work/packages.txt"
   if [ -n "$KERNEL_PACK" ]; then
     # A pack has the packages of all channels in one.
     sed -i 's/^.*:://' "$work/packages.txt"
@@ -65,33 +76,58 @@ conda_install() {
       set -- "$@" --channel "$channel"
     done
   fi
-  logged "$micromamba" install --yes --no-rc --override-channels "$@"
+  if [ -x "$target/bin/python3" ] && "$target/bin/python3" -B "$steps/conda_update.py" "$micromamba" "$@"; then return; fi
+  start_empty
+  mkdir -p "$target/conda-meta"
+  logged "$micromamba" install --prefix "$target" "$@"
+}
+
+# Sets $python to an interpreter of the image that suits the project, or else to one from conda-forge.
+find_python() {
+  PATH=$PATH:$prefix/python/bin
+  python=$(command -v python3 || true)
+  if [ -n "$KERNEL_PYTHON" ]; then
+    [ -x $uv ] || fail "This project needs uv. Ask your admin to install it on the nodes."
+    python=$(cd / && $uv python find --no-project --no-config "$KERNEL_PYTHON" 2>/dev/null || true)
+  fi
+  if [ -n "$python" ]; then return; fi
+  if [ -n "$KERNEL_NEEDS_PYTHON" ]; then echo "name: $1" >"$lock" && exit 0; fi
+  echo "The image has no Python ${KERNEL_PYTHON:-3}. Installing it from conda-forge, without the image's packages."
+  subject="${KERNEL_PYTHON_FILE:+$KERNEL_PYTHON_FILE: }Cannot install Python ${KERNEL_PYTHON:-3}: "
+  start_empty
+  conda_install "$prefix/python" "$(printf '%s\npip' "$conda_python")"
+  python=$prefix/python/bin/python3
 }
 
 quoted() { sed "s/'/''/g; s/.*/  - '&'/"; }
 
-echo "name: $1" >"$lock"
-if [ -z "$KERNEL_CONDA" ] && ! command -v python3 >/dev/null; then
-  echo "The image has no python3."
-  if [ -n "$KERNEL_NEEDS_PYTHON" ]; then exit 0; fi
-  KERNEL_CONDA=python
-fi
-if [ -n "$KERNEL_CONDA" ]; then
-  conda_install "$prefix" "$(printf '%s\n%s' "$KERNEL_CONDA" "${KERNEL_PIP:+pip}")"
+case $KERNEL_PYTHON in
+[0-9]*t) conda_python=python-freethreading=${KERNEL_PYTHON%t} ;;
+[0-9a-z]*) conda_python=python=$KERNEL_PYTHON ;;
+*) conda_python=python$KERNEL_PYTHON ;;
+esac
+rm -f "$lock"
+if [ -z "$KERNEL_CONDA" ]; then
+  find_python "$1"
+  echo "name: $1" >"$lock"
+else
+  has_pip=$KERNEL_PIP$KERNEL_INSTALLS
+  conda_install "$prefix" "$(printf '%s\n' "$KERNEL_CONDA" ${has_pip:+pip} ${KERNEL_PYTHON:+"$conda_python"})"
   {
-    echo channels: && printf '%s\n' "$KERNEL_CHANNELS" | quoted
+    echo "name: $1" && echo channels: && printf '%s\n' "$KERNEL_CHANNELS" | quoted
     echo dependencies: && ls "$prefix/conda-meta" | sed -n 's/^\(.*\)-\([^-]*\)-\([^-]*\)\.json$/  - \1=\2=\3/p'
-  } >>"$lock"
-  PATH=$prefix/bin:$PATH
+  } >"$lock"
+  python=$prefix/bin/python3
+  if [ -z "$has_pip" ] && [ ! -x "$python" ]; then exit 0; fi
+  [ -x "$python" ] || fail "Pip packages need Python 3."
 fi
-if [ -n "$KERNEL_PIP" ]; then
-  # Debian's Python, for one, has no pip. It is pure Python, so another installation can lend it.
-  if ! python3 -c 'import pip' 2>/dev/null; then
-    lent=$(ls "${KERNEL_INDEX#file://}"/pip-*.whl 2>/dev/null | head -n 1)
-    if [ -z "$lent" ]; then
-      conda_install "$work/pip" "$(python3 -c 'import sys; print("pip\npython=%d.%d" % sys.version_info[:2])')"
-      lent=$(ls -d "$work"/pip/lib/python3.*/site-packages | tail -n 1)
-    fi
-  fi
-  logged python3 "${0%/*}/pip_layer.py" "$prefix" "$work" "$lent"
+
+# Activation gives the packages that are built from source the compilers of a conda environment.
+status=0
+/bin/sh "${0%/*}/submarine-bootstrap.sh" ${KERNEL_CONDA:+--kernel "$1"} -- "$python" -B "$steps" || status=$?
+if [ $status = 75 ] && [ -z "$KERNEL_IS_REPEATED" ]; then
+  echo "The earlier build cannot be reused. Installing all packages."
+  start_empty
+  KERNEL_IS_REPEATED=1 exec /bin/sh "$0" "$@"
 fi
+exit $status

@@ -59,5 +59,7 @@ if [ "$1" != -- ] || [ $# -lt 2 ]; then
 fi
 shift
 [ -n "$_saved" ] && [ -n "$_locks" ] && _print_locks >"$_saved"
+_warnings=/opt/submarine/kernels/project/.submarine/warnings
+[ -n "$_saved" ] && [ -f $_warnings ] && while IFS= read -r _line; do printf '%s\n' "$_line" >&2; done <$_warnings
 export PATH="$PATH:${0%/*}"
 exec "$@"

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
 import { type Kernel, type KernelUse, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
+import type { Project } from '../../../contract/kernels/project.ts'
 import { present } from '../../api/present.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
@@ -8,12 +9,24 @@ import { mayUse } from '../../state/storages.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import { indexOption, type ProjectInputs } from './project-inputs.ts'
 
 /** One kernel of a task. */
 export interface Layer {
   readonly name: string
   readonly kernel: Kernel
   readonly owner: string
+  /** Names the user who wrote the definition, who may be another than the owner. */
+  readonly author?: string
+  /** The project to install, and its code. `kernel` then has only the content of a conda file. */
+  readonly project?: {
+    readonly plan: Project
+    readonly inputs: ProjectInputs
+    readonly with: readonly string[]
+    readonly code: WorkloadSpec['code']
+  }
+  /** Variables for compilers and installers. */
+  readonly variables?: Readonly<Record<string, string>>
   /** The environment whose users share the build. */
   readonly environment?: string | undefined
   /** An uploaded tree to install from, instead of the network. */
@@ -40,20 +53,43 @@ const GiB = 1024 ** 3
 const buildSeconds = 2 * 3600
 
 /** Package sources are not part of the key, so that a new mirror does not discard every kernel. */
-export function buildKey(layer: Layer, { role, below }: Base): string {
-  const { name, kernel, owner, environment, packages, cuda } = layer
+export function buildKey(layer: Layer, base: Base): string {
+  const key = dependenciesKey(layer, base)
+  return layer.project ? hash('sha256', key + layer.project.inputs.sources) : key
+}
+
+function dependenciesKey(layer: Layer, { role, below }: Base): string {
+  const { name, kernel, owner, environment, packages, cuda, project, variables = {} } = layer
   // The image runs the build, so its author decides what even a portable kernel contains.
   const image = role.image_build ?? role.image_digest ?? role.image
   const parts = [owner, environment, name, packagesOf(kernel), packages, cuda, image, role.image_arch, below]
-  return hash('sha256', JSON.stringify(parts))
+  const own = project
+    ? [instructionsOf(layer), project.inputs.dependencies, project.inputs.origins, layer.author]
+    : []
+  return hash('sha256', JSON.stringify([...parts, ...own, ...Object.entries(variables)]))
+}
+
+/** Returns the `project` of resources/tools/kernel_build/build_plan.py. */
+function instructionsOf({ kernel, project }: Layer): object {
+  if (!project) return { indexes: packagesOf(kernel).pip.filter((line) => indexOption.test(line)) }
+  const { indexes, pinnedToIndex } = project.inputs
+  return { ...project.plan, notes: undefined, kernel: undefined, with: project.with, indexes, pinnedToIndex }
+}
+
+function projectVariables(layer: Layer, base: Base): Record<string, string | undefined> {
+  const { files = [], args = [], python, editable } = layer.project?.plan ?? {}
+  return {
+    KERNEL_PROJECT: JSON.stringify({ ...instructionsOf(layer), dependencies: dependenciesKey(layer, base) }),
+    KERNEL_FILE: files[0],
+    KERNEL_PYTHON: python,
+    KERNEL_PYTHON_FILE: files.at(-1),
+    KERNEL_INSTALLS: args.length || editable || layer.project?.with.length ? '1' : undefined,
+  }
 }
 
 /** Returns the workload that runs resources/tools/build-kernel.sh. */
-export function buildSpec(
-  state: State,
-  layer: Layer,
-  { role, below, nodes, queue: requestedQueue, constraints: placement = [] }: Base,
-): WorkloadSpec {
+export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec {
+  const { role, below, nodes, queue: requestedQueue, constraints: placement = [] } = base
   const queue = queueOf(
     state,
     queueOf(state, defaultQueue).open ? defaultQueue : (requestedQueue ?? defaultQueue),
@@ -61,7 +97,9 @@ export function buildSpec(
   const { channels, conda, pip, constraints } = packagesOf(layer.kernel)
   const { env: sources, ...access } = sourcesOf(state, layer)
   const env = present({
+    ...layer.variables,
     ...sources,
+    ...projectVariables(layer, base),
     KERNEL_CHANNELS: channels.join('\n'),
     KERNEL_CONDA: conda.join('\n'),
     KERNEL_PIP: pip.join('\n'),
@@ -84,6 +122,7 @@ export function buildSpec(
   }
   return {
     ...access,
+    ...(layer.project?.code && { code: layer.project.code }),
     name: layer.name,
     type: 'script',
     tags: [],

@@ -1,5 +1,6 @@
 import type { WorkloadSpec } from '../../../contract/index.ts'
 import type { EnvironmentSettings } from '../../../contract/kinds/environment.ts'
+import type { BuildOf } from '../../state/state.ts'
 
 export type EnvironmentCommand =
   /** Starts a build, unless one with the same key is running or has succeeded. */
@@ -11,6 +12,7 @@ export type EnvironmentCommand =
       spec: WorkloadSpec
       /** See `BuildOf.base`. Needs state level 2. */
       base?: string | undefined
+      reuse?: BuildOf['reuse']
     }
   /** Queues or fails a workload after the build that it awaits has ended. */
   | { type: 'workload.kernel_ended'; id: string }

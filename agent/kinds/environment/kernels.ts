@@ -1,5 +1,4 @@
 // Decides which kernels a workload gets, and starts the builds that are missing.
-import { isDeepStrictEqual } from 'node:util'
 import {
   type Actor,
   permits,
@@ -20,12 +19,15 @@ import { imageToRun, isMadeOnHost } from '../../state/images.ts'
 import { environmentSettingsOf, usableBuild } from '../../state/kernels.ts'
 import { resourceOf, resourceTarget } from '../../state/references.ts'
 import { meets } from '../../state/rules/constraints.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { NodeRow, ResourceRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
+import { withEarlierBuild } from './earlier-build.ts'
+import { runLayer } from './project.ts'
 
-interface Request extends Pick<ServiceDeps, 'cluster' | 'digestNow'> {
+interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow'> {
   readonly actor: Actor
   readonly owner: string
   readonly spec: WorkloadSpec
@@ -36,28 +38,30 @@ interface Request extends Pick<ServiceDeps, 'cluster' | 'digestNow'> {
  * ProblemError `invalid_spec`, or what the submission of a build throws.
  */
 export async function withKernels(
-  { cluster, digestNow }: ServiceDeps,
+  { cluster, blobs, digestNow }: ServiceDeps,
   actor: Actor,
   spec: WorkloadSpec,
   owner = userOf(actor),
 ): Promise<WorkloadSpec> {
   const roles: WorkloadSpec['roles'] = {}
   for (const [name, role] of Object.entries(spec.roles))
-    roles[name] = await roleWithKernels({ cluster, digestNow, actor, owner, spec }, role)
+    roles[name] = await roleWithKernels({ cluster, blobs, digestNow, actor, owner, spec }, role)
   return { ...spec, roles }
 }
 
 async function roleWithKernels(request: Request, requested: RoleSpec): Promise<RoleSpec> {
   const { cluster, owner, spec } = request
   const lab = usesJupyter(requested.command) ? labOf(cluster.state(), owner) : undefined
-  const layers = layersOf(request, requested).map((one) =>
+  const { layers: found, notes } = await layersOf(request, requested)
+  const layers = found.map((one) =>
     lab && one.name === labName ? { ...one, name: `${labName}-environment` } : one,
   )
   if (lab) {
     const kernel = { pip: notebookPackages }
     layers.push({ name: 'ipykernel', kernel, owner, packages: lab.layer.packages, needsPython: true })
   }
-  if (!layers.length && !hasSystemPackages(request, requested)) return requested
+  if (!layers.length && !hasSystemPackages(request, requested))
+    return notes.length ? { ...requested, kernels: described([], [], notes) } : requested
   const { arch, nodes } = chooseNodes(cluster.state(), spec, requested)
   const role = { ...(await withDigest(request, requested)), image_arch: [arch] }
   const base = { role, nodes, queue: spec.queue, constraints: spec.constraints }
@@ -72,23 +76,38 @@ async function roleWithKernels(request: Request, requested: RoleSpec): Promise<R
   }
   const variables = layers.flatMap(({ kernel }) => Object.entries(kernel.variables ?? {}))
   const env = { ...Object.fromEntries(variables.map(([name, value]) => [name, String(value)])), ...role.env }
-  return { ...(await withSystemPackages(request, role)), kernels, env }
+  return { ...(await withSystemPackages(request, role)), kernels: described(kernels, layers, notes), env }
 }
 
-/** The spec's pip packages go on top of the environment's kernel. Its conda packages replace that kernel. */
-function layersOf({ cluster, actor, owner, spec: { kernel } }: Request, role: RoleSpec): Layer[] {
+/** Tells clients which of the project's files are used. Without a project kernel, an inactive one carries the notes. */
+function described(kernels: KernelUse[], layers: Layer[], notes: string[]): KernelUse[] {
+  const files = layers.flatMap(({ project }) => project?.plan.files ?? [])
+  const facts = { ...(files.length > 0 && { files }), ...(notes.length > 0 && { notes }) }
+  if (notes.length && !kernels.some(({ name }) => name === 'project'))
+    return [...kernels, { name: 'project', inactive: true, notes }]
+  return kernels.map((one) => (one.name === 'project' ? { ...one, ...facts } : one))
+}
+
+/** The run's pip packages go on top of the environment's kernel. Its conda packages replace that kernel. */
+async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Layer[]; notes: string[] }> {
+  const { cluster, actor, owner, spec } = request
   const state = cluster.state()
   const row = role.environment ? findVersion(actor, state, 'environment', role.environment) : undefined
   const shared =
     row?.spec.kernel?.name || countPackages(row?.spec.kernel) ? row && layerOf(state, row, owner) : undefined
-  const below = shared ? [shared] : []
-  if (!kernel || !countPackages(kernel)) return kernel?.name ? [{ name: kernel.name, kernel, owner }] : below
-  if (shared && isDeepStrictEqual(packagesOf(shared.kernel), packagesOf(kernel))) return below
+  const named = spec.kernel?.name &&
+    !countPackages(spec.kernel) && { name: spec.kernel.name, kernel: spec.kernel, owner }
+  const below = named ? [named] : shared ? [shared] : []
+  const { layer, notes } = await runLayer(request, role, shared?.kernel)
+  if (!layer) return { layers: below, notes }
   // The build runs in the environment, whose author could read the credentials.
   const isTrusted = !row || row.owner === owner || state.users.get(row.owner)?.role === 'admin'
-  const isPersonal = isTrusted && actor.kind === 'user' && actor.name === owner
-  const own = { name: 'project', kernel, owner, cuda: row?.spec.cuda, isPersonal }
-  return packagesOf(kernel).conda.length ? [own] : [...below, own]
+  const own = { ...layer, cuda: row?.spec.cuda, isPersonal: isTrusted && layer.author === `user:${owner}` }
+  const { tool = 'pip', files = [] } = layer.project?.plan ?? {}
+  const isConda = packagesOf(own.kernel).conda.length > 0
+  if (shared && files[0] && (isConda || tool !== 'pip'))
+    notes.push(`${files[0]} replaces the Python packages of the environment ${row?.id}.`)
+  return { layers: isConda ? [own] : [...below, own], notes }
 }
 
 const labName = 'jupyterlab'
@@ -104,6 +123,7 @@ function layerOf(state: State, row: ResourceRow<SpecOf<'environment'>>, user: st
   const isReserved = reservedNames.includes(name) && countPackages(kernel) > 0
   return {
     ...scope,
+    author: `${row.id} ${row.updated_by}`,
     name: isReserved ? `${name}-environment` : name,
     kernel,
     packages,
@@ -125,12 +145,19 @@ function labOf(state: State, owner: string): { layer: Layer; image?: Partial<Rol
 
 async function use({ cluster, actor }: Request, layer: Layer, base: Base): Promise<KernelUse> {
   const { name, owner, environment = null } = layer
-  if (!countPackages(layer.kernel)) return { name }
+  if (!layer.project && !countPackages(layer.kernel)) return { name }
   const [state, key] = [cluster.state(), buildKey(layer, base)]
   const { id } =
     usableBuild(state, key) ??
     (await cluster.propose(
-      { type: 'build.ensure', key, environment, owner, spec: buildSpec(state, layer, base) },
+      {
+        type: 'build.ensure',
+        key,
+        environment,
+        owner,
+        spec: buildSpec(state, layer, base),
+        ...(supportsLevel(state, 2) && withEarlierBuild(state, layer, base)),
+      },
       actor,
     ))
   return { name, build: id }

@@ -26,7 +26,7 @@ export const environmentRules: Rules<EnvironmentCommand> = {
 
 function ensureBuild(
   tx: Transaction,
-  { key, environment, owner, spec, base = '' }: CommandOf<'build.ensure'>,
+  { key, environment, owner, spec, base = '', reuse }: CommandOf<'build.ensure'>,
 ): { id: string } {
   const known = usableBuild(tx.state, key)
   if (known) return { id: known.id }
@@ -38,7 +38,7 @@ function ensureBuild(
   const isReusable = earlier?.owner === owner && earlier.build?.environment === environment
   tx.put('workloads', id, {
     ...tx.getOrThrow('workloads', id, 'workload'),
-    build: { key, environment, used_at: tx.at, ...(isReusable && { base }) },
+    build: { key, environment, used_at: tx.at, ...(isReusable && { base }), ...(reuse && { reuse }) },
     ...(shared && { sharing: buildSharing(shared) }),
   })
   return { id }

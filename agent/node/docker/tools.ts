@@ -27,11 +27,14 @@ export async function installTools(
   directory: string,
   onMissing: (program: string, error: unknown) => void,
 ): Promise<Bind> {
-  for (const one of ['', 'host', 'python', 'python/submarine'].map((name) => path.join(directory, name))) {
+  for (const one of ['', 'host', 'kernel_build', 'python', 'python/submarine'].map((name) =>
+    path.join(directory, name),
+  )) {
     await mkdir(one, { recursive: true, mode: 0o700 })
     await chmod(one, 0o755)
   }
   await installFiles(shippedFiles.tools, directory)
+  await installFiles(path.join(shippedFiles.tools, 'kernel_build'), path.join(directory, 'kernel_build'))
   await installFiles(path.join(shippedFiles.pythonSdk, 'submarine'), path.join(directory, 'python/submarine'))
   for (const program of hostPrograms)
     await installProgram(directory, program).catch((error: unknown) => onMissing(program, error))

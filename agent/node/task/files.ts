@@ -10,6 +10,7 @@ import type { RunnerContext } from './context.ts'
 import { provideInputs, provideModels, provideKernels } from './inputs.ts'
 import { appendNotes } from './notes.ts'
 import { writeBaseline } from './baseline.ts'
+import { restoreBuiltFiles } from './built-files.ts'
 import { fetchCode, fetchNotebook } from './prepare.ts'
 import { type Inheritance, inheritanceOf, restoreOutputs } from './restore.ts'
 import { provideData } from './datasets.ts'
@@ -69,6 +70,7 @@ async function fill(
   }
   await fetchCode(attempt.workload, directory.code, source, signal)
   await fetchNotebook(attempt.workload, directory.code, source)
+  await restoreBuiltFiles(attempt, context, source, signal)
   // These are part of the baseline, so that they do not become this task's outputs.
   for (const one of ofPeers)
     await restoreOutputs(withoutEventFiles(one, blobs), directory.root, source, signal)

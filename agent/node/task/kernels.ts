@@ -11,13 +11,19 @@ import type { Attempt } from './attempt.ts'
 /** Adds the kernels of an attempt to its launch, and for a build, what the build script needs. */
 export async function withKernels(launch: Launch, { workload, task }: Attempt): Promise<Launch> {
   const uses = workload.spec.roles[task.role]?.kernels ?? []
-  if (!uses.length && !workload.build) return launch
+  if (uses.every(({ inactive, build }) => inactive && !build) && !workload.build) return launch
   const { kernel = [], other = [] } = Object.groupBy(launch.binds ?? [], ({ target }) =>
     uses.some(({ name, build }) => build && target === kernelPath(name)) ? 'kernel' : 'other',
   )
+  // A remote task gets a copy of each mount, and uv is large.
+  const getsUv = task.runtime !== 'remote' || (kernel.length > 0 && /\buv\b/.test(launch.command.join(' ')))
   const kernels = {
     names: uses.filter(({ inactive }) => !inactive).map(({ name }) => name),
-    binds: [...kernel, ...(workload.build ? await buildBinds(launch, workload.name) : [])],
+    binds: [
+      ...kernel,
+      ...(getsUv ? await programBind('uv') : []),
+      ...(workload.build ? await buildBinds(launch, workload.name) : []),
+    ],
     savesLock: workload.kind === 'experiment',
   }
   return { ...launch, binds: other, kernels }
@@ -28,12 +34,15 @@ async function buildBinds({ ownFolder, outputFolder }: Launch, name: string): Pr
   const certificates = path.join(ownFolder, 'certificates.pem')
   await writeFile(certificates, [...getCACertificates('default'), ...getCACertificates('system')].join('\n'))
   await chmod(certificates, 0o644)
-  const micromamba = existsSync(shippedFiles.micromamba)
-    ? shippedFiles.micromamba
-    : await findProgram('micromamba')
   return [
     { source: outputFolder, target: kernelPath(name), readOnly: false },
     { source: certificates, target: '/run/submarine/certificates.pem', readOnly: true },
-    ...(micromamba ? [{ source: micromamba, target: '/run/submarine/micromamba', readOnly: true }] : []),
+    ...(await programBind('micromamba')),
   ]
+}
+
+/** An agent that runs from source may have only the program on its PATH. */
+async function programBind(name: 'uv' | 'micromamba'): Promise<Bind[]> {
+  const source = existsSync(shippedFiles[name]) ? shippedFiles[name] : await findProgram(name)
+  return source ? [{ source, target: `/run/submarine/${name}`, readOnly: true }] : []
 }

@@ -66,6 +66,8 @@ export interface BuildOf {
   readonly used_at: string
   /** ID of an earlier build of the same owner and environment, whose files this one starts with. It may be deleted. */
   readonly base?: string
+  /** Builds of the same `group` may be each other's base. `sketch` has hashes of the definition, to find the most similar. */
+  readonly reuse?: { readonly group: string; readonly sketch: readonly string[] }
   /** The digest of the image that an image build has produced. */
   readonly image?: string
 }

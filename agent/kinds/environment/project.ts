@@ -1,0 +1,89 @@
+// Turns the project in a run's code, or the packages in its spec, into the run's own kernel.
+import { isDeepStrictEqual } from 'node:util'
+import {
+  type Actor,
+  actorName,
+  ProblemError,
+  type RoleSpec,
+  type WorkloadSpec,
+} from '../../../contract/index.ts'
+import { countPackages, type Kernel, packagesOf } from '../../../contract/kernels/kernel.ts'
+import { type Project, selectProject } from '../../../contract/kernels/project.ts'
+import { hasUploaded } from '../../api/access/authorize.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { runtimeFor } from '../../scheduler/fit.ts'
+import { computeOf } from '../../state/computes.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { State } from '../../state/state.ts'
+import type { Layer } from './build-spec.ts'
+import { type CodeFiles, openCode } from './code-files.ts'
+import { inputsOf } from './project-inputs.ts'
+
+type Deps = Pick<ServiceDeps, 'cluster' | 'blobs'>
+
+/** The variables of a run that installation instructions ask for. Any other would cause a build for each value. */
+const buildVariable =
+  /^(CC|CXX|(C|CPP|CXX|LD)FLAGS|MAX_JOBS|CUDA_HOME|(UV|PIP|CMAKE|NVCC|SKBUILD|SETUPTOOLS|DS_BUILD|FLASH_ATTENTION|GIT_LFS|SKLEARN_ALLOW)_\w+|FORCE_(CUDA|CMAKE|ONLY_\w+)|\w+_CUDA_ARCH\w*|\w+_(WITH_OPS|BUILD_CUDA))$/
+
+/** Returns the project in a spec's uploaded code, and that code. Throws ProblemError `invalid_spec` or `node_unreachable`. */
+export async function projectOf(
+  deps: Deps,
+  { kernel, code: { upload, directory: root } = {} }: WorkloadSpec,
+  { command, workdir }: RoleSpec,
+): Promise<(Project & { readonly code: CodeFiles }) | undefined> {
+  const code = await openCode(deps, kernel?.file === false || countPackages(kernel) ? undefined : upload)
+  const project = await selectProject(code, { kernel, command, root, workdir })
+  return project && { ...project, code }
+}
+
+/**
+ * Returns the run's own kernel, unless there is nothing to add to the kernel of its environment, which is `installed`.
+ * Throws like `projectOf`.
+ */
+export async function runLayer(
+  { actor, owner, spec, ...deps }: Deps & { actor: Actor; owner: string; spec: WorkloadSpec },
+  role: RoleSpec,
+  installed: Kernel = {},
+): Promise<{ layer?: Layer; notes: string[] }> {
+  const state = deps.cluster.state()
+  const found = await projectOf(deps, spec, role)
+  const { with: more = [], file, extras = [], groups = [] } = spec.kernel ?? {}
+  const isInstalled = (kernel: Kernel) => isDeepStrictEqual(packagesOf(kernel), packagesOf(installed))
+  const variables = Object.fromEntries(
+    Object.entries(role.env)
+      .filter(([name]) => buildVariable.test(name))
+      .sort(),
+  )
+  const common = { name: 'project', owner, author: actorName(actor), variables }
+  if (!found?.tool) {
+    const kernel = { ...spec.kernel, pip: [...(spec.kernel?.pip ?? []), ...more] }
+    const isNeeded = countPackages(kernel) > 0 && !isInstalled(kernel)
+    return { ...(isNeeded && { layer: { ...common, kernel } }), notes: found?.notes ?? [] }
+  }
+  const { code, ...plan } = found
+  const { notes, files } = plan
+  if (!file && ![...more, ...extras, ...groups].length && !canHaveKernel(state, spec, role))
+    return {
+      notes: files.length ? [`${files[0]} is not installed, because the task does not run in Docker.`] : [],
+    }
+  const isCovered = !!plan.kernel && isInstalled(plan.kernel)
+  if (isCovered && !plan.args.length && !plan.editable && !more.length) return { notes }
+  if (!supportsLevel(state, 2))
+    throw new ProblemError(
+      'conflict',
+      "A project's packages cannot be installed until all nodes are upgraded.",
+      {
+        hint: 'Try again after the upgrade, or use --no-kernel.',
+      },
+    )
+  const { upload } = spec.code ?? {}
+  // Another user's setup.py must not get this user's credentials, or leave files for their other builds.
+  const author = !upload || hasUploaded(state, actor, upload) ? common.author : upload
+  const project = { plan, inputs: await inputsOf(code, plan, more), with: more, code: spec.code }
+  const kernel = { ...spec.kernel, ...(!isCovered && plan.kernel) }
+  return { layer: { ...common, author, kernel, project }, notes }
+}
+
+const canHaveKernel = (state: State, { cluster = '' }: WorkloadSpec, role: RoleSpec): boolean =>
+  computeOf(state, cluster)?.spec.submitter !== 'yarn' &&
+  state.nodes.some((node) => runtimeFor(node, role) === 'docker')

@@ -1,0 +1,230 @@
+"""Installs the pip packages of a kernel, and adds them to its lock. It runs on the kernel's Python, 3.6 or newer.
+
+The project's tool first lists what it would install into an empty environment. The packages of an earlier build stay
+only if they are on that list, so the result does not depend on that build. See docs/decisions/0046-projects.md.
+"""
+
+import json
+import os
+import re
+import shutil
+import sys
+from pathlib import Path
+
+import indexes
+from build_imports import LINKED, BuildImports
+from build_plan import conda_definition, directory, earlier_build, is_conda, prefix, project, records, work, write
+from installers import Pip, UvPip, choose_installer, is_readable_by_pip, uv_pip
+from site_packages import adopt_scripts, advertised, create_environment, delete, normalize, packages_in, site_of, uninstall
+from tool_output import NETWORK_ERROR, Failure, say
+
+# build-kernel.sh then repeats the build in an empty directory.
+START_AGAIN = 75
+PIP_ONLY = r"Unsupported editable|Ignoring unsupported option|Expected `--hash`|Unexpected '-'|Couldn't parse requirement"
+NOT_A_PACKAGE = r"Multiple top-level|Unable to determine which files|No file/folder found|Expected a Python module"
+POETRY_RUN = """#!/bin/sh
+case $1 in run) shift && exec "$@" ;; install | sync) [ $# = 1 ] && exit 0 ;; esac
+echo "Error: The project is already installed. Only 'poetry run' is available in a task." >&2
+exit 2
+"""
+
+site = site_of(prefix)
+is_locked = project["tool"] != "pip"
+interpreter = [os.path.realpath(sys.executable), sys.version]
+
+
+class Build:
+    def __init__(self, earlier):
+        self.earlier = earlier
+        self.pins = earlier.get("packages", {})
+        # A lock is installed exactly, so it hides the packages of the image.
+        self.below = [] if is_locked else [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
+        hidden = set(map(normalize, project["pinnedToIndex"])) | (set(self.pins) if is_conda else set())
+        self.provided = {name: package for name, package in packages_in(*self.below).items() if name not in hidden}
+        self.installer = choose_installer()
+        self.imports = BuildImports(self.below)
+        self.wanted, self.warnings = {}, []
+        # The newest torchvision, for one, would otherwise replace the image's PyTorch.
+        self.prefers_torch = "torch" in self.provided and isinstance(self.installer, UvPip)
+        if self.prefers_torch:
+            self.installer.constraints.append("torch==" + self.provided["torch"].version)
+
+    def own(self):
+        """Returns the kernel's packages, without those that conda installed."""
+        is_provided = lambda one: one.name in self.provided and vars(self.provided[one.name]) == vars(one)
+        return {name: package for name, package in packages_in(site).items() if not is_provided(package)}
+
+    def run(self):
+        create_environment(work / "empty", self.below)
+        if not is_conda:
+            create_environment(prefix, self.below)
+        first = None
+        while True:
+            try:
+                return self.install()
+            except Failure as failure:
+                first = first or (failure if failure.find(NETWORK_ERROR) else None)
+                if not self.work_around(failure):
+                    raise first or failure
+
+    def install(self):
+        if not is_locked and not self.wanted:
+            with advertised(prefix, self.provided.values() if self.imports.seen else []):
+                self.imports.install_first(self.installer, {})
+        self.wanted = self.resolve()
+        self.remove_unwanted()
+        reused = [package for name, package in self.provided.items() if name not in self.wanted]
+        with advertised(prefix, [] if isinstance(self.installer, Pip) else reused):
+            mirrored = is_locked and indexes.mirror and indexes.mirrored_requirements(self.wanted)
+            if mirrored:
+                lines = [line for line in mirrored if line.split("==")[0] not in self.imports.deferred]
+                uv_pip(["--directory", "/", "--no-deps", "-r", write(work / "mirrored.txt", "\n".join(lines))])
+            self.imports.install_first(self.installer, self.wanted)
+            self.installer.install()
+        if project.get("editable"):
+            self.install_project()
+        if is_locked and project["with"]:
+            uv_pip(project["with"])
+
+    def resolve(self):
+        # An edit of a C file must not update the dependencies.
+        if not is_locked and self.earlier.get("wanted") and self.earlier["key"] == project.get("dependencies"):
+            return self.earlier["wanted"]
+        say("Resolving dependencies")
+        with advertised(work / "empty", self.provided.values()):
+            return self.installer.resolve(work / "empty")
+
+    def remove_unwanted(self):
+        installed, before = self.own(), self.earlier.get("wanted", {})
+        keeps_added = is_locked and self.earlier.get("with") and set(self.earlier["with"]) <= set(project["with"])
+
+        def is_wanted(name, package):
+            if package.origin.get("url", "").startswith("file:"):
+                return False
+            if name not in self.wanted:
+                return keeps_added and name not in before
+            return self.wanted[name] == (before.get(name) if package.origin else package.pin())
+
+        unwanted = {name for name, package in installed.items() if not is_wanted(name, package)}
+        if any(before.get(name) != self.wanted.get(name) for name in LINKED):
+            # A wheel that was compiled here has this tag, and may be linked to the other version.
+            unwanted |= {name for name in self.pins if name in installed and "-linux_" in installed[name].text("WHEEL")}
+        kept = set(self.pins) & set(installed) - uninstall(unwanted, installed)
+        site.mkdir(parents=True, exist_ok=True)
+        if kept:
+            say("Reusing %d of the %d packages of an earlier build" % (len(kept), len(self.pins)))
+
+    def install_project(self):
+        args = ["--no-deps", "--editable=."]
+        try:
+            Pip(args).install() if isinstance(self.installer, Pip) else uv_pip(args)
+        except Failure as failure:
+            if self.imports.supply(failure, self.installer):
+                return self.install()
+            if project["editable"] == "required":
+                raise
+            self.warnings.append("The project itself is not installed. " + failure.summary())
+
+    def work_around(self, failure):
+        """Changes the build as a user would after this failure. Returns whether another attempt can succeed."""
+        installer = self.installer
+        if self.earlier and failure.find("Permission denied|Operation not permitted"):
+            sys.exit(START_AGAIN)
+        if self.prefers_torch and failure.find("No solution found|" + PIP_ONLY):
+            self.prefers_torch = False
+            installer.constraints.pop()
+        elif failure.find(PIP_ONLY) and isinstance(installer, UvPip) and is_readable_by_pip():
+            say("Using pip, because uv does not support a line. " + failure.summary())
+            self.installer = Pip(installer.arguments())
+        elif failure.find(NOT_A_PACKAGE) and self.leave_out_project():
+            self.warnings.append("The project itself is not installed. " + failure.summary())
+        elif self.provided and "UV_OFFLINE" not in os.environ and failure.find(NETWORK_ERROR):
+            say("The package index is unreachable. Trying with the packages of the image or environment.")
+            os.environ.update(UV_OFFLINE="1", UV_NO_BUILD_ISOLATION="1")
+        else:
+            return self.imports.supply(failure, installer)
+        return True
+
+    def leave_out_project(self):
+        """Many projects have a pyproject.toml only to list dependencies, and no directory that their backend can package."""
+        args = self.installer.args
+        if project["tool"] == "poetry" and "--no-root" not in args:
+            args.append("--no-root")
+            return True
+        editable = [arg for arg in args if arg.startswith("--editable=.")]
+        if not editable or (directory / "setup.py").exists():
+            return False
+        args.remove(editable[0])
+        args += ["-r", "pyproject.toml"] + ["--extra=" + name for name in re.findall(r"[\[,]([^,\]]+)", editable[0])]
+        return True
+
+
+def write_lock(build, own):
+    pins = [package.pin() for _, package in sorted(own.items()) if package.origin.get("url") != directory.as_uri()]
+    lines = project["indexes"] + pins if own else os.environ.get("KERNEL_PIP", "").splitlines()
+    with (prefix / "kernel.lock.yml").open("a") as lock:
+        if lines:
+            lock.write("  - pip:\n" if is_conda else "pip:\n")
+        lock.writelines("    - %s\n" % json.dumps(re.sub(r"(https?://)[^/\s]*@", r"\1", line)) for line in lines)
+        for name, package in sorted(build.provided.items()):
+            if name not in own and not is_conda:
+                lock.write("# Already installed: %s==%s\n" % (name, package.version))
+
+
+def write_programs():
+    """Makes `uv run` and `poetry run` use the kernel, also if the image has these tools. Returns the new files."""
+    script = "/code/" + project["script"] if project.get("script") else ""
+    write(records / "uv-options", "%s\n%s\n" % (" ".join(project.get("uvOptions", project["args"])), script))
+    programs = {"uv": '#!/bin/sh\nexec %s/uv "$@"\n' % Path(__file__).parents[1]}
+    if (directory / "pyproject.toml").exists() and b"poetry" in (directory / "pyproject.toml").read_bytes():
+        programs["poetry"] = POETRY_RUN
+    files = [write(prefix / "bin" / name, text) for name, text in programs.items()]
+    for file in files:
+        os.chmod(file, 0o755)
+    return files
+
+
+def finish(build):
+    own = build.own()
+    write_lock(build, own)
+    is_image_python = os.path.realpath(shutil.which("python3") or "") == interpreter[0] and not (prefix / "python").exists()
+    if is_image_python and not (own or is_conda or is_locked or build.warnings or "uvOptions" in project):
+        say("All requirements are already satisfied. Nothing was installed.")
+        for path in set(prefix.iterdir()) - {work, prefix / "kernel.lock.yml"}:
+            shutil.rmtree(str(path)) if path.is_dir() and not path.is_symlink() else path.unlink()
+        return
+    scripts = write_programs() if prefix.name == "project" else []
+    scripts += [] if is_conda or is_locked else adopt_scripts()
+    write(records / "warnings", "".join("Warning: %s\n" % warning for warning in build.warnings))
+    if isinstance(build.installer, Pip) and own:
+        return
+    record = {"key": project.get("dependencies"), "interpreter": interpreter, "conda": conda_definition}
+    record.update({"packages": {name: package.version for name, package in own.items()}, "wanted": build.wanted})
+    record.update({"replaced": [str(build.provided[name].info) for name in own if name in build.provided]})
+    record.update({"with": project["with"], "scripts": scripts})
+    write(records / "build.json", json.dumps(record))
+
+
+def main():
+    earlier = earlier_build()
+    if (prefix / "pyvenv.cfg").exists() and earlier.get("interpreter") != interpreter:
+        sys.exit(START_AGAIN)
+    delete(earlier.get("scripts", []))
+    shutil.rmtree(str(records), ignore_errors=True)
+    indexes.configure()
+    os.environ.setdefault("UV_HTTP_TIMEOUT", "180")
+    # Ninja counts the host's CPUs, and its compilers would then exceed the build's memory.
+    for name in "MAX_JOBS", "CMAKE_BUILD_PARALLEL_LEVEL":
+        os.environ.setdefault(name, os.environ.get("OMP_NUM_THREADS", "1"))
+    try:
+        build = Build(earlier)
+        build.run()
+    except Failure as failure:
+        if not failure.is_printed:
+            say(failure.output)
+        say("Error: %s%s" % (", ".join(project["files"]) + ": " if project["files"] else "", failure.summary()))
+        sys.exit(1)
+    finish(build)
+
+
+main()

@@ -1,0 +1,165 @@
+"""The tools that install a project.
+
+`resolve` returns the pins, by name, that the tool would install into an empty environment. `install` installs them into
+the kernel, except for the packages in `without`. Both raise Failure.
+"""
+
+import atexit
+import importlib.util
+import os
+import re
+import sys
+from pathlib import Path
+
+import indexes
+from build_plan import UV, directory, main_file, prefix, project, read, work, write
+from site_packages import normalize
+from tool_output import Failure, run, say
+
+# `pip freeze` in a conda environment prints the directories in which conda-build built the packages.
+CONDA_BUILD_PATH = r" @ file:\S*(/work(?!\S)|_\d{10,13}/work/|/(conda-bld|feedstock_root|croot)/)\S*"
+
+
+def uv_pip(args, environment=prefix, quiet=False):
+    return run([UV, "pip", "install", "--python", environment / "bin/python3", "--compile-bytecode"] + args, quiet)
+
+
+def install_aside(name, packages):
+    """Installs packages that only the build needs. Returns their directory."""
+    run([UV, "pip", "install", "--directory", "/", "--python", sys.executable, "--target", work / name] + packages, True)
+    return work / name
+
+
+def pins_in(output):
+    return {normalize(name): normalize(name) + rest for name, rest in re.findall(r"^ \+ ([\w.-]+)(.*)", output, re.M)}
+
+
+def temporary_file(file, text):
+    atexit.register(file.unlink)
+    return write(file, text)
+
+
+class UvPip:
+    """Installs requirements files, scripts, pylock.toml, and projects that have no lock."""
+
+    def __init__(self):
+        self.args = list(project["args"])
+        self.constraints = []
+        if project["tool"] != "pip":
+            return
+        # Relative paths in a list start at the file that holds it.
+        copy = main_file.parent / ".submarine-requirements.txt"
+        lines = os.environ.get("KERNEL_PIP", "")
+        if main_file.suffix == ".txt" and re.search(CONDA_BUILD_PATH, read(main_file)):
+            say("Ignoring the paths that conda left in %s." % main_file.name)
+            lines, self.args = read(main_file), self.args[2:]
+        if lines:
+            lines = re.sub(r"(?m)^(-[rc] *)file:(?!/)", r"\1", re.sub(CONDA_BUILD_PATH, "", lines))
+            lines = re.sub(r"(?m)^(-e +)?(?=\.)", lambda found: "%s%s/" % (found.group(), copy.parent), lines)
+            self.args += ["-r", temporary_file(copy, lines)]
+        self.args += project["with"]
+        self.constraints = os.environ.get("KERNEL_CONSTRAINTS", "").splitlines()
+
+    def arguments(self):
+        constraints = ["-c", write(work / "constraints.txt", "\n".join(self.constraints))] if self.constraints else []
+        return self.args + constraints
+
+    def _run(self, more, environment=prefix, quiet=False):
+        options = indexes.pip_options() if project["tool"] == "pip" else []
+        return uv_pip(self.arguments() + options + more, environment, quiet) if self.args else ""
+
+    def resolve(self, empty):
+        output = self._run(["--dry-run"], empty, True)
+        # Like pip, uv only warns about these.
+        ignored = re.search(r"Ignoring unsupported option.*|The package `\S+ @ file:\S+` does not have an extra.*", output)
+        if ignored:
+            raise Failure("error: " + ignored.group())
+        return pins_in(output)
+
+    def install(self, without=()):
+        self._run(["--excludes", write(work / "excludes.txt", "\n".join(without))] if without else [])
+
+
+class UvSync:
+    def __init__(self):
+        self.args = [arg for arg in project["args"] if arg != "--frozen"]
+
+    def _run(self, more, environment, quiet=False, **variables):
+        command = [UV, "sync", "--active", "--inexact", "--python", environment / "bin/python3"]
+        return run(command + self.args + more, quiet, VIRTUAL_ENV=environment, **variables)
+
+    def resolve(self, empty):
+        if main_file.suffix != ".lock":
+            run([UV, "lock", "--python", sys.executable], True)
+        check = ["--dry-run", "--frozen" if "--frozen" in project["args"] else "--locked"]
+        if indexes.mirror:
+            # A lock counts as stale if it was made for another index than the configured one.
+            try:
+                return pins_in(self._run(check + ["--offline"], empty, True, XDG_CONFIG_HOME=work))
+            except Failure:
+                say("Checking the lock against the cluster's package index")
+        return pins_in(self._run(check, empty, True))
+
+    def install(self, without=()):
+        self._run(["--frozen", "--compile-bytecode"] + ["--no-install-package=" + name for name in without], prefix)
+
+
+class Poetry:
+    def __init__(self):
+        say("Installing Poetry")
+        # The newest version that supports the project's Python is chosen.
+        run([UV, "venv", "--directory", "/", "--python", sys.executable, work / "poetry"], True)
+        run([UV, "pip", "install", "--directory", "/", "--python", work / "poetry", "poetry<=2.5.3"], True)
+        self.args = list(project["args"])
+
+    def _run(self, words, environment, quiet=False):
+        command = [work / "poetry/bin/poetry", "--no-interaction", "--no-ansi"] + words
+        path = "%s/bin:%s" % (environment, os.environ["PATH"])
+        return run(command, quiet, VIRTUAL_ENV=environment, PATH=path, CONDA_DEFAULT_ENV="", POETRY_KEYRING_ENABLED="false")
+
+    def resolve(self, empty):
+        if not (directory / "poetry.lock").exists():
+            self._run(["lock"], empty, True)
+        output = self._run(["install", "--dry-run", "--no-root"] + self.args, empty, True)
+        found = re.findall(r"^  \S Installing (\S+) \((.*)\)$", output, re.M)
+        return {normalize(name): "%s==%s" % (normalize(name), version) for name, version in found}
+
+    def install(self, without=()):
+        self._run(["install", "--compile"] + self.args, prefix)
+
+
+class Pip:
+    """Installs the requirements that uv does not support, such as an editable git repository. It reuses no packages."""
+
+    def __init__(self, args):
+        self.args = args
+
+    def resolve(self, empty):
+        return {}
+
+    def install(self, without=()):
+        if not self.args:
+            return
+        found = importlib.util.find_spec("pip")
+        if not found and not os.path.exists(UV):
+            raise Failure("The image has no pip, and the node has no uv. Ask your admin to install uv on the nodes")
+        location = Path(found.origin).parents[1] if found else install_aside("pip", ["pip"])
+        # The location leaves the path again, or pip would consider its packages installed.
+        code = "import runpy, sys; sys.path[0] = sys.argv.pop(1); import pip; del sys.path[0]; runpy.run_module('pip', run_name='__main__')"
+        options = ["install", "--no-warn-script-location", "--src", prefix / "src"]
+        run([prefix / "bin/python3", "-c", code, location] + options + self.args)
+
+
+def choose_installer():
+    if os.path.exists(UV) and sys.version_info >= (3, 8):
+        return {"uv": UvSync, "poetry": Poetry}.get(project["tool"], UvPip)()
+    if not is_readable_by_pip():
+        raise Failure("This project needs Python 3.8 or newer, and uv on the node")
+    return Pip(UvPip().arguments())
+
+
+def is_readable_by_pip():
+    """Pip would ignore uv's sources, and install the public packages of the same names."""
+    pyproject = directory / "pyproject.toml"
+    uses_uv = project["args"] and pyproject.exists() and "tool.uv" in read(pyproject)
+    return project["tool"] == "pip" and not (uses_uv or project.get("script") or "pyproject.toml" in project["args"])

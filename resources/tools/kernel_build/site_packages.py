@@ -1,0 +1,149 @@
+"""Reads and changes installed packages (https://packaging.python.org/specifications/recording-installed-packages/)."""
+
+import contextlib
+import csv
+import json
+import os
+import re
+import shutil
+import sys
+import venv
+from pathlib import Path
+
+from build_plan import prefix, read, write
+
+
+def normalize(name):
+    return re.sub(r"[-_.]+", "-", name).lower()
+
+
+class Package:
+    def __init__(self, info):
+        self.info = info
+        self.metadata = read(info) if info.is_file() else self.text("METADATA") or self.text("PKG-INFO")
+        fields = dict(reversed(re.findall(r"^(Name|Version): *(\S+)", self.metadata, re.M)))
+        self.name, self.version = normalize(fields.get("Name", "")), fields.get("Version", "0")
+        self.origin = json.loads(self.text("direct_url.json") or "{}")
+
+    def text(self, name):
+        file = self.info / name
+        return read(file) if os.access(str(file), os.R_OK) else ""
+
+    def files(self):
+        rows, parent = csv.reader(self.text("RECORD").splitlines()), str(self.info.parent)
+        return {os.path.normpath(parent + "/" + row[0]) for row in rows if row}
+
+    def pin(self):
+        """Returns the line of a requirements file that installs exactly this package."""
+        url, git = self.origin.get("url"), self.origin.get("vcs_info")
+        if not url:
+            return "%s==%s" % (self.name, self.version)
+        if git:
+            url = "%s+%s@%s" % (git["vcs"], url, git["commit_id"])
+        if self.origin.get("subdirectory"):
+            url += "#subdirectory=" + self.origin["subdirectory"]
+        return "-e " + url if self.origin.get("dir_info", {}).get("editable") else "%s @ %s" % (self.name, url)
+
+
+def packages_in(*directories):
+    """Returns packages by name. As for imports, the first directory wins."""
+    found = [Package(info) for directory in reversed(directories) for info in sorted(Path(directory).glob("*.*-info"))]
+    return {package.name: package for package in found if package.name}
+
+
+def site_of(environment):
+    threading = "t" if "t" in sys.abiflags else ""
+    return environment / ("lib/python%d.%d%s/site-packages" % (sys.version_info[:2] + (threading,)))
+
+
+def delete(files):
+    """Deletes files of the kernel, their bytecode, and the empty directories, which Python could still import."""
+    files = [Path(file) for file in files if file.startswith(str(prefix) + "/")]
+    for file in files:
+        bytecode = file.parent / "__pycache__" / ("%s.%s.pyc" % (file.stem, sys.implementation.cache_tag))
+        for one in [file, bytecode] if file.suffix == ".py" else [file]:
+            with contextlib.suppress(FileNotFoundError):
+                one.unlink()
+    for directory in sorted({file.parent for file in files}, reverse=True):
+        for one in directory / "__pycache__", directory:
+            with contextlib.suppress(OSError):
+                os.removedirs(str(one))
+
+
+def with_overlapping(names, files):
+    """Adds the packages that share a file with one of `names`, as OpenCV's variants do. `files` has a set for each name."""
+    while True:
+        gone = set().union(*(files[name] for name in names))
+        more = {name for name in files if name not in names and not gone.isdisjoint(files[name])}
+        if not more:
+            return names
+        names = names | more
+
+
+def uninstall(names, installed):
+    """Deletes these packages and those that this would damage. Returns the names of all of them."""
+    files = {name: package.files() for name, package in installed.items()} if names else {}
+    # NVIDIA's wheels all have the same empty file, which can stay.
+    kept = {file for name in files if name not in names for file in files[name]}
+    for name in names:
+        files[name] -= {file for file in files[name] & kept if os.path.isfile(file) and not os.path.getsize(file)}
+    names = with_overlapping(set(names), files)
+    for name in names:
+        delete(files[name])
+        shutil.rmtree(str(installed[name].info), ignore_errors=True)
+    return names
+
+
+def create_environment(environment, below):
+    """Creates a virtual environment that also sees the packages in the directories `below`."""
+    site = site_of(environment)
+    for file in [environment / "pyvenv.cfg", site / "~image.pth", *environment.glob("bin/[aA]ctivate*")]:
+        with contextlib.suppress(FileNotFoundError):
+            file.unlink()
+    is_isolated = not any(path.startswith(sys.base_prefix + "/") for path in below)
+    venv.create(str(environment), system_site_packages=not is_isolated, symlinks=True)
+    # Packages from `pip install --user` come before those below. The file sorts last, so editable packages do too.
+    lines = ["import site; site.addusersitepackages(None) if site.check_enableusersite() else None"]
+    lines += ["import site; site.addsitedir(%r)" % path for path in below]
+    if below:
+        write(site / "~image.pth", "\n".join(lines) + "\n")
+
+
+@contextlib.contextmanager
+def advertised(environment, packages):
+    """Makes uv count packages of the image as installed. It reads only the environment's own directory."""
+    site = site_of(environment)
+    own = packages_in(site)
+    infos = {
+        site / ("%s-%s.dist-info" % (package.name.replace("-", "_"), package.version)): package
+        for package in packages
+        if package.name not in own and re.fullmatch(r"[\d.!]*\d((a|b|rc|\.post|\.dev)\d+)*(\+[\w.]+)?", package.version)
+    }
+    for info, package in infos.items():
+        write(info / "METADATA", package.metadata)
+        write(info / "entry_points.txt", package.text("entry_points.txt"))
+        names = ["METADATA", "entry_points.txt", "RECORD"]
+        write(info / "RECORD", "".join("%s/%s,,\n" % (info.name, name) for name in names))
+    try:
+        yield
+    finally:
+        for info in infos:
+            if not (info / "WHEEL").exists():
+                shutil.rmtree(str(info), ignore_errors=True)
+
+
+def adopt_scripts():
+    """Copies programs such as torchrun, which name the image's Python and would not see the kernel. Returns the copies."""
+    own, copies = os.path.realpath(sys.executable), []
+    for directory in filter(os.path.isdir, os.get_exec_path()):
+        for script in Path(directory).glob("*"):
+            copy = prefix / "bin" / script.name
+            if os.path.lexists(str(copy)) or not os.access(str(script), os.R_OK) or not script.is_file():
+                continue
+            with script.open("rb") as file:
+                first = re.match(rb"#! ?(/[!-~]*python[\d.]*)\s*$", file.readline(300))
+                if first and os.path.realpath(first.group(1).decode()) == own:
+                    copy.write_bytes(b"#!" + bytes(prefix / "bin/python3") + b"\n" + file.read())
+                    copy.chmod(0o755)
+                    copies.append(str(copy))
+    return copies

@@ -1,0 +1,77 @@
+"""Runs an installer, and finds the cause of a failure in its output."""
+
+import collections
+import os
+import re
+import subprocess
+import sys
+
+from build_plan import directory, pack
+
+NETWORK_ERROR = r"error sending request|(NewConnection|ConnectTimeout|Proxy|SSL)Error|All attempts to connect"
+
+
+class Failure(Exception):
+    def __init__(self, output, is_printed=True):
+        super().__init__(output)
+        self.output, self.is_printed = output, is_printed
+
+    def find(self, pattern):
+        return re.search(pattern, self.output, re.M)
+
+    def summary(self):
+        """Returns the tool's own message in one line."""
+        text = self.output
+        if self.find(NETWORK_ERROR):
+            host = self.find(r"for url \(\w+://(?:[^/@\s]*@)?([^/)]+)")
+            return (
+                "Cannot reach %s. Check the address, ask your admin for a mirror or a proxy, " % (host.group(1) if host else "the package index")
+                + "or use `submarine environment pack` on a connected machine."
+            )
+        # A cause of uv continues on indented lines. Pip starts with "ERROR:", and Poetry has no prefix.
+        parts = re.findall(r"^(?:error:|ERROR:|  cause:) (.*(?:\n {5,}\S.*)*)", text, re.M)
+        parts = [part for part in parts if not re.match("The build backend returned|Call to `", part)]
+        if self.find(r"\[std(err|out)\]|exited-with-error"):
+            compiler = re.findall(r"^ +(\S+:\d+: (?:fatal )?error: .*)", text, re.M)[:1]
+            exception = re.findall(r"^ +((?:[\w.]*(?:Error|Exception)|error): .*)", text, re.M)[-1:]
+            parts += compiler or exception or text.split("\nhint:")[0].strip().splitlines()[-1:]
+        summary = ": ".join(" ".join(part.split()).rstrip(".") for part in parts or text.strip().split("\n\n")[-1:])
+        if len(summary) > 420:
+            summary = summary[:200] + " ... " + summary[-215:]
+        return summary + "." + self._hint()
+
+    def _hint(self):
+        if pack:
+            return " Create the pack again for these packages and this image's Python."
+        if self.find(r"needs to be updated"):
+            return " Run `uv lock`."
+        if self.find(r"command '\S*(cc|\+\+)' failed: No such file|No such file or directory: '\S*(cc|\+\+)'"):
+            return " The image has no compiler. Add --apt build-essential."
+        if self.find(r"Git executable not found|Cannot find command 'git'"):
+            return " Add --apt git."
+        return ""
+
+
+def say(text):
+    sys.stdout.buffer.write(text.encode("utf-8", "replace") + b"\n")
+    sys.stdout.flush()
+
+
+def run(command, quiet=False, **variables):
+    """Runs a command in the project's directory, and returns the end of its output. Raises Failure."""
+    process = subprocess.Popen(
+        [str(word) for word in command],
+        cwd=str(directory),
+        env=dict(os.environ, **{name: str(value) for name, value in variables.items()}),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
+    lines = collections.deque(maxlen=20000)
+    for line in process.stdout:
+        lines.append(line.decode("utf-8", "replace").rstrip())
+        if not quiet:
+            say(lines[-1])
+    if process.wait():
+        raise Failure("\n".join(lines), not quiet)
+    return "\n".join(lines)
