@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest'
+import { type ProjectRequest, selectProject } from './project.ts'
+
+function select(files: Record<string, string>, request: Partial<ProjectRequest> = {}) {
+  const names = async (directory: string) => {
+    const prefix = directory && `${directory}/`
+    const below = Object.keys(files).filter((path) => path.startsWith(prefix))
+    return [...new Set(below.map((path) => path.slice(prefix.length).split('/')[0] ?? ''))]
+  }
+  return selectProject({ names, read: async (path) => files[path] }, { command: ['python', 'train.py'], ...request })
+}
+
+const pyproject = '[project]\nname = "paper"\n'
+const conda = 'dependencies: [numpy]\n'
+const header = '# /// script\n# dependencies = ["six"]\n# ///\n'
+
+test.each<[string[], Record<string, string>]>([
+  [['uv.lock', 'pyproject.toml'], { 'uv.lock': '', 'pyproject.toml': pyproject, 'environment.yml': conda }],
+  [['conda_environment.yaml'], { 'conda_environment.yaml': conda, 'requirements.txt': 'six' }],
+  [['requirements.txt'], { 'env.yaml': 'seed: 1', 'requirements.txt': 'six', 'pyproject.toml': '[tool.ruff]' }],
+  [['requirements.txt', 'setup.py'], { 'requirements.txt': 'six', 'setup.py': '' }],
+  [['requirements/base.txt'], { 'requirements/base.txt': 'six', 'requirements/docs.txt': 'sphinx' }],
+  [['train.py'], { 'train.py': header, 'requirements.txt': 'six' }],
+  [['.python-version'], { '.python-version': '3.10\n' }],
+])("chooses %j to define a project's packages", async (expected, files) => {
+  expect((await select(files))?.files).toEqual(expected)
+})
+
+test('names the package files of a project that are not used', async () => {
+  const project = await select({ 'env_cu118.yml': conda, 'env_cu121.yml': conda, Pipfile: '' })
+  expect(project?.tool).toBeUndefined()
+  expect(project?.notes.join()).toMatch(/env_cu118.yml, env_cu121.yml.*--kernel FILE.*Pipfile/)
+})
+
+test('takes extras and groups from the options of `uv run`, but not from those of its program', async () => {
+  const command = ['/bin/sh', '-c', 'uv sync --group=eval && uv run -w six --extra gpu fit --extra other']
+  const project = await select({ 'uv.lock': '', 'pyproject.toml': pyproject }, { command })
+  expect(project?.args).toEqual(['--extra=gpu', '--group=eval'])
+})
+
+test("uses the workspace's uv.lock for a command that starts in a member's directory", async () => {
+  const files = { 'uv.lock': '', 'pyproject.toml': '[tool.uv.workspace]', 'apps/a/pyproject.toml': pyproject }
+  expect(await select(files, { workdir: 'apps/a/scripts' })).toMatchObject({ tool: 'uv', directory: 'apps/a' })
+})
+
+test.each([
+  ['^3.9', '>=3.9'],
+  ['~3.10', '>=3.10,==3.10.*'],
+  ['>=3.9 <3.12', '>=3.9,<3.12'],
+])("reads Poetry's Python constraint %s as %s", async (given, expected) => {
+  const project = await select({ 'pyproject.toml': `[tool.poetry.dependencies]\npython = "${given}"` })
+  expect(project).toMatchObject({ tool: 'poetry', python: expected })
+})
+
+test.each<[string, Record<string, string>, ProjectRequest['kernel']]>([
+  ['tool.pdm.source', { 'pyproject.toml': `${pyproject}[[tool.pdm.source]]` }, {}],
+  ['pyproject.toml, line 2', { 'pyproject.toml': '[project]\nname' }, {}],
+  ['Extras and groups need', { 'requirements.txt': 'six' }, { extras: ['gpu'] }],
+  ['../a.txt was not found', { 'a.txt': 'six' }, { file: '../a.txt' }],
+])('refuses to install a project with the error "%s"', async (message, files, kernel) => {
+  await expect(select(files, { kernel })).rejects.toThrow(message)
+})
