@@ -22,7 +22,15 @@ export function parseDefinition(text: string, source: string): Definition {
   let fields: [string, unknown][]
   try {
     // Every value is text, so that a version such as 12.10 stays as it is written.
-    fields = Object.entries(parse(text, { schema: 'failsafe' }) as object).filter(
+    // Agents read conda files too, and the features that are turned off take quadratic time.
+    const options = {
+      schema: 'failsafe',
+      uniqueKeys: false,
+      prettyErrors: false,
+      maxAliasCount: 0,
+      logLevel: 'error',
+    } as const
+    fields = Object.entries(parse(text, options) as object).filter(
       ([, value]) => value !== '' && value !== 'null',
     )
   } catch (error) {

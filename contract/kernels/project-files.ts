@@ -26,9 +26,9 @@ export function pathInCode(directory: string, path: string): string | undefined 
 }
 
 /** Returns the text if it is short enough to parse. Throws ProblemError `invalid_spec`. */
-export function withinLimit(text: string, file: string): string {
-  if (text.length <= longestDefinition) return text
-  throw projectError(`${file} is larger than ${longestDefinition / 1024} KiB.`)
+export function withinLimit(text: string, file: string, most = longestDefinition): string {
+  if (text.length <= most) return text
+  throw projectError(`${file} is larger than ${most / 1024} KiB.`)
 }
 
 /** A TOML document whose values are looked up by dotted keys. */

@@ -1,4 +1,5 @@
 // Chooses the files that define a project's packages, and the tool that installs them. See docs/decisions/0046-projects.md.
+import { limits } from '../api/limits.ts'
 import { nameOf, parentOf } from '../trees/path.ts'
 import { parseDefinition, requirementLines } from './definition.ts'
 import { countPackages, type Kernel, packagesOf, type RunKernel } from './kernel.ts'
@@ -269,7 +270,9 @@ async function listIn(code: ProjectFiles, file: string): Promise<Pick<Choice, 'a
   if (!/\.(ya?ml|json)$/.test(file)) return { args: ['-r', `/code/${file}`] }
   return {
     args: [],
-    kernel: parseDefinition(withinLimit((await code.read(file)) ?? '', file), file).kernel ?? {},
+    kernel:
+      parseDefinition(withinLimit((await code.read(file)) ?? '', file, limits.kernelBytes), file).kernel ??
+      {},
   }
 }
 

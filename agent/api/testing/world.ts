@@ -322,14 +322,11 @@ export class World {
     return { files: Object.keys(files).length, bytes, sha256: manifest.sha256, holders: ['node-1', 'node-2'] }
   }
 
-  /** Registers a code tree that belongs to no user, and returns its digest. */
-  uploadTree(files: Record<string, string>): string {
+  /** Registers a code tree, by default of no user, and returns its digest. */
+  uploadTree(files: Record<string, string>, uploader: Actor = { kind: 'system' }): string {
     const manifest = this.blobs.add(manifestOf(entriesOf(files, '', (content) => this.blobs.add(content))))
     const tree = { bytes: 0, blobs: [] }
-    this.log.propose(
-      { type: 'blob.create', ...manifest, holders: ['node-1', 'node-2'], tree },
-      { kind: 'system' },
-    )
+    this.log.propose({ type: 'blob.create', ...manifest, holders: ['node-1', 'node-2'], tree }, uploader)
     return manifest.sha256
   }
 

@@ -1,10 +1,14 @@
 import { hash } from 'node:crypto'
-import type { RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
+import type { Resources, RoleSpec, WorkloadSpec } from '../../../contract/index.ts'
 import { type Kernel, type KernelUse, packagesOf, toolsPath } from '../../../contract/kernels/kernel.ts'
 import type { Project } from '../../../contract/kernels/project.ts'
 import { present } from '../../api/present.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
+import { occupantsOf, usageOf } from '../../state/rules/allocations.ts'
+import { freeOf, nothing } from '../../state/rules/capacity.ts'
+import { meets } from '../../state/rules/constraints.ts'
+import { remainingQuota } from '../../state/rules/quota.ts'
 import { mayUse } from '../../state/storages.ts'
 import type { NodeRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
@@ -89,7 +93,7 @@ function projectVariables(layer: Layer, base: Base): Record<string, string | und
 
 /** Returns the workload that runs resources/tools/build-kernel.sh. */
 export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec {
-  const { role, below, nodes, queue: requestedQueue, constraints: placement = [] } = base
+  const { role, below, queue: requestedQueue, constraints: placement = [] } = base
   const queue = queueOf(
     state,
     queueOf(state, defaultQueue).open ? defaultQueue : (requestedQueue ?? defaultQueue),
@@ -114,7 +118,10 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
     ...present({ image, image_digest, image_arch, image_build }),
     ...(below.length ? { kernels: [...below] } : {}),
     replicas: 1,
-    resources: resourcesOf(role, nodes),
+    resources: resourcesOf(state, layer.owner, {
+      ...base,
+      constraints: [...placement, ...queue.constraints],
+    }),
     entrypoint: [],
     workdir: '/code',
     command: ['/bin/sh', `${toolsPath}/build-kernel.sh`, layer.name],
@@ -135,11 +142,29 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
   }
 }
 
-/** A build gets as much memory as its run, so that a user can give it more. It always fits the largest node. */
-function resourcesOf({ resources }: RoleSpec, nodes: readonly NodeRow[]): RoleSpec['resources'] {
-  const [largest] = nodes.flatMap(({ allocatable }) => allocatable ?? []).sort((a, b) => b.memory - a.memory)
-  const memory = Math.min(Math.max(2 * GiB, resources.memory), 16 * GiB, largest?.memory ?? Infinity)
-  return { cpu: Math.min(1, largest?.cpu ?? 1), memory, gpu: 0, disk: 0 }
+/**
+ * A build gets the memory that its run asks for, so that a user can give it more. Compilers get further CPUs, each with
+ * 4 GiB, but only those that are free, so that the build does not wait for them.
+ */
+function resourcesOf(
+  state: State,
+  owner: string,
+  { role, nodes, constraints = [] }: Base,
+): RoleSpec['resources'] {
+  const byMemory = (a: Resources, b: Resources) => b.memory - a.memory
+  const [largest] = nodes.flatMap(({ allocatable }) => allocatable ?? []).sort(byMemory)
+  const [free = nothing] = nodes
+    .filter(
+      (node) => node.liveness === 'ready' && !node.cordon && constraints.every((one) => meets(node, one)),
+    )
+    .map((node) => freeOf(node, occupantsOf(state, node.id)).resources)
+    .sort(byMemory)
+  const quota = remainingQuota(state, { owner, team: null }, (subject) => usageOf(state, subject))
+  const spare = Math.min(Math.max(4, role.resources.cpu), 16, free.cpu, quota.cpu / 1000)
+  const cpu = Math.max(spare, Math.min(1, largest?.cpu ?? 1))
+  const asked = role.defaulted?.includes('memory') ? 0 : Math.min(role.resources.memory, 16 * GiB)
+  const memory = Math.max(2 * GiB, asked, Math.min(Math.ceil(cpu) * 4 * GiB, free.memory, quota.memory))
+  return { cpu, memory: Math.min(memory, largest?.memory ?? Infinity), gpu: 0, disk: 0 }
 }
 
 const oldestCuda = ({ nodes }: State): string | undefined =>

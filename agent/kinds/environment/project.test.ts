@@ -16,9 +16,19 @@ afterEach(async () => {
   await world.close()
 })
 
-async function buildOf(files: Record<string, string>, fields: object = {}, actor: Actor = admin): Promise<string> {
-  const code = { upload: world.uploadTree(files) }
-  const input = { name: 'x', command: 'python train.py', environment: { image: 'python:3.12' }, code, ...fields }
+async function buildOf(
+  files: Record<string, string>,
+  fields: object = {},
+  actor: Actor = admin,
+): Promise<string> {
+  const code = { upload: world.uploadTree(files, admin) }
+  const input = {
+    name: 'x',
+    command: 'python train.py',
+    environment: { image: 'python:3.12' },
+    code,
+    ...fields,
+  }
   const [build] = buildsOf((await services.experiments.create(actor, input, { dryRun: false })).spec)
   if (!build) throw new Error('No build was started.')
   return build
@@ -45,13 +55,21 @@ test.each(['train.py', 'paper/__init__.py', 'README.md', 'data/labels.txt', 'ven
   async (file) => expect(await buildOf({ ...project, [file]: 'x' })).toBe(await buildOf(project)),
 )
 
-test.each(['lists/base', 'packages.txt', 'paper/op.cu', 'other/__init__.py', 'vendor/copied/a.py', 'vendor/linked/setup.py'])(
-  "builds a project's kernel again after an edit of %s",
-  async (file) => expect(await buildOf({ ...project, [file]: 'x' })).not.toBe(await buildOf(project)),
+test.each([
+  'lists/base',
+  'packages.txt',
+  'paper/op.cu',
+  'other/__init__.py',
+  'vendor/copied/a.py',
+  'vendor/linked/setup.py',
+])("builds a project's kernel again after an edit of %s", async (file) =>
+  expect(await buildOf({ ...project, [file]: 'x' })).not.toBe(await buildOf(project)),
 )
 
 test('builds the kernel of a PEP 723 script again only if its header changes', async () => {
-  const script = (name: string, body: string) => ({ 'train.py': `# /// script\n# dependencies = ["${name}"]\n# ///\n${body}` })
+  const script = (name: string, body: string) => ({
+    'train.py': `# /// script\n# dependencies = ["${name}"]\n# ///\n${body}`,
+  })
   const first = await buildOf(script('six', 'a'))
   expect(await buildOf(script('six', 'b'))).toBe(first)
   expect(await buildOf(script('idna', 'a'))).not.toBe(first)
@@ -72,7 +90,9 @@ test('starts a kernel build from the earlier build with the most similar require
 test('reuses no packages that were installed from another index or in another image', async () => {
   await built({ 'requirements.txt': 'six' })
   expect(baseOf(await buildOf({ 'requirements.txt': '-i https://index.lab/simple\nsix' }))).toBeUndefined()
-  expect(baseOf(await buildOf({ 'requirements.txt': 'six' }, { environment: { image: 'lab/other' } }))).toBeUndefined()
+  expect(
+    baseOf(await buildOf({ 'requirements.txt': 'six' }, { environment: { image: 'lab/other' } })),
+  ).toBeUndefined()
 })
 
 test("reuses no packages from the kernel build of another user's code", async () => {
