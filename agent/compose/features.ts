@@ -5,6 +5,7 @@ import { withDefaultResources } from '../api/workloads/default-resources.ts'
 import { withInputs } from '../api/workloads/inputs.ts'
 import { checkTeam, withImportedImages, withRegistryImages, withSecrets } from '../api/workloads/submit.ts'
 import { withData } from '../kinds/dataset/spec.ts'
+import { withDefaultImage } from '../kinds/environment/default-image.ts'
 import { withKernels } from '../kinds/environment/kernels.ts'
 import { withEnvironments } from '../kinds/environment/service.ts'
 import { submitDocument } from '../kinds/flow/submit.ts'
@@ -21,6 +22,7 @@ export const features: Features = {
     authorizeVolumes,
     withCluster,
     withEnvironments,
+    withDefaultImage,
     withImportedImages,
     withInputs,
     withModels,

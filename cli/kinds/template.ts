@@ -12,6 +12,7 @@ import { kernelField } from '../kernels/options.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { listCodeOption, uploadCode } from '../pack/code.ts'
+import { beforeUpload } from '../pack/dry-run.ts'
 import { uploadDirectory } from '../pack/upload.ts'
 import { warnOfRemovedCode } from '../pack/notices.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
@@ -198,7 +199,10 @@ export async function runTemplate(
     const expanded = await client.call('templates.expand', { params: { template }, body: call })
     const kernel = await kernelField(terminal, options, { listing, code: expanded.code })
     const document = merge(expanded, kernel) as ExperimentInput
-    await client.call('experiments.create', { query: { dry_run: '1' }, body: document })
+    await client.call('experiments.create', {
+      query: { dry_run: '1' },
+      body: await beforeUpload(document, listing),
+    })
     if (options.dryRun) return print(terminal, options.output, document)
     if (listing) document.code = await uploadDirectory(terminal, connection, listing)
     const body = await withDownloads(terminal, client, document)

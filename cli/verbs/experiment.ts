@@ -16,6 +16,7 @@ import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { stateLine } from '../output/run-status.ts'
 import { listCodeOption } from '../pack/code.ts'
+import { beforeUpload } from '../pack/dry-run.ts'
 import { uploadDirectory, withFields } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
@@ -103,14 +104,14 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
       })
     const show = (e: Experiment, text: () => string) => print(terminal, options.output, e, text)
     if (options.dryRun) {
-      const checked = await create(input, { dry_run: '1' })
+      const checked = await create(await beforeUpload(input, listing), { dry_run: '1' })
       terminal.err(defaultsNote(checked.spec.roles))
       const plan = checked.plan ? explanationText(terminal, checked.plan, checked.tasks.length) : ''
       return show(checked, () => `${checked.name} is valid.\n${plan}`)
     }
     if (listing) {
       // Validate first, so that an invalid spec does not cost an upload.
-      await create(input, { dry_run: '1' })
+      await create(await beforeUpload(input, listing), { dry_run: '1' })
       input = withFields(input, { code: await uploadDirectory(terminal, connection, listing) })
     }
     const created = await create(await withDownloads(terminal, connection.client, input))

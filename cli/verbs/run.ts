@@ -14,6 +14,7 @@ import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { listDirectory } from '../pack/listing.ts'
 import { showListing } from '../pack/notices.ts'
+import { beforeUpload } from '../pack/dry-run.ts'
 import { uploadDirectory } from '../pack/upload.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
@@ -93,7 +94,7 @@ export const distributedOptions = (command: Command): Command =>
 export function runOptions(command: Command): Command {
   command.option('--name <name>', 'Experiment name (default: the name of the working directory)', nameOption)
   taskOptions(command, {
-    image: 'the image of your default environment',
+    image: 'that of your default environment, or else a Python image',
     memory: "1Gi, or the GPUs' share of a node",
   })
   dataOptions(codeOptions(command)).option(
@@ -165,11 +166,14 @@ export async function run(
       : undefined
   if (listing) showListing(terminal, listing, options)
   Object.assign(spec, await kernelField(terminal, options, { listing }))
-  if (options.dryRun) return dryRun(tool, spec, options)
+  if (options.dryRun) return dryRun(tool, await beforeUpload(spec, listing), options)
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (listing?.entries.length) {
       // Validate first, so that an invalid spec does not cost an upload.
-      await connection.client.call('experiments.create', { query: { dry_run: '1' }, body: spec })
+      await connection.client.call('experiments.create', {
+        query: { dry_run: '1' },
+        body: await beforeUpload(spec, listing),
+      })
       spec.code = await uploadDirectory(terminal, connection, listing)
     }
     const body = await withDownloads(terminal, connection.client, spec)

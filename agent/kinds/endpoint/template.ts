@@ -20,6 +20,7 @@ import type { State, Template } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { defaultHasPackage, withEnvironments } from '../environment/service.ts'
+import { withDefaultImage } from '../environment/default-image.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
@@ -57,10 +58,12 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     await checkCode(cluster, actor, requested)
   await checkTeam(deps, userActorOf(state, owner) ?? actor, requested)
   const usesEnvironment = !!(source.environment ?? runtime.environment) || runtime.image === null
+  const named = usesEnvironment ? await withEnvironments(deps, actor, requested) : requested
+  // A plain Python image has no server, so the packages must come from the code or a kernel.
   const withImage = await withImportedImages(
     deps,
     actor,
-    usesEnvironment ? await withEnvironments(deps, actor, requested) : requested,
+    (source.code ?? source.kernel) ? await withDefaultImage(deps, actor, named, owner) : named,
   )
   const resolved = await withSecrets(deps, actor, withImage, owner)
   const role = resolved.roles['server'] as RoleSpec

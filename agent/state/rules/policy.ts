@@ -70,14 +70,20 @@ function checkGangNetwork(state: Readable, who: PolicySubject): void {
 /** Throws ProblemError `invalid_spec` if members are limited to other images. */
 export function checkApproved(state: Readable, image: string, owner: string): void {
   const { approved_images: approved = [] } = environmentSettingsOf(state)
-  if (!approved.length || state.users.get(owner)?.role === 'admin') return
+  if (!isApproved(state, image, owner))
+    throw new ProblemError('invalid_spec', `The image ${image} is not approved on this cluster.`, {
+      hint: `Add your packages as a kernel to an approved image: ${approved.slice(0, 10).join(', ')}.`,
+    })
+}
+
+/** Whether `approved_images` lets a user run an image. */
+export function isApproved(state: Readable, image: string, owner: string): boolean {
+  const { approved_images: approved = [] } = environmentSettingsOf(state)
+  if (!approved.length || state.users.get(owner)?.role === 'admin') return true
   const matches = (pattern: string) =>
     pattern.endsWith('*')
       ? // "python:*" must not match the registry in python:5000/x.
         image.startsWith(pattern.slice(0, -1)) && (pattern.includes('/') || !image.includes('/'))
       : normalImage(pattern) === normalImage(image)
-  if (!approved.some(matches))
-    throw new ProblemError('invalid_spec', `The image ${image} is not approved on this cluster.`, {
-      hint: `Add your packages as a kernel to an approved image: ${approved.slice(0, 10).join(', ')}.`,
-    })
+  return approved.some(matches)
 }

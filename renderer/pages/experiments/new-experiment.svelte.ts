@@ -1,6 +1,7 @@
 import type { Experiment } from '../../../contract/api/objects.ts'
 import type { ProblemError } from '../../../contract/api/problem.ts'
 import type { Document } from '../../../contract/flows/document.ts'
+import { withPendingCode } from '../../../contract/kernels/pending-code.ts'
 import type { Explanation } from '../../../contract/workload/scheduling.ts'
 import { specToInput } from '../../../contract/workload/spec-to-input.ts'
 import { type ExperimentInput, type ExperimentSpec, parseSpec } from '../../../contract/workload/spec.ts'
@@ -270,8 +271,9 @@ export class NewExperiment {
       const body = { ...this.#input }
       if (this.folder) delete body.code
       requestedText = this.#text
+      const files = new Map(this.folder?.entries.map(({ path, file }) => [path, () => file.text()]))
       const { plan = null, spec } = await this.#api.call('experiments.create', {
-        body,
+        body: this.folder ? await withPendingCode(body, files) : body,
         query: { dry_run: '1' },
       })
       if (this.#text === requestedText) [this.#plan, this.plannedRoles] = [plan, spec.roles]

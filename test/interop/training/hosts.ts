@@ -27,6 +27,7 @@ export interface HostsOptions {
   readonly agentEnv?: (address: string) => Promise<Record<string, string>>
   /** The host that has one stand-in GPU. */
   readonly gpu?: string
+  readonly withoutDefaultImage?: boolean
   /** The CPUs and memory that each node offers. */
   readonly share?: readonly [cpu: string, memory: string]
   /** Gives the engines, and so their containers on the host network, a host name that resolves to 127.0.1.1. */
@@ -155,7 +156,8 @@ export class Hosts {
       const [program = '', ...args] = host.command([
         ...[findNode(), cliEntry, 'agent', 'start', '--name', name, '--data', data],
         ...['--bind', '0.0.0.0:7460', '--advertise', address, '--share-cpu', cpu, '--share-memory', memory],
-        ...['--docker-socket', engine.socket, '--default-image', baseImageTag, ...first],
+        ...['--docker-socket', engine.socket, ...first],
+        ...(options.withoutDefaultImage ? [] : ['--default-image', baseImageTag]),
       ])
       const log = openSync(path.join(root, 'agent.log'), 'a')
       const agent = spawn(program, args, { env, stdio: ['ignore', log, log] })
