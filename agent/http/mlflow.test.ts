@@ -145,3 +145,9 @@ it('keeps the agent responsive while one user runs several MLflow searches', asy
     await Promise.race([Promise.all(others), new Promise((resolve) => setImmediate(resolve, 'turn'))]),
   ).toBe('turn')
 })
+
+it('names the invalid key when it refuses a batch of MLflow metrics', async () => {
+  const metrics = ['loss', 'recall@10'].map((key) => ({ key, value: 1, timestamp: 1, step: 0 }))
+  const { status, text } = await send('ana', 'POST mlflow/runs/log-batch', { ...ids, metrics })
+  expect([status, text]).toEqual([400, expect.stringContaining('recall@10')])
+})

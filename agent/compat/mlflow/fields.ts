@@ -18,12 +18,21 @@ export const RunId = z.string().regex(/^[\w-]{1,100}$/, 'expected a run ID')
 export const ModelId = z.string().regex(/^m-\w{1,100}$/, 'expected the ID of a logged model')
 export const Title = line(500).regex(/\S/, 'expected a name')
 
+/** A client sends many keys in one request, so the error names the wrong one. */
+const invalidKey = (why: string) => ({
+  error: ({ input }: { input?: unknown }) =>
+    `invalid key ${JSON.stringify(String(input).slice(0, 100))}: ${why}`,
+})
+
 export const Key = z
   .string()
-  .regex(/^[\p{L}\p{N}_./: -]{1,250}$/u, 'expected 1 to 250 letters, digits, spaces or any of _ - . / :')
+  .regex(
+    /^[\p{L}\p{N}_./: -]{1,250}$/u,
+    invalidKey('expected 1 to 250 letters, digits, spaces or any of _ - . / :'),
+  )
   .refine(
     (key) => !/[./]/.test(key) || isInside(key.replace(/\/$/, '')),
-    'must not have an empty, "." or ".." segment',
+    invalidKey('must not have an empty, "." or ".." segment'),
   )
 
 /** Long values are cut off, as in MLflow, so that a large configuration does not stop a training. */
