@@ -67,6 +67,8 @@ const replaced = new Map([
   ['parameter', 'command'],
   ['resources', 'resource_constraint'],
   ['resource_constraint', 'resources'],
+  ['environment', 'image'],
+  ['image', 'environment'],
 ])
 
 /** The list items `NAME` and `{name: NAME}` mean the same. */
@@ -98,7 +100,7 @@ export function merge(base: Document, overrides: Document): Document {
 const kernelAdditions = ['extras', 'groups', 'with', 'apt']
 
 /** A kernel that has only additions extends the one of the base. Any other replaces it. */
-function mergedKernel(base: Document, { kernel, environment }: Document): unknown {
+function mergedKernel(base: Document, { kernel, image, environment = image }: Document): unknown {
   if (!isDocument(base.kernel)) return kernel ?? base.kernel
   // A list of packages was meant for the base's image, but the choices for the code still apply.
   const inherited = environment ? pickFields(base.kernel, ['file', ...kernelAdditions]) : base.kernel

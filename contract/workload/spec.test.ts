@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ExperimentSpec, parseSpec } from './spec.ts'
+import { merge } from '../flows/document.ts'
 
 const GiB = 1024 ** 3
 function read(input: unknown): ExperimentSpec {
@@ -128,4 +129,16 @@ describe('valid specs', () => {
       }),
     )
   })
+})
+
+it('reads "image" in a spec or a role, and lets it override an inherited environment', () => {
+  const job = { name: 'x', command: 'true' }
+  const { roles } = read({ ...job, image: 'a:1', roles: { ps: {}, worker: { image: 'b:1' } } })
+  expect(roles).toMatchObject({ ps: { image: 'a:1' }, worker: { image: 'b:1' } })
+  expect(read(merge({ ...job, environment: 'e' }, { image: 'a:1' }))).toEqual(read({ ...job, image: 'a:1' }))
+  expect(read(merge({ ...job, image: 'a:1' }, { environment: 'e' }))).toEqual(
+    read({ ...job, environment: 'e' }),
+  )
+  for (const wrong of [{ image: 'a b' }, { image: 5 }, { image: 'a:1', environment: 'e' }])
+    expect(parseSpec({ ...job, ...wrong })).toMatchObject({ errors: [{ pointer: '/image' }] })
 })

@@ -148,6 +148,7 @@ const RoleInput = z.strictObject({
     .default(1)
     .describe('Number of tasks.'),
   environment: Environment.optional().describe('Overrides the top-level environment.'),
+  image: ImageInput.optional().describe('Short for environment: {image: …}.'),
   resources: ResourceSpec.optional().describe('Overrides the top-level resources.'),
   command: Command.optional().describe('Overrides the top-level command.'),
   entrypoint: Entrypoint.optional().describe('Overrides the top-level entrypoint.'),
@@ -165,6 +166,7 @@ const SpecInput = z.strictObject({
   environment: Environment.optional().describe(
     "The name of an environment, or {image: …}. Default: your default environment, or else the cluster's.",
   ),
+  image: ImageInput.optional().describe('Container image. Short for environment: {image: …}.'),
   kernel: RunKernel.optional().describe(
     'Packages to install on top of the environment, such as {pip: [numpy]}.',
   ),
@@ -498,6 +500,10 @@ function readDesignSpelling(input: unknown): DesignReading {
   }
   const readRole = (object: Record<string, unknown>, at: string) => {
     rename(object, at, 'parameter', 'command')
+    if (object.image !== undefined) {
+      rename(object, at, 'image', 'environment', (image) => ({ image }))
+      moved.set(`${at}/environment/image`, `${written(at)}/image`)
+    }
     rename(object, at, 'resource_constraint', 'resources', (v) =>
       isDocument(v) && Object.keys(v).length === 1 && 'res' in v ? v.res : v,
     )

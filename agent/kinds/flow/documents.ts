@@ -30,7 +30,7 @@ export const inheritedBy = ({ type }: Step, pipeline: Document): Document =>
     'type',
     'steps',
     'description',
-    ...(type === 'sql' ? ['environment', 'kernel', 'workdir', 'user'] : []),
+    ...(type === 'sql' ? ['environment', 'image', 'kernel', 'workdir', 'user'] : []),
   ])
 
 /** Throws ProblemError `invalid_spec`. */
@@ -70,7 +70,7 @@ export function samplerDocument({ nodes }: State, document: Document): Document 
   // An image that gets its Python from conda packages may have none of its own.
   const usesConda = packagesOf(RunKernel.safeParse(trial.kernel).data ?? {}).conda.length > 0
   const sampler = {
-    ...pickFields(trial, ['name', 'environment', 'team', 'queue']),
+    ...pickFields(trial, ['name', 'environment', 'image', 'team', 'queue']),
     ...(hasDocker && { kernel: usesConda ? { dependencies: packages } : { pip: packages }, entrypoint: '' }),
     command: [
       'python3',

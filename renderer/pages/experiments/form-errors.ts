@@ -22,7 +22,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/(localize_artifacts|artifact)/, 'downloads'],
   [/^\/project/, 'project'],
   [/^\/tensorboard/, 'tensorboard'],
-  [/^(\/roles\/worker)?\/environment/, 'image'],
+  [/^(\/roles\/worker)?\/(environment|image)/, 'image'],
   [/^(\/roles\/worker)?\/command/, 'command'],
   [/^(\/roles\/worker)?\/entrypoint/, 'entrypoint'],
   [/^(\/roles\/worker)?\/workdir/, 'workdir'],

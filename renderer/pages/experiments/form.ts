@@ -263,6 +263,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   project: ['project'],
   tensorboard: ['tensorboard'],
   environment: ['environment', 'image'],
+  image: ['image'],
   command: ['command'],
   entrypoint: ['entrypoint'],
   workdir: ['workdir'],
