@@ -108,6 +108,17 @@ describe('archive extraction', () => {
       [{ path: 'a/l', type: 'SymbolicLink', linkpath: '../../evil' }],
       /outside/,
     ],
+    [
+      'a symlink named "."',
+      [{ path: '.', type: 'SymbolicLink', linkpath: 'a' }],
+      /replace the code directory/,
+    ],
+    [
+      'a symlink in place of a directory',
+      [{ path: 'd/f' }, { path: 'd', type: 'SymbolicLink', linkpath: 'a' }],
+      /is a directory/,
+    ],
+    ['a hard link to a directory', [{ path: 'l', type: 'Link', linkpath: '.' }], /points to a directory/],
     ['an empty link', [{ path: 'l', type: 'SymbolicLink', linkpath: '' }], /linkpath required/],
     [
       'a symlink that escapes through another symlink',

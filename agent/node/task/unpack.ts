@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { chmod, link, mkdir, open, rm, symlink } from 'node:fs/promises'
+import { chmod, link, lstat, mkdir, open, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
 import type { Readable } from 'node:stream'
 import { diskProblem, writeAll } from '../../store/disk.ts'
@@ -49,7 +49,7 @@ export async function unpack(
 }
 
 /** File system errors that invalid or conflicting entries cause, such as a file that is used as a directory. */
-const contradiction = /^(EISDIR|ENOTDIR|EEXIST|ENAMETOOLONG|EINVAL|ENOENT)$/
+const contradiction = /^(ERR_FS_EISDIR|EISDIR|ENOTDIR|EEXIST|ENAMETOOLONG|EINVAL|ENOENT)$/
 
 const contradicts = (error: unknown): error is Error =>
   isUnreadable(error) ||
@@ -76,9 +76,16 @@ export class EntryWriter {
     await this.#createDirectory(entry.type === 'Directory' ? at : path.dirname(at))
     if (entry.type !== 'Directory') await rm(at, { force: true })
     if (entry.type === 'SymbolicLink') await symlink(entry.linkpath ?? '', at)
-    else if (entry.type === 'Link') await link(path.join(this.#directory, entry.linkpath ?? ''), at)
+    else if (entry.type === 'Link') await this.#link(entry, at)
     else if (entry.type !== 'Directory') return await writeFile(entry, content, at, this.#space)
     content.resume()
+  }
+
+  async #link(entry: ArchiveEntry, at: string): Promise<void> {
+    const target = path.join(this.#directory, entry.linkpath ?? '')
+    if ((await lstat(target)).isDirectory())
+      throw new BadArchive(`the hard link ${JSON.stringify(entry.path.slice(0, 200))} points to a directory`)
+    await link(target, at)
   }
 
   async #createDirectory(directory: string): Promise<void> {
@@ -132,6 +139,8 @@ export class EntryChecker {
     const shown = JSON.stringify(entry.path.slice(0, 200))
     const at = inside(entry.path)
     if (at === undefined) return `the entry ${shown} points outside the code directory`
+    if (at === '.' && entry.type !== 'Directory')
+      return `the entry ${shown} would replace the code directory with a file or link`
     if (this.#throughLink(at)) return `the entry ${shown} is inside a symlink of the same archive`
     this.#files++
     this.#bytes += entry.size
