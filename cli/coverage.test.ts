@@ -9,7 +9,6 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'openapi.get': 'a document for programs',
   'cli.commands': 'the console shows them to users who have no CLI yet',
   'cli.file': 'the installers download them',
-  'images.import': 'the CLI sends archives in parts',
   'endpoints.invoke': 'the console uses it; the CLI calls the gateway',
   'cluster.join': 'agents call it',
   'identityProviders.public': 'the buttons of the login page',

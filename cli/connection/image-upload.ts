@@ -1,10 +1,12 @@
 import { openAsBlob } from 'node:fs'
 import { stat } from 'node:fs/promises'
+import { Readable } from 'node:stream'
 import { createClient } from '../../contract/api/client.ts'
 import { imagePartBytes, imageUploadId, uploadImage } from '../../contract/api/image-upload.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { Image } from '../../contract/cluster/images.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { UsageError } from '../failure.ts'
 import { ProgressLine } from '../output/progress.ts'
 import type { Terminal } from '../terminal.ts'
 import type { Transport } from '../../onboarding/connection/transport.ts'
@@ -12,6 +14,7 @@ import type { Transport } from '../../onboarding/connection/transport.ts'
 /** How long the agent that has the upload is waited for, in ms. */
 const uploadTimeoutMs = 60_000
 const probeMs = 3000
+const unpacking = 'Upload complete. Unpacking the image and storing a replica …'
 
 /** Imports an archive through one agent, continuing an earlier upload of the same file. Shows progress on stderr. */
 export async function importImageFile(
@@ -31,7 +34,7 @@ export async function importImageFile(
   let isSent = false
   const onProgress = (bytes: number) => {
     if (bytes < file.size) line.update(bytes, file.size)
-    else if (!isSent) printLine('Upload complete. Unpacking the image and storing a replica …')
+    else if (!isSent) printLine(unpacking)
     isSent = bytes >= file.size
   }
   const onRestart = () => printLine('The agent has lost the upload. Sending it again.')
@@ -54,6 +57,36 @@ export async function importImageFile(
     }
   } finally {
     line.clear()
+  }
+}
+
+/** Imports the archive on stdin in one request, which needs no local disk space but cannot be resumed. */
+export async function importImageStream(
+  terminal: Terminal,
+  transport: Transport,
+  name: string | undefined,
+): Promise<Image[]> {
+  const chunks: AsyncIterator<Buffer, unknown> = terminal.stdin[Symbol.asyncIterator]()
+  // `docker save` can take minutes to begin, and the agent would end a request that is idle for so long.
+  const first = terminal.stdin.isTTY ? undefined : await chunks.next()
+  if (!first || first.done)
+    throw new UsageError('No image archive on stdin.', 'Run `docker save IMAGE | submarine image import -`.')
+  const line = new ProgressLine(terminal, 'Uploading')
+  async function* content(next: IteratorResult<Buffer, unknown>) {
+    for (let bytes = 0; !next.done; next = await chunks.next()) {
+      line.update((bytes += next.value.length))
+      yield next.value
+    }
+    line.clear()
+    terminal.err(`${unpacking}\n`)
+  }
+  try {
+    const body = Readable.toWeb(Readable.from(content(first))) as ReadableStream<Uint8Array>
+    const response = await createClient(transport.send).raw('images.import', { query: { name } }, body)
+    return ((await response.json()) as { items: Image[] }).items
+  } finally {
+    line.clear()
+    terminal.stdin.destroy()
   }
 }
 

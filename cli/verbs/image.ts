@@ -5,7 +5,7 @@ import type { CallOutput, Client } from '../../contract/api/client.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import type { Image } from '../../contract/cluster/images.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
-import { importImageFile } from '../connection/image-upload.ts'
+import { importImageFile, importImageStream } from '../connection/image-upload.ts'
 import { learnMembers } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
 import { imageDetails, imageTable } from '../output/images.ts'
@@ -39,7 +39,7 @@ export function imageVerbs(program: Command, tool: Tool): void {
   policyVerb(image, tool)
   describeArguments(image, {
     name: 'Image name or digest',
-    file: 'Archive from `docker save`, or an OCI layout (plain, gzip, bzip2, xz or zstd)',
+    file: 'Archive from `docker save`, or an OCI layout (plain, gzip, bzip2, xz or zstd); - reads stdin',
   })
 }
 
@@ -48,7 +48,7 @@ function importVerb(image: Command, tool: Tool): void {
   verb(
     image,
     'import <file>',
-    'Import an image archive, so that nodes can use it without a registry\n\nIf the upload is interrupted, run the command again to resume it.',
+    'Import an image archive, so that nodes can use it without a registry\n\nIf the upload of a file is interrupted, run the command again to resume it.',
   )
     .option(
       '--name <name>',
@@ -56,13 +56,18 @@ function importVerb(image: Command, tool: Tool): void {
     )
     .action(async (given: string, options: CommonOptions & { name?: string }) => {
       const file = path.resolve(terminal.cwd, given)
-      const found = await stat(file).catch(() => undefined)
-      if (!found) throw new UsageError(`File ${given} not found.`)
-      if (!found.isFile()) throw new UsageError(`${given} is not a regular file.`, notAFile)
+      if (given !== '-') {
+        const found = await stat(file).catch(() => undefined)
+        if (!found) throw new UsageError(`File ${given} not found.`)
+        if (!found.isFile()) throw new UsageError(`${given} is not a regular file.`, notAFile)
+      }
       await connected(tool, options, async (connection) => {
         await learnMembers(connection)
-        const imported = { items: await importImageFile(terminal, connection.transport, file, options.name) }
-        print(terminal, options.output, imported, () => imported.items.map(importedLine).join(''))
+        const items =
+          given === '-'
+            ? await importImageStream(terminal, connection.transport, options.name)
+            : await importImageFile(terminal, connection.transport, file, options.name)
+        print(terminal, options.output, { items }, () => items.map(importedLine).join(''))
       })
     })
 }

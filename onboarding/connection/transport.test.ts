@@ -164,3 +164,18 @@ it('the API client stops retrying requests after close()', async () => {
   const transport: Transport = await transportTo([() => transport.close()], { patienceMs: 3600_000 })
   await expect(transport.send('/', {})).rejects.toMatchObject({ code: 'no_leader' })
 })
+
+it('the API client prints no waiting notice while an agent unpacks an image', async () => {
+  const notices = async (path: string) => {
+    const onWait = vi.fn()
+    const transport = new Transport({ addresses: cluster.agents.map(({ origin }) => origin), onWait })
+    open.push(transport)
+    vi.spyOn(transport.pool, 'request').mockReturnValue(new Promise(() => undefined))
+    vi.useFakeTimers()
+    void transport.send(`/api/v2/${path}`, { method: 'POST' })
+    await vi.advanceTimersByTimeAsync(10_000)
+    vi.useRealTimers()
+    return onWait.mock.calls.length
+  }
+  expect([await notices('experiments'), await notices('image-uploads/a/import')]).toEqual([1, 0])
+})

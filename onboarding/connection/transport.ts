@@ -136,8 +136,9 @@ export class Transport {
     if (init.body instanceof ReadableStream) return this.#sendOnce(path, request)
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#options.onWait?.(waitingFor(failures)))
-    // Uploads are expected to be slow, so they get no waiting message.
-    const timer = init.body instanceof Blob ? undefined : setTimeout(tell, reportWaitAfterMs)
+    // Uploads and the unpacking of an image are expected to be slow, so only a failure gets a waiting message.
+    const isSlow = init.body instanceof Blob || /\/image-uploads\/[^/]+\/import$/.test(path)
+    const timer = isSlow ? undefined : setTimeout(tell, reportWaitAfterMs)
     return this.#persist(path, request, failures, tell).finally(() => clearTimeout(timer))
   }
 
