@@ -27,6 +27,7 @@ const datasetArgument = ['<name>', 'Name of the dataset (NAME, OWNER/NAME or NAM
 
 interface SetOptions extends CommonOptions {
   upload?: string
+  followLinks?: boolean
   hostPath?: string
   url?: string
   from?: string
@@ -62,6 +63,7 @@ export const datasetCommand: KindCommand<'dataset'> = {
     )
       .argument('<name>', 'Name of the dataset (NAME or OWNER/NAME)')
       .addOption(location('--upload <path>', 'Upload this local file or directory', 'upload'))
+      .addOption(location('--follow-links', 'With --upload, upload the targets of all symlinks', 'upload'))
       .addOption(location('--host-path <path>', 'Use this path on the nodes', 'hostPath'))
       .addOption(location('--url <url>', 'Use this s3://, hdfs://, abfs://, nfs:// or https:// URL', 'url'))
       .addOption(location('--from <experiment[/path]>', "Copy an experiment's outputs", 'from'))
@@ -103,7 +105,7 @@ async function warnIfUnreadable(terminal: Terminal, { client }: Connection, data
 async function locationField(
   terminal: Terminal,
   connection: Connection,
-  { upload, hostPath, url = hostPath, from }: SetOptions,
+  { upload, followLinks = false, hostPath, url = hostPath, from }: SetOptions,
 ) {
   if (from) {
     const [experiment = '', inside] = from.split(/\/(.*)/)
@@ -116,7 +118,7 @@ async function locationField(
       await uploadEntries(
         terminal,
         connection,
-        scanModel(local),
+        scanModel(local, followLinks),
         new UploadCache(terminal.env, `dataset ${local}`),
       )
     ).sha256,

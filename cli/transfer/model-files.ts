@@ -5,6 +5,7 @@ import { largestKeyFile, UploadRules } from '../../contract/workload/upload-rule
 import { UsageError } from '../failure.ts'
 import { plain } from '../output/table.ts'
 import { type LocalEntry, metadataOf, reading, scanDirectory, type ScanFilter } from './scan.ts'
+import { scanFollowingLinks } from './follow-links.ts'
 
 const rules = new UploadRules('', '')
 /** Leaves out credentials and the directories of tools. Ignore files do not apply, because they usually list weights. */
@@ -13,14 +14,20 @@ const filter: ScanFilter = {
   accepts: (at, child) => at !== '.cache' && !rules.exclusion(at, child.isDirectory()),
 }
 
-/** Lists a local model or dataset: one file, or a directory with its symlinks to files replaced by the files. Throws UsageError. */
-export function scanModel(given: string): LocalEntry[] {
+/**
+ * Lists a local model or dataset: one file, or a directory with its symlinks to files replaced by the files. `followLinks`
+ * is the value of --follow-links, if the command has that option. Throws UsageError.
+ */
+export function scanModel(given: string, followLinks?: boolean): LocalEntry[] {
   const stats = statSync(given, { throwIfNoEntry: false })
   if (stats?.isFile()) return [fileAt(realpathSync(given), encodeName(path.basename(given)))]
   if (!stats?.isDirectory()) throw new UsageError(`Cannot read ${plain(given)}: no such file or directory.`)
   const root = realpathSync(snapshotOf(given))
+  if (followLinks) return scanFollowingLinks(root, filter)
+  const fix =
+    followLinks === false ? 'Add --follow-links to upload its target' : 'Replace the symlink with a copy'
   return [...scanDirectory(root, filter)].map((entry) =>
-    entry.type === 'symlink' ? followed(root, entry) : entry,
+    entry.type === 'symlink' ? followed(root, entry, fix) : entry,
   )
 }
 
@@ -37,7 +44,7 @@ function fileAt(location: string, at: string): LocalEntry {
   return { path: at, type: 'file', bytes: stats.size, location: Buffer.from(location), ...metadataOf(stats) }
 }
 
-function followed(root: string, link: LocalEntry): LocalEntry {
+function followed(root: string, link: LocalEntry, fix: string): LocalEntry {
   const target = reading(link.path, () => realpathSync(link.location))
   const stats = statSync(target)
   const isInside = (target + path.sep).startsWith(root + path.sep)
@@ -47,6 +54,6 @@ function followed(root: string, link: LocalEntry): LocalEntry {
   if (isInside && !link.target?.startsWith('/')) return link
   throw new UsageError(
     `${plain(link.path)} is a symlink to ${plain(target)}, which is outside the uploaded directory.`,
-    'Replace the symlink with a copy, or remove it.',
+    `${fix}, or remove it.`,
   )
 }

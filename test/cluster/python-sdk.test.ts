@@ -229,6 +229,11 @@ describe('the Python SDK', needs.python, () => {
       Path("data/outside").symlink_to("/etc/passwd")
       try: sys.exit(submarine.create_dataset("d", "data"))
       except submarine.SubmarineError as error: assert "outside is a symlink" in str(error)
+      Path("split").mkdir()
+      Path("split/val").symlink_to("../data/a")
+      Path("data/a/loop").symlink_to("../../split")
+      submarine.create_dataset("d", "split", follow_links=True)
+      assert client.datasets.download("d", path="val/loop/val/b.csv") == Path("data/a/b.csv").read_bytes()
 
       submarine.create_dataset("web", url="https://data.lab.example/a.csv")
       assert client.datasets.get("web")["url"] == "https://data.lab.example/a.csv"
