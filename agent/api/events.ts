@@ -10,6 +10,7 @@ import { awaitConsistency, type ReadQuery, type ServiceDeps } from './context.ts
 import { type Page, type PageQuery, readToken, writeToken } from './paging.ts'
 import { mayReadEvent } from './access/redact.ts'
 import { eventView } from './views.ts'
+import { eventSeenBy } from './access/log-quotes.ts'
 
 type Query = PageQuery & ReadQuery
 type SearchQuery = Query & { readonly search?: string | undefined }
@@ -30,12 +31,12 @@ export function createEvents({ cluster }: ServiceDeps) {
       const page_token: string | null | undefined = found ? found.next_page_token : query.page_token
       if (page_token === null) break
       const page_size = query.page_size - items.length
-      found = await page({ ...query, page_size, page_token }, { order: 'newest' })
+      found = await page(actor, { ...query, page_size, page_token }, { order: 'newest' })
       const sought = found.items.filter(isSought)
       const state = await stateOf(sought)
       items.push(...sought.filter((event) => mayReadEvent(actor, state, event)))
     }
-    return { ...(found ?? (await page(query, { order: 'newest' }))), items }
+    return { ...(found ?? (await page(actor, query, { order: 'newest' }))), items }
   }
   /** Returns a state that includes the experiments of these events, even if they are archived. */
   async function stateOf(events: readonly Event[]): Promise<State> {
@@ -56,7 +57,11 @@ export function createEvents({ cluster }: ServiceDeps) {
         })
     return withArchived(state, records)
   }
-  async function page(query: Query, of: Pick<EventQuery, 'subject' | 'order'>): Promise<Page<Event>> {
+  async function page(
+    actor: Actor,
+    query: Query,
+    of: Pick<EventQuery, 'subject' | 'order'>,
+  ): Promise<Page<Event>> {
     const position = readToken(Position, query.page_token)
     const version = position?.version ?? cluster.status().applied
     const { items, next } = await cluster.events({
@@ -65,7 +70,8 @@ export function createEvents({ cluster }: ServiceDeps) {
       ...(position ? { after: position.after } : {}),
     })
     const next_page_token = next === null ? null : writeToken({ version, after: next })
-    return { items: items.map(eventView), next_page_token, resource_version: version }
+    const seen = items.map((row) => eventSeenBy(actor, cluster.state(), eventView(row)))
+    return { items: seen, next_page_token, resource_version: version }
   }
   return {
     async list(actor: Actor, query: SearchQuery): Promise<Page<Event>> {
@@ -76,7 +82,7 @@ export function createEvents({ cluster }: ServiceDeps) {
     async ofExperiment(actor: Actor, ref: string, query: Query): Promise<Page<Event>> {
       await awaitConsistency(cluster, query.consistency)
       const row = await experimentFor(cluster, actor, 'event:read', ref, query.consistency)
-      return page(query, { order: 'oldest', subject: { kind: 'experiment', id: row.id } })
+      return page(actor, query, { order: 'oldest', subject: { kind: 'experiment', id: row.id } })
     },
   }
 }

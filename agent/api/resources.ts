@@ -34,6 +34,7 @@ import { authorize, authorizeOwn, mayKnowResource, mayUseUpload, ownTarget } fro
 import { namesFor } from './access/redact.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from './context.ts'
 import { type Page, pageOf, type PageQuery } from './paging.ts'
+import { mayReadReplicaLogs, withoutLogQuotes } from './access/log-quotes.ts'
 
 export interface WriteOptions {
   /** The `resource_version` from an If-Match header. */
@@ -273,11 +274,12 @@ export function resourceView<K extends KindName>(
     .filter((workload) => !isFinal(workload.state))
     .sort((a, b) => a.created_at.localeCompare(b.created_at))
     .slice(0, 100)
+  const status = table.status?.view(state, row)
   const isLost = (ref: string) => ref.startsWith('blob:') && !state.blobs.has(ref.slice('blob:'.length))
   return {
     ...{ id, name: id.slice(owner.length + 1), owner, team, description, version },
     ...row.spec,
-    ...table.status?.view(state, row),
+    ...(row.kind === 'endpoint' && !mayReadReplicaLogs(actor, row) ? withoutLogQuotes(status) : status),
     ...{ sharing, created_at, updated_at, updated_by },
     ...(row.refs.some(isLost) && { data_missing: true }),
     used_by: users.map(({ id: workload, name }) => named({ workload, name })),

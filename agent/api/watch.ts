@@ -20,6 +20,7 @@ import { eventView, experimentView, livenessOf, nodeView } from './views.ts'
 import { authorize, mayRead } from './access/authorize.ts'
 import { teamsOf } from './access/actors.ts'
 import { liveSeenBy, mayReadEvent, nodeSeenBy } from './access/redact.ts'
+import { eventSeenBy } from './access/log-quotes.ts'
 
 type WatchDeps = Pick<ServiceDeps, 'cluster' | 'features'>
 
@@ -380,7 +381,8 @@ function moved(before: State, after: State): string[] {
 }
 
 function eventOf({ cluster, features }: WatchDeps, actor: Actor, change: Change): WatchEvent {
-  if (change.kind === 'event') return { kind: 'event', type: 'ADDED', object: eventView(change.event) }
+  if (change.kind === 'event')
+    return { kind: 'event', type: 'ADDED', object: eventSeenBy(actor, change.state, eventView(change.event)) }
   const { type, state, index } = change
   if (change.kind === 'experiment')
     return { kind: 'experiment', type, object: withVersion(summariesIn(state)(change.row), type, index) }

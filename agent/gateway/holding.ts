@@ -5,6 +5,9 @@ import { endpointOf, retryAt, startFailureOf, whyUnavailable } from '../state/en
 import { notFound } from './access.ts'
 import type { Admitted } from './call.ts'
 import { GatewayError } from './errors.ts'
+import type { StoredReason } from '../../contract/api/reason.ts'
+import { withoutLogQuote } from '../../contract/messages/log-quote.ts'
+import { mayReadReplicaLogs } from '../api/access/log-quotes.ts'
 
 /** A replica that is listed as ready but cannot be reached is tried again after this time. */
 const reconnectMs = 500
@@ -55,7 +58,7 @@ export class Holding {
   }
 
   #refusal(
-    { endpoint: { id }, held }: Admitted,
+    { endpoint: { id }, held, actor }: Admitted,
     cannotWait = false,
     unreachable = false,
   ): GatewayError | undefined {
@@ -64,15 +67,15 @@ export class Holding {
     if (!row) return notFound(id)
     const unavailable = (why: string, seconds = 5) =>
       new GatewayError(503, 'endpoint_unavailable', `Endpoint ${id} is not available. ${why}`, seconds)
+    const shown = ({ text }: StoredReason) =>
+      render(mayReadReplicaLogs(actor, row) ? text : withoutLogQuote(text))
     if (this.#isClosed) return unavailable('The agent of this node is stopping.')
     const failure = row.spec.stopped ? undefined : startFailureOf(row)
     const backOffMs = failure ? retryAt(failure) - Date.now() : 0
     // The first retry is immediate, whatever the difference between the leader's clock and ours.
     if (failure && (failure.at !== held?.failedAt || (failure.count > 1 && backOffMs > 0)))
-      return unavailable(render(failure.reason.text), Math.max(1, Math.ceil(backOffMs / 1000)))
+      return unavailable(shown(failure.reason), Math.max(1, Math.ceil(backOffMs / 1000)))
     if (!cannotWait && !row.spec.stopped) return undefined
-    return unavailable(
-      unreachable ? 'Its replicas cannot be reached.' : render(whyUnavailable(state, row).text),
-    )
+    return unavailable(unreachable ? 'Its replicas cannot be reached.' : shown(whyUnavailable(state, row)))
   }
 }

@@ -203,6 +203,21 @@ describe('request queueing', () => {
     expect((await orphan).status).toBe(404)
   })
 
+  it("shows the log line of an endpoint's failed start only to callers who may read the log", async () => {
+    const text = message('server.last_line', { cause: message('endpoint.exited'), line: 'KeyError' })
+    rig.endpoint('ana/chat', {
+      visibility: 'everyone',
+      failure: { ...failure(5), reason: { code: 'exited', text } },
+    })
+    for (const [user, ending] of [
+      ['ana', /KeyError$/],
+      ['ben', /code 0\.$/],
+    ] as const) {
+      const headers = { authorization: `Bearer ${rig.world.logIn(user)}` }
+      expect((await refusal(rig.fetch(url, { headers })))[2]).toMatch(ending)
+    }
+  })
+
   it('returns 503 instead of queuing requests while an endpoint waits to retry a failed start', async () => {
     rig.endpoint('ana/chat', { failure: failure(5) })
     const [status, wait, text] = await refusal(rig.fetch(url))

@@ -162,6 +162,25 @@ test.each([
   expect(reasonView(cluster.task()?.reason)?.message).toMatch(message)
 })
 
+test.each([
+  [
+    1,
+    "ModuleNotFoundError: No module named 'yaml'",
+    /^Exited with code 1\. From its log: Mod.*'yaml'\. Hint: .*--with pyyaml/,
+  ],
+  [127, 'sh: 1: ./run.sh: not found', /Hint: run\.sh has Windows line endings/],
+  [1, `ValueError: ${'long '.repeat(999)}`, /From its log: .{299}…$/],
+  [3, 'epoch 1', /^Exited with code 3\. See the log for details\.$/],
+])("explains exit code %i from a task's log and code (case %#)", async (exitCode, line, reason) => {
+  await agent()
+  await isRunning()
+  await writeFile(path.join(runtime.started[0]?.codeFolder ?? '', 'run.sh'), '#!/bin/sh\r\n')
+  runtime.get().print(line)
+  runtime.get().end({ exitCode, finishedAt: '2026-01-01T00:00:00.000Z' })
+  await isFinished()
+  expect(reasonView(cluster.task()?.reason)?.message).toMatch(reason)
+})
+
 test('fails a task attempt that cannot start, and gives the reason', async () => {
   runtime.startError = new StartFailure('image_missing', because('', 'No such image; load it.').text)
   await agent()

@@ -10,7 +10,7 @@ import { endOnWrongDevices } from './task/devices.ts'
 import { watchDisk } from './task/disk.ts'
 import { finish } from './task/finish.ts'
 import { watchHealth } from './task/health.ts'
-import { lastLogLine } from './task/server.ts'
+import { causeOf } from './failure/cause.ts'
 import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
 import { deviceVariables } from './task/visible.ts'
@@ -196,12 +196,15 @@ export class TaskRunner {
     )
     notes.push(...(attempt.record.exit?.notes ?? []))
     if (attempt.savesOutputs) notes.push(...(await unsavedNotes(attempt, this.#context, signal)))
-    const lastLine = await lastLogLine(attempt, this.#context).catch(() => undefined)
+    const cause = await causeOf(attempt, this.#context, signal).catch((error: unknown) => {
+      this.#log.warn({ err: error }, 'failed to find the cause of a failure')
+      return {}
+    })
     const pending = attempt.record.startedAt
       ? this.#scalars?.finish(AbortSignal.any([signal, this.#killed.signal]))
       : undefined
     const finished = await finish(attempt, this.#context, { isUrgent, notes, pending }, signal)
-    await attempt.save({ phase: 'collected', report: attempt.finalReport(finished, lastLine) })
+    await attempt.save({ phase: 'collected', report: attempt.finalReport(finished, cause) })
   }
 
   /** Resolves when the whole log is stored, or when no more of it could be read for a while after the task ended. */

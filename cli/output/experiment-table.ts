@@ -4,6 +4,7 @@ import { isolationOf } from '../../contract/workload/tasks.ts'
 import type { Style, Terminal } from '../terminal.ts'
 import { type Column, plain, table } from './table.ts'
 import { ago } from './time.ts'
+import { logQuote } from '../../contract/messages/log-quote.ts'
 
 export const stateStyle: Record<RunState, Style> = {
   Accepted: 'dim',
@@ -54,5 +55,13 @@ export function experimentTable(terminal: Terminal, experiments: readonly Experi
     { title: 'OWNER', cell: (e) => plain(e.owner) },
     { title: 'AGE', cell: (e) => ago(e.created_at) },
   ]
+  if (experiments.some(failureOf)) columns.push({ title: 'REASON', cell: failureOf })
   return table(columns, experiments)
+}
+
+const longestReason = 80
+
+function failureOf({ state, reason }: ExperimentSummary): string {
+  const text = state === 'Failed' && reason ? plain(logQuote(reason.text) ?? reason.message) : ''
+  return text.length > longestReason ? `${text.slice(0, longestReason - 1)}…` : text
 }

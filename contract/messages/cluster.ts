@@ -4,6 +4,7 @@ import { data } from './data.ts'
 import { devices } from './devices.ts'
 import { endpoints } from './endpoints.ts'
 import { events } from './events.ts'
+import { failures } from './failures.ts'
 import { flows } from './flows.ts'
 import { gangs } from './gangs.ts'
 import { kernels } from './kernels.ts'
@@ -22,6 +23,7 @@ import { warnings } from './warnings.ts'
 export const { message, render } = catalog({
   ...events,
   ...reasons,
+  ...failures,
   ...scheduler,
   ...devices,
   ...volumes,

@@ -15,7 +15,7 @@ export const listedZh = (names: readonly string[]): string =>
   names.length > 5 ? `${names.slice(0, 4).join('、')} 等 ${names.length} 个` : names.join('、')
 
 /** Appends a full stop unless there is one, as in text from other programs. */
-export const ended = (text: string, stop = '.'): string => (/[.!?。]$/.test(text) ? text : text + stop)
+export const ended = (text: string, stop = '.'): string => (/[.!?。…]$/.test(text) ? text : text + stop)
 
 /** Returns `: detail`, or nothing if there is no detail. */
 export const detail = (text: string | null | undefined, colon = ': '): string => (text ? colon + text : '')

@@ -83,8 +83,9 @@ export const reasons = templates({
       `退出码 ${code}（被 ${signal} 终止）。${signal === 'SIGPIPE' ? '如果脚本有意提前关闭管道，请在开头加上 "set +o pipefail"。' : ''}`,
   ],
   'exit.code': [
-    ({ code }: { code: number }) => `Exited with code ${code}.${code ? ' See the log for details.' : ''}`,
-    ({ code }) => `退出码 ${code}。${code ? '详情请查看日志。' : ''}`,
+    ({ code, isExplained }: { code: number; isExplained?: boolean }) =>
+      `Exited with code ${code}.${code && !isExplained ? ' See the log for details.' : ''}`,
+    ({ code, isExplained }) => `退出码 ${code}。${code && !isExplained ? '详情请查看日志。' : ''}`,
   ],
   'end.retry': [
     ({ cause, seconds, retry, limit }: Args<'cause', 'seconds' | 'retry'> & { limit: number | null }) =>

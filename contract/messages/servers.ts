@@ -1,5 +1,5 @@
 import { templates } from './catalog.ts'
-import { type Args, ended } from './format.ts'
+import { type Args } from './format.ts'
 
 type Probed = Args<'path' | 'result', 'seconds'>
 
@@ -34,10 +34,6 @@ export const servers = templates({
     ({ path, seconds, result }: Probed) =>
       `The server failed its health check for ${seconds} s (GET ${path}: ${result}).`,
     ({ path, seconds, result }) => `服务的健康检查已持续失败 ${seconds} 秒（GET ${path}：${result}）。`,
-  ],
-  'server.last_line': [
-    ({ cause, line }: Args<'cause' | 'line'>) => `${ended(cause)} From its log: ${line}`,
-    ({ cause, line }) => `${ended(cause, '。')}日志摘录：${line}`,
   ],
   'audit.port_forward': [
     ({ task, port }: Args<'task', 'port'>) => `Forwarded port ${port} of ${task}`,

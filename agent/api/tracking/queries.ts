@@ -58,7 +58,7 @@ export class RunQueries {
       limit: query.page_size,
       page_token: query.page_token,
     })
-    return { items: runs.map((run) => runView(state, run)), ...page }
+    return { items: runs.map((run) => runView(state, caller, run)), ...page }
   }
 
   /** Searches those of the projects that the caller may read. A page of large runs can be shorter than `limit`. */

@@ -8,6 +8,7 @@ import { endRuns, publishUsage, purgeRuns } from '../../tracking/maintenance.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { admin, World } from '../testing/world.ts'
 import { ensureProject } from './projects.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 
 const ana: UserActor = { kind: 'user', name: 'ana', role: 'member' }
 const bob: UserActor = { ...ana, name: 'bob' }
@@ -127,6 +128,22 @@ it('marks a tracked run as finished when the task that logs to it finishes', asy
   world.finish(task.task)
   await endRuns(world.cluster, store)
   expect(await api.runs.get(ana, id)).toMatchObject({ status: 'FINISHED', project: 'ana/default' })
+})
+
+it("shows the log line of a failure in runs and events only to the readers of the task's log", async () => {
+  const task = taskOf('exp-1')
+  const { id } = await api.runs.get(task, 'self')
+  await api.resources('project').share(ana, 'default', { visibility: 'everyone', shares: [] })
+  const text = message('server.last_line', { cause: message('exit.none'), line: 'KeyError' })
+  const report = { task: task.task, attempt: 1, node: 'node-1', reason: { code: 'exit_code', text } }
+  world.log.propose({ type: 'task.report', state: 'Failed', ...report }, { kind: 'node', node: 'node-1' })
+  await endRuns(world.cluster, store)
+  expect((await api.runs.get(ana, id)).reason?.message).toContain('KeyError')
+  expect((await api.runs.get(bob, id)).reason?.text).toEqual(message('exit.none'))
+  const events = async (actor: Actor) =>
+    JSON.stringify(await api.events.list(actor, { page_size: 50, consistency: 'strong' }))
+  expect(await events(ana)).toContain('KeyError')
+  expect(await events({ ...ana, scopes: ['event:read'] })).not.toContain('KeyError')
 })
 
 it('lists the files of a tracked run, and registers one of its directories as a model', async () => {

@@ -252,6 +252,6 @@ export class RunService {
   async #view(caller: Caller, id: string): Promise<Run> {
     const run = await this.load(caller, id)
     if (run.kind !== 'run') throw notFound(id)
-    return runView(this.#deps.cluster.state(), redacted(caller, run))
+    return runView(this.#deps.cluster.state(), caller, redacted(caller, run))
   }
 }

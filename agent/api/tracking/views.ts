@@ -5,16 +5,23 @@ import { projectByNumber } from '../../state/projects.ts'
 import type { State } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import type { Caller } from './caller.ts'
+import { permits } from '../../../contract/index.ts'
+import { workloadTarget } from '../access/authorize.ts'
+import { withoutLogQuotes } from '../access/log-quotes.ts'
 
-export function runView(state: State, run: StoredRun): Run {
+export function runView(state: State, { user }: Caller, run: StoredRun): Run {
   const { id, name, owner, start_time, end_time, job } = run
+  // The sharing of an archived experiment is not in the state, so only its owner and admins see the log line.
+  const workload = state.workloads.get(job?.experiment ?? '')
+  const mayReadLog = permits(user, 'experiment:read', workload ? workloadTarget(workload) : { owner })
+  const reason = reasonView(run.reason)
   const fields = Object.groupBy(run.fields, ({ kind }) => kind)
   const record = (some: StoredRun['fields'] = []) =>
     Object.fromEntries(some.map(({ key, value }) => [key, value]))
   return {
     ...{ id, project: projectByNumber(state, run.project)?.id ?? '', name, owner },
     status: run.status as RunStatus,
-    reason: reasonView(run.reason),
+    reason: mayReadLog ? reason : withoutLogQuotes(reason),
     deleted: run.deleted_at !== null,
     ...{ start_time, end_time, job },
     params: record(fields.param),

@@ -7,7 +7,7 @@ import { sinceBoot } from '../lease/deadlines.ts'
 import { milliseconds } from '../log/time.ts'
 import { bootId } from '../process/proc.ts'
 import type { Exit, Found } from '../runtime.ts'
-import { outcomeOf, withLogLine } from './outcome.ts'
+import { type Cause, outcomeOf, withCause } from './outcome.ts'
 import type { AttemptRecord, AttemptRecords } from './records.ts'
 
 /** The input of a runner: a new placement, or an attempt that an earlier agent process left. */
@@ -141,8 +141,7 @@ export class Attempt {
     return { ...this.finalReport({ artifacts: null, log: null, metrics: null, rescued: null }), early: true }
   }
 
-  /** `lastLine` is the log line that explains why a server ended before it was ready. */
-  finalReport(finished: Finished, lastLine?: string): TaskReport {
+  finalReport(finished: Finished, cause: Cause = {}): TaskReport {
     const { stopped, startedAt, violation } = this.#record
     if (!this.#record.exit) throw new Error('an attempt without an end cannot be reported')
     // The violation may have been amended after the exit, with the files that were deleted.
@@ -152,7 +151,7 @@ export class Attempt {
       resources: this.task.resources,
       timeoutSeconds: this.limitSeconds(),
     })
-    const outcome = lastLine ? withLogLine(plain, lastLine) : plain
+    const outcome = withCause(plain, cause, !!this.server)
     // A retry would fill the disk again, so this code stays even if the outputs could not be saved.
     const isOverfull = outcome.reason?.code === 'disk_exceeded'
     const reason = rescued

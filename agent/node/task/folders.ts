@@ -16,6 +16,8 @@ export interface AttemptFolder {
   readonly secrets: string
   /** The working directory of kinit. It is on tmpfs, and hidden from tasks. */
   readonly kinit: string
+  /** A file with the secrets' values at the start, for masking them later. It is on tmpfs, and hidden from tasks. */
+  readonly masked: string
   /** Holds the bind mounts of its host paths. Never delete it recursively. */
   readonly pins: string
   /** Copy of the cluster's CA certificate that the task may read. */
@@ -55,6 +57,7 @@ export class AttemptFolders {
       own: path.join(root, 'own'),
       secrets: path.join(this.#memory, `${taskKey(task)}.${attempt}`),
       kinit: path.join(this.#memory, `${taskKey(task)}.${attempt}.kinit`),
+      masked: path.join(this.#memory, `${taskKey(task)}.${attempt}.masked`),
       pins: path.join(pinsRoot, path.basename(this.#memory), attemptKey(task, attempt)),
       ca: path.join(root, 'ca.pem'),
     }
@@ -77,8 +80,8 @@ export class AttemptFolders {
   }
 
   async remove(task: string, attempt: number): Promise<void> {
-    const { root, secrets, kinit, pins } = this.of(task, attempt)
-    for (const inMemory of [secrets, kinit]) await rm(inMemory, { recursive: true, force: true })
+    const { root, secrets, kinit, masked, pins } = this.of(task, attempt)
+    for (const inMemory of [secrets, kinit, masked]) await rm(inMemory, { recursive: true, force: true })
     // The sweep finds leftover pins through the attempt's directory, so they go first.
     await unpin(pins)
     await removeTree(root)

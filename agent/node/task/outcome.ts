@@ -38,13 +38,24 @@ export function outcomeOf(
   return failed('exit_code', exitText(exit.exitCode))
 }
 
-/** Returns the failure of a server that ended before it was ready, even with code 0. */
-export function withLogLine({ reason }: Outcome, line: string): Outcome {
-  const cause = reason?.text ?? message('endpoint.exited')
-  const text = message('server.last_line', { cause, line })
+/** The error from a failed attempt's log, and advice about it. */
+export interface Cause {
+  readonly line?: string
+  readonly hint?: Message | undefined
+}
+
+/** Adds the cause to a failure. A server that ended before it was ready has failed, even with code 0. */
+export function withCause(outcome: Outcome, { line = '', hint }: Cause, isServer: boolean): Outcome {
+  if (!line && !hint) return outcome
+  const { reason } = outcome
+  const ended = reason?.text ?? message('endpoint.exited')
+  const cause = ended.key === 'exit.code' ? { ...ended, args: { ...ended.args, isExplained: true } } : ended
+  const text = message('server.last_line', { cause, line, ...(hint && { hint }) })
   // Python names the file in other permission errors, but does not name a failed bind.
   const isBindDenied =
-    /permission denied/i.test(line) && /\b(bind|listen)\b|\[Errno 13\] Permission denied$/i.test(line)
+    isServer &&
+    /permission denied/i.test(line) &&
+    /\b(bind|listen)\b|\[Errno 13\] Permission denied$/i.test(line)
   return failed(
     reason?.code ?? 'exit_code',
     isBindDenied ? message('network.undeclared_port', { cause: text }) : text,

@@ -25,7 +25,9 @@ function openSecrets(
     task: { id: 'exp-1-worker-0', attempt: 2 },
     workload: { owner: 'ana', spec: { secrets } },
   }
-  const folders = { of: () => ({ secrets: path.join(directory, 'node', 'attempt') }) }
+  const folders = {
+    of: () => ({ secrets: path.join(directory, 'node', 'attempt'), masked: path.join(directory, 'masked') }),
+  }
   return secretsOf(attempt as unknown as Attempt, { folders, secretFor: answer } as unknown as RunnerContext)
 }
 

@@ -1,4 +1,4 @@
-import { chmod, mkdir, rm, statfs, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, readFile, rm, statfs, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileOfSecret, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
@@ -8,6 +8,7 @@ import type { RunnerContext } from './context.ts'
 import { openedSecret, secretReader } from './opened.ts'
 import { giveTicket } from './ticket.ts'
 import { storageSettings } from './storages.ts'
+import { credentialsIn } from '../failure/mask.ts'
 
 /** The file system type that statfs(2) returns for tmpfs. */
 const tmpfs = 0x01021994
@@ -18,22 +19,35 @@ const tmpfs = 0x01021994
  */
 export async function secretsOf(attempt: Attempt, context: RunnerContext): Promise<Launch['secrets']> {
   const { task, workload } = attempt
-  const { folders, secretFor } = context
+  const { folders } = context
   const { secrets: uses = [], storages = [] } = workload.spec
-  if ((!uses.length && storages.every(({ path }) => path)) || !secretFor) return undefined
-  const { secrets: directory } = folders.of(task.id, task.attempt)
+  if (!hasSecrets(attempt, context)) return undefined
+  const { secrets: directory, masked } = folders.of(task.id, task.attempt)
   await createDirectory(directory)
   const env = storages.length ? await giveStorages(attempt, context, directory) : {}
+  const values = credentialsIn(env)
   for (const { name, env: variable, file = fileOfSecret(name), ticket } of uses) {
     if (ticket) {
       await giveTicket(attempt, context, name)
       continue
     }
     const value = await openedSecret(attempt, context, name)
+    values.push(value.toString())
     if (variable !== undefined) env[variable] = textOf(value, name)
     else await writeSecret(path.join(directory, file), value)
   }
+  await writeFile(masked, JSON.stringify(values), { mode: 0o600 })
   return { env, folder: directory, ...(uses.some(({ ticket }) => ticket) ? { ticket: true } : {}) }
+}
+
+const hasSecrets = ({ workload: { spec } }: Attempt, { secretFor }: RunnerContext) =>
+  !!secretFor && (!!spec.secrets?.length || !!spec.storages?.some(({ path }) => !path))
+
+/** Returns the values that an attempt received, even if they were changed since. Throws if a reboot has erased them. */
+export async function givenSecrets(attempt: Attempt, context: RunnerContext): Promise<string[]> {
+  if (!hasSecrets(attempt, context)) return []
+  const { masked } = context.folders.of(attempt.task.id, attempt.task.attempt)
+  return JSON.parse(await readFile(masked, 'utf8')) as string[]
 }
 
 /** Writes the settings of the attempt's storages next to its secrets, and returns their variables. */

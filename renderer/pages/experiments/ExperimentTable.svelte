@@ -17,6 +17,7 @@
   import OomBadge from './OomBadge.svelte'
   import { nodesOf, resultOf, stateOrder } from './experiments.ts'
   import Tags from './Tags.svelte'
+  import { logQuote } from '../../../contract/messages/log-quote.ts'
 
   interface Props {
     label: string
@@ -69,7 +70,9 @@
   <div class="command">
     {#if row.progress}{progressText(row)}{:else}<code>{row.command || unknown}</code>{/if}
   </div>
-  {#if row.state === 'Failed' && row.reason}<div class="reason">{localized(row.reason)}</div>{/if}
+  {#if row.state === 'Failed' && row.reason}<div class="reason" title={localized(row.reason)}>
+      {logQuote(row.reason.text) ?? localized(row.reason)}
+    </div>{/if}
 {/snippet}
 {#snippet tags(row: ExperimentSummary)}<Tags tags={tagsOf(row)} />{/snippet}
 {#snippet node(row: ExperimentSummary)}{nodeNames(row) || unknown}{/snippet}
@@ -102,8 +105,9 @@
     font-size: var(--size-s);
     color: var(--text-2);
   }
-  /* Similar commands often differ only in their last arguments. */
-  .command {
+  /* Similar commands and errors often differ only in their last words. */
+  .command,
+  .reason {
     display: -webkit-box;
     -webkit-box-orient: vertical;
     -webkit-line-clamp: 3;

@@ -4,6 +4,7 @@ import { isFinal } from '../../../contract/workload/states.ts'
 import { taskName } from '../../../contract/workload/tasks.ts'
 import { exitAdvice, t } from '../../messages/tasks.ts'
 import { sentence } from '../../ui/sentence.ts'
+import { hasHint } from '../../../contract/messages/log-quote.ts'
 
 /** Describes an exit code, with a troubleshooting hint. */
 export function explainExit(code: number): string {
@@ -31,7 +32,7 @@ export function explain(experiment: Experiment): Explanation | undefined {
   const exit = state === 'Failed' ? (failed?.exit_code ?? null) : null
   if (!cause) return exit ? { text: explainExit(exit), code: null, hint: null } : undefined
   // A specific reason, such as out of memory, needs no hint about the exit code.
-  const hint = exit && cause.code === 'exit_code' ? (exitAdvice[exit] ?? null) : null
+  const hint = exit && cause.code === 'exit_code' && !hasHint(cause.text) ? (exitAdvice[exit] ?? null) : null
   // If there are several tasks, name the one that caused the failure.
   const which = tasks.length > 1 && failed?.reason?.message === cause.message ? `${taskName(failed)}: ` : ''
   return { text: which + sentence(cause), code: cause.code, hint }

@@ -15,6 +15,7 @@
   import { splitField, titleOf, valueOf } from './fields.ts'
   import { commandOf, runSubject, timeOf } from './subjects.ts'
   import { nested, parseSort, sortText } from './table-view.ts'
+  import { logQuote } from '../../../contract/messages/log-quote.ts'
 
   /** `selection` can also hold runs of other pages. */
   let {
@@ -49,7 +50,11 @@
     const { kind, key } = splitField(field)
     if (kind === 'tags') return run.tags[key]
     if (kind !== 'attributes') return valueOf(subjects.get(run.id) ?? runSubject(run), field)
-    return { user_id: run.owner, command: commandOf(run), reason: run.reason && localized(run.reason) }[key]
+    return {
+      user_id: run.owner,
+      command: commandOf(run),
+      reason: run.reason && (logQuote(run.reason.text) ?? localized(run.reason)),
+    }[key]
   }
 </script>
 

@@ -1,0 +1,67 @@
+import { templates } from './catalog.ts'
+import { type Args, ended } from './format.ts'
+
+/** The cause of a failure, as the task's log shows it, and advice for the common causes. */
+export const failures = templates({
+  // Every kind of task uses this key. Agents of version 0.2 and stored reasons know it by this name.
+  'server.last_line': [
+    ({ cause, line, hint }: Args<'cause' | 'line'> & { hint?: string | undefined }) =>
+      [ended(cause), line && `From its log: ${hint ? ended(line) : line}`, hint && `Hint: ${hint}`]
+        .filter(Boolean)
+        .join(' '),
+    ({ cause, line, hint }) =>
+      `${ended(cause, '。')}${line && `日志摘录：${hint ? ended(line, '。') : line}`}${hint ? `提示：${hint}` : ''}`,
+  ],
+  'hint.package': [
+    ({ name }: Args<'name'>) => `Add the package with \`--with ${name}\`, or to the project's dependencies.`,
+    ({ name }) => `请用 \`--with ${name}\` 添加该软件包，或将其加入项目的依赖。`,
+  ],
+  'hint.module': [
+    ({ module }: Args<'module'>) =>
+      `If the module's package has the same name, add it with \`--with ${module}\`. If the module is your own, check that it was uploaded.`,
+    ({ module }) =>
+      `如果软件包与该模块同名，请用 \`--with ${module}\` 添加。如果是你自己的模块，请确认它已上传。`,
+  ],
+  'hint.own_module': [
+    ({ module }: Args<'module'>) =>
+      `${module} seems to be a part of your project. Check that it is in the uploaded directory, and that no ignore file excludes it.`,
+    ({ module }) => `${module} 似乎是项目自身的模块。请确认它位于上传的目录中，且未被忽略文件排除。`,
+  ],
+  'hint.python_path': [
+    ({ module, directory }: Args<'module' | 'directory'>) =>
+      `Your code has ${module} in ${directory}. To import it from there, add \`--env PYTHONPATH=${directory}\`.`,
+    ({ module, directory }) =>
+      `代码中的 ${module} 位于 ${directory}。如需从该目录导入，请添加 \`--env PYTHONPATH=${directory}\`。`,
+  ],
+  'hint.apt': [
+    ({ name }: Args<'name'>) => `Add the system library with \`--apt ${name}\`.`,
+    ({ name }) => `请用 \`--apt ${name}\` 添加该系统库。`,
+  ],
+  'hint.library': [
+    ({ library }: Args<'library'>) =>
+      `Add a system library with \`--apt PACKAGE\`. To find the package, run \`apt-file search ${library}\`.`,
+    ({ library }) => `系统库可用 \`--apt PACKAGE\` 添加。运行 \`apt-file search ${library}\` 可查找软件包。`,
+  ],
+  'hint.shared_memory': [
+    "Shared memory (/dev/shm) is full. Its size is half of the task's memory, so raise `--memory`, or use fewer DataLoader workers.",
+    '共享内存（/dev/shm）已满，其大小为任务内存的一半。请提高 `--memory`，或减少 DataLoader 工作进程。',
+  ],
+  'hint.gpu_memory': [
+    "The GPU's memory is full. Use a smaller batch or a lower precision, or request a larger GPU with `--gpu-memory`.",
+    '显存已满。请减小批次或降低精度，或用 `--gpu-memory` 申请显存更大的 GPU。',
+  ],
+  'hint.old_driver': [
+    'The package needs a newer NVIDIA driver than the node has. Install a build for an older CUDA version, or ask an admin to update the driver. `submarine node get` shows the driver.',
+    '该软件包需要比节点上更新的 NVIDIA 驱动。请安装面向较旧 CUDA 版本的构建，或请管理员升级驱动。可用 `submarine node get` 查看驱动。',
+  ],
+  'hint.no_gpu': [
+    'A task without a GPU has no NVIDIA driver. Request a GPU with `--gpu 1`.',
+    '没有 GPU 的任务不带 NVIDIA 驱动。请用 `--gpu 1` 申请 GPU。',
+  ],
+  'hint.crlf': [
+    ({ file }: { file: string | null }) =>
+      `${file ?? 'The script'} has Windows line endings (CRLF). Convert them to LF in your editor, or with \`dos2unix\`.`,
+    ({ file }) =>
+      `${file ? `${file} ` : '脚本'}使用了 Windows 换行符（CRLF）。请在编辑器中或用 \`dos2unix\` 将其转换为 LF。`,
+  ],
+})
