@@ -9,6 +9,7 @@ import type { ExperimentInput } from '../../contract/workload/spec.ts'
 import type { Part } from '../../contract/grammar/spelling.ts'
 import { UsageError, ifMissing } from '../failure.ts'
 import { kernelField } from '../kernels/options.ts'
+import { previewProject } from '../kernels/preview.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
 import { listCodeOption, uploadCode } from '../pack/code.ts'
@@ -199,6 +200,7 @@ export async function runTemplate(
     const expanded = await client.call('templates.expand', { params: { template }, body: call })
     const kernel = await kernelField(terminal, options, { listing, code: expanded.code })
     const document = merge(expanded, kernel) as ExperimentInput
+    if (listing) await previewProject(terminal, listing, document, { print: options.dryRun })
     await client.call('experiments.create', {
       query: { dry_run: '1' },
       body: await beforeUpload(document, listing),

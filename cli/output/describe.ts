@@ -117,7 +117,16 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
     e.tasks.length ? ['image', imagesOf(e.spec)] : ['type', e.spec.type],
     ...(e.parent ? [['parent', e.parent] as [string, string]] : []),
     ...Object.values(e.spec.roles).flatMap(({ kernels = [] }) =>
-      kernels.map(({ name, build }): [string, string] => ['kernel', `${name} (${build ?? 'in the image'})`]),
+      kernels.map(({ name, build, inactive, files, notes = [] }): [string, string] => [
+        'kernel',
+        plain(
+          [
+            files?.join(', ') ?? name,
+            `(${build ?? (inactive ? 'not installed' : 'in the image')})`,
+            ...notes,
+          ].join(' '),
+        ),
+      ]),
     ),
     ...dataRows(e.spec),
     ...(e.spec.models ?? []).map((mount): [string, string] => ['model', plain(formatModelMount(mount))]),

@@ -8,6 +8,8 @@ import { isFinal, type RunState, runStates } from '../../contract/workload/state
 import { type Connection, learnMembers } from '../connection/open.ts'
 import { Exit, UsageError } from '../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
+import { previewProject } from '../kernels/preview.ts'
+import { chosenFilesText } from '../output/chosen-files.ts'
 import { explanationText } from '../output/explain.ts'
 import { eventLine, experimentDetails, unreachableWarnings } from '../output/describe.ts'
 import { experimentTable } from '../output/experiment-table.ts'
@@ -96,6 +98,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
   const { document } = unwrap(spec.input)
   const { kernel } = merge(document, await kernelField(terminal, options, { listing, code: document.code }))
   let input = kernel ? withFields(spec.input, { kernel }) : spec.input
+  if (listing) await previewProject(terminal, listing, input, { print: options.dryRun })
   await connected(tool, options, async (connection) => {
     const create = (body: ExperimentInput, query: { dry_run?: '1' } = {}) =>
       connection.client.call('experiments.create', { query, body }).catch((error: unknown) => {
@@ -116,6 +119,7 @@ async function submit(tool: Tool, options: SubmitOptions): Promise<void> {
     }
     const created = await create(await withDownloads(terminal, connection.client, input))
     terminal.err(defaultsNote(created.spec.roles) + unpinnedImagesNote(created))
+    terminal.err(chosenFilesText(created.spec))
     const { interactive } = created.spec
     if (!interactive && !options.wait && options.waitTimeout === undefined)
       return show(created, () => `${created.id}\n`)

@@ -8,6 +8,7 @@ import { type Connection, learnMembers } from '../connection/open.ts'
 import { pollExperiment } from '../connection/watch.ts'
 import { Exit, exitCode } from '../failure.ts'
 import { followBuilds } from '../kernels/follow.ts'
+import { chosenFilesText } from '../output/chosen-files.ts'
 import { LogPrinter } from '../output/log-printer.ts'
 import { type Format, printItem } from '../output/print.ts'
 import { RunStatus, savedOutputsText } from '../output/run-status.ts'
@@ -74,6 +75,7 @@ async function printChildren(
       if (!showLog || spec.sweep || !child.started_at || printed.has(child.id)) continue
       printed.add(child.id)
       const step = await client.call('experiments.get', request(child.id))
+      terminal.err(chosenFilesText(step.spec))
       if (step.tasks.length || step.progress)
         lines += await printLogs(terminal, connection, step, query, format, signal)
     }

@@ -8,6 +8,8 @@ import { type ExperimentInput, parseSpec } from '../../contract/workload/spec.ts
 import type { Connection } from '../connection/open.ts'
 import { Exit } from '../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
+import { previewProject } from '../kernels/preview.ts'
+import { chosenFilesText } from '../output/chosen-files.ts'
 import { experimentDetails } from '../output/describe.ts'
 import { explanationText } from '../output/explain.ts'
 import { defaultsNote } from '../output/defaults.ts'
@@ -166,6 +168,7 @@ export async function run(
       : undefined
   if (listing) showListing(terminal, listing, options)
   Object.assign(spec, await kernelField(terminal, options, { listing }))
+  if (listing) await previewProject(terminal, listing, spec, { print: options.dryRun })
   if (options.dryRun) return dryRun(tool, await beforeUpload(spec, listing), options)
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (listing?.entries.length) {
@@ -193,6 +196,7 @@ export async function follow(
   { detach, output }: Pick<RunOptions, 'detach' | 'output'>,
 ): Promise<void> {
   terminal.err(defaultsNote(experiment.spec.roles))
+  terminal.err(chosenFilesText(experiment.spec))
   if (detach) return print(terminal, output, experiment, () => `${experiment.id}\n`)
   terminal.err(`${experiment.id} (${experiment.name}) submitted\n`)
   terminal.err(`Console: ${connection.transport.answering ?? ''}/experiments/${experiment.id}\n`)

@@ -8,6 +8,8 @@ import { servingProtocols } from '../../contract/serving/protocols.ts'
 import type { Connection } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
+import { previewProject } from '../kernels/preview.ts'
+import { chosenFilesText } from '../output/chosen-files.ts'
 import { registerModel } from '../kinds/register-model.ts'
 import { urlLines } from '../output/endpoint.ts'
 import { defaultsNote } from '../output/defaults.ts'
@@ -109,6 +111,9 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
         ? await listCode(terminal, code, script, source?.from, options)
         : undefined
     Object.assign(body, await kernelField(terminal, options, { listing }))
+    const replica = { name: 'server', kernel: body.kernel, command: script ? [script] : body.command }
+    const isPreviewed = listing && replica.command
+    if (isPreviewed) await previewProject(terminal, listing, replica, { print: true })
     if (source) body.model = source.ref
     if (source?.from) {
       const version = await registerModel({ terminal, connection }, source.name, source.from)
@@ -124,10 +129,18 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     terminal.err(defaultsNote({ server }))
     if (options.detach) return print(terminal, options.output, deployed, () => `${deployed.id}\n`)
     const endpoint = await awaitRollout(terminal, connection, deployed)
+    if (body.code && !isPreviewed) terminal.err(await replicaFilesText(connection, endpoint))
     const text = options.output === 'table' ? await howToCall(terminal, connection, endpoint) : ''
     print(terminal, options.output, endpoint, () => text)
     terminal.err(hints(endpoint, options))
   })
+}
+
+async function replicaFilesText({ client }: Connection, { replicas, revision }: Endpoint): Promise<string> {
+  const experiment = replicas.find((one) => one.revision === revision)?.id
+  return experiment
+    ? chosenFilesText((await client.call('experiments.get', { params: { experiment } })).spec)
+    : ''
 }
 
 function fieldsOf(terminal: Terminal, command: Command, args: string[]) {

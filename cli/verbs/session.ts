@@ -10,6 +10,8 @@ import type { Connection } from '../connection/open.ts'
 import { Exit, exitCode } from '../failure.ts'
 import { followBuilds } from '../kernels/follow.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
+import { previewProject } from '../kernels/preview.ts'
+import { chosenFilesText } from '../output/chosen-files.ts'
 import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { type Column, plain, table } from '../output/table.ts'
@@ -172,6 +174,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
   })
   if (error)
     throw new ProblemError('invalid_spec', 'The options are not valid.', { errors: fieldErrors(error, []) })
+  if (listing) await previewProject(terminal, listing, { name, command: 'jupyter', kernel: body.kernel })
   await connected(tool, { ...options, wait: !options.detach }, async (connection) => {
     if (body.code)
       body.code = await download(terminal, connection.client, { code: body.code, storages: body.storages })
@@ -181,6 +184,7 @@ async function start(tool: Tool, name: string, options: StartOptions): Promise<v
       .catch(() => undefined)
     const session = await connection.client.call('sessions.create', { body })
     terminal.err(defaultsNote({ lab: { ...session, image: session.environment } }))
+    if (body.code) terminal.err(chosenFilesText((await findExperiment(connection.client, session.id)).spec))
     if (earlier?.workspace === session.workspace && earlier.workspace !== 'home' && earlier.node)
       terminal.err(savedEdits(earlier))
     if (options.detach) return print(terminal, options.output, session, () => `${session.id}\n`)

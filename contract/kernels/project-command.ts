@@ -30,5 +30,5 @@ export function readCommand(command: readonly string[]): ProjectCommand {
       else if (otherOption.test(option) && attached === undefined) at++
     }
   }
-  return { script: words.find((word) => word.endsWith('.py')), usesUv, uvOptions }
+  return { script: words.find((word) => word.endsWith('.py'))?.replace(/^--script=/, ''), usesUv, uvOptions }
 }

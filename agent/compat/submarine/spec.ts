@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { Scalar } from '../../../contract/flows/placeholders.ts'
 import { resourceOf, resourceParts } from '../../../contract/grammar/resources.ts'
 import type { RoleSpec } from '../../../contract/index.ts'
+import { pickFields } from '../../../contract/flows/document.ts'
 import { packagesOf, RunKernel } from '../../../contract/kernels/kernel.ts'
 import { present } from '../../api/present.ts'
 import { invalid } from '../mlflow/errors.ts'
@@ -14,7 +15,11 @@ const unsupported = (advice: string) => z.never(`is not supported; ${advice}`)
 export const EnvironmentSpec = z.object({
   ...{ name: Text, description: Text, image: Text, dockerImage: Text },
   kernelSpec: optional(
-    z.object({ name: Text, channels: Texts, condaDependencies: Texts, pipDependencies: Texts }),
+    z.object({
+      ...{ name: Text, channels: Texts, condaDependencies: Texts, pipDependencies: Texts },
+      // These fields of a run's kernel are our additions.
+      ...{ file: optional(RunKernel.shape.file), extras: Texts, groups: Texts, with: Texts },
+    }),
   ),
 })
 type EnvironmentSpec = z.output<typeof EnvironmentSpec>
@@ -50,9 +55,10 @@ export const ExperimentSpec = z.object({
 })
 
 export function toKernel({ kernelSpec = {} }: EnvironmentSpec) {
-  const { name, channels, condaDependencies: dependencies, pipDependencies: pip } = kernelSpec
+  const { name, channels, condaDependencies: dependencies, pipDependencies: pip, ...choices } = kernelSpec
   // To us, a kernel with only a name is one that the image must already have.
-  return dependencies?.length || pip?.length ? { name, channels, dependencies, pip } : undefined
+  if (dependencies?.length || pip?.length) return { name, channels, dependencies, pip, ...choices }
+  return Object.keys(choices).length ? choices : undefined
 }
 
 export function kernelView(kernel: RunKernel | undefined) {
@@ -62,7 +68,8 @@ export function kernelView(kernel: RunKernel | undefined) {
     name: kernel.name ?? null,
     channels,
     condaDependencies: conda,
-    pipDependencies: [...pip, ...(kernel.with ?? [])],
+    pipDependencies: pip,
+    ...pickFields(kernel, ['file', 'extras', 'groups', 'with']),
   }
 }
 

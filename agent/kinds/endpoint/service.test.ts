@@ -70,8 +70,23 @@ test('requires the experiment:create scope to deploy an endpoint that runs code'
 test("retains the code of an endpoint's earlier revision for a rollback", async () => {
   const upload = 'a'.repeat(64)
   sim.propose({ type: 'blob.create', sha256: upload, bytes: 1, holders: ['node-1'], by: 'user:admin' }, admin)
-  await sim.serve('chat', { code: { upload } })
+  await sim.serve('chat', { code: { upload }, kernel: { file: false } })
   await sim.serve('chat')
   await sim.serve('chat', { concurrency: 2 })
   expect(unusedUploads(sim.state, '2100-01-01T00:00:00.000Z')).toEqual([])
+})
+
+test('each revision of an endpoint installs the project in its code, unless its runtime runs no code', async () => {
+  for (const id of sim.state.nodes.keys()) sim.world.report(id, { state_level: 2 })
+  const filesFor = async (files: Record<string, string>, fields: object = { script: 'serve.py' }) => {
+    const code = { upload: sim.world.uploadTree({ 'serve.py': '', 'requirements.txt': 'six', ...files }) }
+    await sim.serve('chat', { command: undefined, environment: { image: 'python:3.12' }, code, ...fields })
+    return sim.row('chat').status.revisions.at(-1)?.template.spec.roles['server']?.kernels?.[0]?.files
+  }
+  expect(await filesFor({})).toEqual(['requirements.txt'])
+  expect(await filesFor({ 'serve.py': '# /// script\n# dependencies = ["idna"]\n# ///' })).toEqual([
+    'serve.py',
+  ])
+  sim.world.log.propose({ type: 'runtime.put', name: 'triton', change: { command: ['tritonserver'] } }, admin)
+  expect(await filesFor({}, { runtime: 'triton' })).toBeUndefined()
 })

@@ -155,11 +155,14 @@ function kernelOf({ kernel, code, command }: Deployment, { name }: ServingRuntim
 }
 
 function commandOf(
-  { command, args = [] }: Deployment,
+  { command, script, args = [] }: Deployment,
   runtime: ServingRuntime,
 ): string | string[] | undefined {
   if (typeof command === 'string') return args.length ? scriptWith(command, args) : command
-  const words = [...(command ?? runtime.command), ...args]
+  // The script may list its own dependencies (PEP 723), so the command names it before the kernels are chosen.
+  const words = [...(command ?? runtime.command), ...args].map((word) =>
+    script && word === '--script={script}' ? `--script=${script}` : word,
+  )
   return words.length ? words : undefined
 }
 

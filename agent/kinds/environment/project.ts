@@ -28,9 +28,11 @@ const buildVariable =
 /** Returns the project in a spec's uploaded code, and that code. Throws ProblemError `invalid_spec` or `node_unreachable`. */
 export async function projectOf(
   deps: Deps,
-  { kernel, code: { upload, directory: root } = {} }: WorkloadSpec,
+  { kernel, query, code: { upload, directory: root } = {} }: WorkloadSpec,
   { command, workdir }: RoleSpec,
 ): Promise<(Project & { readonly code: CodeFiles }) | undefined> {
+  // A query may have its pipeline's code, but runs none of it.
+  if (query) return undefined
   const code = await openCode(deps, kernel?.file === false || countPackages(kernel) ? undefined : upload)
   const project = await selectProject(code, { kernel, command, root, workdir })
   return project && { ...project, code }

@@ -312,3 +312,28 @@ describe('sweeps', () => {
     )
   })
 })
+
+it("a pipeline's steps inherit the choices for its project, and an SQL step installs nothing", async () => {
+  for (const id of world.log.state.nodes.keys()) world.report(id, { state_level: 2 })
+  const code = { upload: world.uploadTree({ 'requirements.txt': 'six', 'gpu.txt': 'torch' }) }
+  const steps = [
+    step('more', { kernel: { with: ['b'] } }),
+    step('other', { environment: { image: 'python:3.13' } }),
+    step('none', { kernel: { file: false } }),
+    { name: 'query', type: 'sql', query: 'select 1' },
+  ]
+  const kernel = { file: 'gpu.txt', with: ['a'] }
+  await submit({ environment: { image: 'python:3.12' }, code, kernel, steps }, admin)
+  const specs = () =>
+    steps.flatMap(
+      ({ name }) => world.log.state.workloads.find((row) => row.name === `job.${name}`)?.spec ?? [],
+    )
+  await eventually(() =>
+    specs().map((spec) => [spec.kernel?.with, spec.roles['worker']?.kernels?.[0]?.files]),
+  ).toEqual([
+    [['b', 'a'], ['gpu.txt']],
+    [['a'], ['gpu.txt']],
+    [undefined, undefined],
+    [undefined, undefined],
+  ])
+})
