@@ -27,6 +27,7 @@ import type { LiveEventFiles } from '../node/tfevents/live.ts'
 import type { Sandboxes } from './data/sandboxes.ts'
 import type { OutputStorage } from '../store/output-storage.ts'
 import type { ReplicationStatus } from '../store/upkeep/replication-status.ts'
+import type { Upstream } from '../node/images/upstream.ts'
 
 /** One step of a submission. It returns the changed spec, or nothing if it only checks. Throws ProblemError. */
 export type SpecStep = (
@@ -102,6 +103,8 @@ export interface ServiceDeps {
   readonly liveEventFiles?: Pick<LiveEventFiles, 'list' | 'read'>
   /** Resolves an image name to its current digest, if the registry responds quickly. */
   readonly digestNow?: (image: string) => Promise<string | undefined>
+  /** Writes to the configured registries. */
+  readonly upstream?: Pick<Upstream, 'putBlob' | 'putManifest'>
   /** Builds an image from this host's own files, so that the demo needs no registry. */
   readonly openBaseImage: typeof openBaseImage
   /** The directory for image archives that are being uploaded in parts. It need not exist. */

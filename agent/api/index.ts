@@ -29,6 +29,7 @@ import { createAccount } from './users/account.ts'
 import { BackupService } from './cluster/backups.ts'
 import { createKerberos } from './cluster/kerberos.ts'
 import { createPolicy } from './cluster/policy.ts'
+import { ImagePushes } from './images/push.ts'
 import { ImageUploads } from './images/uploads.ts'
 import { createRegistries } from './images/registries.ts'
 import { createShells } from './shells/shells.ts'
@@ -59,6 +60,7 @@ export function createCoreServices(deps: ServiceDeps) {
   const [images, blobs, experiments] = [createImages(deps), createBlobs(deps), createExperiments(deps)]
   const downloads = new DownloadService(deps)
   const imageUploads = new ImageUploads(deps, images)
+  const imagePushes = new ImagePushes(deps)
   const runs = new RunService(deps, audit)
   const runQueries = new RunQueries(deps, runs)
   const runFiles = new RunFiles(deps, runs, runQueries)
@@ -91,6 +93,7 @@ export function createCoreServices(deps: ServiceDeps) {
     blobs,
     images,
     imageUploads,
+    imagePushes,
     registries: createRegistries(deps),
     policy: createPolicy(deps),
     kerberos: createKerberos(deps),
@@ -108,6 +111,7 @@ export function createCoreServices(deps: ServiceDeps) {
       watch.close()
       use.close()
       imageUploads.close()
+      imagePushes.close()
       downloads.close()
       audit.close()
     },

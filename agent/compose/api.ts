@@ -107,7 +107,7 @@ export async function openApi(
     liveEventFiles,
     openBaseImage,
     uploadDirectory: join(folder.folders.blobs, 'image-uploads'),
-    ...(images ? { digestNow: images.digestNow } : {}),
+    ...(images ? { digestNow: images.digestNow, upstream: images.upstream } : {}),
     version: agentVersion,
     demo: demoFile !== undefined,
   })

@@ -43,6 +43,8 @@ import { OutputMover } from '../store/upkeep/output-mover.ts'
 import { notificationController } from '../kinds/notification/controller.ts'
 import { scheduleController } from '../kinds/schedule/controller.ts'
 import { resetRequestedPassword } from './password-reset.ts'
+import { ImageBuilder } from '../node/image-build/builder.ts'
+import { subjectOfName } from '../api/images/prefixes.ts'
 
 /** Starts the background work, after all parts have been created. */
 export async function start(
@@ -120,6 +122,9 @@ export async function start(
       rewind: (...args) => services.runs.rewindForTask(...args),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
     },
+    imageBuilder: images
+      ? new ImageBuilder({ ...images, cluster, images: services.images, subjectOfName, log })
+      : undefined,
     secretFor: (request) => sealer.forTask(request),
     resultsOf: (task) => tracking.resultsOf(task),
     log,

@@ -142,6 +142,8 @@ export function coreHandlers(services: CoreServices) {
     'images.get': ({ actor, params, query }) => images.get(actor, params.image, query),
     'images.remove': ({ actor, params }) => images.remove(actor, params.image),
     'images.pull': ({ actor, body }) => images.ask(actor, 'pull', body),
+    'images.build': ({ actor, body }) => services.buildImage(actor, body),
+    'images.push': ({ actor, body }) => services.imagePushes.push(actor, body),
     'images.evict': ({ actor, body }) => images.ask(actor, 'remove', body),
     'images.collect': ({ actor, query }) => images.collect(actor, query),
     'imagePolicy.get': ({ actor, query }) => images.policy(actor, query),

@@ -182,6 +182,10 @@ export interface Launch {
   }
   /** Set if the task runs the sandbox's program: these mounts take the place of an image. */
   readonly sandboxBinds?: readonly Bind[]
+  /** The task must not start unless the network rules are enforced. */
+  readonly needsFirewall?: boolean
+  /** Throws StartFailure if the task's owner may not run an image with these labels. */
+  readonly checkImage?: (labels: Readonly<Record<string, string>>) => void
   /** The host directory of its owner's cache. */
   readonly cache?: string | undefined
   /** A host directory for the files that the runtime creates for this attempt, such as the user's home. */

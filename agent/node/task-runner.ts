@@ -119,7 +119,7 @@ export class TaskRunner {
   }
 
   async #watch(found: Found, signal: AbortSignal): Promise<void> {
-    const { runtime, reports } = this.#context
+    const { runtime, reports, imageBuilder, folders } = this.#context
     const attempt = this.#attempt
     const over = new AbortController()
     const watching = AbortSignal.any([signal, over.signal])
@@ -129,6 +129,8 @@ export class TaskRunner {
     const checkVolumes = this.#context.volumes.watch(attempt, found, runtime, watching)
     if (!found.exit) {
       side.push(this.#serve(found, watching))
+      if (imageBuilder)
+        side.push(imageBuilder.run(attempt.workload, found, folders.of(found.task, found.attempt), watching))
       side.push(endOnWrongDevices(attempt, found, this.#context, watching))
       side.push(watchOom(attempt, found, this.#context, watching))
       side.push(renewTickets(attempt, this.#context, watching))

@@ -6,15 +6,15 @@ import { pollExperiment } from '../connection/watch.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** Follows each kernel build of a workload, until all have succeeded or one has not. */
+/** Follows each image and kernel build of a workload, until all have succeeded or one has not. */
 export async function followBuilds(
   terminal: Terminal,
   connection: Connection,
   { spec }: Experiment,
   signal: AbortSignal,
 ): Promise<void> {
-  const ids = Object.values(spec.roles).flatMap(({ kernels = [] }) =>
-    kernels.flatMap(({ build }) => build ?? []),
+  const ids = Object.values(spec.roles).flatMap(({ image_build, kernels = [] }) =>
+    [image_build, ...kernels.map(({ build }) => build)].filter((id) => id !== undefined),
   )
   for (const id of new Set(ids))
     if ((await followBuild(terminal, connection, id, signal)).state !== 'Succeeded') return
@@ -31,7 +31,7 @@ export async function followBuild(
   if (isFinal(build.state)) return build
   const printLine = (text: string) =>
     terminal.err(`${terminal.paint('dim', `${build.name} | ${plain(text)}`)}\n`)
-  terminal.err(`Building kernel ${build.name} (${id}). Later runs reuse it.\n`)
+  terminal.err(`${headingOf(build)}\n`)
   let shown: string | undefined
   const show = ({ state, tasks: [task] }: Experiment) => {
     if (!isFinal(state) && task?.reason && task.reason.code !== shown) printLine(task.reason.message)
@@ -47,4 +47,9 @@ export async function followBuild(
   const polled = pollExperiment(client, id, show, AbortSignal.any([signal, over.signal]))
   await Promise.race([printed, polled.then(() => printed)]).finally(() => over.abort())
   return pollExperiment(client, id, show, signal)
+}
+
+function headingOf({ id, name, spec: { image_recipe: recipe } }: Experiment): string {
+  if (recipe && 'name' in recipe) return `Building image ${recipe.name} (${id}).`
+  return `Building ${recipe ? `an image with ${recipe.apt.join(', ')}` : `kernel ${name}`} (${id}). Later runs reuse it.`
 }

@@ -12,6 +12,7 @@ import { repeated } from '../verbs/options.ts'
 export interface KernelOptions {
   kernel?: string | false
   with?: string[]
+  apt?: string[]
   extra?: string[]
   group?: string[]
 }
@@ -19,6 +20,7 @@ export interface KernelOptions {
 export const kernelOptions = (command: Command): Command =>
   command
     .option('--with <package>', 'Also install this pip package, such as wandb (repeatable)', repeated)
+    .option('--apt <package>', 'Add this system package to the image, such as libgl1 (repeatable)', repeated)
     .option('--extra <name>', 'Install this extra of the project (repeatable)', repeated)
     .option('--group <name>', 'Install this dependency group of the project (repeatable)', repeated)
     .option(
@@ -46,6 +48,7 @@ export async function kernelField(
     ...(file === false || isRemote ? { file } : file && (await localKernel(terminal, file, listing))),
     ...(options.extra && { extras: options.extra }),
     ...(options.group && { groups: options.group }),
+    ...(options.apt && { apt: options.apt }),
     ...(options.with && { with: options.with }),
   }
   return Object.keys(kernel).length ? { kernel } : {}

@@ -19,6 +19,7 @@ import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { orInterrupt } from '../verbs/follow.ts'
 import { settingsVerb } from '../verbs/kernel.ts'
+import { repeated } from '../verbs/options.ts'
 import { definedFields } from '../verbs/partial-update.ts'
 import type { KindCommand } from './kind-command.ts'
 import { yesOption } from '../prompt.ts'
@@ -100,17 +101,19 @@ function requireImage({ 'docker-image': image }: Definition): string {
 function setVerb(group: Command, tool: Tool, show: Show): void {
   definitionOptions(verb(group, 'set', 'Create an environment, or add a new version of it'))
     .option('--no-kernel', 'Remove the packages')
+    .option('--apt <package>', 'System package to add to the image (repeatable; "" removes all)', repeated)
     .option('--team <name>', 'Let the members of a team use the new environment')
     .action(
       (
         given: string | undefined,
-        options: CommonOptions & DefinitionOptions & { team?: string; kernel: boolean },
+        options: CommonOptions & DefinitionOptions & { team?: string; kernel: boolean; apt?: string[] },
       ) =>
         connected(tool, options, async ({ client }) => {
           const { name: environment, ...fields } = await definitionOf(tool.terminal, given, options)
           const before = await client.call('environments.get', { params: { environment } }).catch(ifMissing)
           const all = { ...(before && environmentKind.spec.parse(before)), ...fields, team: options.team }
           for (const key of ['vm-image', 'cuda', 'driver'] as const) if (all[key] === '') delete all[key]
+          if (options.apt) all.apt = options.apt.filter(Boolean)
           if (!options.kernel) delete all.kernel
           // A pack has only the packages of the kernel that it was created for.
           if (JSON.stringify(all.kernel) !== JSON.stringify(before?.kernel)) delete all.packages
@@ -164,16 +167,16 @@ async function build(
   connection: Connection,
   environment: string,
 ): Promise<string | undefined> {
-  const [{ id } = { id: undefined }] = (
-    await connection.client.call('environments.build', { params: { environment } })
-  ).items
-  if (!id) return undefined
-  const { state, reason } = await orInterrupt(
-    (signal) => followBuild(terminal, connection, id, signal),
-    `Detached. ${id} continues.`,
-  )
-  if (state === 'Succeeded') return id
-  throw new Exit(exitCode.failure, `error: The kernel was not built. ${plain(reason?.message ?? '')}`)
+  const { items } = await connection.client.call('environments.build', { params: { environment } })
+  for (const { id } of items) {
+    const { state, reason } = await orInterrupt(
+      (signal) => followBuild(terminal, connection, id, signal),
+      `Detached. ${id} continues.`,
+    )
+    if (state !== 'Succeeded')
+      throw new Exit(exitCode.failure, `error: The kernel was not built. ${plain(reason?.message ?? '')}`)
+  }
+  return items.at(-1)?.id
 }
 
 function packVerbs(group: Command, tool: Tool, show: Show): void {

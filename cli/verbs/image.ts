@@ -15,6 +15,7 @@ import { plain, properties, table } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { describeArguments } from './help.ts'
+import { buildVerb, pushVerb } from './image-build.ts'
 import { durationOption, repeated } from './options.ts'
 import { listAll } from './pages.ts'
 import { deleteVerb } from './standard.ts'
@@ -22,8 +23,10 @@ import { deleteVerb } from './standard.ts'
 export function imageVerbs(program: Command, tool: Tool): void {
   const image = program.command('image').description('Manage container images and registries')
   importVerb(image, tool)
+  buildVerb(image, tool)
   listVerbs(image, tool)
   pullVerb(image, tool)
+  pushVerb(image, tool)
   deleteVerb(image, tool, {
     names: 'Image names or digests',
     note: 'Without --node or --engines, an imported image that has no other name is deleted permanently. A digest selects all names.',

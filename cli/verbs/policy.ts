@@ -1,5 +1,10 @@
 import { Argument, type Command } from 'commander'
-import { ContainerPolicy, infinibandDirectory } from '../../contract/cluster/policy.ts'
+import {
+  ContainerPolicy,
+  imageActions,
+  imageSubjects,
+  infinibandDirectory,
+} from '../../contract/cluster/policy.ts'
 import { UsageError } from '../failure.ts'
 import { print } from '../output/print.ts'
 import { plain, properties } from '../output/table.ts'
@@ -37,8 +42,10 @@ export function policyVerbs(parent: Command, tool: Tool): void {
         })
       },
     )
-  verb(policy, 'allow', 'Allow the host network or InfiniBand, which distributed experiments use')
-    .addArgument(new Argument('<access>', 'Access to allow').choices(['host-network', 'infiniband']))
+  verb(policy, 'allow', 'Allow the host network, InfiniBand, system packages, Dockerfiles or image pushes')
+    .addArgument(
+      new Argument('<access>', 'Access to allow').choices(['host-network', 'infiniband', ...imageActions]),
+    )
     .argument('<subject>', 'user:NAME, team:NAME, or "*" for all users')
     .action((access: string, subject: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
@@ -52,12 +59,22 @@ export function policyVerbs(parent: Command, tool: Tool): void {
 function allowing(policy: ContainerPolicy, access: string, subject: string): ContainerPolicy {
   const added = (subjects: readonly string[]) => [...new Set([...subjects, subject])]
   if (access === 'host-network') return { ...policy, host_network: added(policy.host_network) }
+  const action = imageActions.find((one) => one === access)
+  if (action) return { ...policy, [action]: added(imageSubjects(policy, action)) }
   const rules = policy.devices.filter(({ path }) => path === infinibandDirectory)
   const rule = { path: infinibandDirectory, for: added(rules.flatMap((one) => one.for)) }
   return { ...policy, devices: [...policy.devices.filter((one) => !rules.includes(one)), rule] }
 }
 
-function policyText({ mounts, devices, capabilities, host_network, root, network }: ContainerPolicy): string {
+function policyText({
+  mounts,
+  devices,
+  capabilities,
+  host_network,
+  root,
+  network,
+  ...images
+}: ContainerPolicy): string {
   const whose = (subjects: readonly string[]) => subjects.map(plain).join(', ') || 'no users'
   const lines = (rules: readonly { readonly what: string; readonly for: readonly string[] }[]) =>
     rules.map((rule) => `${plain(rule.what)} for ${whose(rule.for)}`).join('; ') || 'none'
@@ -70,6 +87,10 @@ function policyText({ mounts, devices, capabilities, host_network, root, network
     ['capabilities', lines(capabilities.map((rule) => ({ ...rule, what: rule.name })))],
     ['host network', whose(host_network)],
     ['run as root', whose(root)],
+    ...imageActions.map((action): [string, string] => [
+      action,
+      whose(['admins', ...imageSubjects(images, action)]),
+    ]),
     [
       'denied destinations',
       ['NFS ports', 'link-local addresses', ...(network?.deny ?? [])].map(plain).join(', '),

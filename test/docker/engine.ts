@@ -132,6 +132,7 @@ function dockerConfig(options: {
     'cgroup-parent': `/${options.cgroup}`,
     // systemd, the default on cgroup v2, would not let the engine choose that cgroup.
     'exec-opts': ['native.cgroupdriver=cgroupfs'],
+    ...(process.env['SUBMARINE_TEST_CONTAINERD_STORE'] && { features: { 'containerd-snapshotter': true } }),
     ...(options.bridge && {
       // docker0 belongs to the machine's own Docker.
       bridge: options.bridge.name,

@@ -37,25 +37,37 @@ export function controlsPrefix(
   return role === 'admin' || (role === 'member' && asImporter)
 }
 
+/** Returns the owner of a name's prefix as `user:NAME` or `team:NAME`, or `*` if it has none. */
+export function subjectOfName(state: Accounts, name: string): string {
+  const [prefix = '', rest] = normalImage(name).split('/')
+  const owner = rest === undefined ? undefined : ownerOfPrefix(state, prefix)
+  return owner ? `${owner.kind}:${owner.name}` : '*'
+}
+
 /** Throws ProblemError `forbidden`, with a name that would work, unless the actor may import under this name. */
-export function checkPrefix(state: Accounts, actor: Actor, name: string): void {
+export function checkPrefix(
+  state: Accounts,
+  actor: Actor,
+  name: string,
+  verb: 'import' | 'build' = 'import',
+): void {
   if (actor.kind !== 'user') return
   const isReserved = normalImage(name).startsWith(systemPrefix)
   if (!isReserved && controlsPrefix(state, actor, name, { asImporter: true })) return
   const why = isReserved
     ? `names that start with "${systemPrefix}" are reserved for the system`
-    : "members can import only under their own or their team's prefix"
-  throw new ProblemError('forbidden', `Cannot import the image as ${normalImage(name)}: ${why}.`, {
-    hint: suggestion(state, actor, name),
+    : `members can ${verb} only under their own or their team's prefix`
+  throw new ProblemError('forbidden', `Cannot ${verb} the image as ${normalImage(name)}: ${why}.`, {
+    hint: suggestion(state, actor, name, verb === 'build' ? '--tag' : '--name'),
   })
 }
 
-function suggestion(state: Accounts, actor: UserActor, name: string): string {
+function suggestion(state: Accounts, actor: UserActor, name: string, option: string): string {
   const { repository = 'image', tag = 'latest' } = parseImage(name) ?? {}
   const [own, ...others] = [actor.name, ...Object.keys(actor.teams ?? {})]
     .map((account) => `${prefixOf(account)}/${repository.split('/').at(-1)}:${tag}`)
     .filter((one) => controlsPrefix(state, actor, one, { asImporter: true }))
   if (own === undefined)
     return 'Your user name cannot be used as a prefix. Ask an admin to add you to a team.'
-  return `Use --name ${own}${others.map((one) => ` or --name ${one}`).join('')}.`
+  return `Use ${option} ${own}${others.map((one) => ` or ${option} ${one}`).join('')}.`
 }

@@ -12,6 +12,7 @@ import { authorize, authorizeOwn, mayRead } from '../../api/access/authorize.ts'
 import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/context.ts'
 import { findResource, findVersion } from '../../api/resources.ts'
 import { withImportedImages } from '../../api/workloads/submit.ts'
+import { bytesOf } from '../../state/images.ts'
 import { allBuilds, type BuildRow, environmentSettingsOf, kernelTreeOf } from '../../state/kernels.ts'
 import { buildsOf } from '../../state/references.ts'
 import { policyOf } from '../../state/rules/policy.ts'
@@ -33,7 +34,7 @@ export class BuildService {
     return this.#views((row) => mayRead(actor, row))
   }
 
-  /** Returns the build of an environment's kernel, and starts it if there is none. */
+  /** Returns the builds of an environment's image and kernel, in that order, and starts those that are missing. */
   async build(actor: Actor, environment: string): Promise<{ items: KernelBuild[] }> {
     const { cluster } = this.#deps
     authorize(actor, 'experiment:create')
@@ -47,7 +48,7 @@ export class BuildService {
       await withEnvironments(this.#deps, actor, run),
     )
     const spec = await withKernels(this.#deps, actor, resolved)
-    return this.#views(({ id }) => buildsOf(spec).includes(id))
+    return { items: buildsOf(spec).flatMap((build) => this.#views(({ id }) => id === build).items) }
   }
 
   async settings(actor: Actor, consistency: Consistency): Promise<EnvironmentSettings> {
@@ -85,14 +86,16 @@ function checkMountable(state: State, path: string): void {
 }
 
 function buildView(state: State, { id, name, owner, spec, build, ...row }: BuildRow): KernelBuild {
+  const built = state.images.get(build.image ?? '')
   const { image = null, image_arch = [] } = spec.roles['build'] ?? {}
   return {
-    ...{ id, name, owner, image },
+    ...{ id, name, owner },
+    image: spec.image_recipe && 'name' in spec.image_recipe ? spec.image_recipe.name : image,
     environment: build.environment,
     arch: image_arch.join(),
     state: row.state,
     reason: reasonView(row.reason),
-    bytes: kernelTreeOf(state, id)?.bytes ?? 0,
+    bytes: built ? bytesOf(built) : (kernelTreeOf(state, id)?.bytes ?? 0),
     used_at: build.used_at,
   }
 }

@@ -9,6 +9,7 @@ import type { CacheTask } from '../cache/user-cache.ts'
 import { ask } from '../detect/tool.ts'
 import { removeTree } from '../files.ts'
 import type { Found, Runtime } from '../runtime.ts'
+import type { TaskImageBuilder } from '../task/context.ts'
 import type { AttemptFolder, AttemptFolders } from '../task/folders.ts'
 import type { AttemptRecord } from '../task/records.ts'
 import type { DiskGuard, Writer } from './guard.ts'
@@ -22,6 +23,7 @@ export interface Recorded {
 
 export interface WriterContext {
   readonly runtime: Runtime
+  readonly imageBuilder?: TaskImageBuilder | undefined
   readonly folders: AttemptFolders
   readonly diskGuard: Pick<DiskGuard, 'levels' | 'watch'>
   readonly caches: Pick<Caches, 'watch' | 'has'>
@@ -71,7 +73,10 @@ export class AttemptWriter implements Writer, CacheTask {
 
   async measure(signal: AbortSignal): Promise<DiskUsage> {
     const none = { folders: [], bytes: 0, mounts: [], pids: [] }
-    const all = (await this.#context.runtime.footprint?.(this.#found, signal)) ?? none
+    const { imageBuilder, runtime } = this.#context
+    const all =
+      (await (imageBuilder?.footprint(this.#found, signal) ?? runtime.footprint?.(this.#found, signal))) ??
+      none
     // The guard measures the cache separately.
     const footprint = { ...all, mounts: all.mounts.filter((mount) => !this.#context.caches.has(mount)) }
     // Reading every thread's descriptors is slow, and matters only when a culprit is wanted.

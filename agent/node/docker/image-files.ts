@@ -16,6 +16,7 @@ export interface ImageConfig {
   readonly WorkingDir?: string
   readonly User?: string
   readonly Env?: readonly string[] | null
+  readonly Labels?: Readonly<Record<string, string>> | null
   readonly Volumes?: Readonly<Record<string, unknown>> | null
 }
 

@@ -32,7 +32,7 @@ export async function pull(docker: Docker, image: string, options: PullOptions =
       ...(credentials ? { authconfig: credentials } : {}),
     })) as Readable
     if (either.aborted) stop()
-    for await (const line of linesOf(stream)) {
+    for await (const line of jsonLines(stream, Line)) {
       if (line.error) throw new PullError(line.error)
       if (meter.read(line)) idle.refresh()
       options.progress?.({ bytes: meter.bytes, total: meter.total })
@@ -56,14 +56,15 @@ const Line = z.object({
 })
 type Line = z.infer<typeof Line>
 
-async function* linesOf(stream: Readable): AsyncGenerator<Line> {
+/** Yields the progress messages of an engine. */
+export async function* jsonLines<T>(stream: Readable, schema: z.ZodType<T>): AsyncGenerator<T> {
   let rest = ''
-  for await (const chunk of stream) {
+  for await (const chunk of stream.setEncoding('utf8')) {
     const lines = (rest + String(chunk)).split('\n')
     rest = lines.pop() ?? ''
-    for (const line of lines) if (line.trim()) yield Line.parse(JSON.parse(line))
+    for (const line of lines) if (line.trim()) yield schema.parse(JSON.parse(line))
   }
-  if (rest.trim()) yield Line.parse(JSON.parse(rest))
+  if (rest.trim()) yield schema.parse(JSON.parse(rest))
 }
 
 /** Sums the progress of the layers of a pull. */

@@ -292,6 +292,8 @@ export class DockerRuntime implements Runtime {
     signal?.throwIfAborted()
     await checkGrants(launch.asks)
     const host = await this.#host(docker, launch)
+    if (!host.isFiltered && launch.needsFirewall)
+      throw new StartFailure('policy_forbids', message('image_build.unfiltered'))
     if (!host.isFiltered) await checkUnfilteredPort(launch, !host.tenant)
     const setup = await this.#setUp(docker, launch, id)
     const cache = await this.#cache(launch, setup)
@@ -334,9 +336,10 @@ export class DockerRuntime implements Runtime {
   }
 
   async #setUp(docker: Docker, launch: Launch, image: string): Promise<ImageSetup> {
-    const setup = await this.#imageFiles.read(docker, image, (files) =>
-      imageSetup(launch, files, mountTargets(launch)),
-    )
+    const setup = await this.#imageFiles.read(docker, image, async (files) => {
+      launch.checkImage?.((await files.config()).Labels ?? {})
+      return imageSetup(launch, files, mountTargets(launch))
+    })
     if (launch.asks.user !== 'root') await makePerson(launch.ownFolder, launch.person, setup.names)
     await createWorkdir(launch, setup.workdir)
     return setup

@@ -28,15 +28,16 @@ const memory = 1024 ** 3
 /** The problems that the program may report. It is not trusted with others, such as `unauthenticated`. */
 const programProblems = ['not_found', 'too_large', 'source_failed']
 
+export const sandboxNode = `${programRoot}/node`
 /** The command that starts the program in a container with `sandboxBinds`. */
-export const sandboxCommand = [`${programRoot}/node`, `${programRoot}/${shippedFiles.sandbox.entry}`]
+export const sandboxCommand = [sandboxNode, `${programRoot}/${shippedFiles.sandbox.entry}`]
 
 export async function sandboxBinds(): Promise<Bind[]> {
   const { root, parts } = shippedFiles.sandbox
   const pairs = [
     ...hostPaths.filter((one) => existsSync(one)).map((one) => [one, one]),
     ...parts.map((part) => [path.join(root, part), `${programRoot}/${part}`]),
-    [process.execPath, `${programRoot}/node`],
+    [process.execPath, sandboxNode],
   ] as [string, string][]
   return Promise.all(
     pairs.map(async ([source, target]) => ({ source: await realpath(source), target, readOnly: true })),

@@ -57,6 +57,9 @@ export async function openImages({
   const jobs = new ImageJobs({ cluster, images, reporter, log })
   return {
     engine: images,
+    docker: engine,
+    brought,
+    upstream,
     pulls,
     digestNow: digestNow({ engine, upstream }),
     start() {

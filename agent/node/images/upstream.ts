@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { Agent, fetch, type Response } from 'undici'
 import { z } from 'zod'
 import { type ImageReference, ProblemError } from '../../../contract/index.ts'
-import type { RegistryRow, State } from '../../state/state.ts'
+import type { BlobReference, RegistryRow, State } from '../../state/state.ts'
 import { guarded } from '../../net/link-local-guard.ts'
 import type { Manifest, Range, ImageSource } from './registry.ts'
 
@@ -24,6 +24,12 @@ const accepted = [
 ].join(', ')
 const mostManifest = 8 << 20
 const hub = 'docker.io'
+
+/** A request other than a read. `body` is called for each try. */
+interface Write {
+  readonly method: 'HEAD' | 'POST' | 'PUT'
+  readonly body?: () => Buffer | AsyncIterable<Buffer>
+}
 
 /** The connections and tokens for one registry. They are recreated when its settings change. */
 interface Session {
@@ -87,6 +93,41 @@ export class Upstream implements ImageSource {
     throw new ProblemError('invalid_request', `Registry ${host} did not report the size of ${digest}.`)
   }
 
+  /** Uploads a blob unless the repository has it (OCI distribution 1.1, "Pushing blobs"). Throws ProblemError. */
+  async putBlob(
+    { registry = hub, repository }: ImageReference,
+    { digest, bytes }: BlobReference,
+    body: () => AsyncIterable<Buffer>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if ((await this.#ask(registry, repository, `blobs/${digest}`, {}, signal, { method: 'HEAD' })).ok) return
+    const begun = await this.#ask(registry, repository, 'blobs/uploads/', {}, signal, { method: 'POST' })
+    // The location's host is not used, so that the credentials go only to the configured one.
+    const { pathname, search } = new URL(begun.headers.get('location') ?? '', begun.url)
+    const headers = { 'content-type': 'application/octet-stream', 'content-length': String(bytes) }
+    await this.#ask(
+      registry,
+      repository,
+      `${pathname}${search ? `${search}&` : '?'}digest=${digest}`,
+      headers,
+      signal,
+      { method: 'PUT', body },
+    )
+  }
+
+  /** Stores a manifest under a tag or its digest. Throws ProblemError. */
+  async putManifest(
+    { registry = hub, repository }: ImageReference,
+    reference: string,
+    { media_type, body }: Manifest,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#ask(registry, repository, `manifests/${reference}`, { 'content-type': media_type }, signal, {
+      method: 'PUT',
+      body: () => body,
+    })
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#sessions.values()].map(({ dispatcher }) => dispatcher.destroy()))
   }
@@ -126,22 +167,24 @@ export class Upstream implements ImageSource {
     what: string,
     headers: Record<string, string>,
     signal?: AbortSignal,
+    write?: Write,
   ): Promise<Response> {
     const session = this.#session(host)
     const send = async (authorization: string | undefined) =>
       this.#send(
         session,
-        `/v2/${repository}/${what}`,
+        what.startsWith('/') ? what : `/v2/${repository}/${what}`,
         { ...headers, ...(authorization ? { authorization } : {}) },
         signal,
+        write,
       )
     let response = await send(session.tokens.get(repository))
     if (response.status === 401) {
       const authorization = await this.#prove(session, repository, response)
       if (authorization) response = await send(authorization)
     }
-    if (response.ok) return response
-    await response.body?.cancel()
+    if (write ?? !response.ok) await response.body?.cancel()
+    if (response.ok || write?.method === 'HEAD') return response
     throw refusal(session.row, repository, response.status)
   }
 
@@ -168,6 +211,7 @@ export class Upstream implements ImageSource {
     path: string,
     headers: Record<string, string>,
     signal?: AbortSignal,
+    write?: Write,
   ): Promise<Response> {
     const host = row.host === hub ? 'registry-1.docker.io' : row.host
     let last: unknown
@@ -177,6 +221,9 @@ export class Upstream implements ImageSource {
         return await fetch(`${scheme}://${host}${path}`, {
           headers,
           dispatcher,
+          method: write?.method ?? 'GET',
+          // To follow a redirect, fetch would hold the whole body in memory.
+          ...(write?.body && { body: write.body(), duplex: 'half', redirect: 'error', window: null }),
           ...(signal ? { signal } : {}),
         })
       } catch (error) {

@@ -8,10 +8,10 @@ import type { Caches } from '../cache/caches.ts'
 import type { DiskGuard } from '../disk/guard.ts'
 import type { PathResolver } from '../mounts/resolver.ts'
 import type { TaskPorts } from '../ports/task-ports.ts'
-import type { Found, Runtime } from '../runtime.ts'
+import type { Footprint, Found, Runtime } from '../runtime.ts'
 import type { LiveEventFiles } from '../tfevents/live.ts'
 import type { Scalar } from '../tfevents/scalars.ts'
-import type { AttemptFolders } from './folders.ts'
+import type { AttemptFolder, AttemptFolders } from './folders.ts'
 import type { AttemptRecord, AttemptRecords } from './records.ts'
 import type { Reports } from './reports.ts'
 import type { TreeCache } from './tree-cache.ts'
@@ -45,6 +45,12 @@ export interface TaskTracking {
   readonly startTensorBoard: (workload: WorkloadRow) => Promise<void>
 }
 
+/** Does the work of the tasks that build an image. Both methods ignore other tasks. */
+export interface TaskImageBuilder {
+  run(workload: WorkloadRow, found: Found, directory: AttemptFolder, signal: AbortSignal): Promise<void>
+  footprint(found: Found, signal: AbortSignal): Promise<Footprint> | undefined
+}
+
 export interface GpuUse {
   readonly utilization_percent: number | null
   readonly memory_used: number | null
@@ -57,6 +63,7 @@ export interface NodeServices {
   readonly space: Space
   readonly log: Logger
   readonly sandbox?: Sandbox | undefined
+  readonly imageBuilder?: TaskImageBuilder | undefined
   readonly syncRequests?: SyncRequests | undefined
   readonly tracking?: TaskTracking | undefined
   readonly ports?: TaskPorts | undefined

@@ -46,7 +46,8 @@ async function saveOutputs(
   const { folders, log, timing } = context
   const { id, attempt: number } = attempt.task
   const nothing = { artifacts: null, rescued: null }
-  if (attempt.record.startedAt === null || !attempt.savesOutputs) return nothing
+  if (attempt.record.startedAt === null || !attempt.savesOutputs || attempt.workload.spec.image_recipe)
+    return nothing
   for (const began = Date.now(); ; await delay(timing.retry, undefined, { signal }))
     try {
       const { tree, notes, isRolledBack } = await collectOutputs(attempt, context, signal)

@@ -8,6 +8,10 @@ import {
   type RoleSpec,
 } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import { checkReader } from '../image-build/labels.ts'
+import { withImageBuild } from '../image-build/task.ts'
+import { digestToRun } from '../../state/image-builds.ts'
+import type { State } from '../../state/state.ts'
 import { sha256Of } from '../../pki/crypto/seal.ts'
 import { uidOf } from '../../state/user-ids.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
@@ -158,8 +162,9 @@ async function start(
     await withKernels(await withQuery(member, attempt, context), attempt),
     attempt,
   )
+  const complete = await withImageBuild(planned, attempt.workload, context.cluster.state())
   const launch = {
-    ...(await withHostAccess(await withVolumes(planned, attempt), context, either)),
+    ...(await withHostAccess(await withVolumes(complete, attempt), context, either)),
     cache,
     onPull,
   }
@@ -203,9 +208,11 @@ async function whatStarted(attempt: Attempt, { runtime }: RunnerContext): Promis
 }
 
 /** Pins the image to its digest at submission, if known, so that all tasks and attempts run the same image. */
-function imageOf(role: RoleSpec | undefined): string | null {
+function imageOf(state: State, role: RoleSpec | undefined): string | null {
   if (role?.image === undefined) return null
-  return role.image_digest === undefined ? role.image : pinnedImage(role.image, role.image_digest)
+  const digest = digestToRun(state, role)
+  if (role.image_build && !digest) throw new StartFailure('image_missing', message('image_build.incomplete'))
+  return digest === undefined ? role.image : pinnedImage(role.image, digest)
 }
 
 /** Checks the container policy again, because it may have changed since submission. */
@@ -239,7 +246,8 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     task: task.id,
     attempt: task.attempt,
     workload: task.workload,
-    image: imageOf(role),
+    image: imageOf(cluster.state(), role),
+    checkImage: (labels) => checkReader(cluster.state(), workload.owner, role?.image ?? '', labels),
     command: role?.command ?? [],
     entrypoint: role?.entrypoint,
     workdir: role?.workdir ?? workload.spec.code?.directory,

@@ -1,11 +1,33 @@
 import { z } from 'zod'
 import { Image, ImageJob, ImageName, ImagePolicy, Registry, RegistryInput } from '../../cluster/images.ts'
 import { consistency, flag, page, pageOf, type Route } from '../route.ts'
-import { Sha256 } from '../../grammar/text.ts'
+import { line, Sha256 } from '../../grammar/text.ts'
+import { DockerfileBuild, ImagePush } from '../../cluster/image-build.ts'
+import { Experiment } from '../objects.ts'
 
 const Started = z.object({ image: z.string(), nodes: z.array(z.string()) })
 
 const Received = z.object({ bytes: z.int().describe('Bytes of the upload that this agent has.') })
+
+const Quantity = z.union([line(100), z.number()]).optional()
+
+const ImageBuildInput = DockerfileBuild.extend({
+  context: Sha256.optional().describe(
+    'An uploaded tree with the build context. The client applies .dockerignore.',
+  ),
+  resources: z
+    .strictObject({ cpu: Quantity, memory: Quantity, disk: Quantity })
+    .optional()
+    .describe('Limits, as in an experiment. Default: 1 CPU and 2 GiB.'),
+  timeout: Quantity.describe('Time limit, such as 30m. Default: 2h.'),
+  queue: line(100).optional(),
+  constraints: z
+    .array(line(300))
+    .max(32)
+    .optional()
+    .describe('Requirements on the node, such as arch=arm64.'),
+})
+export type ImageBuildInput = z.output<typeof ImageBuildInput>
 
 export const imageRoutes = {
   'images.import': {
@@ -38,6 +60,11 @@ export const imageRoutes = {
   'images.get': { method: 'GET', path: '/images/{image*}', summary: 'Get an image by name or digest', access: 'image:read', query: z.object(consistency), status: 200, reply: Image, problems: ['not_found'] },
   'images.remove': { method: 'DELETE', path: '/images/{image*}', summary: 'Remove one name of an image, or all names by digest; an imported image without a name is deleted', access: 'image:delete', status: 204, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'images.pull': { method: 'POST', path: '/image-pulls', summary: 'Pull an image on nodes in advance', access: 'image:create', body: ImageJob, status: 201, reply: Started, problems: ['not_found', 'conflict', 'outcome_unknown'] },
+  'images.build': { method: 'POST', path: '/image-builds', summary: "Queue the build of a Dockerfile; its ID works like an experiment's for logs and stopping", access: 'image:create', body: ImageBuildInput, status: 201, reply: Experiment, problems: ['invalid_spec', 'not_found', 'conflict', 'limit_exceeded', 'outcome_unknown'] },
+  'images.push': {
+    method: 'POST', path: '/image-pushes', summary: 'Push an image to a configured registry; repeat the request until `digest` is set', access: 'image:create', body: ImagePush,
+    status: 200, reply: z.object({ bytes: z.int(), total: z.int(), digest: z.string().nullable() }), problems: ['not_found', 'conflict', 'source_failed'],
+  },
   'images.evict': { method: 'POST', path: '/image-evictions', summary: 'Remove an image from Docker on nodes', access: 'image:delete', body: ImageJob, status: 201, reply: Started, problems: ['not_found', 'conflict', 'outcome_unknown'] },
   'imagePolicy.get': { method: 'GET', path: '/image-policy', summary: 'Get the retention policy for unused images', access: 'image:read', query: z.object(consistency), status: 200, reply: ImagePolicy, problems: [] },
   'imagePolicy.set': { method: 'PUT', path: '/image-policy', summary: 'Set the retention policy for unused images', access: 'cluster:admin', body: ImagePolicy, status: 200, reply: ImagePolicy, problems: ['outcome_unknown'] },

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { chmod, cp, mkdir, readFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
+import { createServer, get } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import path from 'node:path'
 import { promisify } from 'node:util'
@@ -146,7 +146,12 @@ export class ServingCluster {
 /** Starts an HTTPS proxy, because the hosts have no route to the internet. It counts the bytes that they receive. */
 export async function startProxy(address: string) {
   const proxy = { url: '', bytes: 0, stop: () => void server.close() }
-  const server = createServer().on('connect', ({ url = '' }, client) => {
+  // apt uses plain HTTP.
+  const server = createServer(({ url = '', headers }, response) => {
+    get(url, { headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+    ).on('error', () => response.destroy())
+  }).on('connect', ({ url = '' }, client) => {
     const { hostname, port } = new URL(`tcp://${url}`)
     const remote = connect(Number(port), hostname, () => client.write('HTTP/1.1 200 OK\r\n\r\n'))
     remote.on('data', (chunk: Buffer) => (proxy.bytes += chunk.length))

@@ -189,6 +189,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'images.get': '401 401 +   +   +   +   +   +   403 403',
   'images.remove': '401 401 403 403 403 403 403 +   403 403',
   'images.pull': '401 401 403 +   +   +   +   +   403 403',
+  'images.build': '401 401 403 403 403 403 403 +   403 403',
+  'images.push': '401 401 403 403 403 403 403 +   403 403',
   'images.evict': '401 401 403 403 403 403 403 +   403 403',
   'imagePolicy.get': '401 401 +   +   +   +   +   +   403 403',
   'imagePolicy.set': '401 401 403 403 403 403 403 +   403 403',

@@ -1,8 +1,8 @@
-import { ProblemError, type RoleSpec, type WorkloadSpec } from '../../contract/index.ts'
-import { environmentSettingsOf } from '../state/kernels.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
-import type { State } from '../state/state.ts'
-import { defaultQueue, queueOf } from '../state/workloads.ts'
+import { ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
+import { environmentSettingsOf } from '../../state/kernels.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import type { State } from '../../state/state.ts'
+import { defaultQueue, queueOf } from '../../state/workloads.ts'
 
 const buildSeconds = 2 * 3600
 

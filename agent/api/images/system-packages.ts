@@ -2,26 +2,22 @@
 import { hash } from 'node:crypto'
 import {
   type Actor,
-  normalImage,
-  parseImage,
   permits,
   ProblemError,
   type RoleSpec,
   type WorkloadSpec,
-} from '../../contract/index.ts'
-import type { SpecOf } from '../../contract/kinds/index.ts'
-import type { ServiceDeps } from '../api/context.ts'
-import { ownerOf } from '../api/images/names.ts'
-import { present } from '../api/present.ts'
-import { findVersion } from '../api/resources.ts'
-import { allowsImageAction, checkImageAction } from '../state/image-builds.ts'
-import { imageToRun } from '../state/images.ts'
-import { environmentSettingsOf, usableBuild } from '../state/kernels.ts'
-import { resourceRefs, resourceTarget } from '../state/references.ts'
-import type { State } from '../state/state.ts'
-import { userActorOf } from '../state/user-ids.ts'
-import { defaultQueue, queueOf } from '../state/workloads.ts'
-import { imageBuildSpec } from './workload.ts'
+} from '../../../contract/index.ts'
+import type { ServiceDeps } from '../context.ts'
+import { present } from '../present.ts'
+import { findVersion } from '../resources.ts'
+import { allowsImageAction, checkImageAction } from '../../state/image-builds.ts'
+import { usableBuild } from '../../state/kernels.ts'
+import { resourceTarget } from '../../state/references.ts'
+import type { State } from '../../state/state.ts'
+import { userActorOf } from '../../state/user-ids.ts'
+import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import { imageBuildSpec } from './build-spec.ts'
+import { defaultImages, idsOnEngines, isTrustedBase } from '../../state/trusted-images.ts'
 
 interface Request extends Pick<ServiceDeps, 'cluster'> {
   readonly actor: Actor
@@ -86,17 +82,6 @@ function selectPackages(request: Request, role: RoleSpec, isShared: boolean) {
     : { apt, owner: request.owner, environment: null }
 }
 
-const defaultImages = ({ nodes }: State): string[] =>
-  [...nodes.values()].flatMap(({ inventory }) => inventory?.default_image ?? []).sort()
-
-/** An image that was built or loaded on a host has no digest, but its ID changes with its content. */
-function idsOnEngines({ engineImages }: State, image: string): string[] {
-  const named = [...engineImages.values()]
-    .flatMap(({ images }) => images)
-    .filter(({ names, brought, digests }) => !brought && !digests && names.includes(normalImage(image)))
-  return [...new Set(named.map(({ id }) => id))].sort()
-}
-
 /** The image's own apt-get runs as root, so a user who supplies the image could run anything as root. */
 function checkBase(state: State, role: RoleSpec & { image: string }, owner: string): void {
   if (allowsImageAction(state, 'dockerfile', owner) || isTrustedBase(state, role)) return
@@ -107,23 +92,4 @@ function checkBase(state: State, role: RoleSpec & { image: string }, owner: stri
       hint: `Use an official image, or one that an admin has imported or put in an environment. Or ask an admin to run: submarine admin policy allow dockerfile user:${owner}`,
     },
   )
-}
-
-const publishers = /^(docker\.io\/(library|pytorch|tensorflow|nvidia|rocm)|nvcr\.io\/nvidia)\//
-
-/** Whether a role's image comes from an admin or from a well-known publisher. */
-export function isTrustedBase(state: State, { image = '', image_digest }: RoleSpec): boolean {
-  const isAdmin = (user: string) => state.users.get(user)?.role === 'admin'
-  const imported = imageToRun(state, image_digest ?? image)
-  if (imported) return isAdmin(ownerOf(imported))
-  const chosen = resourceRefs
-    .find(state.resources, 'kind:environment')
-    .flatMap(({ owner, spec }) => (isAdmin(owner) ? (spec as SpecOf<'environment'>)['docker-image'] : []))
-  if ([...chosen, ...defaultImages(state)].map(normalImage).includes(normalImage(image))) return true
-  // A digest selects any image of the engine, whatever name precedes it.
-  if (image.includes('sha256:')) return false
-  // An image that is not in this list is refused when the build is created.
-  if (environmentSettingsOf(state).approved_images?.length) return true
-  const { registry = 'docker.io', repository = '' } = parseImage(image) ?? {}
-  return publishers.test(`${registry}/${repository}`) || idsOnEngines(state, image).length > 0
 }

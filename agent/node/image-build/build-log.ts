@@ -1,0 +1,53 @@
+import { appendFile } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
+import { stripVTControlCharacters } from 'node:util'
+import { messageOf } from '../docker/engine.ts'
+
+const mostCharacters = 64 * 1024 ** 2
+const progressMs = 5000
+
+/** The output of an image build, which its task prints. */
+export class BuildLog {
+  readonly #file: string
+  #written = 0
+  /** The end of the current step's output. */
+  #tail = ''
+
+  constructor(file: string) {
+    this.#file = file
+  }
+
+  /** Appends text without its colors. Throws if the log is too long. */
+  async print(colored: string): Promise<void> {
+    const text = stripVTControlCharacters(colored)
+    if ((this.#written += text.length) > mostCharacters)
+      throw new Error('The build has printed more than 64 MiB. Make its commands quieter.')
+    this.#tail = /^Step \d+\/\d+ : /.test(text) ? '' : (this.#tail + text).slice(-4096)
+    await appendFile(this.#file, text)
+  }
+
+  /** Prints a line every few seconds until `work` has settled, and returns its result. */
+  async during<T>(work: Promise<T>, line: () => string): Promise<T> {
+    const settled = Promise.allSettled([work])
+    while (!(await Promise.race([settled, delay(progressMs, false, { ref: false })])))
+      await this.print(`${line()}\n`)
+    return work
+  }
+
+  /** Ends the log with the line that becomes the build's reason. */
+  fail(error: unknown): Promise<void> {
+    return appendFile(this.#file, `\nError: ${this.#causeOf(messageOf(error))}\n`)
+  }
+
+  #causeOf(message: string): string {
+    const code = /returned a non-zero code: (\d+)$/.exec(message)?.[1]
+    if (!code) return message
+    if (code === '137')
+      return 'A step was killed, probably because it ran out of memory (OOM). Request more with --memory.'
+    // Without its package lists, apt reports only that it cannot locate a package.
+    const causes = [/^[WE]: Failed to fetch .*/m, /^E: .*/m].flatMap(
+      (pattern) => pattern.exec(this.#tail)?.[0] ?? [],
+    )
+    return `A step failed (exit ${code}). ${[...new Set(causes)].reverse().join('. ') || this.#tail.trim().split('\n').at(-1)}`
+  }
+}

@@ -1,0 +1,59 @@
+import { createReadStream } from 'node:fs'
+import { lstat, readdir, readlink } from 'node:fs/promises'
+import path from 'node:path'
+import { encodeName, isBelow } from '../../../contract/trees/path.ts'
+import { tarEnd, tarHeader, tarPadding } from '../../../contract/trees/tar-writer.ts'
+import { contextDirectory } from './instructions.ts'
+import { type BuildPlan, emptyDirectory } from './plan.ts'
+
+/** Yields the tar archive for Docker's builder. `code` has the user's files, and `downloads` a file for each URL, named by its index in `parts`. */
+export async function* contextArchive(
+  { dockerfile, parts }: BuildPlan,
+  code: string,
+  downloads: string,
+): AsyncGenerator<Buffer> {
+  yield* textEntry('Dockerfile', dockerfile)
+  yield tarHeader({ path: emptyDirectory, type: 'Directory', mode: 0o755, mtime: new Date() })
+  yield* entries(Buffer.from(code), contextDirectory)
+  for (const [index, part] of parts.entries()) {
+    const name = encodeName(part.path)
+    if ('content' in part) yield* textEntry(name, part.content, part.mode)
+    else if ('url' in part) yield* entries(Buffer.from(path.join(downloads, String(index))), name, part.mode)
+    else yield* entries(Buffer.from(code), name, part.mode, path.join(name, encodeName(part.source)))
+  }
+  yield tarEnd
+}
+
+function textEntry(name: string, text: string, mode = 0o644): Buffer[] {
+  const size = Buffer.byteLength(text)
+  return [
+    tarHeader({ path: name, type: 'File', mode, size, mtime: new Date() }),
+    Buffer.from(text),
+    tarPadding(size),
+  ]
+}
+
+/** Yields the entries at and below `wanted`. The walk starts at the top, so that it never follows a user's symlink. */
+async function* entries(file: Buffer, name: string, mode?: number, wanted = name): AsyncGenerator<Buffer> {
+  if (name !== wanted && !isBelow(name, wanted) && !isBelow(wanted, name)) return
+  const stats = await lstat(file)
+  // The top directory is private to the task's user.
+  const own = name === contextDirectory ? 0o755 : stats.mode & 0o777
+  const fields = { path: name, mode: mode ?? own, mtime: stats.mtime }
+  if (stats.isSymbolicLink()) {
+    yield tarHeader({ ...fields, type: 'SymbolicLink', linkpath: encodeName(await readlink(file, 'buffer')) })
+  } else if (stats.isFile()) {
+    yield tarHeader({ ...fields, type: 'File', size: stats.size })
+    yield* createReadStream(file)
+    yield tarPadding(stats.size)
+  } else if (stats.isDirectory()) {
+    yield tarHeader({ ...fields, type: 'Directory' })
+    for (const child of await readdir(file, 'buffer'))
+      yield* entries(
+        Buffer.concat([file, Buffer.from('/'), child]),
+        `${name}/${encodeName(child)}`,
+        mode,
+        wanted,
+      )
+  }
+}

@@ -1,0 +1,23 @@
+// Labels stay with an image under every name and ID, and also mark the intermediate images of a build.
+import { message } from '../../../contract/messages/cluster.ts'
+import { StartFailure } from '../runtime.ts'
+import { isAdminOrAmong } from '../../state/image-builds.ts'
+import { type State, theCluster } from '../../state/state.ts'
+
+export type Labels = Readonly<Record<string, string>> | null | undefined
+
+/** Every stage begins with this label, so that users share no cached step. */
+export const builderLabel = 'submarine.builder'
+
+/** The label has the cluster's ID, because its users mean nothing in another cluster. */
+const readersLabel = ({ cluster }: State) => `submarine.readers.${cluster.get(theCluster)?.id}`
+
+/** Returns a LABEL instruction. `readers` is `*`, `user:NAME` or `team:NAME`. Without it, the base's readers apply. */
+export const labelInstruction = (state: State, owner: string, readers?: string): string =>
+  `LABEL ${builderLabel}="${owner}"${readers ? ` ${readersLabel(state)}="${readers}"` : ''}`
+
+/** Throws StartFailure `image_private` unless the user may run the image, or build on it. */
+export function checkReader(state: State, user: string, image: string, labels: Labels): void {
+  if (!isAdminOrAmong(state, [labels?.[readersLabel(state)] ?? '*'], user))
+    throw new StartFailure('image_private', message('image_build.private', { image }))
+}

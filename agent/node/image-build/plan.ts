@@ -1,0 +1,266 @@
+// Turns a user's Dockerfile into one that Docker's classic builder can run safely: it names images only by the IDs
+// that the agent has checked, and makes the engine download nothing. See docs/decisions/0048-image-builds.md.
+import type { DockerfileBuild } from '../../../contract/cluster/image-build.ts'
+import { isReachable, normalImage, parseImage } from '../../../contract/cluster/images.ts'
+import { ProblemError } from '../../../contract/index.ts'
+import {
+  checkFlags,
+  dockerfileError,
+  expand,
+  flagOf,
+  type Instruction,
+  jsonForm,
+  parseDockerfile,
+  type Variables,
+  wordsOf,
+} from './dockerfile.ts'
+import { chownFlag, type ContextPart, readCopy, rewriteCopy, rewriteRun } from './instructions.ts'
+
+/** An image or a stage, with the fields of its configuration that affect later instructions. */
+export interface BaseImage {
+  readonly id: string
+  readonly Env?: readonly string[] | null | undefined
+  readonly Shell?: readonly string[] | null | undefined
+  readonly User?: string | undefined
+  readonly OnBuild?: readonly string[] | null | undefined
+}
+
+export interface PlanOptions {
+  /** Authorizes and pulls an image. */
+  readonly resolve: (name: string) => Promise<BaseImage>
+  /** Returns the LABEL instruction that begins a stage. */
+  readonly label: (isTarget: boolean) => string
+  /** The node's architecture in Docker's spelling, once the node is known. */
+  readonly arch?: string
+}
+
+export interface BuildPlan {
+  readonly dockerfile: string
+  readonly parts: readonly ContextPart[]
+  readonly args: Readonly<Record<string, string>>
+  readonly notes: readonly string[]
+}
+
+interface Stage {
+  readonly from: Instruction
+  readonly name: string | undefined
+  readonly steps: Instruction[]
+  result?: BaseImage & { readonly args?: ReadonlyMap<string, string> }
+}
+
+/** The state of a stage between two instructions. */
+interface Scope {
+  readonly args: Map<string, string>
+  readonly env: Map<string, string>
+  shell: readonly string[]
+  user: string
+}
+
+/** An empty directory of the archive. */
+export const emptyDirectory = 'empty'
+const unchanged =
+  'CMD ENTRYPOINT ENV EXPOSE HEALTHCHECK LABEL MAINTAINER ONBUILD SHELL STOPSIGNAL USER VOLUME WORKDIR'.split(
+    ' ',
+  )
+const mostSubstituted = 256 * 1024
+const mostParts = 200
+const mostStages = 50
+
+const pairOf = (text: string) => text.split(/=(.*)/s, 2) as [name: string, value?: string]
+const argLine = ([name, value]: readonly [string, string]) =>
+  `ARG ${name}="${value.replace(/[\\"$]/g, '\\$&').replaceAll('\n', ' ')}"`
+
+/** Plans the target stage and the stages that it needs. Throws ProblemError `invalid_spec`, or what `resolve` throws. */
+export const planBuild = (
+  build: Pick<DockerfileBuild, 'dockerfile' | 'build_args' | 'target'>,
+  options: PlanOptions,
+): Promise<BuildPlan> =>
+  new Planner(build.build_args ?? {}, options).plan(parseDockerfile(build.dockerfile), build.target)
+
+class Planner {
+  readonly #options: PlanOptions
+  readonly #given: Map<string, string>
+  readonly #globals = new Map<string, string>()
+  readonly #stages: Stage[] = []
+  readonly #written: string[] = []
+  readonly #parts: ContextPart[] = []
+  readonly #notes = new Set<string>()
+  readonly #declared = new Set<string>()
+  #substituted = 0
+
+  constructor(args: Record<string, string>, options: PlanOptions) {
+    this.#options = options
+    this.#given = new Map(Object.entries(args))
+    const { arch = 'amd64' } = options
+    for (const side of ['TARGET', 'BUILD'])
+      this.#globals.set(`${side}PLATFORM`, `linux/${arch}`).set(`${side}OS`, 'linux').set(`${side}ARCH`, arch)
+  }
+
+  async plan(instructions: readonly Instruction[], target: string | undefined): Promise<BuildPlan> {
+    for (const at of instructions) {
+      const stage = this.#stages.at(-1)
+      if (at.keyword === 'FROM') this.#addStage(at)
+      else if (stage) stage.steps.push(at)
+      else if (at.keyword === 'ARG')
+        this.#declare(at, { args: this.#globals, env: new Map(), shell: [], user: '' })
+      else throw dockerfileError(at, `Expected FROM, but found ${at.keyword}.`)
+    }
+    const last = this.#stages.findLast(({ name }) => !target || name === target.toLowerCase())
+    if (!last)
+      throw new ProblemError(
+        'invalid_spec',
+        `The Dockerfile has no ${target ? `stage ${target}` : 'FROM instruction'}.`,
+      )
+    await this.#planStage(last, true)
+    // Docker warns about the arguments that it does not use, but never sees those of FROM.
+    const args = [...this.#given].filter(([name]) => this.#declared.has(name) || !this.#globals.has(name))
+    return {
+      dockerfile: this.#written.join(''),
+      parts: this.#parts,
+      args: Object.fromEntries(args),
+      notes: [...this.#notes],
+    }
+  }
+
+  /** Looks up variables within a budget, because a few lines such as `ENV A=$A$A` would exhaust the memory. */
+  #metered(first: Variables, second?: Variables): Variables {
+    const get = (name: string) => {
+      const value = first.get(name) ?? second?.get(name)
+      if ((this.#substituted += value?.length ?? 0) <= mostSubstituted) return value
+      throw new ProblemError('invalid_spec', "The Dockerfile's variables expand to more than 256 KiB.")
+    }
+    return { get }
+  }
+
+  #addStage(from: Instruction): void {
+    checkFlags(from, ['platform'])
+    const found = /^\S+(?:\s+as\s+(\S+))?$/.exec(from.text.toLowerCase())
+    if (!found) throw dockerfileError(from, 'Expected FROM IMAGE or FROM IMAGE AS NAME.')
+    if (this.#stages.push({ from, name: found[1], steps: [] }) > mostStages)
+      throw dockerfileError(from, `A Dockerfile can have at most ${mostStages} stages.`)
+  }
+
+  async #planStage(stage: Stage, isTarget = false): Promise<NonNullable<Stage['result']>> {
+    const { from, steps } = stage
+    const { arch, label } = this.#options
+    const platform = expand(from, flagOf(from, 'platform') ?? '', this.#metered(this.#globals))
+    if (platform && arch && !platform.replace('x86_64', 'amd64').split('/').includes(arch))
+      throw dockerfileError(
+        from,
+        `This node cannot build for ${platform}. Choose another one with --constraint.`,
+      )
+    const base = await this.#source(
+      stage,
+      from,
+      expand(from, wordsOf(from.text)[0] ?? '', this.#metered(this.#globals)),
+    )
+    const env = new Map(base.Env?.map(pairOf).map(([name, value = '']) => [name, value]))
+    const scope = {
+      args: new Map(base.args),
+      env,
+      shell: base.Shell ?? ['/bin/sh', '-c'],
+      user: base.User ?? '',
+    }
+    const lines = [...scope.args].map(argLine)
+    // The classic builder discards what later steps write to a volume.
+    for (const at of steps.toSorted(
+      (a, b) => Number(a.keyword === 'VOLUME') - Number(b.keyword === 'VOLUME'),
+    ))
+      for (const line of await this.#rewrite(stage, at, scope)) {
+        // A copy fails if it follows one that changed nothing (moby/moby#37965).
+        if ([lines.at(-1) ?? '', line].every((one) => /^(COPY|ADD) /.test(one))) lines.push(label(isTarget))
+        lines.push(line)
+      }
+    const id = this.#write(from, base, lines, isTarget)
+    const OnBuild = lines.filter((line) => line.startsWith('ONBUILD'))
+    return {
+      id,
+      args: scope.args,
+      Env: [...env].map((pair) => pair.join('=')),
+      Shell: scope.shell,
+      User: scope.user,
+      OnBuild,
+    }
+  }
+
+  /** Adds a stage to the result, and returns its name. */
+  #write(at: Instruction, base: BaseImage, lines: readonly string[], isTarget = false): string {
+    // The engine would run these instructions unchecked.
+    if (base.OnBuild?.length)
+      throw dockerfileError(
+        at,
+        'The base has ONBUILD instructions, which are not supported. Use a base without them.',
+      )
+    const name = `stage-${this.#written.length}`
+    this.#written.push([`FROM ${base.id} AS ${name}`, this.#options.label(isTarget), ...lines, ''].join('\n'))
+    return name
+  }
+
+  async #source(stage: Stage, at: Instruction, name: string): Promise<NonNullable<Stage['result']>> {
+    const earlier = this.#stages
+      .slice(0, this.#stages.indexOf(stage))
+      .findLast((one, index) => one.name === name.toLowerCase() || String(index) === name)
+    if (earlier) return (earlier.result ??= await this.#planStage(earlier))
+    if (at.keyword === 'FROM' && name === 'scratch') return { id: name }
+    if (at.keyword === 'COPY' && this.#stages.some((one) => one.name === name.toLowerCase()))
+      throw dockerfileError(at, `The stage ${name} must come before the stage that copies from it.`)
+    if (!parseImage(name) || !isReachable(name) || normalImage(name).startsWith('sha256:'))
+      throw dockerfileError(at, `Expected the name of an image or stage, but found ${JSON.stringify(name)}.`)
+    return this.#options.resolve(name)
+  }
+
+  async #rewrite(stage: Stage, at: Instruction, scope: Scope): Promise<string[]> {
+    const { keyword, text, flags } = at
+    const variables = this.#metered(new Map(scope.env), scope.args)
+    if (keyword === 'RUN') return [rewriteRun(at, scope.shell, this.#notes)]
+    if (keyword === 'ARG') return this.#declare(at, scope)
+    if (keyword === 'COPY' && flagOf(at, 'from') !== undefined)
+      return [await this.#copyFrom(stage, at, variables)]
+    if (keyword === 'COPY' || keyword === 'ADD') {
+      const lines = rewriteCopy(at, variables, this.#parts)
+      if (this.#parts.length <= mostParts) return lines
+      throw dockerfileError(at, `At most ${mostParts} sources can be URLs or heredocs, or have --chmod.`)
+    }
+    if (!unchanged.includes(keyword)) throw dockerfileError(at, `Unknown instruction ${keyword}.`)
+    if (keyword === 'SHELL') scope.shell = jsonForm(text) ?? scope.shell
+    if (keyword === 'USER') scope.user = expand(at, text, variables)
+    if (keyword === 'ENV') {
+      const isLegacy = /^[^\s=]+\s/.test(text)
+      for (const [name, value = ''] of (isLegacy ? [text.replace(/\s+/, '=')] : wordsOf(text)).map(pairOf))
+        scope.env.set(name, expand(at, value, variables))
+    }
+    const line = [keyword, ...flags.map(([name, value]) => `--${name}=${value}`), text].join(' ')
+    if (keyword !== 'WORKDIR' || /^(root|0|)$/.test(scope.user)) return [line]
+    // BuildKit gives a new working directory to the current user, and the classic builder to root.
+    return [`COPY${chownFlag(at, scope.user)} ${JSON.stringify([emptyDirectory, `${text}/`])}`, line]
+  }
+
+  #declare(at: Instruction, scope: Scope): string[] {
+    const variables = this.#metered(scope.env, scope.args)
+    return wordsOf(at.text).map((word) => {
+      const [name, fallback] = pairOf(word)
+      if (!/^\w[\w.-]*$/.test(name)) throw dockerfileError(at, `${name} is not a valid name for ARG.`)
+      if (scope.args !== this.#globals) this.#declared.add(name)
+      const value =
+        this.#metered(this.#given).get(name) ??
+        (fallback === undefined
+          ? this.#metered(this.#globals, scope.args).get(name)
+          : expand(at, fallback, variables))
+      if (value === undefined) return `ARG ${name}`
+      scope.args.set(name, value)
+      return this.#given.has(name) ? `ARG ${name}` : argLine([name, value])
+    })
+  }
+
+  async #copyFrom(stage: Stage, at: Instruction, variables: Variables): Promise<string> {
+    const { sources, target, mode, chown } = readCopy(at, variables)
+    const source = await this.#source(stage, at, expand(at, flagOf(at, 'from') ?? '', variables))
+    let { id } = source
+    if (mode !== undefined) {
+      const paths = sources.map((word) => `/${expand(at, word, variables)}`)
+      const chmod = ['/bin/sh', '-c', `IFS=; chmod -R ${mode.toString(8)} $@`, 'sh', ...paths]
+      id = this.#write(at, source, ['USER 0', `RUN ${JSON.stringify(chmod)}`])
+    }
+    return `COPY --from=${id}${chown} ${JSON.stringify([...sources, target])}`
+  }
+}

@@ -1,0 +1,186 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { baseImageTag } from '../../../agent/api/images/base-image.ts'
+import type { Image } from '../../../contract/index.ts'
+import { eventually } from '../../cluster/lab.ts'
+import { allOf, needs } from '../../setup/needs.ts'
+import { type Site, startSite, succeeded } from './site.ts'
+
+const from = `FROM ${baseImageTag}`
+const on = (node: string) => ['--constraint', `node=${node}`]
+const building = (name: string, ...more: string[]) => ['image', 'build', '-t', name, ...on('gpu-1'), ...more]
+const running = (image: string, node: string, script: string) => [
+  'run',
+  '--no-upload',
+  '--image',
+  image,
+  ...on(node),
+  '--',
+  'sh',
+  '-c',
+  script,
+]
+
+const modern = `# syntax=docker/dockerfile:1
+ARG BASE=missing
+FROM $BASE AS tools
+ARG WORD=default
+RUN --mount=type=cache,target=/root/.cache <<EOF
+echo "$WORD" > /word
+EOF
+FROM missing AS unused
+FROM tools AS app
+COPY --from=tools /word /word
+COPY . /app
+COPY --chmod=755 bin/*.sh /
+COPY --from=tools --chmod=444 /word /copied
+COPY <<EOF /note
+note $WORD
+EOF
+USER 1234
+WORKDIR /data
+VOLUME /data
+RUN cat <<A > written
+in volume
+A
+FROM missing
+`
+
+describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_000 }, () => {
+  let site: Site
+  const steps = () => site.docker.listContainers({ filters: { label: ['submarine.builder'] } })
+  beforeAll(async () => {
+    site = await startSite(2)
+    const policy = { dockerfile: ['*'], push: ['*'], network: { deny: [`${site.address}:8082`] } }
+    await site.hosts.cli(['admin', 'policy', 'set', '-f', '-'], JSON.stringify(policy))
+    await succeeded(site.ana(building('ana/base'), { Dockerfile: `${from}\nRUN echo private > /secret` }))
+  }, 400_000)
+  afterAll(() => site?.hosts.stop())
+
+  it('builds a multi-stage Dockerfile with BuildKit syntax, and runs the image on another node', async () => {
+    const files = {
+      Dockerfile: modern,
+      '.dockerignore': '*\n!bin\n!data/small',
+      'bin/hi.sh': 'echo hi',
+      'data/small': '',
+      'data/large': '',
+    }
+    await succeeded(
+      site.ana(
+        building('ana/app', '--target', 'app', '--build-arg', 'BASE=ana/base', '--build-arg', 'WORD=a b'),
+        files,
+      ),
+    )
+    expect(await site.hosts.json<Image>('image', 'get', 'ana/app')).toMatchObject({ copies: 2 })
+    const { stdout } = await succeeded(
+      site.ana(
+        running('ana/app', 'gpu-2', '/hi.sh; cat /copied /note /data/written; echo /app/*/*; ls -l /copied'),
+      ),
+    )
+    expect(stdout).toContain('hi\na b\nnote a b\nin volume\n/app/bin/hi.sh /app/data/small\n-r--r--r--')
+  })
+
+  it('reuses the steps of a failed build for its user, but not for another user', async () => {
+    const files = { Dockerfile: `${from}\nRUN echo $((6 * 7))nd\nRUN echo broken; exit 3` }
+    expect((await site.ana(building('ana/x'), files)).stderr).toMatch(/42nd.*not built.*exit 3\)\. broken/s)
+    expect((await site.ana(building('ana/x'), files)).stderr).not.toContain('42nd')
+    expect((await site.ben(building('ben/x'), files)).stderr).toContain('42nd')
+  })
+
+  it("refuses to build on or run another user's private image", async () => {
+    const { id } = await site.hosts.json<Image>('image', 'get', 'ana/base')
+    const { Id } = await site.docker.getImage('ana/base').inspect()
+    for (const Dockerfile of [`FROM python@${id}`, `${from}\nARG A=ana\nCOPY --from=$A/base /secret /`])
+      expect((await site.ben(building('ben/x'), { Dockerfile })).stderr).toContain('is private')
+    expect((await site.ben(running(Id.slice(0, 19), 'gpu-1', 'cat /secret'))).stderr).toContain('is private')
+  })
+
+  it('applies the network rules to RUN and ADD', async () => {
+    for (const port of [8081, 8082]) {
+      const server = createServer((_, response) => response.end('served\n')).listen(port, site.address)
+      onTestFinished(() => void server.close())
+    }
+    const connect = (port: number) => `RUN bash -c ': </dev/tcp/${site.address}/${port}'`
+    const build = async (text: string) =>
+      (await site.ana(building('ana/x'), { Dockerfile: `${from}\n${text}` })).stderr
+    expect(
+      await build(
+        `ADD http://${site.address}:8081/file /\nRUN cat /file\n${connect(8081)}\n${connect(8082)}`,
+      ),
+    ).toMatch(/served.*8082: Connection refused/s)
+    for (const target of [`${site.address}:8082`, '127.0.0.1:7460'])
+      expect(await build(`ENV U=http://${target}/file\nADD $U /`)).toContain('ECONNREFUSED')
+  })
+
+  it('limits a running step, restarts it with the agent, and removes it when the build is stopped', async () => {
+    const { stdout } = await succeeded(
+      site.ana(building('ana/x', '-d', '--cpu', '0.5', '--memory', '200Mi'), {
+        Dockerfile: `${from}\nRUN sleep 600`,
+      }),
+    )
+    const { Id } = await eventually('the step runs', async () =>
+      (await steps()).find(({ Command }) => Command.includes('sleep')),
+    )
+    await expect
+      .poll(async () => (await site.docker.getContainer(Id).inspect()).HostConfig, { timeout: 20_000 })
+      .toMatchObject({ Memory: 200 * 1024 ** 2, CpuQuota: 50_000, PidsLimit: 16_384 })
+    await site.hosts.killAgent('gpu-1')
+    site.hosts.restartAgent('gpu-1')
+    await expect
+      .poll(async () => (await steps()).map((one) => one.Id === Id), { timeout: 90_000 })
+      .toEqual([false])
+    await succeeded(site.ana(['stop', stdout.trim()]))
+    await eventually('the step is gone', async () => !(await steps()).length)
+  })
+
+  it.each([
+    ['--disk', '20Mi', 'head -c 15000000 /dev/urandom >/a\nRUN cp /a /b; sleep 600', /not built.*disk/i],
+    ['--memory', '100Mi', 'tail /dev/zero', /not built.*OOM/],
+    ['--timeout', '5s', 'sleep 600', /not built.*time limit/i],
+  ])('fails a build that exceeds %s', async (option, value, script, reason) => {
+    expect(
+      (await site.ana(building('ana/x', option, value), { Dockerfile: `${from}\nRUN ${script}` })).stderr,
+    ).toMatch(reason)
+  })
+
+  it("pushes an image to a registry with a password, only under the member's prefix", async () => {
+    const at = (name: string) => path.join(site.hosts.directory, name)
+    const [host, password] = [`${site.address}:5000`, 'a password of the lab']
+    // bcrypt of the password above.
+    await writeFile(at('users'), 'ana:$2b$05$gdFdCRXsT5LyRgj9PEOOKePyyrdmdoMGrhIJJZa9/JXm/oFhsDyFO\n')
+    const config = {
+      version: '0.1',
+      storage: { filesystem: { rootdirectory: at('registry') } },
+      http: { addr: host },
+      auth: { htpasswd: { realm: 'lab', path: at('users') } },
+    }
+    await writeFile(at('registry.yml'), JSON.stringify(config))
+    await site.hosts.cli(
+      ['image', 'registry', 'set', host, '--insecure', '--user', 'ana', '--password-stdin'],
+      password,
+    )
+    const push = ['image', 'push', 'ana/base', `${host}/ana/base:1`]
+    expect((await site.ana(push)).stderr).toContain(`Registry ${host} is unreachable`)
+    const registry = spawn('docker-registry', ['serve', at('registry.yml')], { stdio: 'ignore' })
+    onTestFinished(async () => void (registry.kill() && (await once(registry, 'exit'))))
+    await eventually('the registry listens', () => fetch(`http://${host}`).catch(() => undefined))
+
+    const { stdout } = await succeeded(site.ana(push))
+    const headers = {
+      authorization: `Basic ${btoa(`ana:${password}`)}`,
+      accept:
+        'application/vnd.oci.image.manifest.v1+json, application/vnd.docker.distribution.manifest.v2+json',
+    }
+    const stored = await fetch(`http://${host}/v2/ana/base/manifests/1`, { headers })
+    expect(stdout).toContain(stored.headers.get('docker-content-digest'))
+    expect(
+      (await succeeded(site.ana(running(`${host}/ana/base:1`, 'gpu-2', 'cat /secret')))).stdout,
+    ).toContain('private')
+    expect((await site.ana(push.with(3, `${host}/ben/base`))).stderr).toContain('Cannot push')
+    expect((await site.ben(push.with(3, `${host}/ben/base`))).stderr).toContain('Cannot push')
+  })
+})
