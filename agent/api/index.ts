@@ -29,6 +29,7 @@ import { createAccount } from './users/account.ts'
 import { BackupService } from './cluster/backups.ts'
 import { createKerberos } from './cluster/kerberos.ts'
 import { createPolicy } from './cluster/policy.ts'
+import { submitImageBuild } from './images/build.ts'
 import { ImagePushes } from './images/push.ts'
 import { ImageUploads } from './images/uploads.ts'
 import { createRegistries } from './images/registries.ts'
@@ -94,6 +95,7 @@ export function createCoreServices(deps: ServiceDeps) {
     images,
     imageUploads,
     imagePushes,
+    buildImage: submitImageBuild.bind(null, deps),
     registries: createRegistries(deps),
     policy: createPolicy(deps),
     kerberos: createKerberos(deps),

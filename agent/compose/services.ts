@@ -2,7 +2,6 @@ import type { KindName } from '../../contract/kinds/index.ts'
 import type { ServiceDeps } from '../api/context.ts'
 import { createCoreServices } from '../api/index.ts'
 import { ResourceService } from '../api/resources.ts'
-import { submitImageBuild } from '../api/images/build.ts'
 import { ComputeService } from '../kinds/compute/service.ts'
 import { DatasetService } from '../kinds/dataset/service.ts'
 import { createServingRuntimes } from '../kinds/endpoint/runtimes.ts'
@@ -55,7 +54,6 @@ export function createServices(deps: ServiceDeps) {
     servingRuntimes: createServingRuntimes(deps),
     environmentDefaults: createEnvironmentDefaults(deps),
     builds: new BuildService(deps),
-    buildImage: submitImageBuild.bind(null, deps),
     flows: new FlowService(deps),
     flowController: flowController(deps, {
       pipeline: new PipelineDriver(deps, models, specialized.endpoint),

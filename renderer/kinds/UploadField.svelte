@@ -4,13 +4,20 @@
   import { getConsole } from '../app/context.ts'
   import { t as code } from '../messages/new-experiment.ts'
   import { t } from '../messages/resources.ts'
-  import { folderOf } from '../pages/experiments/folder.ts'
+  import { folderOf, type PickedEntry } from '../pages/experiments/folder.ts'
   import { uploadCode } from '../pages/experiments/upload-code.ts'
   import Field from '../ui/Field.svelte'
   import Progress from '../ui/Progress.svelte'
 
   /** Picks files or a directory. With `isCode`, the ignore rules apply, which would usually exclude a model's weights. */
-  const { label, hint, isCode = false }: { label: string; hint?: string; isCode?: boolean } = $props()
+  interface Props {
+    label: string
+    hint?: string
+    isCode?: boolean
+    /** Chooses the files to upload, in place of the usual rules. */
+    select?: (all: PickedEntry[]) => Promise<PickedEntry[]>
+  }
+  const { label, hint, isCode = false, select }: Props = $props()
   const { uploads } = getConsole()
   let files = $state.raw<FileList>()
   let isDirectory = $state(false)
@@ -30,7 +37,7 @@
     }))
     const entries = isCode
       ? (await folderOf(picked))!.entries
-      : all.filter(({ path }) => !path.startsWith('.git/'))
+      : ((await select?.(all)) ?? all.filter(({ path }) => !path.startsWith('.git/')))
     const size = entries.reduce((sum, { file }) => sum + file.size, 0)
     name = picked[0]!.name
     const sending = uploads.run(name, size, (_, tools) => uploadCode(entries, tools))
@@ -41,7 +48,7 @@
   }
 </script>
 
-<Field {label} {hint} optional={isCode}>
+<Field {label} {hint} optional={isCode || !!select}>
   {#snippet children(control)}
     <input {...control} type="file" multiple webkitdirectory={isDirectory} bind:files />
   {/snippet}

@@ -25,6 +25,7 @@ export const t = texts({
   doNotInstall: ['Do not install', '不安装'],
   dependencyFile: ['Dependency file', '依赖文件'],
   detected: ['Detected automatically', '自动检测'],
+  apt: ['System software (apt)', '系统软件（apt）'],
   extras: ['Extras', '可选依赖'],
   groups: ['Dependency groups', '依赖组'],
   morePackages: ['More pip packages, one on each line', '其他 pip 软件包（每行一个）'],

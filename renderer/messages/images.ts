@@ -88,6 +88,24 @@ export const t = texts({
     (nodes, image) => `正在将 ${image} 拉取到 ${nodes}`,
   ],
 
+  buildImage: ['Build image', '构建镜像'],
+  build: ['Build', '构建'],
+  context: ['Build context', '构建上下文'],
+  contextHint: [
+    'The files for COPY. A .dockerignore file applies.',
+    'COPY 使用的文件。.dockerignore 文件会生效。',
+  ],
+  dockerfile: ['Dockerfile content', 'Dockerfile 内容'],
+  dockerfileHint: ['Default: the file Dockerfile in the context.', '默认为上下文中的 Dockerfile 文件。'],
+  buildArgs: ['Build arguments', '构建参数'],
+  target: ['Target stage', '目标阶段'],
+  buildMemory: ['Memory', '内存'],
+  isPublic: ['Let all users run the image', '允许所有用户运行此镜像'],
+  pushImage: ['Push image', '推送镜像'],
+  push: ['Push', '推送'],
+  destination: ['Name in the registry', '镜像仓库中的名称'],
+  pushed: [(name: string) => `Pushed ${name}`, (name) => `已推送 ${name}`],
+
   retention: ['Retention of unused images', '未使用镜像的保留期'],
   nodeRetention: ['On nodes (days)', '节点上（天）'],
   nodeRetentionHint: [

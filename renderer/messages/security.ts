@@ -42,6 +42,9 @@ export const policyKinds = texts({
   capability: ['Linux capability', 'Linux 能力（capability）'],
   host_network: ['Host network', '宿主机网络'],
   root: ['Run as root', '以 root 运行'],
+  apt: ['Install system packages', '安装系统软件包'],
+  dockerfile: ['Build Dockerfiles', '构建 Dockerfile'],
+  push: ['Push images', '推送镜像'],
   allow: ['Allowed destination', '允许的目标地址'],
   deny: ['Denied destination', '禁止的目标地址'],
 })

@@ -52,7 +52,7 @@ const pages: readonly [path: string, heading: string, shows: string][] = [
   ['/users', 'Users', 'New user'],
   ['/users?tab=teams', 'Users', 'No teams'],
   ['/users?tab=tokens', 'Users', 'New token'],
-  ['/security', 'Security', 'No rules'],
+  ['/security', 'Security', 'Install system packages'],
   ['/security?tab=providers', 'Security', 'New identity provider'],
   ['/security?tab=kerberos', 'Security', 'No Kerberos realms'],
   ['/security?tab=audit', 'Security', 'Verify integrity'],

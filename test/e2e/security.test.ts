@@ -39,7 +39,7 @@ describe('the security page', needs.chromium, () => {
   it('lets an admin add, edit and delete container policy rules', async () => {
     const policy = () => lab.client().call('policy.get', { query: {} })
     const page = await at('/security')
-    await page.getByText('No rules').waitFor()
+    await page.getByText('Install system packages').waitFor()
     await press(page, 'New rule')
     await page.getByLabel('Host path').fill('/etc')
     await page.getByLabel('Applies to').fill('team:bio user:ana')

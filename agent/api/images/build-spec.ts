@@ -7,7 +7,7 @@ import { defaultQueue, queueOf } from '../../state/workloads.ts'
 const buildSeconds = 2 * 3600
 
 /** Throws ProblemError `conflict` while an agent is too old to know image builds. */
-export function checkBuildSupport(state: State): void {
+function checkBuildSupport(state: State): void {
   if (!supportsLevel(state, 2))
     throw new ProblemError('conflict', 'Image builds need version 0.3 on all nodes.', {
       hint: 'Try again when the upgrade has finished.',

@@ -141,3 +141,14 @@ export function checkFlags(at: Instruction, known: readonly string[]): void {
         `${at.keyword} --${name} is not supported. Remove it, or build with Docker and use \`submarine image import\`.`,
       )
 }
+
+export const pairOf = (text: string) => text.split(/=(.*)/s, 2) as [name: string, value?: string]
+
+/** Returns the expanded names and values of ENV or LABEL, also of the old form `NAME VALUE`. */
+export const pairsOf = (at: Instruction, variables: Variables): [string, string][] =>
+  (/^[^\s=]+\s/.test(at.text) ? [at.text.replace(/\s+/, '=')] : wordsOf(at.text))
+    .map(pairOf)
+    .map(([name, value = '']) => [expand(at, name, variables), expand(at, value, variables)])
+
+/** Returns a word that Docker reads literally. */
+export const quoted = (text: string): string => `"${text.replace(/[\\"$]/g, '\\$&').replaceAll('\n', ' ')}"`

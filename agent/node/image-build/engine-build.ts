@@ -113,8 +113,7 @@ export class EngineBuild {
     const image = await this.#inspect(`sha256:${id}`)
     if (image) this.#used.add(image.Id)
     if (!image || !(Date.parse(image.Created) >= this.#began)) return
-    if ((image.Config.Labels as Labels)?.[builderLabel] !== this.#owner)
-      throw new Error(`The label ${builderLabel} is reserved. Remove it from the Dockerfile.`)
+    if ((image.Config.Labels as Labels)?.[builderLabel] !== this.#owner) return
     const parent = image.Parent ? await this.#inspect(image.Parent) : undefined
     this.#created.set(image.Id, Math.max(0, image.Size - (parent?.Size ?? 0)))
   }

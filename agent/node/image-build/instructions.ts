@@ -1,4 +1,4 @@
-// Rewrites RUN, COPY and ADD for Docker's classic builder.
+// Rewrites RUN, LABEL, COPY and ADD for Docker's classic builder.
 import path from 'node:path/posix'
 import { unescape } from 'node:querystring'
 import {
@@ -8,6 +8,8 @@ import {
   flagOf,
   type Instruction,
   jsonForm,
+  pairsOf,
+  quoted,
   substitute,
   type Variables,
   wordsOf,
@@ -46,6 +48,14 @@ export function rewriteRun(at: Instruction, shell: readonly string[], notes: Set
     ? first.content
     : `${at.text}\n${at.heredocs.map(({ content, name }) => `${content}${name}\n`).join('')}`
   return `RUN ${JSON.stringify(script.startsWith('#!') ? ['/bin/sh', '-c', runScript, script] : [...shell, script])}`
+}
+
+/** The container of a step gets the image's labels, and the agent recognizes its own containers by theirs. */
+export function rewriteLabel(at: Instruction, variables: Variables): string {
+  const pairs = pairsOf(at, variables)
+  if (pairs.some(([name]) => name.startsWith('submarine.') || name.includes('=')))
+    throw dockerfileError(at, 'The name of a label must not start with "submarine." or contain "=".')
+  return `LABEL ${pairs.map((pair) => pair.map(quoted).join('=')).join(' ')}`
 }
 
 export interface Copy {

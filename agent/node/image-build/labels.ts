@@ -3,6 +3,7 @@ import { message } from '../../../contract/messages/cluster.ts'
 import { StartFailure } from '../runtime.ts'
 import { isAdminOrAmong } from '../../state/image-builds.ts'
 import { type State, theCluster } from '../../state/state.ts'
+import { labels as taskLabels } from '../docker/spec.ts'
 
 export type Labels = Readonly<Record<string, string>> | null | undefined
 
@@ -14,7 +15,8 @@ const readersLabel = ({ cluster }: State) => `submarine.readers.${cluster.get(th
 
 /** Returns a LABEL instruction. `readers` is `*`, `user:NAME` or `team:NAME`. Without it, the base's readers apply. */
 export const labelInstruction = (state: State, owner: string, readers?: string): string =>
-  `LABEL ${builderLabel}="${owner}"${readers ? ` ${readersLabel(state)}="${readers}"` : ''}`
+  // The empty label keeps a base image from passing its steps off as tasks.
+  `LABEL ${taskLabels.cluster}="" ${builderLabel}="${owner}"${readers ? ` ${readersLabel(state)}="${readers}"` : ''}`
 
 /** Throws StartFailure `image_private` unless the user may run the image, or build on it. */
 export function checkReader(state: State, user: string, image: string, labels: Labels): void {

@@ -10,11 +10,21 @@ import {
   flagOf,
   type Instruction,
   jsonForm,
+  pairOf,
+  pairsOf,
   parseDockerfile,
+  quoted,
   type Variables,
   wordsOf,
 } from './dockerfile.ts'
-import { chownFlag, type ContextPart, readCopy, rewriteCopy, rewriteRun } from './instructions.ts'
+import {
+  chownFlag,
+  type ContextPart,
+  readCopy,
+  rewriteCopy,
+  rewriteLabel,
+  rewriteRun,
+} from './instructions.ts'
 
 /** An image or a stage, with the fields of its configuration that affect later instructions. */
 export interface BaseImage {
@@ -59,16 +69,12 @@ interface Scope {
 /** An empty directory of the archive. */
 export const emptyDirectory = 'empty'
 const unchanged =
-  'CMD ENTRYPOINT ENV EXPOSE HEALTHCHECK LABEL MAINTAINER ONBUILD SHELL STOPSIGNAL USER VOLUME WORKDIR'.split(
-    ' ',
-  )
+  'CMD ENTRYPOINT ENV EXPOSE HEALTHCHECK MAINTAINER ONBUILD SHELL STOPSIGNAL USER VOLUME WORKDIR'.split(' ')
 const mostSubstituted = 256 * 1024
 const mostParts = 200
 const mostStages = 50
 
-const pairOf = (text: string) => text.split(/=(.*)/s, 2) as [name: string, value?: string]
-const argLine = ([name, value]: readonly [string, string]) =>
-  `ARG ${name}="${value.replace(/[\\"$]/g, '\\$&').replaceAll('\n', ' ')}"`
+const argLine = ([name, value]: readonly [string, string]) => `ARG ${name}=${quoted(value)}`
 
 /** Plans the target stage and the stages that it needs. Throws ProblemError `invalid_spec`, or what `resolve` throws. */
 export const planBuild = (
@@ -213,6 +219,7 @@ class Planner {
     const { keyword, text, flags } = at
     const variables = this.#metered(new Map(scope.env), scope.args)
     if (keyword === 'RUN') return [rewriteRun(at, scope.shell, this.#notes)]
+    if (keyword === 'LABEL') return [rewriteLabel(at, variables)]
     if (keyword === 'ARG') return this.#declare(at, scope)
     if (keyword === 'COPY' && flagOf(at, 'from') !== undefined)
       return [await this.#copyFrom(stage, at, variables)]
@@ -224,11 +231,7 @@ class Planner {
     if (!unchanged.includes(keyword)) throw dockerfileError(at, `Unknown instruction ${keyword}.`)
     if (keyword === 'SHELL') scope.shell = jsonForm(text) ?? scope.shell
     if (keyword === 'USER') scope.user = expand(at, text, variables)
-    if (keyword === 'ENV') {
-      const isLegacy = /^[^\s=]+\s/.test(text)
-      for (const [name, value = ''] of (isLegacy ? [text.replace(/\s+/, '=')] : wordsOf(text)).map(pairOf))
-        scope.env.set(name, expand(at, value, variables))
-    }
+    if (keyword === 'ENV') for (const [name, value] of pairsOf(at, variables)) scope.env.set(name, value)
     const line = [keyword, ...flags.map(([name, value]) => `--${name}=${value}`), text].join(' ')
     if (keyword !== 'WORKDIR' || /^(root|0|)$/.test(scope.user)) return [line]
     // BuildKit gives a new working directory to the current user, and the classic builder to root.

@@ -34,6 +34,7 @@
       team: '',
       description,
     },
+    apt: rest.apt?.join(', ') ?? '',
     kernel: kernel ? stringify(kernel) : '',
   })
   let form = $state(formOf(before ?? {}))
@@ -41,6 +42,7 @@
     name: !before && { label: words.name, at: '/path/environment' },
     image: { label: t.image, at: '/docker-image', example: 'python:3.12' },
     kernel: { label: t.packages, hint: t.packagesHint, optional: true, rows: 6 },
+    apt: { label: t.apt, optional: true, example: 'libgl1, ffmpeg' },
     cuda: { label: t.cuda, optional: true, example: '12.4' },
     driver: { label: t.driver, optional: true, example: '550' },
     vmImage: { label: t.vmImage, at: '/vm-image', hint: t.vmImageHint, optional: true },
@@ -59,6 +61,7 @@
     const given = (key: keyof typeof form) => form[key].trim() || undefined
     const body = {
       ...{ 'docker-image': form.image.trim(), 'vm-image': given('vmImage'), ...kernelFields(form.kernel) },
+      apt: form.apt.match(/[^\s,，]+/g) ?? undefined,
       ...{ cuda: given('cuda'), driver: given('driver'), team: given('team'), description: form.description },
     }
     const { id } = await api.call('environments.put', {

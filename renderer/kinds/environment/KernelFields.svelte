@@ -30,7 +30,7 @@
 </script>
 
 <div><TextFields bind:form fields={project} /></div>
-<TextFields bind:form fields={{ packages }} />
+<TextFields bind:form fields={{ packages, apt: field('apt', 'apt', t.apt, 'libgl1, ffmpeg') }} />
 
 <style>
   div {

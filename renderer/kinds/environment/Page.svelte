@@ -28,8 +28,9 @@
 
 {#snippet image(one: Environment)}<span class="mono">{one['docker-image']}</span>{/snippet}
 {#snippet packages(one: Environment)}
-  {#if countPackages(one.kernel)}
-    {countPackages(one.kernel)}
+  {@const count = countPackages(one.kernel) + (one.apt?.length ?? 0)}
+  {#if count}
+    {count}
     {#if login.may('environments.build')}<Button
         small
         label="{t.build} {one.id}"

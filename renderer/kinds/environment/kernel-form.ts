@@ -9,6 +9,7 @@ export interface KernelValues {
   /** Names, separated by commas. */
   extras: string
   groups: string
+  apt: string
   /** One pip package per line. */
   packages: string
   /** The fields that only the YAML can set. They are preserved when the form changes. */
@@ -19,6 +20,7 @@ export function fromKernel({
   file,
   extras = [],
   groups = [],
+  apt = [],
   with: packages = [],
   ...otherKernel
 }: RunKernel = {}): KernelValues {
@@ -27,6 +29,7 @@ export function fromKernel({
     kernelFile: file || '',
     extras: extras.join(', '),
     groups: groups.join(', '),
+    apt: apt.join(', '),
     packages: packages.join('\n'),
     otherKernel,
   }
@@ -34,13 +37,16 @@ export function fromKernel({
 
 /** Returns the spec field `kernel`, or no field if the form has its defaults. */
 export function kernelOf(values: KernelValues): { kernel?: RunKernel } {
-  const [extras, groups] = [values.extras, values.groups].map((text) => text.match(/[^\s,，]+/g))
+  const [extras, groups, apt] = [values.extras, values.groups, values.apt].map((text) =>
+    text.match(/[^\s,，]+/g),
+  )
   const [file, packages] = [values.kernelFile.trim(), requirementLines(values.packages)]
   const kernel: RunKernel = {
     ...values.otherKernel,
     ...(values.install === 'no'
       ? { file: false }
       : { ...(file && { file }), ...(extras && { extras }), ...(groups && { groups }) }),
+    ...(apt && { apt }),
     ...(packages.length && { with: packages }),
   }
   return Object.keys(kernel).length ? { kernel } : {}

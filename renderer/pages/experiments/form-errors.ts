@@ -45,6 +45,7 @@ const places: readonly [pointer: RegExp, field: FieldName][] = [
   [/^\/kernel\/file/, 'kernelFile'],
   [/^\/kernel\/extras/, 'extras'],
   [/^\/kernel\/groups/, 'groups'],
+  [/^\/kernel\/apt/, 'apt'],
   [/^\/kernel\/with/, 'packages'],
   [/^\/array/, 'array'],
   [/^\/cluster/, 'cluster'],

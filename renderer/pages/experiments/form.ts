@@ -278,7 +278,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   volumes: ['volumes'],
   env: ['env'],
   code: ['code'],
-  kernel: ['install', 'kernelFile', 'extras', 'groups', 'packages', 'otherKernel'],
+  kernel: ['install', 'kernelFile', 'extras', 'groups', 'apt', 'packages', 'otherKernel'],
   array: ['array'],
   cluster: ['cluster'],
   queue: ['queue'],

@@ -17,11 +17,13 @@
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
   import Time from '../../ui/Time.svelte'
+  import BuildDialog from './BuildDialog.svelte'
   import ImageNodes from './ImageNodes.svelte'
   import { allImages, copiesOf, isBusy, nameOf, summary } from './images.ts'
   import ImportDialog from './ImportDialog.svelte'
   import NodeCell from './NodeCell.svelte'
   import PullDialog from './PullDialog.svelte'
+  import PushDialog from './PushDialog.svelte'
 
   const { api, login } = getConsole()
   const reading = new Reading(() => allImages(api))
@@ -30,7 +32,7 @@
   const images = $derived(reading.value ?? [])
   const nodes = $derived(images[0]?.nodes.map(({ node, name }) => ({ node, name })) ?? [])
   let opened = $state<string>()
-  let adding = $state<'import' | 'pull'>()
+  let adding = $state<'import' | 'pull' | 'build' | 'push'>()
   onUrlAction({ import: () => (adding = 'import'), pull: () => (adding = 'pull') })
   const shown = $derived(images.find(({ id }) => id === opened))
   const columns = $derived<Column<Image>[]>([
@@ -92,6 +94,8 @@
       <div>
         <Button kind="primary" onclick={() => (adding = 'import')}>{t.importImage}</Button>
         <Button onclick={() => (adding = 'pull')}>{t.pullImage}</Button>
+        <Button onclick={() => (adding = 'build')}>{t.buildImage}</Button>
+        <Button onclick={() => (adding = 'push')}>{t.pushImage}</Button>
       </div>
     </div>
   {/if}
@@ -109,6 +113,8 @@
 {#if shown}<ImageNodes image={shown} {close} changed={() => void look()} />{/if}
 {#if adding === 'import'}<ImportDialog {close} />{/if}
 {#if adding === 'pull'}<PullDialog {close} />{/if}
+{#if adding === 'build'}<BuildDialog {close} />{/if}
+{#if adding === 'push'}<PushDialog {close} />{/if}
 
 <style>
   .name {

@@ -1,21 +1,23 @@
-import type { ContainerPolicy } from '../../../contract/cluster/policy.ts'
+import { type ContainerPolicy, imageActions, imageSubjects } from '../../../contract/cluster/policy.ts'
 import { policyKinds, t } from '../../messages/security.ts'
 import { named } from '../sharing/sharing.ts'
 
-export type RuleKind = 'mount' | 'device' | 'capability' | 'host_network' | 'root' | 'allow' | 'deny'
+const unnamed = ['host_network', 'root', ...imageActions] as const
+type Unnamed = (typeof unnamed)[number]
+export type RuleKind = 'mount' | 'device' | 'capability' | Unnamed | 'allow' | 'deny'
 
 /** One permission in the container policy. */
 export interface Rule {
   readonly kind: RuleKind
-  /** The path, capability name or destination. Empty for `host_network` and `root`. */
+  /** The path, capability name or destination. Empty for the other kinds. */
   readonly what: string
   readonly readOnly: boolean
   readonly for: readonly string[]
 }
 
 export const ruleKinds = Object.keys(policyKinds) as RuleKind[]
-export const isNamed = (kind: RuleKind): kind is Exclude<RuleKind, 'host_network' | 'root'> =>
-  kind !== 'host_network' && kind !== 'root'
+export const isNamed = (kind: RuleKind): kind is Exclude<RuleKind, Unnamed> =>
+  !unnamed.some((one) => one === kind)
 
 /** Whether the rule is about a network destination. Such rules apply to all users. */
 export const isDestination = (kind: RuleKind): boolean => kind === 'allow' || kind === 'deny'
@@ -29,6 +31,7 @@ export function rulesOf({
   host_network,
   root,
   network,
+  ...images
 }: ContainerPolicy): Rule[] {
   const whole = (kind: RuleKind, subjects: readonly string[]): Rule[] =>
     subjects.length ? [{ kind, what: '', readOnly: false, for: subjects }] : []
@@ -43,6 +46,7 @@ export function rulesOf({
     })),
     ...whole('host_network', host_network),
     ...whole('root', root),
+    ...imageActions.flatMap((action) => whole(action, imageSubjects(images, action))),
     ...(['allow', 'deny'] as const).flatMap((kind) =>
       [...new Set(network?.[kind])].map((what) => ({ kind, what, readOnly: false, for: ['*'] })),
     ),
@@ -63,6 +67,7 @@ export function policyOf(rules: readonly Rule[], old: Rule | undefined, rule: Ru
     capabilities: of('capability').map((one) => ({ name: one.what, for: one.for })),
     host_network: of('host_network').flatMap((one) => one.for),
     root: of('root').flatMap((one) => one.for),
+    ...Object.fromEntries(imageActions.map((action) => [action, of(action).flatMap((one) => one.for)])),
     ...(all.some(({ kind }) => isDestination(kind)) && {
       network: { allow: of('allow').map((one) => one.what), deny: of('deny').map((one) => one.what) },
     }),

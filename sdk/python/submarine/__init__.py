@@ -11,6 +11,7 @@ from ._code import upload_code
 from ._datasets import create_dataset
 from ._errors import SubmarineError
 from ._experiments import Experiment, create_environment, create_experiment, get_experiment, run_template, sql, tensorboard
+from ._images import build_image, push_image
 from ._runs import ActiveRun, Run, flush, start_run
 
 _active = ActiveRun()
@@ -30,6 +31,7 @@ __all__ = [
     "Resources",
     "Run",
     "SubmarineError",
+    "build_image",
     "configure",
     "create_dataset",
     "create_environment",
@@ -42,6 +44,7 @@ __all__ = [
     "log_metrics",
     "log_param",
     "log_params",
+    "push_image",
     "run_template",
     "save_model",
     "set_tag",

@@ -205,6 +205,7 @@ def create_experiment(
     extras: Sequence[str] = (),
     groups: Sequence[str] = (),
     with_packages: Sequence[str] = (),
+    apt: Sequence[str] = (),
     client: Client | None = None,
     **spec: Any,
 ) -> Experiment:
@@ -217,6 +218,7 @@ def create_experiment(
 
     The cluster installs the project in the code, with its `extras`, its dependency `groups` and the pip packages in
     `with_packages`. `kernel` is the file in the code that defines the packages, False for none, or the spec's field.
+    `apt` lists system packages to add to the image.
     """
     if [code, git, archive].count(None) < 2:
         raise TypeError("create_experiment takes only one of code, git and archive.")
@@ -225,7 +227,7 @@ def create_experiment(
     elif archive is not None:
         code = {"url": archive}
     chosen: Json = {"file": kernel} if isinstance(kernel, (str, bool)) else dict(kernel or {})
-    for field, names in {"extras": extras, "groups": groups, "with": with_packages}.items():
+    for field, names in {"extras": extras, "groups": groups, "with": with_packages, "apt": apt}.items():
         if names:
             chosen[field] = [*chosen.get(field, []), *([names] if isinstance(names, str) else names)]
     spec.update(name=name, command=command, environment=environment, code=code, kernel=chosen or None)

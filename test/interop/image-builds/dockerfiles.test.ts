@@ -1,14 +1,16 @@
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { baseImageTag } from '../../../agent/api/images/base-image.ts'
 import type { Image } from '../../../contract/index.ts'
 import { eventually } from '../../cluster/lab.ts'
 import { allOf, needs } from '../../setup/needs.ts'
 import { type Site, startSite, succeeded } from './site.ts'
+import { shippedFiles } from '../../../agent/daemon/shipped-files.ts'
 
 const from = `FROM ${baseImageTag}`
 const on = (node: string) => ['--constraint', `node=${node}`]
@@ -41,6 +43,7 @@ COPY --from=tools --chmod=444 /word /copied
 COPY <<EOF /note
 note $WORD
 EOF
+LABEL "a.b"="$WORD" c=d
 USER 1234
 WORKDIR /data
 VOLUME /data
@@ -99,6 +102,19 @@ describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_0
     expect((await site.ben(running(Id.slice(0, 19), 'gpu-1', 'cat /secret'))).stderr).toContain('is private')
   })
 
+  it('builds a context with the Python SDK, without its ignored files', async () => {
+    const cwd = await site.directoryWith({
+      Dockerfile: `${from}\nCOPY . /app\nRUN echo /app/*/*`,
+      '.dockerignore': 'data\n!**/sm?ll',
+      'data/small': '',
+      'data/large': '',
+    })
+    const env = { ...process.env, ...site.hosts.env, PYTHONPATH: shippedFiles.pythonSdk }
+    const script = 'import submarine; print(submarine.build_image("sdk").wait_for_finish(True))'
+    const { stdout } = await promisify(execFile)('python3', ['-B', '-c', script], { cwd, env })
+    expect(stdout).toMatch(/\n\/app\/data\/small\n.*Succeeded/s)
+  })
+
   it('applies the network rules to RUN and ADD', async () => {
     for (const port of [8081, 8082]) {
       const server = createServer((_, response) => response.end('served\n')).listen(port, site.address)
@@ -122,9 +138,8 @@ describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_0
         Dockerfile: `${from}\nRUN sleep 600`,
       }),
     )
-    const { Id } = await eventually('the step runs', async () =>
-      (await steps()).find(({ Command }) => Command.includes('sleep')),
-    )
+    await eventually('the step runs', async () => (await steps()).length > 0)
+    const Id = (await steps())[0]?.Id ?? ''
     await expect
       .poll(async () => (await site.docker.getContainer(Id).inspect()).HostConfig, { timeout: 20_000 })
       .toMatchObject({ Memory: 200 * 1024 ** 2, CpuQuota: 50_000, PidsLimit: 16_384 })

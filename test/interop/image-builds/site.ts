@@ -15,6 +15,15 @@ export async function startSite(size: number) {
   })
   const { host, engine } = hosts.machine('gpu-1')
 
+  async function directoryWith(files: Record<string, string>): Promise<string> {
+    const cwd = await mkdtemp(path.join(hosts.directory, 'project-'))
+    for (const [file, text] of Object.entries(files)) {
+      await mkdir(path.dirname(path.join(cwd, file)), { recursive: true })
+      await writeFile(path.join(cwd, file), text)
+    }
+    return cwd
+  }
+
   /** Returns a function that runs the CLI as a new member, in a new directory with these files. */
   async function member(name: string) {
     const env = { ...hosts.env, SUBMARINE_CONFIG: path.join(hosts.directory, `${name}.json`) }
@@ -24,16 +33,17 @@ export async function startSite(size: number) {
       env,
       input: password,
     })
-    return async (args: readonly string[], files: Record<string, string> = {}) => {
-      const cwd = await mkdtemp(path.join(hosts.directory, 'project-'))
-      for (const [file, text] of Object.entries(files)) {
-        await mkdir(path.dirname(path.join(cwd, file)), { recursive: true })
-        await writeFile(path.join(cwd, file), text)
-      }
-      return runCli(args, { env, cwd })
-    }
+    return async (args: readonly string[], files: Record<string, string> = {}) =>
+      runCli(args, { env, cwd: await directoryWith(files) })
   }
-  return { hosts, address, docker: engine.docker, ana: await member('ana'), ben: await member('ben') }
+  return {
+    hosts,
+    address,
+    directoryWith,
+    docker: engine.docker,
+    ana: await member('ana'),
+    ben: await member('ben'),
+  }
 }
 
 /** Returns the result of a command, or throws with its output if it has failed. */

@@ -1,0 +1,100 @@
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type Actor, ContainerPolicy } from '../../../contract/index.ts'
+import { createServices, type Services } from '../../compose/services.ts'
+import { buildsOf } from '../../state/references.ts'
+import { layerOf, savedArchive } from '../testing/image-archives.ts'
+import { admin, World } from '../testing/world.ts'
+
+const ana: Actor = { kind: 'user', name: 'ana', role: 'member' }
+const system = { kind: 'system' } as const
+let world: World
+let services: Services
+beforeEach(async () => {
+  world = await World.create(1)
+  world.report('node-1', { state_level: 2 })
+  world.addUser('ana')
+  services = createServices(world.deps())
+})
+afterEach(async () => {
+  await services.close()
+  await world.close()
+})
+
+const row = (id = '') => world.log.state.workloads.get(id)
+const setPolicy = (policy: object) => services.policy.set(admin, ContainerPolicy.parse(policy))
+async function submit(fields: object = {}, actor = ana) {
+  const input = {
+    name: 'x',
+    command: 'true',
+    environment: { image: 'python:3.12' },
+    kernel: { apt: ['git'] },
+    ...fields,
+  }
+  const { id, spec } = await services.experiments.create(actor, input, { dryRun: false })
+  return { id, builds: buildsOf(spec) }
+}
+async function importImage(name?: string): Promise<string> {
+  const archive = Readable.from([savedArchive([{ layers: [layerOf('a')], names: [] }])])
+  return (await services.images.import(ana, archive, { name })).items[0]?.id ?? ''
+}
+
+test('holds back a run and its kernel build until the apt image is built', async () => {
+  const { id, builds } = await submit({ kernel: { apt: ['git'], pip: ['six'] } })
+  expect([row(id)?.awaits, row(builds[1])?.awaits]).toEqual([builds[0], builds[0]])
+})
+
+test('retains an apt image as long as its build', async () => {
+  await services.resources('environment').put(ana, 'lab', { 'docker-image': 'python:3.12', apt: ['git'] })
+  const id = (await services.builds.build(ana, 'lab')).items[0]?.id ?? ''
+  const digest = await importImage()
+  world.run(id)
+  world.log.propose({ type: 'image.built', id, digest }, system)
+  world.finish(`${id}-build-0`)
+  await expect(services.images.remove(ana, digest)).rejects.toThrow('in use')
+  world.log.propose({ type: 'workload.delete', id }, system)
+  expect(world.log.state.images.size).toBe(0)
+})
+
+test("shares an environment's apt image and kernel, but not a user's additional packages", async () => {
+  await services
+    .resources('environment')
+    .put(admin, 'lab', { 'docker-image': 'some/base', apt: ['git'], kernel: { pip: ['six'] } })
+  await services.environmentDefaults.set(admin, 'cluster', 'lab')
+  const { builds } = await submit({ environment: 'admin/lab' }, admin)
+  expect((await submit({ environment: 'admin/lab' })).builds).toEqual(builds)
+  const [own, kernel] = (await submit({ environment: 'admin/lab', kernel: { apt: ['curl'] } })).builds
+  expect(row(own)).toMatchObject({ owner: 'ana', spec: { image_recipe: { apt: ['curl', 'git'] } } })
+  expect(kernel).toBe(builds[1])
+})
+
+test('refuses --apt on an image that a member controls, unless she may build Dockerfiles', async () => {
+  const images = [
+    'ana/own',
+    'stranger/image',
+    `python@${await importImage('ana/own')}`,
+    `python@sha256:${'0'.repeat(64)}`,
+  ]
+  for (const image of images)
+    await expect(submit({ environment: { image } })).rejects.toThrow('would run as root')
+  await setPolicy({ dockerfile: ['user:ana'] })
+  expect((await submit({ environment: { image: 'ana/own' } })).builds).toHaveLength(1)
+  await setPolicy({ apt: [] })
+  await expect(submit()).rejects.toThrow('policy does not allow')
+})
+
+test("limits a member's Dockerfile to her own names and to approved images", async () => {
+  const build = (name: string, dockerfile = 'FROM python:3') => services.buildImage(ana, { name, dockerfile })
+  await expect(build('ana/x')).rejects.toThrow('policy does not allow')
+  await setPolicy({ dockerfile: ['*'] })
+  await services.builds.setSettings(admin, { approved_images: ['python:*'] })
+  await expect(build('python:3')).rejects.toThrow('prefix')
+  await expect(build('ana/x', 'FROM python:3\nCOPY --from=other / /')).rejects.toThrow('not approved')
+  await expect(submit({ environment: { image: 'ubuntu' } })).rejects.toThrow('not approved')
+  expect(await build('ana/x')).toMatchObject({ owner: 'ana' })
+})
+
+test('refuses image builds while a node runs version 0.2', async () => {
+  world.report('node-1', { state_level: 1 })
+  await expect(submit()).rejects.toThrow('0.3')
+})

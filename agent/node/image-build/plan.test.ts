@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest'
+import { planBuild } from './plan.ts'
+
+const resolve = (name: string) =>
+  Promise.resolve({
+    id: `checked-${name}`,
+    Env: ['URL=http://host/a'],
+    OnBuild: name === 'trigger' ? ['ADD x y'] : [],
+  })
+const plan = (dockerfile: string) =>
+  planBuild({ dockerfile }, { resolve, label: () => 'LABEL a=b', arch: 'amd64' })
+
+test.each([
+  ['ARG A\nARG B=${A:-"x"}\nfrom \\\r\n# comment\n  $B', 'FROM checked-x AS'],
+  ['FROM a\ncopy --fr\\\nom=x a b', 'COPY --from=checked-x ["a","b"]'],
+  ['FROM a\nCOPY "--from=x" a b', 'COPY ["context/'],
+  ['FROM a\nADD $URL /', 'COPY ["part-0/a","/"]'],
+  ['FROM a\nADD a.tar /', 'ADD ["context/a.tar","/"]'],
+  ['FROM a\nSHELL ["bash","-c"]\nRUN <<-E\n\tFROM x\n\tE', 'RUN ["bash","-c","FROM x\\n"]'],
+  ['FROM a\nRUN echo "a <<E" $((1 << 2))', 'RUN echo "a <<E" $((1 << 2))'],
+  ['FROM a\nARG TARGETARCH', 'ARG TARGETARCH="amd64"'],
+])('rewrites the Dockerfile %j for the classic builder', async (dockerfile, line) => {
+  expect((await plan(dockerfile)).dockerfile).toContain(line)
+})
+
+test.each([
+  ['FROM trigger', 'ONBUILD'],
+  ['FROM a AS b\nONBUILD COPY --from=x / /\nFROM b', 'line 3: The base has ONBUILD'],
+  ['FROM a\nCOPY --from=trigger --chmod=755 a b', 'ONBUILD'],
+  ['FROM a\nARG K=submarine\nLABEL "$K".task=x', 'must not start'],
+  ['FROM sha256:0123abcd', 'Expected the name'],
+  ['FROM 169.254.169.254/a', 'Expected the name'],
+  ['FROM a\nARG U="0 --from=x"\nCOPY --chown=$U a b', 'not a valid user'],
+  ['FROM a\nRUN --network=host true', '--network is not supported'],
+  ['FROM a\nRUN --mount=from=x,target=/x true', 'not supported'],
+  ['FROM a\nADD git@host:a.git /', 'git clone'],
+  ['FROM a\nRUN <<E', 'no closing line'],
+  ['# escape=`\nFROM a', 'not supported'],
+  ['FROM --platform=linux/arm64 a', 'cannot build for'],
+])('refuses the Dockerfile %j', async (dockerfile, why) => {
+  await expect(async () => plan(dockerfile)).rejects.toThrow(why)
+})
+
+test('refuses a Dockerfile whose variables grow exponentially', async () => {
+  await expect(plan(`FROM a\n${'ENV URL=$URL$URL\n'.repeat(40)}`)).rejects.toThrow('256 KiB')
+})
