@@ -74,7 +74,8 @@ it('deletes several objects with one CLI command', () => {
 })
 
 it('the CLI has the same short flag for an option everywhere', () => {
-  const abbreviated = options.filter(({ short }) => short).map(({ long }) => long)
+  // The -t of `image build` comes from Docker, and has nothing to do with the tags of runs.
+  const abbreviated = options.filter(({ short, long }) => short && long !== '--tag').map(({ long }) => long)
   const pairs = options.filter(({ long }) => abbreviated.includes(long)).map((o) => `${o.short} ${o.long}`)
   // -f and -i have the meanings that Docker and SSH give them.
   expect(distinct(pairs).join(', ')).toBe(

@@ -128,6 +128,9 @@ export function experimentDetails(terminal: Terminal, e: Experiment): string {
         ),
       ]),
     ),
+    ...Object.values(e.spec.roles).flatMap(({ image_build }): [string, string][] =>
+      image_build ? [['apt build', image_build]] : [],
+    ),
     ...dataRows(e.spec),
     ...(e.spec.models ?? []).map((mount): [string, string] => ['model', plain(formatModelMount(mount))]),
     ...schedulingOf(e.spec),
