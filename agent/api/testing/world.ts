@@ -323,10 +323,13 @@ export class World {
   }
 
   /** Registers a code tree, by default of no user, and returns its digest. */
-  uploadTree(files: Record<string, string>, uploader: Actor = { kind: 'system' }): string {
+  uploadTree(files: Record<string, string>, by?: string): string {
     const manifest = this.blobs.add(manifestOf(entriesOf(files, '', (content) => this.blobs.add(content))))
     const tree = { bytes: 0, blobs: [] }
-    this.log.propose({ type: 'blob.create', ...manifest, holders: ['node-1', 'node-2'], tree }, uploader)
+    this.log.propose(
+      { type: 'blob.create', ...manifest, holders: ['node-1', 'node-2'], tree, ...(by && { by }) },
+      { kind: 'system' },
+    )
     return manifest.sha256
   }
 

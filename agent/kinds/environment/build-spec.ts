@@ -82,8 +82,21 @@ function instructionsOf({ kernel, project }: Layer): object {
 
 function projectVariables(layer: Layer, base: Base): Record<string, string | undefined> {
   const { files = [], args = [], python, editable } = layer.project?.plan ?? {}
+  const sources = hash(
+    'sha256',
+    JSON.stringify([
+      layer.project?.inputs.sources,
+      base.role.image_build,
+      base.below,
+      layer.kernel.dependencies,
+    ]),
+  )
   return {
-    KERNEL_PROJECT: JSON.stringify({ ...instructionsOf(layer), dependencies: dependenciesKey(layer, base) }),
+    KERNEL_PROJECT: JSON.stringify({
+      ...instructionsOf(layer),
+      dependencies: dependenciesKey(layer, base),
+      sources,
+    }),
     KERNEL_FILE: files[0],
     KERNEL_PYTHON: python,
     KERNEL_PYTHON_FILE: files.at(-1),

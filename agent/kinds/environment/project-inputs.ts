@@ -16,7 +16,7 @@ import type { CodeFiles } from './code-files.ts'
 export interface ProjectInputs {
   /** A digest of the files that decide the dependencies. */
   readonly dependencies: string
-  /** A digest of the further files that the editable packages are built from. */
+  /** A digest of the files that the local packages are built from. */
   readonly sources: string
   /** A digest of the settings that decide where a package of a given name and version comes from, or "" for PyPI. */
   readonly origins: string
@@ -161,7 +161,12 @@ class Scan {
     const directory = this.#packageOf(path)
     if (directory === undefined) return undefined
     if (requirementsPath.test(path)) return 'dependencies'
-    if (this.#packages.get(directory) === false || nativeSource.test(name) || buildFile.test(name))
+    if (
+      this.#packages.get(directory) === false ||
+      nativeSource.test(name) ||
+      buildFile.test(name) ||
+      metadataNames.includes(name)
+    )
       return 'sources'
     // An editable install records the top-level packages.
     const inside = directory ? path.slice(directory.length + 1) : path

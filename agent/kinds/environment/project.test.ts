@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Actor } from '../../../contract/index.ts'
+import { type Actor, actorName } from '../../../contract/index.ts'
 import { admin, World } from '../../api/testing/world.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import { buildsOf } from '../../state/references.ts'
@@ -21,7 +21,7 @@ async function buildOf(
   fields: object = {},
   actor: Actor = admin,
 ): Promise<string> {
-  const code = { upload: world.uploadTree(files, admin) }
+  const code = { upload: world.uploadTree(files, actorName(admin)) }
   const input = {
     name: 'x',
     command: 'python train.py',

@@ -11,6 +11,7 @@ import shutil
 import sys
 from pathlib import Path
 
+import compiled_packages
 import indexes
 from build_imports import LINKED, BuildImports
 from build_plan import conda_definition, directory, earlier_build, is_conda, prefix, project, records, work, write
@@ -44,6 +45,8 @@ class Build:
         self.installer = choose_installer()
         self.imports = BuildImports(self.below)
         self.wanted, self.warnings = {}, []
+        # The names of the local packages that need no new build.
+        self.compiled = set()
         # The newest torchvision, for one, would otherwise replace the image's PyTorch.
         self.prefers_torch = "torch" in self.provided and isinstance(self.installer, UvPip)
         if self.prefers_torch:
@@ -80,8 +83,11 @@ class Build:
                 lines = [line for line in mirrored if line.split("==")[0] not in self.imports.deferred]
                 uv_pip(["--directory", "/", "--no-deps", "-r", write(work / "mirrored.txt", "\n".join(lines))])
             self.imports.install_first(self.installer, self.wanted)
-            self.installer.install()
-        if project.get("editable"):
+            pins = [pin for name, pin in self.wanted.items() if name not in self.compiled]
+            self.installer.install(sorted(self.compiled), pins)
+        if self.compiled:
+            compiled_packages.restore()
+        elif project.get("editable"):
             self.install_project()
         if is_locked and project["with"]:
             uv_pip(project["with"])
@@ -106,10 +112,13 @@ class Build:
             return self.wanted[name] == (before.get(name) if package.origin else package.pin())
 
         unwanted = {name for name, package in installed.items() if not is_wanted(name, package)}
+        local = {name for name, package in installed.items() if compiled_packages.is_local(package)}
         if any(before.get(name) != self.wanted.get(name) for name in LINKED):
-            # A wheel that was compiled here has this tag, and may be linked to the other version.
-            unwanted |= {name for name in self.pins if name in installed and "-linux_" in installed[name].text("WHEEL")}
+            unwanted |= {name for name in self.pins if name in installed and compiled_packages.is_compiled(installed[name])}
+        elif self.wanted and compiled_packages.are_current(self.earlier, self.wanted):
+            unwanted -= local
         kept = set(self.pins) & set(installed) - uninstall(unwanted, installed)
+        self.compiled = local if local <= kept else set()
         site.mkdir(parents=True, exist_ok=True)
         if kept:
             say("Reusing %d of the %d packages of an earlier build" % (len(kept), len(self.pins)))
@@ -198,10 +207,12 @@ def finish(build):
     write(records / "warnings", "".join("Warning: %s\n" % warning for warning in build.warnings))
     if isinstance(build.installer, Pip) and own:
         return
+    if not build.compiled:
+        compiled_packages.save(own.values())
     record = {"key": project.get("dependencies"), "interpreter": interpreter, "conda": conda_definition}
     record.update({"packages": {name: package.version for name, package in own.items()}, "wanted": build.wanted})
     record.update({"replaced": [str(build.provided[name].info) for name in own if name in build.provided]})
-    record.update({"with": project["with"], "scripts": scripts})
+    record.update({"with": project["with"], "scripts": scripts, "sources": project.get("sources")})
     write(records / "build.json", json.dumps(record))
 
 

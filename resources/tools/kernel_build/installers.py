@@ -1,7 +1,8 @@
 """The tools that install a project.
 
 `resolve` returns the pins, by name, that the tool would install into an empty environment. `install` installs them into
-the kernel, except for the packages in `without`. Both raise Failure.
+the kernel, except for the packages in `without`. `pins` then names their dependencies, unless a lock does. Both
+raise Failure.
 """
 
 import atexit
@@ -76,8 +77,8 @@ class UvPip:
             raise Failure("error: " + ignored.group())
         return pins_in(output)
 
-    def install(self, without=()):
-        self._run(["--excludes", write(work / "excludes.txt", "\n".join(without))] if without else [])
+    def install(self, without=(), pins=()):
+        self._run(["--excludes", write(work / "excludes.txt", "\n".join(without)), *pins] if without else [])
 
 
 class UvSync:
@@ -100,7 +101,7 @@ class UvSync:
                 say("Checking the lock against the cluster's package index")
         return pins_in(self._run(check, empty, True))
 
-    def install(self, without=()):
+    def install(self, without=(), pins=()):
         self._run(["--frozen", "--compile-bytecode"] + ["--no-install-package=" + name for name in without], prefix)
 
 
@@ -124,7 +125,7 @@ class Poetry:
         found = re.findall(r"^  \S Installing (\S+) \((.*)\)$", output, re.M)
         return {normalize(name): "%s==%s" % (normalize(name), version) for name, version in found}
 
-    def install(self, without=()):
+    def install(self, without=(), pins=()):
         self._run(["install", "--compile"] + self.args, prefix)
 
 
@@ -137,7 +138,7 @@ class Pip:
     def resolve(self, empty):
         return {}
 
-    def install(self, without=()):
+    def install(self, without=(), pins=()):
         if not self.args:
             return
         found = importlib.util.find_spec("pip")
