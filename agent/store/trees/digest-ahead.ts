@@ -24,7 +24,7 @@ const mostThreads = 4
  * with several names are left out. Nothing may write to the directory any more.
  */
 export async function digestAhead(directory: string, signal: AbortSignal): Promise<Digests> {
-  const words = [directory, '-type', 'f', '-size', '+8M', '-links', '1', '-printf', String.raw`%p\0%i %S\0`]
+  const words = [directory, '-type', 'f', '-size', '+2M', '-links', '1', '-printf', String.raw`%p\0%i %S\0`]
   const options = { encoding: 'latin1', maxBuffer: 16 * 1024 ** 2, signal } as const
   const { stdout } = await promisify(execFile)('find', words, options)
   const jobs = [...stdout.matchAll(/([^\0]+)\0(\d+) ([^\0]+)\0/g)]
