@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, statSync } from 'node:fs'
+import { existsSync, mkdtempSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
@@ -19,6 +19,7 @@ import { AttemptFolders } from '../task/folders.ts'
 import { collectOutputs } from '../task/outputs.ts'
 import { TreeCache } from '../task/tree-cache.ts'
 import { taskRow, workloadRow } from '../testing/rows.ts'
+import { DoubleSpace } from '../testing/store.ts'
 import { cacheKernel, linkBase } from './cache.ts'
 import { breaksKernel } from './save.ts'
 
@@ -161,6 +162,23 @@ it('starts a build with no files if its base cannot be read', async () => {
   await removeTree(path.dirname(await cached('a', await build('first', packages))))
   await loseBlobs()
   expect((await build('second', 'echo >new.py', 'first')).tree.files).toBe(1)
+})
+
+it('publishes a kernel with one replica while the other node is down', async () => {
+  await rig.crash('b')
+  expect((await build('first', 'echo >new.py')).tree.holders).toEqual(['a'])
+})
+
+it('evicts cached kernels from a full disk, except the base of a running build', async () => {
+  const source = await cached('a', await build('first', 'echo >1.py'))
+  const unused = await cached('a', await build('second', 'echo >2.py'))
+  const space = Object.assign(new DoubleSpace(), { full: true })
+  await new TreeCache(
+    path.join(root, 'a'),
+    { all: async () => [{ base: { source } } as never] },
+    space,
+  ).evict()
+  expect([source, unused].map(existsSync)).toEqual([true, false])
 })
 
 it('returns the same kernel when its save is repeated after a crash', async () => {

@@ -46,13 +46,13 @@ export class KernelSaver {
   /** Calls `save` with the files that the base already has, and once more without them if that fails. */
   async save<T>(save: (options: KernelSaveOptions) => Promise<T>): Promise<T> {
     const { dev } = await stat(this.#output)
-    if (this.#ownsFiles) await makeReadOnly(this.#output, this.#signal)
     const done = new AbortController()
     try {
       const isLinkable = this.#ownsFiles && dev === this.#context.blobs.device
       const [digests, reused] = await Promise.all([
         isLinkable ? digestAhead(this.#output, AbortSignal.any([this.#signal, done.signal])) : undefined,
         this.#reused().catch(this.#warn('failed to compare a kernel with its base')),
+        this.#ownsFiles ? makeReadOnly(this.#output, this.#signal) : undefined,
       ])
       const options = { digests, sharesInodes: true }
       const saved =
