@@ -99,7 +99,7 @@ async function loseBlobs(): Promise<void> {
 }
 
 const packages = String.raw`
-  mkdir -p torch/lib old/deep one/x two/x; head -c 9000000 /dev/urandom >torch/lib/cuda.so
+  mkdir -p torch/lib old/deep one/x two/x; head -c 3000000 /dev/urandom >torch/lib/cuda.so
   head -c 1100000 /dev/urandom >torch/large.py; head -c 500000 /dev/urandom >torch/nn.py; chmod 6777 torch/nn.py
   echo 1 >one/x/v.py; echo 2 >two/x/v.py; echo >old/deep/f; echo >file; echo >$'\xff\n'; ln -s torch link
   touch -d 2020-01-01 torch/*.py */x/v.py`
@@ -125,7 +125,7 @@ it('charges the files that kernels share once, whichever kernel is deleted', asy
     forget(id)
     return (storageOf(state, 'ana').used / 1e6).toFixed(1)
   })
-  expect(megabytes).toEqual(['12.6', '10.6', '10.6', '0.0'])
+  expect(megabytes).toEqual(['6.6', '4.6', '4.6', '0.0'])
 })
 
 it.for(['moved', 'restored'])(

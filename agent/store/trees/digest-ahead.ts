@@ -27,7 +27,7 @@ export async function digestAhead(directory: string, signal: AbortSignal): Promi
   const words = [directory, '-type', 'f', '-size', '+2M', '-links', '1', '-printf', String.raw`%p\0%i %S\0`]
   const options = { encoding: 'latin1', maxBuffer: 16 * 1024 ** 2, signal } as const
   const { stdout } = await promisify(execFile)('find', words, options)
-  const jobs = [...stdout.matchAll(/([^\0]+)\0(\d+) ([^\0]+)\0/g)]
+  const jobs = [...stdout.matchAll(/([^\0]+)\0(\d+) ([^\0]+)\0/gy)]
     .filter(([, , , density = '']) => Number(density.replace(',', '.')) > 0.1)
     .map(([, file = '', inode = '']): Job => ({
       file: Buffer.from(file, 'latin1'),
