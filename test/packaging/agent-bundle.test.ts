@@ -71,6 +71,12 @@ describe('the agent bundle', () => {
     expect(sums).toEqual({ code: 0, out: '' })
   })
 
+  it("the agent's install bundle has a static uv and its licences", async () => {
+    const { out } = await run(path.join(submarine, '../../lib/uv'), ['--version'])
+    expect(out).toMatch(/^uv .*-linux-musl/)
+    expect(await readdir(path.join(submarine, '../../docs/uv-licences'))).toContain('LICENSE-MIT')
+  })
+
   it("the signature check of the agent's install bundle detects one changed byte", async () => {
     const key = path.join(directory, 'submarine-release.pub')
     const good = await run(submarine, ['admin', 'bundle', 'verify', tar, '--key', key])

@@ -1,8 +1,9 @@
-// Guards the four main features on every change. Each has its own, longer suite, which .ci/full runs.
+// Guards the main features on every change. Each has its own, longer suite, which .ci/full runs.
 import { readFileSync } from 'node:fs'
 import { cp, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { baseImageTag } from '../../../agent/api/images/base-image.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { Run } from '../../../contract/tracking/run.ts'
 import { launch } from '../../e2e/browser.ts'
@@ -11,7 +12,9 @@ import { allOf, commands, needs } from '../../setup/needs.ts'
 import { pythonEnvironment } from '../../setup/python.ts'
 import { presetPack } from '../environments/packs.ts'
 import { LabPage } from '../notebooks/lab-page.ts'
-import { exec } from '../serving/cluster.ts'
+import { Comparison } from '../projects/comparison.ts'
+import { quickLayouts } from '../projects/layouts.ts'
+import { exec, startProxy } from '../serving/cluster.ts'
 import { buildPythonImage, pythonImage } from '../serving/programs.ts'
 import { Hosts } from '../training/hosts.ts'
 
@@ -22,18 +25,25 @@ const programs = allOf(needs.engine, needs.chromium, commands('micromamba'))
 
 describe('main features', { ...programs, timeout: 900_000 }, () => {
   let hosts: Hosts
+  let proxy: Awaited<ReturnType<typeof startProxy>>
   let pytorch: string
   let sklearn: string
 
   beforeAll(async () => {
     pytorch = condaEnvironment('pytorch-cpu=2.14.1', 'tqdm=4') ?? expect.fail('Installing PyTorch failed.')
     sklearn = path.dirname(pythonEnvironment(...requirements) ?? expect.fail('Installing MLflow failed.'))
-    hosts = await Hosts.start(1, { share: ['4', '8Gi'] })
+    hosts = await Hosts.start(1, {
+      share: ['4', '8Gi'],
+      agentEnv: async (address) => ((proxy = await startProxy(address)), {}),
+    })
     const mounts = [pytorch, sklearn].map((path) => ({ path, for: ['user:admin'] }))
     await hosts.cli(['admin', 'policy', 'set', '-'], JSON.stringify({ mounts }))
     await buildPythonImage(hosts.machine('gpu-1').engine.docker, `${sklearn}/bin`)
   }, 900_000)
-  afterAll(() => hosts?.stop())
+  afterAll(async () => {
+    await hosts?.stop()
+    proxy?.stop()
+  })
 
   /** Returns the options of a task that uses the Python environment in `prefix`. */
   const using = (prefix: string) => [
@@ -96,6 +106,15 @@ describe('main features', { ...programs, timeout: 900_000 }, () => {
     const response = await hosts.cli(['endpoint', 'call', 'digits', '--data', JSON.stringify({ inputs })])
     expect(JSON.parse(response)).toEqual({ predictions })
   })
+
+  for (const [title, layout] of Object.entries(quickLayouts))
+    it(`installs the same packages as the project's own tool for ${title}`, async () => {
+      const setProxy = async (url: string) =>
+        void (await hosts.cli(['environment', 'settings', '--proxy', url]))
+      await setProxy(proxy.url)
+      onTestFinished(() => setProxy(''))
+      await new Comparison(hosts, baseImageTag).verify(layout)
+    })
 
   it('runs a cell in JupyterLab, and stores the notebook with its output', async () => {
     await hosts.cli(['environment', 'import', await presetPack('jupyterlab')])
