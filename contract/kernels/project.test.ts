@@ -20,6 +20,7 @@ test.each<[string[], Record<string, string>]>([
   [['requirements.txt'], { 'env.yaml': 'seed: 1', 'requirements.txt': 'six', 'pyproject.toml': '[tool.ruff]' }],
   [['requirements.txt', 'setup.py'], { 'requirements.txt': 'six', 'setup.py': '' }],
   [['requirements/base.txt'], { 'requirements/base.txt': 'six', 'requirements/docs.txt': 'sphinx' }],
+  [['pyproject.toml', 'setup.cfg'], { 'pyproject.toml': '', 'setup.cfg': '[metadata]\nname = paper' }],
   [['train.py'], { 'train.py': header, 'requirements.txt': 'six' }],
   [['.python-version'], { '.python-version': '3.10\n' }],
 ])("chooses %j to define a project's packages", async (expected, files) => {
@@ -36,6 +37,13 @@ test('takes extras and groups from the options of `uv run`, but not from those o
   const command = ['/bin/sh', '-c', 'uv sync --group=eval && uv run -w six --extra gpu fit --extra other']
   const project = await select({ 'uv.lock': '', 'pyproject.toml': pyproject }, { command })
   expect(project?.args).toEqual(['--extra=gpu', '--group=eval'])
+})
+
+test.each([
+  '[tool.uv]\ndev-dependencies = ["six"]',
+  '[dependency-groups]\ndev = ["six"]\n[build-system]\nbuild-backend = "uv_build"',
+])('installs the dev group of a uv project that has no lock and %j', async (tables) => {
+  expect((await select({ 'pyproject.toml': pyproject + tables }))?.args).toContain('--group=dev')
 })
 
 test("uses the workspace's uv.lock for a command that starts in a member's directory", async () => {

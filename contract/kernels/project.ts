@@ -55,6 +55,8 @@ interface Source extends ProjectCommand {
   readonly directory: string
   readonly names: readonly string[]
   readonly pyproject: Settings
+  /** Whether setup.cfg describes a package. It often holds only the settings of linters. */
+  readonly hasSetupMetadata: boolean
   readonly extras: readonly string[]
   readonly groups: readonly string[]
 }
@@ -111,6 +113,7 @@ async function findProject(code: ProjectFiles, request: ProjectRequest): Promise
   const source: Source = {
     ...{ ...command, code, directory, names },
     pyproject: await pyprojectIn(code, directory),
+    hasSetupMetadata: /^(\[options]|name *=)/m.test((await code.read(join(directory, 'setup.cfg'))) ?? ''),
     extras: [...new Set([...(kernel.extras ?? []), ...valuesOf(command, '--extra')])].sort(),
     groups: [...new Set([...(kernel.groups ?? []), ...valuesOf(command, '--group')])].sort(),
   }
@@ -187,11 +190,12 @@ const needsPoetry = (pyproject: Settings) =>
     (pyproject.has('project') || !pyproject.text('build-system.build-backend')?.includes('poetry')))
 
 /** Returns whether the directory is a package, or a project that only lists dependencies, as `uv init` creates one. */
-function packageOf({ names, pyproject }: Source): 'editable' | 'virtual' | undefined {
+function packageOf({ names, pyproject, hasSetupMetadata }: Source): 'editable' | 'virtual' | undefined {
   const isPackage = pyproject.get('tool.uv.package') ?? pyproject.get('tool.pdm.distribution')
   if (isPackage !== undefined) return isPackage ? 'editable' : 'virtual'
-  const hasMetadata = pyproject.has('project') || pyproject.has('tool.poetry') || names.includes('setup.cfg')
-  if (names.includes('setup.py') || (hasMetadata && pyproject.has('build-system'))) return 'editable'
+  if (names.includes('setup.py') || (hasSetupMetadata && names.includes('pyproject.toml'))) return 'editable'
+  if ((pyproject.has('project') || pyproject.has('tool.poetry')) && pyproject.has('build-system'))
+    return 'editable'
   if (!pyproject.has('project')) return undefined
   const looksPackaged =
     names.includes('src') || pyproject.has('project.scripts') || pyproject.has('tool.setuptools')
@@ -300,9 +304,15 @@ function packageArgs(source: Source): string[] {
   const keysOf = (table: string) => pyproject.entries(table).map(([key]) => key)
   const extras = has('--all-extras') ? keysOf('project.optional-dependencies') : source.extras
   // Unlike pip, uv installs the default groups.
-  const skipsDefaults = !(usesUv || pyproject.has('tool.uv')) || has('--no-dev') || has('--no-default-groups')
+  const isForUv =
+    usesUv || pyproject.has('tool.uv') || pyproject.text('build-system.build-backend') === 'uv_build'
+  const skipsDefaults = !isForUv || has('--no-dev') || has('--no-default-groups')
   const defaults = skipsDefaults ? [] : [pyproject.get('tool.uv.default-groups') ?? 'dev'].flat()
-  const implied = keysOf('dependency-groups').filter(
+  const defined = [
+    ...keysOf('dependency-groups'),
+    ...(pyproject.has('tool.uv.dev-dependencies') ? ['dev'] : []),
+  ]
+  const implied = defined.filter(
     (one) => has('--all-groups') || defaults.includes(one) || defaults.includes('all'),
   )
   const groups = each('--group', [...new Set([...implied, ...source.groups])])
