@@ -61,7 +61,7 @@ export class Comparison {
     const expected = await project.installOutside(install, check)
     expect(expected.printed).toBe(output)
     if (has) expect(expected.packages).toContain(has)
-    const command = ['sh', '-ec', `python -c "$0"; ${check}`, reportScript]
+    const command = ['sh', '-ec', `python -c "$1"; ${check}`, 'sh', reportScript]
     const { stdout, stderr } = await this.cli(
       project,
       'run',

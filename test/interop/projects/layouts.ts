@@ -248,6 +248,15 @@ export const layouts: Record<string, Layout> = {
     ...conda('pygments, {pip: [six==1.15.0]}', 'conda_env.yaml'),
     has: 'six==1.15.0',
   },
+  'a conda file whose pip section has -r and -e': {
+    ...conda(''),
+    files: {
+      ...srcLayout('flit').files,
+      ...conda('{pip: [-r more.txt, -e .]}').files,
+      'more.txt': 'idna<3\n',
+    },
+    ...fit,
+  },
   'a .python-version that the image lacks': {
     ...locked,
     prepare: `${oldLock}; echo 3.10 >.python-version`,

@@ -91,6 +91,25 @@ describe('package sources', suite, () => {
     },
   )
 
+  it('takes packages from a private index and from git with a poetry.lock', () => {
+    const poetry = {
+      'package-mode': false,
+      source: [{ name: 'lab', url: site.privateIndex.url, priority: 'explicit' }],
+      dependencies: {
+        six: '*',
+        idna: { version: '*', source: 'lab' },
+        cycler: { git: `${site.git.https}/public/cycler.git` },
+      },
+    }
+    const systemGit = 'export POETRY_SYSTEM_GIT_CLIENT=true'
+    return site.debian.verify({
+      files: { 'pyproject.toml': pyproject({ dynamic: ['dependencies'] }, { tool: { poetry } }) },
+      prepare: `${systemGit}; poetry lock`,
+      install: `${systemGit}; poetry install`,
+      check: [`${print('idna.origin')}; ${print('cycler.origin')}`, 'idna from the lab\ngit'],
+    })
+  })
+
   it.for(['url', 'directory'] as const)(
     "installs a uv.lock offline from the %s of the admin's mirror",
     async (kind) => {
@@ -157,6 +176,18 @@ describe('changes', suite, () => {
     expect(await site.builds()).toEqual(before)
   })
 
+  it('runs edited Python files of a project that its requirements.txt lists as "."', () => {
+    const layout: Layout = { ...requirements('.'), check: ['fit', 'fit with 1.15.0'] }
+    return evolve(
+      { ...layout, files: { ...srcLayout('flit').files, ...layout.files } },
+      {
+        ...layout,
+        files: { 'src/paper/__init__.py': 'def main(): print("edited")\n' },
+        check: ['fit', 'edited'],
+      },
+    )
+  })
+
   it('compiles a C extension, and again after its source changes', () =>
     evolve(extension, {
       ...extension,
@@ -185,7 +216,11 @@ describe('changes', suite, () => {
   })
 
   it('removes a requirement together with its dependencies', () =>
-    evolve(requirements('python-dateutil<3'), requirements('python-dateutil<3', 'idna'), requirements('idna')))
+    evolve(
+      requirements('python-dateutil<3'),
+      requirements('python-dateutil<3', 'idna'),
+      requirements('idna'),
+    ))
 
   it('installs the newest version after a pin is removed', () =>
     evolve(requirements('mccabe==0.6.1'), requirements('mccabe')))
@@ -199,7 +234,11 @@ describe('changes', suite, () => {
   })
 
   it('adds and removes conda packages as a fresh installation would', () =>
-    evolve(conda('python-dateutil<3, {pip: [mdurl]}'), conda('idna, {pip: [six==1.15.0]}'), conda('idna, six')))
+    evolve(
+      conda('python-dateutil<3, {pip: [mdurl]}'),
+      conda('idna, {pip: [six==1.15.0]}'),
+      conda('idna, six'),
+    ))
 
   it("a build that overwrites installed files changes neither another user's packages nor an earlier build", async () => {
     const honest: Layout = { ...requirements('six==1.14.0'), check: [print('six.__version__'), '1.14.0'] }
