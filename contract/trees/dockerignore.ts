@@ -8,7 +8,10 @@ export class DockerIgnore {
       const names = line.trim().replace(/^!\s*/, '').split('/')
       const glob = names.filter((name) => name && name !== '.').join('/')
       if (!glob || line.startsWith('#')) continue
-      const source = glob.replace(/\*\*\/?|\[[^\]]+\]|\\.|\W/g, (token) => wildcards[token] ?? literal(token))
+      const source = glob.replace(
+        /\*\*\/?|\[[^[\]]+\]|\\.|\W/g,
+        (token) => wildcards[token] ?? literal(token),
+      )
       const prefix = glob.split(/[*?[\\]/, 1)[0] ?? ''
       this.#rules.push({
         isException: line.trim().startsWith('!'),

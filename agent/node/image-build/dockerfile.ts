@@ -46,11 +46,12 @@ export function parseDockerfile(source: string): Instruction[] {
   const instructions: Instruction[] = []
   while (lines.length) {
     const line = count - lines.length + 1
-    const [, word, options = '', text = ''] = /^(\S+)\s*((?:--\S+\s*)*)(.*)$/s.exec(takeLine(lines)) ?? []
+    const whole = takeLine(lines)
+    const [head = '', word, options = ''] = /^(\S+)((?:\s+--\S+)*)/.exec(whole) ?? []
+    const text = whole.slice(head.length).trim()
     if (!word) continue
     // Docker would join such a line with the next one.
-    if ((options + text).endsWith('\\'))
-      throw dockerfileError({ line }, 'The instruction ends in a backslash.')
+    if (whole.endsWith('\\')) throw dockerfileError({ line }, 'The instruction ends in a backslash.')
     const keyword = word.toUpperCase()
     const flags = [...options.matchAll(/--([^\s=]*)=?(\S*)/g)].map(
       ([, name = '', value = '']) => [name, value] as const,

@@ -55,7 +55,7 @@ class _DockerIgnore:
                 continue
             if is_exception := line.strip().startswith("!"):
                 self._exception_prefixes.append(re.split(r"[*?[\\]", glob)[0])
-            self._rules.append((is_exception, re.compile(re.sub(r"\*\*/?|\[[^\]]+\]|\\.|\W", _translate, glob) + "(/|$)")))
+            self._rules.append((is_exception, re.compile(re.sub(r"\*\*/?|\[[^][]+\]|\\.|\W", _translate, glob) + "(/|$)")))
 
     def entries(self, directory: Path, prefix: str = "") -> list[Json]:
         found: list[Json] = []

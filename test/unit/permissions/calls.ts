@@ -65,7 +65,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'imageUploads.import': () => ({ params: { upload: 'upload-2' }, body: { bytes: 1000 } }),
   'images.pull': () => ({ body: { image: 'busybox' } }),
   'images.build': () => ({ body: { name: 'tool', dockerfile: 'FROM scratch' } }),
-  'images.push': () => ({ body: { image: 'busybox', to: 'registry.lab/tool' } }),
+  'images.push': () => ({ body: { image: 'lab/tool:v1', to: 'registry.example/tool' } }),
   'images.evict': () => ({ body: { image: 'busybox' } }),
   'cluster.set_voters': () => ({ body: { most: 7 } }),
   'imagePolicy.set': () => ({ body: { engine_unused_seconds: null, cluster_unused_seconds: null } }),

@@ -466,6 +466,7 @@ export const expectedLists: Readonly<Record<string, Partial<Record<Caller, strin
 export const alsoNeeded: Partial<Record<RouteName, readonly Action[]>> = {
   // The request removes another user.
   'teams.remove_member': ['team:edit'],
+  'images.build': ['experiment:create'],
   // The demo uploads its image and code.
   'demo.run': ['image:create', 'blob:create'],
   // These requests replace an existing resource.
