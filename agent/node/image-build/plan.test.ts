@@ -18,6 +18,7 @@ test.each([
   ['FROM a\nADD a.tar /', 'ADD ["context/a.tar","/"]'],
   ['FROM a\nSHELL ["bash","-c"]\nRUN <<-E\n\tFROM x\n\tE', 'RUN ["bash","-c","FROM x\\n"]'],
   ['FROM a\nRUN echo "a <<E" $((1 << 2))', 'RUN echo "a <<E" $((1 << 2))'],
+  ['FROM a\nARG A=1 # (a comment)', 'ARG A="1"\n'],
   ['FROM a\nARG TARGETARCH', 'ARG TARGETARCH="amd64"'],
 ])('rewrites the Dockerfile %j for the classic builder', async (dockerfile, line) => {
   expect((await plan(dockerfile)).dockerfile).toContain(line)

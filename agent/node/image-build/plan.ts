@@ -240,7 +240,10 @@ class Planner {
 
   #declare(at: Instruction, scope: Scope): string[] {
     const variables = this.#metered(scope.env, scope.args)
-    return wordsOf(at.text).map((word) => {
+    // Docker reads a comment at the end of the line as further arguments, which nothing uses.
+    const words = wordsOf(at.text)
+    const comment = words.findIndex((word) => word.startsWith('#'))
+    return words.slice(0, comment < 0 ? undefined : comment).map((word) => {
       const [name, fallback] = pairOf(word)
       if (!/^\w[\w.-]*$/.test(name)) throw dockerfileError(at, `${name} is not a valid name for ARG.`)
       if (scope.args !== this.#globals) this.#declared.add(name)
