@@ -36,11 +36,13 @@ export async function createRepository(
   const objects = new GitObjects(algorithm)
   const { committed, added, ignored } = await takeSnapshot(root, record, objects, signal)
   const refs = await addHistory(objects, commit, objects.addTree(committed), record)
-  if (branch) refs.set(`refs/heads/${branch}`, commit)
+  // `--git URL#TAG` records the tag as the branch.
+  const isOnBranch = branch && !(code.url && refs.has(`refs/tags/${branch}`))
+  if (isOnBranch) refs.set(`refs/heads/${branch}`, commit)
   const { pack, idx } = objects.pack()
   // Names from the user are only ever the content of these files, and never a part of a path.
   const files = {
-    HEAD: branch ? `ref: refs/heads/${branch}\n` : `${commit}\n`,
+    HEAD: isOnBranch ? `ref: refs/heads/${branch}\n` : `${commit}\n`,
     'packed-refs': [...refs].map(([name, id]) => `${id} ${name}\n`).join(''),
     config: configOf(record, algorithm),
     index: objects.index([...committed, ...added]),

@@ -43,9 +43,12 @@ export async function checkOut(request: Request, onBytes: (total: number) => voi
     const isCommit = await fetchRevision(git, ref)
     await git('submodule', '--quiet', 'update', '--init', '--recursive')
     const [commit = '', seconds] = (await git('log', '-1', '--format=%H %ct')).split(' ')
+    const branch =
+      request.ref ??
+      /^ref: refs\/heads\/(\S{1,256})/.exec(await git('ls-remote', '--symref', 'origin', 'HEAD'))?.[1]
     await writeRecord(git, commit)
     await removeMetadata(cwd)
-    return { commit, ...(!isCommit && request.ref && { branch: ref }), directory, seconds: Number(seconds) }
+    return { commit, ...(!isCommit && branch && { branch }), directory, seconds: Number(seconds) }
   } catch (error) {
     throw tooLarge.signal.aborted ? tooLarge.signal.reason : explained(error as Error, request)
   } finally {

@@ -1,81 +1,76 @@
 // Runs without --image, --cpu or --memory, on a node with a stand-in GPU.
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { exec } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { getCACertificates } from 'node:tls'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import { eventually } from '../../cluster/lab.ts'
 import { loadDebianImage } from '../../setup/debian-image.ts'
 import { needs } from '../../setup/needs.ts'
+import { startProxy } from '../serving/cluster.ts'
 import { GitServer } from '../storage/git-server.ts'
 import { Hosts } from '../training/hosts.ts'
 
-const tools = [
-  'GitPython==3.1.44',
-  'setuptools==80.9.0',
-  'setuptools-scm==8.3.1',
-  'hatch-vcs==0.5.0',
-  'editables==0.5',
-  'versioneer==0.29',
-]
+const pyproject = (backend: string, requires: string[], rest: string) => `[build-system]
+requires = ${JSON.stringify(requires)}\nbuild-backend = "${backend}"
+[project]\nname = "demo"\ndynamic = ["version"]\ndependencies = ["GitPython"]\n${rest}\n`
 const projects = {
   setuptools_scm: {
-    'pyproject.toml': '[project]\nname = "demo"\ndynamic = ["version"]\n[tool.setuptools_scm]\n',
+    'pyproject.toml': pyproject(
+      'setuptools.build_meta',
+      ['setuptools', 'setuptools-scm'],
+      '[tool.setuptools_scm]',
+    ),
   },
   'hatch-vcs': {
-    'pyproject.toml': `[build-system]\nrequires = ["hatch-vcs"]\nbuild-backend = "hatchling.build"
-[project]\nname = "demo"\ndynamic = ["version"]\n[tool.hatch.version]\nsource = "vcs"\n`,
+    'pyproject.toml': pyproject('hatchling.build', ['hatch-vcs'], '[tool.hatch.version]\nsource = "vcs"'),
   },
   versioneer: {
-    'pyproject.toml':
-      '[tool.versioneer]\nVCS = "git"\nversionfile_source = "_version.py"\ntag_prefix = "v"\n',
-    'setup.py':
-      'import setuptools, versioneer\nsetuptools.setup(name="demo", version=versioneer.get_version())\n',
+    'pyproject.toml': pyproject(
+      'setuptools.build_meta',
+      ['setuptools', 'versioneer'],
+      '[tool.versioneer]\nVCS = "git"\nversionfile_source = "_version.py"\ntag_prefix = "v"',
+    ),
+    'setup.py': 'import setuptools, versioneer\nsetuptools.setup(version=versioneer.get_version())\n',
   },
 }
 const demo = `import git, importlib.metadata
 repo = git.Repo()
 print(importlib.metadata.version("demo"), repo.head.object.hexsha, repo.head.commit.author, repo.is_dirty())\n`
-/** Prints the version and the commit. The tools are in the directory $TOOLS. */
-const report = `export PYTHONPATH=$TOOLS; python3 -m venv --without-pip .venv
-  .venv/bin/python -m pip install -q --no-index --no-build-isolation -e . >&2; .venv/bin/python demo.py`
+const outside = 'python3 -m venv .venv; .venv/bin/pip install -q -e . >&2; .venv/bin/python demo.py'
 
 describe('defaults', needs.engine, () => {
   let hosts: Hosts
   let server: GitServer
   const root = mkdtempSync('/tmp/defaults-')
-  const TOOLS = path.join(root, 'tools')
+  let proxy: Awaited<ReturnType<typeof startProxy>>
 
   beforeAll(async () => {
-    const agentEnv = async (address: string) => ({
-      NODE_EXTRA_CA_CERTS: (server = await GitServer.start(root, address)).ca,
-    })
+    const agentEnv = async (address: string) => {
+      proxy = await startProxy(address)
+      server = await GitServer.start(root, address)
+      const bundle = path.join(root, 'ca.pem')
+      writeFileSync(bundle, [...getCACertificates('extra'), readFileSync(server.ca, 'utf8')].join('\n'))
+      return { NODE_EXTRA_CA_CERTS: bundle }
+    }
     hosts = await Hosts.start(1, { agentEnv, gpu: 'gpu-1', share: ['2', '8Gi'], withoutDefaultImage: true })
     await loadDebianImage(hosts.machine('gpu-1').engine.docker, 'python:3.11')
-    execFileSync('python3', [
-      '-m',
-      'pip',
-      'install',
-      '-q',
-      '--no-compile',
-      '--target',
-      TOOLS,
-      'pip==25.1.1',
-      ...tools,
-    ])
-    await hosts.cli(['dataset', 'set', 'tools', '--upload', TOOLS])
+    await hosts.cli(['environment', 'settings', '--proxy', proxy.url])
     await eventually('the node reports the image', async () =>
       (await hosts.cli(['image', 'list'])).includes('python:3.11'),
     )
   }, 900_000)
   afterAll(async () => {
     server?.stop()
+    proxy?.stop()
     await hosts?.stop()
     rmSync(root, { recursive: true, force: true })
   })
 
   async function run(directory: string, ...args: string[]) {
-    const result = await runCli(['run', '--no-kernel', ...args], {
+    const result = await runCli(['run', ...args], {
       env: hosts.env,
       cwd: path.join(root, directory),
     })
@@ -90,13 +85,10 @@ describe('defaults', needs.engine, () => {
       server.commit(repository, { ...files, 'demo.py': demo })
       server.git(repository, 'tag', 'v1.2.0')
       for (const notes of ['one', 'two']) server.commit(repository, { notes })
-      const args = ['--dataset', 'tools:/tools', '--env', 'TOOLS=/tools', '--', report]
+      const args = ['--', 'python', 'demo.py']
       const uploaded = await run(repository, '--name', name, ...args)
       const fetched = await run(repository, '--git', `${server.https}/${repository}`, ...args)
-      const expected = execFileSync('sh', ['-ec', report], {
-        cwd: path.join(root, repository),
-        env: { ...process.env, TOOLS },
-      }).toString()
+      const expected = (await promisify(exec)(outside, { cwd: path.join(root, repository) })).stdout
       expect(expected).toMatch(/^1\.2\./)
       expect(uploaded.stdout).toContain(expected)
       expect(fetched.stdout).toContain(expected)

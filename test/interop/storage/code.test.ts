@@ -89,6 +89,11 @@ describe('code sources', allOf(needs.engine, commands('git', 'sshd', 'ssh')), ()
       )
   })
 
+  it("checks out a repository's default branch by name, and a tag without a branch", async () => {
+    expect(await ana.ok(sh('cat .git/HEAD', '--git', vision))).toContain('ref: refs/heads/main\n')
+    expect(await ana.ok(sh('cat .git/HEAD', '--git', `${vision}#v1`))).toContain(`${first}\n`)
+  })
+
   it('reruns a job at its original commit after the branch has moved, without contacting git', async () => {
     server.git('vision.git', 'branch', '--force', 'feature/v2', first)
     server.requests.length = 0
