@@ -43,7 +43,7 @@ export const t = texts({
   defaultTimeLimit: ['Default time limit', '默认时限'],
   cpuPerGpu: ['Default CPUs per GPU', '每个 GPU 的默认 CPU 数'],
   memoryPerGpu: ['Default memory per GPU', '每个 GPU 的默认内存'],
-  perGpuHint: ["Leave empty for the GPU's share of its node.", '留空则按 GPU 占节点的比例分配。'],
+  gpuShareHint: ["Leave empty for the GPU's share of its node.", '留空则按 GPU 占节点的比例分配。'],
   maxTimeLimit: ['Maximum time limit', '最长时限'],
   nodes: ['Nodes', '节点'],
   open: ['Open queue', '开放队列'],

@@ -318,7 +318,8 @@ describe('the Python SDK', needs.python, () => {
       expect(await uploadWithBoth('tree')).toEqual([])
       await writeFile(path.join(lab.folder, 'tree/a/b'), '12345')
       expect(await uploadWithBoth('tree')).toEqual([5])
-      expect(await uploadWithBoth('tree/empty')).toEqual([])
+      // Only the git record is new.
+      expect(await uploadWithBoth('tree/empty')).toHaveLength(1)
     },
   )
 })

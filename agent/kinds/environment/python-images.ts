@@ -3,7 +3,7 @@
 /** Minor versions of Python 3, with those first that most projects have wheels for. */
 const preferred = [12, 11, 10, 13, 14, 9, 8, 15, 7]
 const imageName =
-  /(?:^|\/)(?:python:(?:3\.(\d+)[\d.]*|3|latest)(-slim)?(?:-(?!alpine|windows|rc)[a-z]+)?|(pytorch):[\w.-]+)$/
+  /(?:^|\/)(?:python:(?:3\.(\d+)(?:\.\d+)?|3|latest)(-slim)?(?:-(?!alpine|windows|rc)[a-z]+)?|(pytorch):[\w.-]+)$/
 
 /** Returns the official image for a request. It has a compiler and git. */
 export const officialImage = (request: string): string =>
@@ -27,7 +27,7 @@ function allows(request: string, minor: number): boolean {
     .slice(0, 200)
     .split(',')
     .every((clause) => {
-      const [, operator, named, patch = ''] = /^\s*([<>=~!]*)\s*3\.(\d+)(\.\d+|\.\*)?/.exec(clause) ?? []
+      const [, operator, named, patch = ''] = /^([<>=~!]*)\s*3\.(\d+)(\.\d+|\.\*)?/.exec(clause.trim()) ?? []
       if (!named) return true
       const ahead = minor - Number(named)
       if (operator === '!=') return ahead !== 0 || patch !== '.*'

@@ -91,11 +91,17 @@
     bind:value={longest}
     example="12h"
   />
-  <TextField label={t.cpuPerGpu} at="/default_cpu_per_gpu" hint={t.perGpuHint} bind:value={cpu} example="8" />
+  <TextField
+    label={t.cpuPerGpu}
+    at="/default_cpu_per_gpu"
+    hint={t.gpuShareHint}
+    bind:value={cpu}
+    example="8"
+  />
   <TextField
     label={t.memoryPerGpu}
     at="/default_memory_per_gpu"
-    hint={t.perGpuHint}
+    hint={t.gpuShareHint}
     bind:value={memory}
     example="32Gi"
   />
