@@ -21,7 +21,7 @@ export const t = texts({
     '粘贴 requirements.txt 或 conda env export 的输出。',
   ],
   dependencies: ['Dependencies', '依赖'],
-  install: ["Install the code's project", '安装代码中的项目'],
+  install: ['Install from code', '根据代码安装'],
   doNotInstall: ['Do not install', '不安装'],
   dependencyFile: ['Dependency file', '依赖文件'],
   detected: ['Detected automatically', '自动检测'],
