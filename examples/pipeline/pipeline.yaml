@@ -1,6 +1,7 @@
 name: wine
 type: pipeline
 environment: wine
+kernel: { file: false } # The environment already has the packages in requirements.txt.
 resources: cpu=1, memory=512Mi
 steps:
   - name: split
