@@ -35,6 +35,8 @@ export interface Layer {
   readonly environment?: string | undefined
   /** An uploaded tree to install from, instead of the network. */
   readonly packages?: string | undefined
+  /** The kernel below was installed from a pack. */
+  readonly isOnPack?: boolean
   readonly cuda?: string | undefined
   /** Whether the owner wrote the kernel, and their own index credentials may be used. */
   readonly isPersonal?: boolean
@@ -94,6 +96,7 @@ function projectVariables(layer: Layer, base: Base): Record<string, string | und
   return {
     KERNEL_PROJECT: JSON.stringify({
       ...instructionsOf(layer),
+      isOnPack: layer.isOnPack,
       dependencies: dependenciesKey(layer, base),
       sources,
     }),

@@ -102,10 +102,15 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   if (!layer) return { layers: below, notes }
   // The build runs in the environment, whose author could read the credentials.
   const isTrusted = !row || row.owner === owner || state.users.get(row.owner)?.role === 'admin'
-  const own = { ...layer, cuda: row?.spec.cuda, isPersonal: isTrusted && layer.author === `user:${owner}` }
+  const own = {
+    ...layer,
+    cuda: row?.spec.cuda,
+    isOnPack: !!shared?.packages,
+    isPersonal: isTrusted && layer.author === `user:${owner}`,
+  }
   const { tool = 'pip', files = [] } = layer.project?.plan ?? {}
   const isConda = packagesOf(own.kernel).conda.length > 0
-  if (shared && files[0] && (isConda || tool !== 'pip'))
+  if (shared && files[0] && (isConda || (tool !== 'pip' && !own.isOnPack)))
     notes.push(`${files[0]} replaces the Python packages of the environment ${row?.id}.`)
   return { layers: isConda ? [own] : [...below, own], notes }
 }

@@ -23,6 +23,7 @@ from tool_output import NETWORK_ERROR, Failure, say
 START_AGAIN = 75
 PIP_ONLY = r"Unsupported editable|Ignoring unsupported option|Expected `--hash`|Unexpected '-'|Couldn't parse requirement"
 NOT_A_PACKAGE = r"Multiple top-level|Unable to determine which files|No file/folder found|Expected a Python module"
+OFFLINE = {"UV_OFFLINE": "1", "UV_NO_BUILD_ISOLATION": "1"}
 POETRY_RUN = """#!/bin/sh
 case $1 in run) shift && exec "$@" ;; install | sync) [ $# = 1 ] && exit 0 ;; esac
 echo "Error: The project is already installed. Only 'poetry run' is available in a task." >&2
@@ -38,8 +39,11 @@ class Build:
     def __init__(self, earlier):
         self.earlier = earlier
         self.pins = earlier.get("packages", {})
-        # A lock is installed exactly, so it hides the packages of the image.
-        self.below = [] if is_locked else [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
+        self.below = [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
+        # A pack is a sign that no index is reachable. Otherwise a lock is installed exactly, and hides other packages.
+        self.tries_offline = project.get("isOnPack") and not is_conda
+        if is_locked and not self.tries_offline:
+            self.below = []
         hidden = set(map(normalize, project["pinnedToIndex"])) | (set(self.pins) if is_conda else set())
         self.provided = {name: package for name, package in packages_in(*self.below).items() if name not in hidden}
         self.installer = choose_installer()
@@ -48,7 +52,7 @@ class Build:
         # The names of the local packages that need no new build.
         self.compiled = set()
         # The newest torchvision, for one, would otherwise replace the image's PyTorch.
-        self.prefers_torch = "torch" in self.provided and isinstance(self.installer, UvPip)
+        self.prefers_torch = "torch" in self.provided and isinstance(self.installer, UvPip) and not is_locked
         if self.prefers_torch:
             self.installer.constraints.append("torch==" + self.provided["torch"].version)
 
@@ -61,6 +65,8 @@ class Build:
         create_environment(work / "empty", self.below)
         if not is_conda:
             create_environment(prefix, self.below)
+        if self.tries_offline:
+            os.environ.update(OFFLINE)
         first = None
         while True:
             try:
@@ -139,7 +145,12 @@ class Build:
         installer = self.installer
         if self.earlier and failure.find("Permission denied|Operation not permitted"):
             sys.exit(START_AGAIN)
-        if self.prefers_torch and failure.find("No solution found|" + PIP_ONLY):
+        if self.tries_offline:
+            say("The environment lacks some packages. Trying the package index.")
+            self.tries_offline = False
+            for name in OFFLINE:
+                del os.environ[name]
+        elif self.prefers_torch and failure.find("No solution found|" + PIP_ONLY):
             self.prefers_torch = False
             installer.constraints.pop()
         elif failure.find(PIP_ONLY) and isinstance(installer, UvPip) and is_readable_by_pip():
@@ -149,7 +160,7 @@ class Build:
             self.warnings.append("The project itself is not installed. " + failure.summary())
         elif self.provided and "UV_OFFLINE" not in os.environ and failure.find(NETWORK_ERROR):
             say("The package index is unreachable. Trying with the packages of the image or environment.")
-            os.environ.update(UV_OFFLINE="1", UV_NO_BUILD_ISOLATION="1")
+            os.environ.update(OFFLINE)
         else:
             return self.imports.supply(failure, installer)
         return True
@@ -203,7 +214,7 @@ def finish(build):
             shutil.rmtree(str(path)) if path.is_dir() and not path.is_symlink() else path.unlink()
         return
     scripts = write_programs() if prefix.name == "project" else []
-    scripts += [] if is_conda or is_locked else adopt_scripts()
+    scripts += adopt_scripts() if build.below and not is_conda else []
     write(records / "warnings", "".join("Warning: %s\n" % warning for warning in build.warnings))
     if isinstance(build.installer, Pip) and own:
         return

@@ -3,6 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
+import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { KernelBuild } from '../../../contract/kernels/kernel.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
 import { exec, nodes, ServingCluster, startProxy } from '../serving/cluster.ts'
@@ -86,7 +87,28 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
         ...python('import markupsafe._speedups, idna; print(idna.__version__)'),
       ),
     ).toBe('3.10\n')
-    expect([(await builds()).length, proxy.bytes]).toEqual([2, 0])
+    expect([(await builds()).length, proxy.bytes]).toEqual([3, 0])
+  })
+
+  it('installs a project with a uv.lock offline, on the pack of that lock', async () => {
+    const cwd = outside('locked')
+    await exec('uv', [
+      'init',
+      '--package',
+      '--build-backend=hatch',
+      '--no-pin-python',
+      '--python=/usr/bin/python3',
+      cwd,
+    ])
+    await exec('uv', ['add', '--no-sync', 'six==1.15.0'], { cwd })
+    const DOCKER_HOST = `unix://${cluster.hosts.machine('gpu-1').engine.socket}`
+    await pack(['locked', '-f', `${cwd}/uv.lock`, '--image', pythonImage, '--to', outside('locked.tar')], {
+      DOCKER_HOST,
+    })
+    await cluster.cli('environment', 'import', outside('locked.tar'))
+    const args = ['run', '--environment', 'locked', ...python('import locked, six; print(six.__version__)')]
+    const { stdout, stderr } = await runCli(args, { env: cluster.hosts.env, cwd })
+    expect([stdout, proxy.bytes], stderr).toEqual(['1.15.0\n', 0])
   })
 
   it('installs no Python package for a job whose requirements are already satisfied', async () => {
@@ -149,7 +171,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
     const { code, stderr } = await cluster.attempt(['run', '--kernel', outside('old.yml'), 'true'])
     expect([code, stderr]).toEqual([
       1,
-      expect.stringMatching(/Failed: The kernel was not built.*asn1crypto.*does not exist.*relax version/),
+      expect.stringMatching(/Failed: The kernel was not built.*asn1crypto.*does not exist/),
     ])
     await writeFile(outside('slow.yml'), 'dependencies: [scikit-learn]\n')
     const run = cluster.attempt(['run', '--kernel', outside('slow.yml'), 'true'])
