@@ -4,6 +4,7 @@ Their instructions say to install PyTorch first and to turn off build isolation.
 the kernel's packages after its own.
 """
 
+import contextlib
 import os
 import re
 import shutil
@@ -39,6 +40,10 @@ class BuildImports:
         self.deferred.update(re.findall(FAILED_PACKAGE, failure.output))
         if module in TOOLS:
             install_aside("tools", [TOOLS[module]])
+        if module == "torch" and not shutil.which("ninja"):
+            # Without ninja, PyTorch compiles one file at a time. An offline mirror may lack it.
+            with contextlib.suppress(Failure):
+                os.environ["PATH"] += ":%s/bin" % install_aside("tools", ["ninja"])
         if module in LINKED and project["tool"] == "pip":
             installer.args.append(module)
         if isinstance(installer, Pip):

@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+import threading
 
 from build_plan import directory, pack
 
@@ -57,6 +58,14 @@ def say(text):
     sys.stdout.flush()
 
 
+def report_progress(finished):
+    """The tools print nothing while they compile a package."""
+    minutes = 0
+    while not finished.wait(60):
+        minutes += 1
+        say("Still working (%d min)" % minutes)
+
+
 def run(command, quiet=False, **variables):
     """Runs a command in the project's directory, and returns the end of its output. Raises Failure."""
     process = subprocess.Popen(
@@ -67,11 +76,14 @@ def run(command, quiet=False, **variables):
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
     )
+    finished = threading.Event()
+    threading.Thread(target=report_progress, args=[finished], daemon=True).start()
     lines = collections.deque(maxlen=20000)
     for line in process.stdout:
         lines.append(line.decode("utf-8", "replace").rstrip())
         if not quiet:
             say(lines[-1])
+    finished.set()
     if process.wait():
         raise Failure("\n".join(lines), not quiet)
     return "\n".join(lines)
