@@ -265,7 +265,8 @@ export const layouts: Record<string, Layout> = {
   },
   'a requires-python that excludes the Python of the image': {
     files: { 'pyproject.toml': pyproject({ 'requires-python': '==3.10.*', dependencies: ['markupsafe'] }) },
-    install: 'conda_python 3.10; uv sync --python "$PYTHON"',
+    // Without a lock, the interpreter's own packages stay visible, like those of an image.
+    install: 'conda_python 3.10; uv venv --system-site-packages --python "$PYTHON" "$PREFIX"; uv sync',
     check: [print('sys.version_info.minor'), '10'],
   },
   'a uv.lock and --with': {

@@ -316,7 +316,7 @@ describe('bad input', suite, () => {
       locked,
       'pyproject.toml',
       pyproject({ dependencies: ['six', 'idna'] }),
-      /uv\.lock: .*needs to be updated/,
+      /uv\.lock, pyproject\.toml: .*needs to be updated/,
     ],
     [
       'a conflict',
