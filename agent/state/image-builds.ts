@@ -18,6 +18,18 @@ export function builtImageOf(state: State, id: string): string | undefined {
 export const digestToRun = ({ workloads }: State, role: RoleSpec): string | undefined =>
   role.image_build ? workloads.get(role.image_build)?.build?.image : role.image_digest
 
+/** Returns the apt packages that a workload and its environment have added to an image, if any. */
+export function systemPackagesOf(
+  { workloads }: State,
+  id: string,
+): { image: string; apt: string[] } | undefined {
+  const spec = workloads.get(id)?.spec
+  const { image, image_build = '' } = Object.values(spec?.roles ?? {}).find((role) => role.image_build) ?? {}
+  const recipe = workloads.get(image_build)?.spec.image_recipe
+  const apt = recipe && 'apt' in recipe ? recipe.apt : spec?.kernel?.apt
+  return image && apt ? { image, apt } : undefined
+}
+
 type Accounts = Pick<State, 'users' | 'teams'>
 
 /** Whether a user is an admin, or one of the subjects `*`, `user:NAME` and `team:NAME`. */

@@ -49,6 +49,10 @@ const Datasets = z
   .array(z.string())
   .optional()
   .describe('The datasets that it mounted, as OWNER/NAME@VERSION.')
+const SystemPackages = z
+  .object({ image: z.string(), apt: z.array(z.string()) })
+  .optional()
+  .describe('The apt packages that it added to its image. Endpoints install them too.')
 
 /** Where a version came from. It is a copy, so it outlives the experiment. */
 export const ModelSource = z
@@ -64,6 +68,7 @@ export const ModelSource = z
       inputs: z.array(z.string()).describe('The outputs that it read, as EXPERIMENT_ID[/PATH].'),
       models: z.array(z.string()).describe('The models that it mounted, as OWNER/NAME@VERSION.'),
       datasets: Datasets,
+      system_packages: SystemPackages,
     }),
     z.object({
       kind: z.literal('run'),
@@ -74,6 +79,7 @@ export const ModelSource = z
       uri: z.string().optional().describe('The source that an MLflow client gave.'),
       experiment: z.string().optional().describe('ID of the experiment or session that logged it.'),
       git: Commit.nullish(),
+      system_packages: SystemPackages,
       datasets: Datasets,
     }),
     z.object({

@@ -1,5 +1,6 @@
 import {
   type Actor,
+  normalImage,
   parseSpec,
   ProblemError,
   type RoleSpec,
@@ -12,7 +13,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { checkCode, checkTeam, withImportedImages, withSecrets } from '../../api/workloads/submit.ts'
 import { endpointOf, mainRevision } from '../../state/endpoints.ts'
-import type { ResolvedModel } from '../../state/models.ts'
+import { readableVersion, type ResolvedModel } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { checkSecrets } from '../../state/secret-access.ts'
@@ -96,7 +97,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     protocols: source.protocol ? [source.protocol] : runtime.protocols,
     ...present({ port: source.port }),
     health_path: source.health_path ?? runtime.health_path,
-    spec: await withKernels(deps, actor, fetched, owner),
+    spec: await withKernels(deps, actor, withModelPackages(state, request, runtime, fetched), owner),
   }
 }
 
@@ -152,6 +153,22 @@ const selfContained = ['llama.cpp', 'vllm', 'triton']
 function kernelOf({ kernel, code, command }: Deployment, { name }: ServingRuntime): Deployment['kernel'] {
   const wantsProject = command ?? kernel?.file ?? kernel?.extras ?? kernel?.groups
   return code && !wantsProject && selfContained.includes(name) ? { ...kernel, file: false } : kernel
+}
+
+/** Adds the apt packages of the model's run, unless the deployment lists its own or chooses another image. */
+function withModelPackages(
+  state: State,
+  { owner, source, model }: DeployRequest,
+  runtime: ServingRuntime,
+  spec: WorkloadSpec,
+): WorkloadSpec {
+  const origin = model && readableVersion(state, owner, `${model.id}@${model.version}`)?.source
+  const used = origin && 'system_packages' in origin && origin.system_packages
+  const image = spec.roles['server']?.image
+  if (!used || !image || spec.cluster || spec.kernel?.apt) return spec
+  const hasOwnImage = !!source.environment || selfContained.includes(runtime.name)
+  if (hasOwnImage && normalImage(image) !== normalImage(used.image)) return spec
+  return { ...spec, kernel: { ...spec.kernel, apt: used.apt } }
 }
 
 function commandOf(

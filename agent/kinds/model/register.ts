@@ -10,6 +10,7 @@ import {
   ProblemError,
   type TreeEntry,
 } from '../../../contract/index.ts'
+import { systemPackagesOf } from '../../state/image-builds.ts'
 import type {
   ModelRegistration,
   ModelSource,
@@ -51,7 +52,9 @@ export async function addVersion(
   const view = await TreeView.open(blobs, tree)
   const { digest, ...size } = await summaryOf(readManifest(blobs, tree))
   const whole = { ...tree, ...size, as_of: new Date(now()).toISOString() }
-  const content = { tree: whole, source, digest, ...(await detectFormat(view)) }
+  const system_packages = 'experiment' in source && systemPackagesOf(cluster.state(), source.experiment ?? '')
+  const lineage = { ...source, ...(system_packages && { system_packages }) }
+  const content = { tree: whole, source: lineage, digest, ...(await detectFormat(view)) }
   const idempotency =
     idempotencyKey === undefined
       ? undefined
