@@ -19,12 +19,21 @@ export interface Stored {
   get(at: string): StoredFile | undefined
 }
 
+/** Returns the stored file that an entry is known to equal, given its absolute path and its size. */
+export type Recognizer = (at: string, bytes: number) => Promise<StoredFile | undefined>
+
+export interface ArchiveOptions {
+  /** The expected digest of the whole archive. */
+  readonly sha256?: string | undefined
+  readonly recognize?: Recognizer | undefined
+}
+
 const mostEntries = 20_000
 /** Limits the decompressed size, because a few MB can expand to terabytes. */
 const mostUnpacked = 64 * 1024 ** 3
 
 /**
- * Streams every file of a tar archive (plain or compressed) into the blob store, and returns the archive's digest.
+ * Streams every file of a tar archive (plain or compressed) into the blob store.
  * Layers can precede the manifest, so all files are stored, and unreferenced ones are collected later. On failure the
  * source stays open, so that the caller can still send a response.
  */
@@ -32,12 +41,13 @@ export async function storeArchive(
   source: Readable,
   blobs: Pick<Blobs, 'put'>,
   most = mostUnpacked,
-): Promise<{ files: Stored; sha256: string }> {
-  const taker = new EntryTaker(blobs, most)
-  const hash = createHash('sha256')
+  { sha256, recognize }: ArchiveOptions = {},
+): Promise<Stored> {
+  const taker = new EntryTaker(blobs, most, recognize)
+  const hash = sha256 === undefined ? undefined : createHash('sha256')
   source.on('error', () => undefined)
   const plain = Readable.from(
-    decompressed(source, (chunk) => hash.update(chunk)),
+    decompressed(source, (chunk) => hash?.update(chunk)),
     { objectMode: false },
   )
   try {
@@ -47,11 +57,10 @@ export async function storeArchive(
   } finally {
     plain.destroy()
   }
+  const actual = hash?.digest('hex')
+  if (actual !== sha256) throw notAnArchive(`its SHA-256 is ${actual}, expected ${sha256}`)
   const { files, links } = taker
-  return {
-    files: { size: files.size, get: (at) => files.get(resolved(at, links)) },
-    sha256: hash.digest('hex'),
-  }
+  return { size: files.size, get: (at) => files.get(resolved(at, links)) }
 }
 
 /** Stores the files of an archive, and remembers its links. */
@@ -60,9 +69,11 @@ class EntryTaker {
   readonly links = new Map<string, string>()
   readonly #blobs: Pick<Blobs, 'put'>
   readonly #most: number
+  readonly #recognize: Recognizer | undefined
   #bytes = 0
 
-  constructor(blobs: Pick<Blobs, 'put'>, most: number) {
+  constructor(blobs: Pick<Blobs, 'put'>, most: number, recognize: Recognizer | undefined) {
+    this.#recognize = recognize
     this.#blobs = blobs
     this.#most = most
   }
@@ -80,8 +91,9 @@ class EntryTaker {
       this.links.set(at, path.posix.resolve(entry.type === 'Link' ? '/' : path.posix.dirname(at), target))
     } else if (entry.type !== 'Directory') {
       this.links.delete(at)
-      this.files.set(at, await this.#blobs.put(Readable.from(entry, { objectMode: false })))
-      return
+      const known = await this.#recognize?.(at, entry.size)
+      this.files.set(at, known ?? (await this.#blobs.put(Readable.from(entry, { objectMode: false }))))
+      if (!known) return
     }
     entry.resume()
   }

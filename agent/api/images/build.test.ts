@@ -1,7 +1,11 @@
+import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type Actor, ContainerPolicy } from '../../../contract/index.ts'
 import { createServices, type Services } from '../../compose/services.ts'
+import { templateOf } from '../../kinds/endpoint/template.ts'
+import { addVersion, contentOf } from '../../kinds/model/register.ts'
+import { resolveModel } from '../../state/models.ts'
 import { buildsOf } from '../../state/references.ts'
 import { layerOf, savedArchive } from '../testing/image-archives.ts'
 import { admin, World } from '../testing/world.ts'
@@ -34,9 +38,9 @@ async function submit(fields: object = {}, actor = ana) {
   const { id, spec } = await services.experiments.create(actor, input, { dryRun: false })
   return { id, builds: buildsOf(spec) }
 }
-async function importImage(name?: string): Promise<string> {
+async function importImage(name?: string, actor = ana): Promise<string> {
   const archive = Readable.from([savedArchive([{ layers: [layerOf('a')], names: [] }])])
-  return (await services.images.import(ana, archive, { name })).items[0]?.id ?? ''
+  return (await services.images.import(actor, archive, { name })).items[0]?.id ?? ''
 }
 
 test('holds back a run and its kernel build until the apt image is built', async () => {
@@ -81,6 +85,53 @@ test('refuses --apt on an image that a member controls, unless she may build Doc
   expect((await submit({ environment: { image: 'ana/own' } })).builds).toHaveLength(1)
   await setPolicy({ apt: [] })
   await expect(submit()).rejects.toThrow('policy does not allow')
+})
+
+test.each([
+  'pytorch/pytorch:2.5.1-cuda12.4-cudnn9-runtime',
+  'docker.io/nvidia/cuda:12.4.1-devel-ubuntu22.04',
+  'nvcr.io/nvidia/pytorch:24.10-py3',
+  'tensorflow/tensorflow:latest-gpu',
+  'rocm/pytorch',
+])('lets a member use --apt on %s, from its registry or imported by an admin', async (image) => {
+  expect((await submit({ environment: { image } })).builds).toHaveLength(1)
+  await importImage(image, admin)
+  expect((await submit({ environment: { image } })).builds).toHaveLength(1)
+})
+
+test("skips a built image's stored layers, and never accepts another layer of the same size for one", async () => {
+  const [base, twin] = [layerOf('a'.repeat(2 ** 20)), layerOf('b'.repeat(2 ** 20))]
+  const store = (...layers: Buffer[]) =>
+    services.images.import(
+      ana,
+      Readable.from([savedArchive([{ layers, names: [] }])]),
+      {},
+      layers.map((one) => `sha256:${hash('sha256', one)}`),
+    )
+  await store(base)
+  const put = vi.spyOn(world.blobs, 'put')
+  await store(base, layerOf('c'))
+  const written = JSON.stringify(put.mock.settledResults)
+  expect(written).toContain(hash('sha256', layerOf('c')))
+  expect(written).not.toContain(hash('sha256', base))
+  await expect(store(base, twin)).rejects.toThrow('corrupt')
+})
+
+test("serves a model with its run's apt packages, unless the endpoint has another image", async () => {
+  const { id: experiment } = await submit({}, admin)
+  const { tree } = await contentOf(world.deps(), admin, { upload: world.uploadTree({ 'model.onnx': 'x' }) })
+  const source = { kind: 'run', run: null, name: 'x', logged_model: null, path: null, experiment } as const
+  await addVersion(world.deps(), admin, 'm', { tree, source })
+  const request = { name: 'm', owner: 'admin', team: null, model: resolveModel(world.log.state, 'admin/m') }
+  const recipeFor = async (image: string) => {
+    const { spec } = await templateOf(world.deps(), admin, {
+      ...request,
+      source: { environment: { image }, resources: 'cpu=1,memory=1Gi' },
+    })
+    return row(spec.roles['server']?.image_build)?.spec.image_recipe
+  }
+  expect(await recipeFor('python:3.12')).toEqual({ apt: ['git'] })
+  expect(await recipeFor('ubuntu')).toBeUndefined()
 })
 
 test("limits a member's Dockerfile to her own names and to approved images", async () => {

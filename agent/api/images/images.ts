@@ -15,10 +15,10 @@ import { Provisional } from '../../store/blobs/provisional.ts'
 import { authorize, authorizeOwn } from '../access/authorize.ts'
 import { copiedTogether, limited, tooLarge, type Upload } from '../blobs.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
-import { storeArchive } from './archive.ts'
+import { type ArchiveOptions, storeArchive } from './archive.ts'
+import { storedLayers } from './stored-layers.ts'
 import type { Contained } from './archive-reader.ts'
 import { checkManifests, contents, withNames } from './contents.ts'
-import { notAnArchive } from './decompress.ts'
 import { controlsName, mayName, namesakesOf, neededBy, ownerOf, ownsImage } from './names.ts'
 import { checkPrefix } from './prefixes.ts'
 import { imageViews, importedView, keyOf } from './views.ts'
@@ -48,11 +48,15 @@ export function createImages(deps: ServiceDeps) {
   }
 
   return {
-    /** Imports an archive. Resolves when its layers are durable on two nodes (one in a single-node cluster). */
+    /**
+     * Imports an archive. Resolves when its layers are durable on two nodes (one in a single-node cluster). Pass
+     * `diffIds` only for an export of this node's engine: stored layers are then accepted unread.
+     */
     async import(
       actor: Actor,
       body: Readable,
       { name, sha256, bytes = 0 }: Upload & { name?: string | undefined },
+      diffIds?: readonly string[],
     ): Promise<{ items: Image[] }> {
       authorize(actor, 'image:create')
       if (name !== undefined) checkPrefix(cluster.state(), actor, name)
@@ -65,6 +69,7 @@ export function createImages(deps: ServiceDeps) {
           name,
           sha256,
           most: maxUpload,
+          recognize: diffIds && storedLayers(deps, diffIds),
         })
           .then((found) => {
             const wanted = found.filter((image) => mayName(cluster.state(), actor, image))
@@ -173,12 +178,10 @@ const unknownImage = (name: string, hint = 'Run `submarine image list` to see al
 async function read(
   blobs: Provisional,
   body: Readable,
-  { name, sha256, most }: Upload & { name?: string | undefined; most: number },
+  { name, most, ...options }: ArchiveOptions & { name?: string | undefined; most: number },
 ) {
-  const stored = await storeArchive(body, blobs, most)
-  if (sha256 !== undefined && sha256 !== stored.sha256)
-    throw notAnArchive(`its SHA-256 is ${stored.sha256}, expected ${sha256}`)
-  return withNames(await contents(stored.files, blobs, most), name)
+  const files = await storeArchive(body, blobs, most, options)
+  return withNames(await contents(files, blobs, most), name)
 }
 
 /** Replicates all blobs of an image to the same second node, and registers the image. */

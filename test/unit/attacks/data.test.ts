@@ -41,7 +41,7 @@ describe('attack: a decompression bomb', () => {
     const store = (maxBytes: number) =>
       storeArchive(Readable.from([gzipSync(tarOf(files))]), world.blobs, maxBytes)
     await expect(store(1000)).rejects.toMatchObject({ code: 'too_large' })
-    expect((await store(1200)).files.size).toBe(2)
+    expect((await store(1200)).size).toBe(2)
   })
 })
 
