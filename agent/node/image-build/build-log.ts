@@ -5,6 +5,7 @@ import { messageOf } from '../docker/engine.ts'
 
 const mostCharacters = 64 * 1024 ** 2
 const progressMs = 5000
+const unreachable = /\s(resolv|connect|timed out|unreachable|proxy|50[234] )/i
 
 /** The output of an image build, which its task prints. */
 export class BuildLog {
@@ -45,9 +46,11 @@ export class BuildLog {
     if (code === '137')
       return 'A step was killed, probably because it ran out of memory (OOM). Request more with --memory.'
     // Without its package lists, apt reports only that it cannot locate a package.
-    const causes = [/^[WE]: Failed to fetch .*/m, /^E: .*/m].flatMap(
-      (pattern) => pattern.exec(this.#tail)?.[0] ?? [],
-    )
-    return `A step failed (exit ${code}). ${[...new Set(causes)].reverse().join('. ') || this.#tail.trim().split('\n').at(-1)}`
+    const unfetched = /^[WE]: (Failed to fetch .*)/m.exec(this.#tail)?.[1]
+    const cause = /^E: .*/m.exec(this.#tail)?.[0]
+    if (cause && unfetched && unreachable.test(unfetched))
+      return `apt cannot reach its mirror. Ask an admin to check the network, or to run \`submarine environment settings --proxy URL\`. ${unfetched}`
+    const details = cause && unfetched && !cause.includes(unfetched) ? `${cause}. ${unfetched}` : cause
+    return `A step failed (exit ${code}). ${details ?? this.#tail.trim().split('\n').at(-1)}`
   }
 }

@@ -1,6 +1,6 @@
 // Runs the image builds of this node. See docs/decisions/0048-image-builds.md.
 import { writeFile } from 'node:fs/promises'
-import { addAbortSignal, type Readable } from 'node:stream'
+import type { Readable } from 'node:stream'
 import type { Logger } from 'pino'
 import type { ImageRecipe } from '../../../contract/cluster/image-build.ts'
 import { type Actor, formatBytes, type Image, pinnedImage } from '../../../contract/index.ts'
@@ -19,6 +19,7 @@ import { userActorOf } from '../../state/user-ids.ts'
 import { BuildLog } from './build-log.ts'
 import { contextArchive } from './context-archive.ts'
 import { EngineBuild } from './engine-build.ts'
+import { exportImage } from './export.ts'
 import { checkReader, labelInstruction } from './labels.ts'
 import { type BaseImage, type BuildPlan, planBuild } from './plan.ts'
 import { relayFiles } from './task.ts'
@@ -29,7 +30,12 @@ export interface ImageBuilderOptions {
   readonly engine: Pick<EngineImages, 'ensure'>
   readonly brought: Pick<PulledImages, 'add'>
   readonly images: {
-    import(actor: Actor, archive: Readable, as: { name: string | undefined }): Promise<{ items: Image[] }>
+    import(
+      actor: Actor,
+      archive: Readable,
+      as: { name: string | undefined },
+      diffIds?: readonly string[],
+    ): Promise<{ items: Image[] }>
   }
   /** Returns the user or team that owns an image name's prefix. */
   readonly subjectOfName: (state: State, name: string) => string
@@ -131,17 +137,23 @@ export class ImageBuilder {
     const { recipe, workload } = job
     const { owner, spec } = workload
     const state = this.#options.cluster.state()
+    const { DefaultRuntime } = (await (await this.#options.docker.client()).info()) as {
+      DefaultRuntime?: string
+    }
+    // An admin can register NVIDIA's runtime under any name.
+    const hidesGpus = DefaultRuntime !== 'runc'
     if ('apt' in recipe) {
       const { image = '', image_digest } = spec.roles['build'] ?? {}
       const base = await this.#resolve(job, image_digest ? pinnedImage(image, image_digest) : image)
       const dockerfile = aptDockerfile(recipe.apt, base)
       return planBuild(
         { dockerfile },
-        { resolve: () => Promise.resolve(base), label: () => labelInstruction(state, owner) },
+        { hidesGpus, resolve: () => Promise.resolve(base), label: () => labelInstruction(state, owner) },
       )
     }
     const readers = recipe.public ? '*' : this.#options.subjectOfName(state, recipe.name)
     return planBuild(recipe, {
+      hidesGpus,
       arch: process.arch === 'x64' ? 'amd64' : process.arch,
       label: (isTarget) => labelInstruction(state, owner, isTarget ? readers : `user:${owner}`),
       resolve: (name) => {
@@ -187,11 +199,12 @@ export class ImageBuilder {
     const owner = userActorOf(cluster.state(), workload.owner)
     if (!owner) throw new Error(`The user ${workload.owner} was disabled or deleted.`)
     const name = 'name' in recipe ? recipe.name : undefined
-    const store = async () => {
-      const archive = (await (await docker.client()).getImage(id).get()) as Readable
-      return images.import(owner, addAbortSignal(signal, archive), { name }).finally(() => archive.destroy())
-    }
-    const [image] = (await output.during(store(), () => 'Storing and replicating the image')).items
+    const { items } = await exportImage(
+      (await docker.client()).getImage(id),
+      (archive, diffIds) => images.import(owner, archive, { name }, diffIds),
+      { output, signal },
+    )
+    const [image] = items
     if (!image) throw new Error('The Docker Engine exported no image.')
     await brought.add(id, 'cluster')
     await cluster.propose(

@@ -27,27 +27,15 @@ export const contextDirectory = 'context'
 
 const runScript = 'f=$(mktemp) && printf %s "$0" >"$f" && chmod +x "$f" && "$f" && rm "$f"'
 
-/** Returns a RUN instruction without flags and heredocs. Throws ProblemError `invalid_spec`. */
-export function rewriteRun(at: Instruction, shell: readonly string[], notes: Set<string>): string {
-  checkFlags(at, ['mount'])
-  for (const [, mount] of at.flags) {
-    const type = /(?:^|,)type=(\w+)/.exec(mount)?.[1] ?? 'bind'
-    const advice = ['secret', 'ssh'].includes(type)
-      ? 'Build with Docker and use `submarine image import`.'
-      : 'COPY the files before this step instead.'
-    if (type !== 'cache' || /(^|,)from=/.test(mount))
-      throw dockerfileError(at, `RUN --mount=${mount} is not supported. ${advice}`)
-    notes.add(
-      'RUN --mount=type=cache mounts nothing here. Files that a step writes to its cache stay in the image.',
-    )
-  }
+/** Returns the command of a RUN instruction, with its heredocs. */
+export function runCommand(at: Instruction, shell: readonly string[]): string[] {
   const [first] = at.heredocs
-  if (!first) return `RUN ${at.text}`
+  if (!first) return jsonForm(at.text) ?? [...shell, at.text]
   const isScript = at.text.replace(/ +/, '') === first.word
   const script = isScript
     ? first.content
     : `${at.text}\n${at.heredocs.map(({ content, name }) => `${content}${name}\n`).join('')}`
-  return `RUN ${JSON.stringify(script.startsWith('#!') ? ['/bin/sh', '-c', runScript, script] : [...shell, script])}`
+  return script.startsWith('#!') ? ['/bin/sh', '-c', runScript, script] : [...shell, script]
 }
 
 /** The container of a step gets the image's labels, and the agent recognizes its own containers by theirs. */

@@ -14,6 +14,7 @@ test.each([
   ['ARG A\nARG B=${A:-"x"}\nfrom \\\r\n# comment\n  $B', 'FROM checked-x AS'],
   ['FROM a\ncopy --fr\\\nom=x a b', 'COPY --from=checked-x ["a","b"]'],
   ['FROM a\nCOPY "--from=x" a b', 'COPY ["context/'],
+  ['FROM a\nRUN --mount=from=x,target=/x true', 'COPY --from=checked-x '],
   ['FROM a\nADD $URL /', 'COPY ["part-0/a","/"]'],
   ['FROM a\nADD a.tar /', 'ADD ["context/a.tar","/"]'],
   ['FROM a\nSHELL ["bash","-c"]\nRUN <<-E\n\tFROM x\n\tE', 'RUN ["bash","-c","FROM x\\n"]'],
@@ -33,13 +34,24 @@ test.each([
   ['FROM 169.254.169.254/a', 'Expected the name'],
   ['FROM a\nARG U="0 --from=x"\nCOPY --chown=$U a b', 'not a valid user'],
   ['FROM a\nRUN --network=host true', '--network is not supported'],
-  ['FROM a\nRUN --mount=from=x,target=/x true', 'not supported'],
+  ['FROM a\nRUN --mount=type=secret,id=x true', 'not supported'],
+  ['FROM a\nRUN --mount=source=x true', 'needs a target'],
+  ['FROM a\nRUN --mount=from=sha256:0123abcd,target=/x true', 'Expected the name'],
   ['FROM a\nADD git@host:a.git /', 'git clone'],
   ['FROM a\nRUN <<E', 'no closing line'],
   ['# escape=`\nFROM a', 'not supported'],
   ['FROM --platform=linux/arm64 a', 'cannot build for'],
 ])('refuses the Dockerfile %j', async (dockerfile, why) => {
   await expect(async () => plan(dockerfile)).rejects.toThrow(why)
+})
+
+test("hides the GPUs from a build step, and retains the image's own GPU setting", async () => {
+  const env = 'ENV NVIDIA_VISIBLE_DEVICES'
+  const { dockerfile } = await planBuild(
+    { dockerfile: `FROM a\n${env}=all\nRUN true` },
+    { resolve, label: () => '', hidesGpus: true },
+  )
+  expect(dockerfile).toContain(`${env}=void\nRUN true\n${env}="all"\n`)
 })
 
 test('refuses a Dockerfile whose variables grow exponentially', async () => {

@@ -19,12 +19,15 @@ import {
 } from './dockerfile.ts'
 import {
   chownFlag,
+  contextDirectory,
   type ContextPart,
   readCopy,
   rewriteCopy,
   rewriteLabel,
-  rewriteRun,
+  runCommand,
 } from './instructions.ts'
+import { withHiddenGpus } from './hidden-gpus.ts'
+import { mountedRun, mountScript, mountScriptPath, mountsDirectory, readMounts } from './run-mounts.ts'
 
 /** An image or a stage, with the fields of its configuration that affect later instructions. */
 export interface BaseImage {
@@ -42,6 +45,8 @@ export interface PlanOptions {
   readonly label: (isTarget: boolean) => string
   /** The node's architecture in Docker's spelling, once the node is known. */
   readonly arch?: string
+  /** Set it if the engine's default runtime may give GPUs to a step. */
+  readonly hidesGpus?: boolean
 }
 
 export interface BuildPlan {
@@ -177,26 +182,27 @@ class Planner {
         if ([lines.at(-1) ?? '', line].every((one) => /^(COPY|ADD) /.test(one))) lines.push(label(isTarget))
         lines.push(line)
       }
-    const id = this.#write(from, base, lines, isTarget)
+    const Env = [...env].map((pair) => pair.join('='))
+    const id = this.#write(from, base, lines, isTarget, Env)
     const OnBuild = lines.filter((line) => line.startsWith('ONBUILD'))
-    return {
-      id,
-      args: scope.args,
-      Env: [...env].map((pair) => pair.join('=')),
-      Shell: scope.shell,
-      User: scope.user,
-      OnBuild,
-    }
+    return { id, args: scope.args, Env, Shell: scope.shell, User: scope.user, OnBuild }
   }
 
   /** Adds a stage to the result, and returns its name. */
-  #write(at: Instruction, base: BaseImage, lines: readonly string[], isTarget = false): string {
+  #write(
+    at: Instruction,
+    base: BaseImage,
+    steps: readonly string[],
+    isTarget = false,
+    env?: string[],
+  ): string {
     // The engine would run these instructions unchecked.
     if (base.OnBuild?.length)
       throw dockerfileError(
         at,
         'The base has ONBUILD instructions, which are not supported. Use a base without them.',
       )
+    const lines = this.#options.hidesGpus ? withHiddenGpus(steps, base.Env ?? [], env) : steps
     const name = `stage-${this.#written.length}`
     this.#written.push([`FROM ${base.id} AS ${name}`, this.#options.label(isTarget), ...lines, ''].join('\n'))
     return name
@@ -208,7 +214,7 @@ class Planner {
       .findLast((one, index) => one.name === name.toLowerCase() || String(index) === name)
     if (earlier) return (earlier.result ??= await this.#planStage(earlier))
     if (at.keyword === 'FROM' && name === 'scratch') return { id: name }
-    if (at.keyword === 'COPY' && this.#stages.some((one) => one.name === name.toLowerCase()))
+    if (at.keyword !== 'FROM' && this.#stages.some((one) => one.name === name.toLowerCase()))
       throw dockerfileError(at, `The stage ${name} must come before the stage that copies from it.`)
     if (!parseImage(name) || !isReachable(name) || normalImage(name).startsWith('sha256:'))
       throw dockerfileError(at, `Expected the name of an image or stage, but found ${JSON.stringify(name)}.`)
@@ -218,7 +224,7 @@ class Planner {
   async #rewrite(stage: Stage, at: Instruction, scope: Scope): Promise<string[]> {
     const { keyword, text, flags } = at
     const variables = this.#metered(new Map(scope.env), scope.args)
-    if (keyword === 'RUN') return [rewriteRun(at, scope.shell, this.#notes)]
+    if (keyword === 'RUN') return this.#run(stage, at, scope, variables)
     if (keyword === 'LABEL') return [rewriteLabel(at, variables)]
     if (keyword === 'ARG') return this.#declare(at, scope)
     if (keyword === 'COPY' && flagOf(at, 'from') !== undefined)
@@ -236,6 +242,23 @@ class Planner {
     if (keyword !== 'WORKDIR' || /^(root|0|)$/.test(scope.user)) return [line]
     // BuildKit gives a new working directory to the current user, and the classic builder to root.
     return [`COPY${chownFlag(at, scope.user)} ${JSON.stringify([emptyDirectory, `${text}/`])}`, line]
+  }
+
+  async #run(stage: Stage, at: Instruction, { shell, user }: Scope, variables: Variables): Promise<string[]> {
+    checkFlags(at, ['mount'])
+    const [command, mounts] = [runCommand(at, shell), readMounts(at, variables)]
+    if (!mounts.length) return [`RUN ${at.heredocs.length ? JSON.stringify(command) : at.text}`]
+    const path = `part-${this.#parts.length}/run`
+    this.#parts.push({ path, mode: undefined, content: mountScript(mounts) })
+    const lines = [`COPY ${path} ${mountScriptPath}`]
+    for (const [index, { source, from }] of mounts.entries()) {
+      if (!source) continue
+      const flag = from ? ` --from=${(await this.#source(stage, at, from)).id}` : ''
+      const paths = [quoted(from ? source : contextDirectory + source), `${mountsDirectory}/${index}`]
+      lines.push(`COPY${flag} ${JSON.stringify(paths)}`)
+      this.#notes.add('The files of a bind mount stay in a hidden layer of the image. Do not mount secrets.')
+    }
+    return [...lines, ...mountedRun(command, user)]
   }
 
   #declare(at: Instruction, scope: Scope): string[] {

@@ -71,4 +71,10 @@ describe('system packages', { ...needs.engine, timeout: 600_000 }, () => {
     const { stdout } = await succeeded(site.ben(['run', '--image', name, '--', 'curl', '--version']))
     expect(stdout).toContain('libcurl')
   })
+
+  it('says first that apt cannot reach its mirror', async () => {
+    await site.hosts.cli(['environment', 'settings', '--proxy', `http://${site.address}:9`])
+    const { stderr } = await site.ana([...run, '--apt', 'sl', '--', 'true'])
+    expect(stderr).toMatch(/not installed.*apt cannot reach its mirror.*Failed to fetch/)
+  })
 })

@@ -53,6 +53,20 @@ A
 FROM missing
 `
 
+const mounting = `${from} AS tools
+RUN echo tool > /tool
+${from}
+WORKDIR /app
+RUN echo original > shadowed && mkdir -m 777 /out
+RUN --mount=type=cache,target=/var/new/uv --mount=type=bind,source=uv.lock,target=uv.lock \\
+    --mount=source=uv.lock,target=shadowed --mount=from=tools,source=/tool,target=/bin/tool \\
+    cat uv.lock shadowed /bin/tool > seen && head -c 9000000 /dev/zero > /var/new/uv/file
+RUN --mount=target=.,rw cat uv.lock > /out/root && touch discarded
+USER 1234
+RUN --mount=target=/src --mount=type=cache,target=/cache,mode=0777 \\
+    cat /src/uv.lock > /out/user && id -u >> /out/user && head -c 9000000 /dev/zero > /cache/file
+`
+
 describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_000 }, () => {
   let site: Site
   const steps = () => site.docker.listContainers({ filters: { label: ['submarine.builder'] } })
@@ -85,6 +99,16 @@ describe('Dockerfiles', { ...allOf(needs.engine, needs.registry), timeout: 300_0
       ),
     )
     expect(stdout).toContain('hi\na b\nnote a b\nin volume\n/app/bin/hi.sh /app/data/small\n-r--r--r--')
+  })
+
+  it('shows bind and cache mounts only to their step, and stores no cache in a layer', async () => {
+    await succeeded(site.ana(building('ana/mounts'), { Dockerfile: mounting, 'uv.lock': 'lock\n' }))
+    const script =
+      'cat /app/* /out/*; ls -d /app/* /bin/tool /var/new /src /cache /.sub* 2>/dev/null; echo end'
+    const { stdout } = await succeeded(site.ana(running('ana/mounts', 'gpu-2', script)))
+    expect(stdout).toContain('lock\nlock\ntool\noriginal\nlock\nlock\n1234\n/app/seen\n/app/shadowed\nend')
+    const sizeOf = async (name: string) => (await site.docker.getImage(name).inspect()).Size
+    expect((await sizeOf('ana/mounts')) - (await sizeOf('ana/base'))).toBeLessThan(1e6)
   })
 
   it('reuses the steps of a failed build for its user, but not for another user', async () => {

@@ -1,0 +1,22 @@
+// As Docker's default runtime, NVIDIA's runtime gives each step the GPUs that the step's environment asks for.
+import { ProblemError } from '../../../contract/index.ts'
+import { pairOf, quoted } from './dockerfile.ts'
+
+const variable = 'NVIDIA_VISIBLE_DEVICES'
+
+const valuesIn = (env: readonly string[]) =>
+  env.map(pairOf).flatMap(([name, value = '']) => (name === variable ? [value] : []))
+
+/**
+ * Hides the GPUs from every RUN of a stage, and then restores the image's own setting. `first` and `last` are the
+ * environments at the start and the end of the stage. Throws ProblemError `invalid_spec`.
+ */
+export function withHiddenGpus(lines: readonly string[], first: readonly string[], last = first): string[] {
+  // ENV would replace only one of the values.
+  if (valuesIn(first).length > 1)
+    throw new ProblemError('invalid_spec', `The base image sets ${variable} twice. Use another image.`)
+  return [
+    ...lines.flatMap((line) => (line.startsWith('RUN ') ? [`ENV ${variable}=void`, line] : line)),
+    ...valuesIn(last).map((value) => `ENV ${variable}=${quoted(value)}`),
+  ]
+}
