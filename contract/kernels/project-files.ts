@@ -96,7 +96,7 @@ export function requiredPython(pyproject: Settings, setup = ''): string | undefi
   const given =
     pyproject.text('tool.poetry.dependencies.python') ??
     pyproject.text('project.requires-python') ??
-    /^[^#\n]{0,200}python_requires ?= ?["']?([<>=~!][<>=~!\d.,* ]+)/m.exec(
+    /^[^#\r\n\u2028\u2029]{0,200}python_requires ?= ?["']?([<>=~!][<>=~!\d.,* ]+)/m.exec(
       setup.slice(0, longestDefinition),
     )?.[1]
   // The other forms are Poetry's.

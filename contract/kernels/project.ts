@@ -307,14 +307,13 @@ function packageArgs(source: Source): string[] {
   const isForUv =
     usesUv || pyproject.has('tool.uv') || pyproject.text('build-system.build-backend') === 'uv_build'
   const skipsDefaults = !isForUv || has('--no-dev') || has('--no-default-groups')
-  const defaults = skipsDefaults ? [] : [pyproject.get('tool.uv.default-groups') ?? 'dev'].flat()
+  const defaults = new Set(skipsDefaults ? [] : [pyproject.get('tool.uv.default-groups') ?? 'dev'].flat())
   const defined = [
     ...keysOf('dependency-groups'),
     ...(pyproject.has('tool.uv.dev-dependencies') ? ['dev'] : []),
   ]
-  const implied = defined.filter(
-    (one) => has('--all-groups') || defaults.includes(one) || defaults.includes('all'),
-  )
+  const implied =
+    has('--all-groups') || defaults.has('all') ? defined : defined.filter((one) => defaults.has(one))
   const groups = each('--group', [...new Set([...implied, ...source.groups])])
   const kind = packageOf(source)
   if (kind === 'editable') return [`--editable=.${extras.length ? `[${extras.join()}]` : ''}`, ...groups]

@@ -4,15 +4,18 @@ import { buffer } from 'node:stream/consumers'
 import type { TreeEntry } from '../../../contract/index.ts'
 import { pathInCode, projectError, type ProjectFiles } from '../../../contract/kernels/project-files.ts'
 import { nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { isUnreadable, readTar } from '../../store/tar.ts'
 import { TreeView } from '../../store/trees/view.ts'
+import { timeSlices } from '../../time/time-slices.ts'
 
+type Deps = Pick<ServiceDeps, 'cluster' | 'blobs'>
 type Entry = Pick<TreeEntry, 'path' | 'sha256' | 'target'>
 
 export interface CodeFiles extends ProjectFiles {
   /** Yields every file and symlink. */
-  entries(): AsyncIterable<Entry> | Iterable<Entry>
+  entries(): AsyncIterable<Entry>
 }
 
 const MiB = 1024 ** 2
@@ -20,9 +23,16 @@ const MiB = 1024 ** 2
 const [largestText, textBudget] = [16 * MiB, 96 * MiB]
 /** A tar file has no index, so each submission reads all of it. */
 const largestArchive = { bytes: 1024 * MiB, files: 200_000 }
+/** This is PATH_MAX, so no node could unpack a longer one. */
+const longestArchivePath = 4096
 /** The only names that matter in a directory, which may also hold a million images. */
 const textName =
   /\.(toml|lock|in|ya?ml|cfg|py)$|(req|constr|dep|version).*\.txt$|(^|\/)(\.python-version|Pipfile)$/i
+/** The pattern takes quadratic time, and a path can have 32 KiB. */
+const isTextPath = (path: string) => textName.test(path.slice(-255))
+
+/** Open code can hold `textBudget` bytes of this process, so callers use it only within a slot of its user. */
+export const codeSearches = new UserSlots(2, 'submissions whose code is being searched', 4094)
 
 /** `pip freeze > requirements.txt` writes UTF-16 in PowerShell. */
 const decode = (bytes: Buffer) => new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
@@ -33,11 +43,26 @@ const tooLarge = () =>
   )
 
 /** Opens an upload. Without one, there are no files. Throws ProblemError `invalid_spec` or `node_unreachable`. */
-export async function openCode(
-  { cluster, blobs }: Pick<ServiceDeps, 'cluster' | 'blobs'>,
-  sha256: string | undefined,
-): Promise<CodeFiles> {
-  if (!sha256) return inMemory(new Map())
+export async function openCode(deps: Deps, sha256: string | undefined): Promise<CodeFiles> {
+  return paced(sha256 ? await openUpload(deps, sha256) : inMemory(new Map()))
+}
+
+/** Files in memory need no I/O, so a long search would otherwise block the event loop. */
+function paced(code: CodeFiles): CodeFiles {
+  const pause = timeSlices()
+  return {
+    names: (directory) => pause().then(() => code.names(directory)),
+    read: (path) => pause().then(() => code.read(path)),
+    async *entries() {
+      for await (const entry of code.entries()) {
+        await pause()
+        yield entry
+      }
+    },
+  }
+}
+
+async function openUpload({ cluster, blobs }: Deps, sha256: string): Promise<CodeFiles> {
   const { holders = [], tree } = cluster.state().blobs.get(sha256) ?? {}
   if (tree) return treeFiles(await TreeView.open(blobs, { sha256, holders }))
   const { body } = await blobs.open(sha256, holders)
@@ -58,7 +83,7 @@ function treeFiles(view: TreeView): CodeFiles {
     async names(directory) {
       const names: string[] = []
       for await (const { entry } of view.list(directory, { childrenOnly: true }))
-        if (textName.test(entry.path) || nameOf(entry.path) === 'src')
+        if (isTextPath(entry.path) || nameOf(entry.path) === 'src')
           if (names.push(nameOf(entry.path)) > 100_000) throw tooLarge()
       return names
     },
@@ -80,9 +105,11 @@ type Archive = Map<string, Entry & { readonly content: Buffer }>
 async function readArchive(body: Parameters<typeof readTar>[0]): Promise<Archive> {
   const files: Archive = new Map()
   const left = { ...largestArchive, text: textBudget }
+  const pause = timeSlices()
   await readTar(body, async (entry) => {
+    if (entry.path.length > longestArchivePath) throw tooLarge()
     const path = pathInCode('', entry.path)
-    const isText = textName.test(nameOf(entry.path).slice(-255)) && entry.size <= largestText
+    const isText = isTextPath(entry.path) && entry.size <= largestText
     left.text -= entry.path.length + (entry.linkpath?.length ?? 0) + (isText ? entry.size : 0)
     if ((left.bytes -= entry.size) < 0 || --left.files < 0 || left.text < 0) throw tooLarge()
     const [digest, chunks] = [createHash('sha256'), [] as Buffer[]]
@@ -97,11 +124,14 @@ async function readArchive(body: Parameters<typeof readTar>[0]): Promise<Archive
         target: entry.linkpath,
         content: Buffer.concat(chunks),
       })
+    await pause()
   })
   return files
 }
 
 function inMemory(files: Archive): CodeFiles {
+  // Many links can lead to one large file.
+  let budget = textBudget
   return {
     async names(directory) {
       const prefix = directory && `${directory}/`
@@ -111,8 +141,11 @@ function inMemory(files: Archive): CodeFiles {
     async read(path) {
       const target = files.get(path)?.target
       const file = files.get(target ? (pathInCode(parentOf(path), target) ?? '') : path)
+      if ((budget -= file?.content.length ?? 0) < 0) throw tooLarge()
       return file && decode(file.content)
     },
-    entries: () => files.values(),
+    async *entries() {
+      yield* files.values()
+    },
   }
 }

@@ -12,7 +12,7 @@ import { archOf, imageFor, isImageMissing } from '../../state/images.ts'
 import { environmentSettingsOf } from '../../state/kernels.ts'
 import { isApproved } from '../../state/rules/policy.ts'
 import type { NodeRow, State } from '../../state/state.ts'
-import { openCode } from './code-files.ts'
+import { codeSearches, openCode } from './code-files.ts'
 import { projectOf } from './project.ts'
 import { officialImage, rankImages } from './python-images.ts'
 
@@ -36,13 +36,25 @@ export async function withDefaultImage(
     const runtimes = nodes.map((node) => runtimeFor(node, { interactive: spec.interactive }))
     const hasDocker = spec.cluster ?? nodes.some(({ inventory }) => inventory?.runtimes.includes('docker'))
     if (!hasDocker || runtimes.includes('docker')) continue
-    const project = spec.code?.upload ? await projectOf(deps, spec, role) : undefined
+    const project = spec.code?.upload
+      ? await codeSearches.run(owner, () => planOf(deps, spec, role))
+      : undefined
     const hasKernel = !!project?.tool || !!project?.kernel || needsKernel(spec, role)
-    if (!hasKernel && (runtimes.includes('process') || !(await usesPython(deps, spec, role)))) continue
+    if (
+      !hasKernel &&
+      (runtimes.includes('process') || !(await codeSearches.run(owner, () => usesPython(deps, spec, role))))
+    )
+      continue
     const image = await chooseImage(deps, nodes, owner, project?.python ?? role.env['UV_PYTHON'] ?? '')
     roles[name] = { ...role, image, defaulted: [...(role.defaulted ?? []), 'image'] }
   }
   return { ...spec, roles }
+}
+
+/** Leaves out the code, so that its memory is freed with the slot. */
+async function planOf(deps: ServiceDeps, spec: WorkloadSpec, role: RoleSpec) {
+  const { tool, kernel, python } = (await projectOf(deps, spec, role)) ?? {}
+  return { tool, kernel, python }
 }
 
 const needsKernel = ({ kernel }: WorkloadSpec, { command }: RoleSpec) =>

@@ -24,6 +24,7 @@ import type { NodeRow, ResourceRow, State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { type Base, buildKey, buildSpec, type Layer } from './build-spec.ts'
+import { codeSearches } from './code-files.ts'
 import { withEarlierBuild } from './earlier-build.ts'
 import { runLayer } from './project.ts'
 
@@ -98,7 +99,7 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   const named = spec.kernel?.name &&
     !countPackages(spec.kernel) && { name: spec.kernel.name, kernel: spec.kernel, owner }
   const below = named ? [named] : shared ? [shared] : []
-  const { layer, notes } = await runLayer(request, role, shared?.kernel)
+  const { layer, notes } = await codeSearches.run(owner, () => runLayer(request, role, shared?.kernel))
   if (!layer) return { layers: below, notes }
   // The build runs in the environment, whose author could read the credentials.
   const isTrusted = !row || row.owner === owner || state.users.get(row.owner)?.role === 'admin'

@@ -1,7 +1,6 @@
 // Finds the files whose change needs a new build. A file too many costs a short build, and one too few leaves a kernel
 // stale, so this follows every word that could be a path instead of parsing each tool's format.
 import { createHash, hash } from 'node:crypto'
-import { setImmediate as immediate } from 'node:timers/promises'
 import {
   asTable,
   inlineMetadata,
@@ -11,6 +10,7 @@ import {
 } from '../../../contract/kernels/project-files.ts'
 import type { Project } from '../../../contract/kernels/project.ts'
 import { nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { timeSlices } from '../../time/time-slices.ts'
 import type { CodeFiles } from './code-files.ts'
 
 export interface ProjectInputs {
@@ -28,7 +28,7 @@ export interface ProjectInputs {
   readonly lines: string[]
 }
 
-const most = { files: 300, lookups: 2000, words: 50_000, lines: 2000 }
+const most = { files: 300, lookups: 2000, words: 50_000, lines: 2000, directoryLength: 512, steps: 1_000_000 }
 const metadataNames = ['pyproject.toml', 'setup.py', 'setup.cfg', 'uv.toml', 'poetry.toml']
 const requirementsPath = /(requirement|constraint|dependenc|reqs|deps)[^.]{0,200}\.(txt|in)$/i
 const nativeSource = /\.(c|cc|cpp|cxx|cu|cuh|h|hh|hpp|hxx|hip|inl|pyx|pxd|pxi|rs|f|f90|i|proto|cmake|in|tp)$/i
@@ -80,7 +80,9 @@ class Scan {
   readonly #code: CodeFiles
   readonly #project: Project
   readonly #lookedUp = new Map<string, boolean>()
+  readonly #pause = timeSlices()
   #files = 0
+  #steps = 0
   /** Paths and file names that the definition mentions. */
   readonly #mentioned = new Set<string>()
   /** The directories of local packages, with false for those that are copied instead of editable. */
@@ -102,14 +104,17 @@ class Scan {
     this.#lookedUp.set(path, whole !== undefined)
     if (this.#lookedUp.size > most.lookups || (whole && ++this.#files > most.files)) throw tooMany()
     if (whole === undefined) return false
+    if (parentOf(path).length > most.directoryLength)
+      throw projectError(
+        `The directory of ${nameOf(path)} has a path of more than ${most.directoryLength} characters.`,
+      )
     const isScript = path === this.#project.script
     const text = isScript ? (inlineMetadata(whole) ?? '') : whole
     this.digest.update(`${path} ${hash('sha256', text)}\n`)
     if (isScript || /(^|\/)(pyproject|uv)\.toml$/.test(path)) this.#readIndexes(text, path)
     const isList = !/\.(toml|py|cfg|python-version)$|(uv|poetry|py)\.lock$/.test(path)
-    let count = 0
     for (const [line] of text.matchAll(/[^\r\n]{1,4000}/g)) {
-      if (++count % 200 === 0) await immediate()
+      await this.#step()
       await this.line(line.trim(), parentOf(path), isList)
     }
     return true
@@ -138,10 +143,17 @@ class Scan {
       for (const path of new Set(
         [directory, this.#project.directory].flatMap((at) => pathInCode(at, word) ?? []),
       )) {
+        await this.#step()
         if (word.includes('.')) this.#mentioned.add(path).add(word)
         if (isInclude) await this.file(path)
         else if (mayNamePackage && !/^[\d-]/.test(word)) await this.package(path, isEditable)
       }
+  }
+
+  #step(): Promise<void> {
+    if (++this.#steps > most.steps)
+      throw projectError("The project's definition has too many lines or words.")
+    return this.#pause()
   }
 
   /** Adds the local package in a directory, if it has one. */
@@ -160,7 +172,7 @@ class Scan {
     if (isMentioned && (archive.test(name) || /\.(txt|in|pip)$/.test(name))) return 'dependencies'
     const directory = this.#packageOf(path)
     if (directory === undefined) return undefined
-    if (requirementsPath.test(path)) return 'dependencies'
+    if (requirementsPath.test(path.slice(-255))) return 'dependencies'
     if (
       this.#packages.get(directory) === false ||
       nativeSource.test(name) ||
@@ -174,7 +186,7 @@ class Scan {
   }
 
   #packageOf(path: string): string | undefined {
-    for (let directory = path; directory && this.#packages.size;)
+    for (let directory = path.slice(0, most.directoryLength + 1); directory && this.#packages.size;)
       if (this.#packages.has((directory = parentOf(directory)))) return directory
     return undefined
   }

@@ -1,5 +1,6 @@
 import type { Message } from '../../../contract/messages/catalog.ts'
 import type { LogRecord } from '../../store/store.ts'
+import { timeSlices } from '../../time/time-slices.ts'
 import type { Attempt } from '../task/attempt.ts'
 import type { RunnerContext } from '../task/context.ts'
 import type { Cause } from '../task/outcome.ts'
@@ -50,8 +51,12 @@ async function lastLines({ task, server }: Attempt, { streams }: RunnerContext):
   const key = { task: task.id, attempt: task.attempt, kind: 'log' } as const
   const lines: Line[] = []
   if (!(await streams.size(key))) return lines
-  for await (const { value } of streams.read(key, { from: 0, tail, follow: false, nodes: [] }))
+  // A line of unfinished escape sequences takes over a millisecond.
+  const pause = timeSlices()
+  for await (const { value } of streams.read(key, { from: 0, tail, follow: false, nodes: [] })) {
     lines.push(...linesOf([value as LogRecord]))
+    await pause()
+  }
   return lines.filter(({ text }) => !server || !text.includes(`GET ${server.health_path} `))
 }
 
