@@ -194,9 +194,11 @@ function sourcesOf(state: State, layer: Layer): Sources {
   const mounts: NonNullable<Sources['mounts']> = []
   const locate = (path: string | undefined, target: string) =>
     path?.startsWith('/') && mounts.push({ path, target, read_only: true }) ? `file://${target}` : path
+  // The mirror could have a public package with the name of a private one.
+  const hasOwnIndex = !(layer.variables?.['PIP_INDEX_URL'] ?? '//pypi.org/').includes('//pypi.org/')
   const env = {
     KERNEL_MIRROR: locate(conda_mirror, '/mirror/conda'),
-    KERNEL_INDEX: locate(pip_index, '/mirror/wheels'),
+    KERNEL_INDEX: hasOwnIndex ? undefined : locate(pip_index, '/mirror/wheels'),
     http_proxy: proxy,
     https_proxy: proxy,
   }

@@ -42,3 +42,12 @@ test('refuses a local package whose directory has a very long path', async () =>
 test('finds requirements/base.txt in a code archive', async () => {
   expect((await scan({ 'requirements/base.txt': 'six' })).lines).toEqual(['six'])
 })
+
+test.each([
+  ['-r lists/base', 'lists/base'],
+  ['3rdparty/tool', '3rdparty/tool/a.py'],
+  ['"./my tools/tool"', 'my tools/tool/a.py'],
+])('notices with the requirement %s that %s has changed in a code archive', async (line, file) => {
+  const files = { 'requirements.txt': line, '3rdparty/tool/setup.py': '', 'my tools/tool/setup.py': '' }
+  expect(await scan({ ...files, [file]: 'a' })).not.toEqual(await scan({ ...files, [file]: 'b' }))
+})

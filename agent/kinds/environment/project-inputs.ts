@@ -139,14 +139,15 @@ class Scan {
       /https?:\S+|file:(\/\/\/\$\{PROJECT_ROOT\}\/|\/\/)?|\{root:uri\}\/|^-[rce]/g,
       ' ',
     )
-    for (const [word] of local.matchAll(/[\p{L}\d_./+-]+/gu))
+    const withSpaces = mayNamePackage ? local.split('"').filter((one, at) => at % 2 && one.includes(' ')) : []
+    for (const word of [...(local.match(/[\p{L}\d_./+-]+/gu) ?? []), ...withSpaces])
       for (const path of new Set(
         [directory, this.#project.directory].flatMap((at) => pathInCode(at, word) ?? []),
       )) {
         await this.#step()
         if (word.includes('.')) this.#mentioned.add(path).add(word)
         if (isInclude) await this.file(path)
-        else if (mayNamePackage && !/^[\d-]/.test(word)) await this.package(path, isEditable)
+        else if (mayNamePackage && !/^(-|\d+(\.|$))/.test(word)) await this.package(path, isEditable)
       }
   }
 
@@ -168,6 +169,9 @@ class Scan {
   /** Returns how a file affects the build. For `layout`, only its existence does. */
   roleOf(path: string): 'dependencies' | 'sources' | 'layout' | undefined {
     const name = nameOf(path)
+    // The text of a very large file, or of an archive's file with an unusual name, is incomplete.
+    if (this.#lookedUp.get(path) && path !== this.#project.script && !metadataNames.includes(name))
+      return 'dependencies'
     const isMentioned = this.#mentioned.has(path) || this.#mentioned.has(name)
     if (isMentioned && (archive.test(name) || /\.(txt|in|pip)$/.test(name))) return 'dependencies'
     const directory = this.#packageOf(path)

@@ -101,3 +101,12 @@ test("reuses no packages from the kernel build of another user's code", async ()
   await built({ 'setup.py': 'pass' }, {}, ana)
   expect(baseOf(await buildOf({}, { code: undefined, kernel: { pip: ['six'] } }, ana))).toBeUndefined()
 })
+
+test("does not replace a run's PIP_INDEX_URL with the cluster's mirror", async () => {
+  const settings = { pip_index: 'https://mirror.lab/simple' }
+  await world.deps().cluster.propose({ type: 'environment.settings', settings }, admin)
+  const mirrorOf = (id: string) => world.log.state.workloads.get(id)?.spec.roles['build']?.env['KERNEL_INDEX']
+  const env = { PIP_INDEX_URL: 'https://private.lab/simple' }
+  expect(mirrorOf(await buildOf(project))).toBe(settings.pip_index)
+  expect(mirrorOf(await buildOf(project, { env }))).toBeUndefined()
+})
