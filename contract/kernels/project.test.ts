@@ -7,7 +7,10 @@ function select(files: Record<string, string>, request: Partial<ProjectRequest> 
     const below = Object.keys(files).filter((path) => path.startsWith(prefix))
     return [...new Set(below.map((path) => path.slice(prefix.length).split('/')[0] ?? ''))]
   }
-  return selectProject({ names, read: async (path) => files[path] }, { command: ['python', 'train.py'], ...request })
+  return selectProject(
+    { names, read: async (path) => files[path] },
+    { command: ['python', 'train.py'], ...request },
+  )
 }
 
 const pyproject = '[project]\nname = "paper"\n'
@@ -17,7 +20,10 @@ const header = '# /// script\n# dependencies = ["six"]\n# ///\n'
 test.each<[string[], Record<string, string>]>([
   [['uv.lock', 'pyproject.toml'], { 'uv.lock': '', 'pyproject.toml': pyproject, 'environment.yml': conda }],
   [['conda_environment.yaml'], { 'conda_environment.yaml': conda, 'requirements.txt': 'six' }],
-  [['requirements.txt'], { 'env.yaml': 'seed: 1', 'requirements.txt': 'six', 'pyproject.toml': '[tool.ruff]' }],
+  [
+    ['requirements.txt'],
+    { 'env.yaml': 'seed: 1', 'requirements.txt': 'six', 'pyproject.toml': '[tool.ruff]' },
+  ],
   [['requirements.txt', 'setup.py'], { 'requirements.txt': 'six', 'setup.py': '' }],
   [['requirements/base.txt'], { 'requirements/base.txt': 'six', 'requirements/docs.txt': 'sphinx' }],
   [['pyproject.toml', 'setup.cfg'], { 'pyproject.toml': '', 'setup.cfg': '[metadata]\nname = paper' }],
@@ -48,7 +54,10 @@ test.each([
 
 test("uses the workspace's uv.lock for a command that starts in a member's directory", async () => {
   const files = { 'uv.lock': '', 'pyproject.toml': '[tool.uv.workspace]', 'apps/a/pyproject.toml': pyproject }
-  expect(await select(files, { workdir: 'apps/a/scripts' })).toMatchObject({ tool: 'uv', directory: 'apps/a' })
+  expect(await select(files, { workdir: 'apps/a/scripts' })).toMatchObject({
+    tool: 'uv',
+    directory: 'apps/a',
+  })
 })
 
 test.each([

@@ -45,6 +45,19 @@ _print_locks() {
   done
 }
 
+# A virtual environment is never uploaded. If the command or its script uses one without creating it, the kernel stands in.
+_link_venv() {
+  _text=$*
+  set -f
+  for _word in $_text; do case $_word in *.sh) [ -f "$_word" ] && _text="$_text $(cat "$_word")" ;; esac done
+  set +f
+  case $_text in
+  *"-m venv"* | *"uv venv"* | *"virtualenv "*) ;;
+  *.venv/bin/*) [ -e .venv ] || ln -s "$VIRTUAL_ENV" .venv ;;
+  *[\ /]venv/bin/* | venv/bin/*) [ -e venv ] || ln -s "$VIRTUAL_ENV" venv ;;
+  esac
+}
+
 while [ $# -gt 2 ]; do
   case $1 in
   --kernel) _find "$2" && export SUBMARINE_KERNEL="$2" && _activate ;;
@@ -59,6 +72,7 @@ if [ "$1" != -- ] || [ $# -lt 2 ]; then
 fi
 shift
 [ -n "$_saved" ] && [ -n "$_locks" ] && _print_locks >"$_saved"
+[ -n "$_saved" ] && [ -n "$VIRTUAL_ENV" ] && _link_venv "$@" 2>/dev/null
 _warnings=/opt/submarine/kernels/project/.submarine/warnings
 [ -n "$_saved" ] && [ -f $_warnings ] && while IFS= read -r _line; do printf '%s\n' "$_line" >&2; done <$_warnings
 export PATH="$PATH:${0%/*}"

@@ -8,6 +8,7 @@ import {
   type WorkloadSpec,
 } from '../../../contract/index.ts'
 import { countPackages, type Kernel, packagesOf } from '../../../contract/kernels/kernel.ts'
+import { readCommand } from '../../../contract/kernels/project-command.ts'
 import { type Project, selectProject } from '../../../contract/kernels/project.ts'
 import { hasUploaded } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
@@ -49,7 +50,8 @@ export async function runLayer(
 ): Promise<{ layer?: Layer; notes: string[] }> {
   const state = deps.cluster.state()
   const found = await projectOf(deps, spec, role)
-  const { with: more = [], file, extras = [], groups = [] } = spec.kernel ?? {}
+  const more = [...(spec.kernel?.with ?? []), ...(found ? readCommand(role.command).with : [])]
+  const { file, extras = [], groups = [] } = spec.kernel ?? {}
   const isInstalled = (kernel: Kernel) => isDeepStrictEqual(packagesOf(kernel), packagesOf(installed))
   const variables = Object.fromEntries(
     Object.entries(role.env)

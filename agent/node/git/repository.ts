@@ -1,6 +1,7 @@
 // Creates the `.git` of a task without running git. See docs/decisions/0049-defaults.md.
 import { lstat, mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { lockFile } from '../../../contract/kernels/kernel.ts'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Code } from '../../../contract/data/sources.ts'
 import { GitRecord, gitRecordLimits, gitRecordPath } from '../../../contract/workload/git-record.ts'
@@ -46,7 +47,7 @@ export async function createRepository(
     'packed-refs': [...refs].map(([name, id]) => `${id} ${name}\n`).join(''),
     config: configOf(record, algorithm),
     index: objects.index([...committed, ...added]),
-    'info/exclude': Buffer.from(['/.submarine/', ...ignored, ''].join('\n'), 'latin1'),
+    'info/exclude': Buffer.from(['/.submarine/', `/${lockFile}`, ...ignored, ''].join('\n'), 'latin1'),
     [`objects/pack/pack-${commit}.pack`]: pack,
     [`objects/pack/pack-${commit}.idx`]: idx,
   }

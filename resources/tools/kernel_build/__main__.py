@@ -14,7 +14,7 @@ from pathlib import Path
 import compiled_packages
 import indexes
 from build_imports import LINKED, BuildImports
-from build_plan import conda_definition, directory, earlier_build, is_conda, prefix, project, records, work, write
+from build_plan import conda_definition, directory, earlier_build, is_conda, prefix, project, read, records, work, write
 from installers import Pip, UvPip, choose_installer, is_readable_by_pip, uv_pip
 from site_packages import adopt_scripts, advertised, create_environment, delete, normalize, packages_in, site_of, uninstall
 from tool_output import NETWORK_ERROR, Failure, say
@@ -24,11 +24,6 @@ START_AGAIN = 75
 PIP_ONLY = r"Unsupported editable|Ignoring unsupported option|Expected `--hash`|Unexpected '-'|Couldn't parse requirement"
 NOT_A_PACKAGE = r"Multiple top-level|Unable to determine which files|No file/folder found|Expected a Python module"
 OFFLINE = {"UV_OFFLINE": "1", "UV_NO_BUILD_ISOLATION": "1"}
-POETRY_RUN = """#!/bin/sh
-case $1 in run) shift && exec "$@" ;; install | sync) [ $# = 1 ] && exit 0 ;; esac
-echo "Error: The project is already installed. Only 'poetry run' is available in a task." >&2
-exit 2
-"""
 
 site = site_of(prefix)
 is_locked = project["tool"] != "pip"
@@ -42,7 +37,7 @@ class Build:
         self.below = [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
         # A pack is a sign that no index is reachable. Otherwise a lock is installed exactly, and hides other packages.
         self.tries_offline = project.get("isOnPack") and not is_conda
-        if is_locked and not self.tries_offline:
+        if (is_locked and not self.tries_offline) or sys.base_prefix == str(prefix / "python"):
             self.below = []
         hidden = set(map(normalize, project["pinnedToIndex"])) | (set(self.pins) if is_conda else set())
         self.provided = {name: package for name, package in packages_in(*self.below).items() if name not in hidden}
@@ -191,14 +186,19 @@ def write_lock(build, own):
                 lock.write("# Already installed: %s==%s\n" % (name, package.version))
 
 
-def write_programs():
-    """Makes `uv run` and `poetry run` use the kernel, also if the image has these tools. Returns the new files."""
+def write_programs(build):
+    """Makes `uv run`, `poetry run` and pip use the kernel, also if the image has these tools. Returns the new files."""
+    pyproject = read(directory / "pyproject.toml") if (directory / "pyproject.toml").exists() else ""
+    options = " ".join(project.get("uvOptions", project["args"]))
     script = "/code/" + project["script"] if project.get("script") else ""
-    write(records / "uv-options", "%s\n%s\n" % (" ".join(project.get("uvOptions", project["args"])), script))
-    programs = {"uv": '#!/bin/sh\nexec %s/uv "$@"\n' % Path(__file__).parents[1]}
-    if (directory / "pyproject.toml").exists() and b"poetry" in (directory / "pyproject.toml").read_bytes():
-        programs["poetry"] = POETRY_RUN
-    files = [write(prefix / "bin" / name, text) for name, text in programs.items()]
+    write(records / "uv-options", "%s\n%s\n%d\n" % (options, script, bool(pyproject)))
+    programs = {"uv": "uv"}
+    if "poetry" in pyproject:
+        programs["poetry"] = "project-poetry"
+    if not build.below and not (site / "pip").exists():
+        programs.update(pip="project-pip", pip3="project-pip")
+    tools = Path(__file__).parents[1]
+    files = [write(prefix / "bin" / name, '#!/bin/sh\nexec %s "$@"\n' % (tools / tool)) for name, tool in programs.items()]
     for file in files:
         os.chmod(file, 0o755)
     return files
@@ -213,7 +213,7 @@ def finish(build):
         for path in set(prefix.iterdir()) - {work, prefix / "kernel.lock.yml"}:
             shutil.rmtree(str(path)) if path.is_dir() and not path.is_symlink() else path.unlink()
         return
-    scripts = write_programs() if prefix.name == "project" else []
+    scripts = write_programs(build) if prefix.name == "project" else []
     scripts += adopt_scripts() if build.below and not is_conda else []
     write(records / "warnings", "".join("Warning: %s\n" % warning for warning in build.warnings))
     if isinstance(build.installer, Pip) and own:
@@ -244,7 +244,8 @@ def main():
     except Failure as failure:
         if not failure.is_printed:
             say(failure.output)
-        say("Error: %s%s" % (", ".join(project["files"]) + ": " if project["files"] else "", failure.summary()))
+        inputs = ", ".join(project["files"] + ["--with"] * bool(project["with"]))
+        say("Error: %s%s" % (inputs and inputs + ": ", failure.summary()))
         sys.exit(1)
     finish(build)
 

@@ -100,8 +100,7 @@ def create_environment(environment, below):
     for file in [environment / "pyvenv.cfg", site / "~image.pth", *environment.glob("bin/[aA]ctivate*")]:
         with contextlib.suppress(FileNotFoundError):
             file.unlink()
-    is_isolated = not any(path.startswith(sys.base_prefix + "/") for path in below)
-    venv.create(str(environment), system_site_packages=not is_isolated, symlinks=True)
+    venv.create(str(environment), system_site_packages=bool(below), symlinks=True)
     # Packages from `pip install --user` come before those below. The file sorts last, so editable packages do too.
     lines = ["import site; site.addusersitepackages(None) if site.check_enableusersite() else None"]
     lines += ["import site; site.addsitedir(%r)" % path for path in below]

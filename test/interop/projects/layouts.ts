@@ -265,9 +265,18 @@ export const layouts: Record<string, Layout> = {
   },
   'a requires-python that excludes the Python of the image': {
     files: { 'pyproject.toml': pyproject({ 'requires-python': '==3.10.*', dependencies: ['markupsafe'] }) },
-    // Without a lock, the interpreter's own packages stay visible, like those of an image.
-    install: 'conda_python 3.10; uv venv --system-site-packages --python "$PYTHON" "$PREFIX"; uv sync',
+    install: 'conda_python 3.10; uv sync --python "$PYTHON"',
     check: [print('sys.version_info.minor'), '10'],
+  },
+  'a uv.lock and a shell script that uses .venv and pip': {
+    ...locked,
+    files: { ...locked.files, 'run.sh': 'set -e\n. .venv/bin/activate\npip install six\npip freeze\n' },
+    check: ['bash run.sh', 'six==1.15.0'],
+  },
+  'a uv.lock and `uv run --with`': {
+    ...locked,
+    install: `${uvSync}; uv pip install --python "$PREFIX" idna==3.10`,
+    check: [`uv run --with idna==3.10 ${print('idna.__version__')}`, '3.10'],
   },
   'a uv.lock and --with': {
     ...locked,
