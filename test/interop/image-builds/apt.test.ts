@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { debianImage, loadDebianImage } from '../../setup/debian-image.ts'
 import { needs } from '../../setup/needs.ts'
 import { startProxy } from '../serving/cluster.ts'
@@ -13,6 +13,8 @@ describe('system packages', { ...needs.engine, timeout: 600_000 }, () => {
     site = await startSite(1)
     proxy = await startProxy(site.address)
     await loadDebianImage(site.docker)
+    // The image is trusted only after the node has reported it.
+    await vi.waitFor(() => site.hosts.cli(['image', 'get', debianImage]), { timeout: 60_000, interval: 1000 })
     await site.hosts.cli(['environment', 'settings', '--proxy', proxy.url])
   }, 900_000)
   afterAll(async () => {
