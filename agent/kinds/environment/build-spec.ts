@@ -78,7 +78,9 @@ function dependenciesKey(layer: Layer, { role, below }: Base): string {
 /** Returns the `project` of resources/tools/kernel_build/build_plan.py. */
 function instructionsOf({ kernel, project }: Layer): object {
   if (!project) return { indexes: packagesOf(kernel).pip.filter((line) => indexOption.test(line)) }
-  const { indexes, pinnedToIndex } = project.inputs
+  const { pinnedToIndex } = project.inputs
+  // The spec is replicated. The tools read any password from the project's own files.
+  const indexes = project.inputs.indexes.map((line) => line.replace(/:\/\/[^/\s]*@/, '://'))
   return { ...project.plan, notes: undefined, kernel: undefined, with: project.with, indexes, pinnedToIndex }
 }
 
@@ -160,7 +162,7 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
 
 /**
  * A build gets the memory that its run asks for, so that a user can give it more. Compilers get further CPUs, each with
- * 4 GiB, but only those that are free, so that the build does not wait for them.
+ * 4 GiB, but only about half of those that are free, so that neither the build nor other jobs wait.
  */
 function resourcesOf(
   state: State,
@@ -174,10 +176,20 @@ function resourcesOf(
     .map((node) => freeOf(node, occupantsOf(state, node.id)).resources)
     .sort(byMemory)
   const quota = remainingQuota(state, { owner, team: null }, (subject) => usageOf(state, subject))
-  const spare = Math.min(Math.max(4, role.resources.cpu), 16, free.cpu, quota.cpu / 1000)
+  const spare = Math.min(
+    Math.max(4, role.resources.cpu),
+    16,
+    free.cpu,
+    Math.max(2, Math.floor(free.cpu / 2)),
+    quota.cpu / 1000,
+  )
   const cpu = Math.max(spare, Math.min(1, largest?.cpu ?? 1))
   const asked = role.defaulted?.includes('memory') ? 0 : Math.min(role.resources.memory, 16 * GiB)
-  const memory = Math.max(2 * GiB, asked, Math.min(Math.ceil(cpu) * 4 * GiB, free.memory, quota.memory))
+  const memory = Math.max(
+    2 * GiB,
+    asked,
+    Math.min(Math.ceil(cpu) * 4 * GiB, Math.floor(free.memory / 2), quota.memory),
+  )
   return { cpu, memory: Math.min(memory, largest?.memory ?? Infinity), gpu: 0, disk: 0 }
 }
 

@@ -1,4 +1,4 @@
-"""Decides where packages come from. The cluster's mirror replaces PyPI, but never an index that the project names."""
+"""Decides where packages come from. The cluster's mirror replaces PyPI, but never an index that the project or image names."""
 
 import configparser
 import json
@@ -28,8 +28,8 @@ def find_mirror():
     own = [line for line in project["indexes"] if re.match("-i|--index-url|--no-index", line)]
     if any("//pypi.org/" not in line for line in own):
         return None
-    mirror = os.environ.get("KERNEL_INDEX") or "".join(pip_setting("index-url"))
-    return mirror if "//pypi.org/" not in mirror else None
+    candidates = pip_setting("index-url") + os.environ.get("KERNEL_INDEX", "").split()
+    return next((url for url in candidates if "//pypi.org/" not in url), None)
 
 
 mirror = find_mirror()

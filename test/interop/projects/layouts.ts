@@ -270,7 +270,8 @@ export const layouts: Record<string, Layout> = {
   },
   'a uv.lock and a shell script that uses .venv and pip': {
     ...locked,
-    files: { ...locked.files, 'run.sh': 'set -e\n. .venv/bin/activate\npip install six\npip freeze\n' },
+    files: { ...locked.files, 'run.sh': 'set -e\n. .venv/bin/activate\npip install -q six\npip freeze\n' },
+    install: `${uvSync}; uv pip install --python "$PREFIX" pip; [ -e .venv ] || ln -s "$PREFIX" .venv`,
     check: ['bash run.sh', 'six==1.15.0'],
   },
   'a uv.lock and `uv run --with`': {
