@@ -6,6 +6,7 @@ import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { Started } from '../agent/compose/context.ts'
+import { shippedFiles } from '../agent/daemon/shipped-files.ts'
 import { du } from '../agent/node/disk/usage.ts'
 import { removeTree } from '../agent/store/disk.ts'
 import { every } from '../agent/time/every.ts'
@@ -44,6 +45,7 @@ async function startSite(started: Started): Promise<Site> {
   const env = {
     ...process.env,
     DOCKER_HOST: `unix://${socket}`,
+    PATH: `${path.dirname(shippedFiles.uv)}:${process.env['PATH']}`,
     NODE_COMPILE_CACHE: path.join(root, 'compiled'),
     SUBMARINE_ADDRESS: lab.agentOf('node-1').url,
     SUBMARINE_TOKEN: lab.token,
