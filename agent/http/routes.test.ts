@@ -142,6 +142,8 @@ const bodies: Partial<Record<RouteId, unknown>> = {
     realms: [{ realm: 'LAB.EXAMPLE', kdcs: ['kdc.lab.example:88'], domains: ['.lab.example'] }],
   },
   'images.pull': { image: 'tool:v1' },
+  'images.build': { name: 'tool:v2', dockerfile: 'FROM debian' },
+  'images.push': { image: 'tool:v1', to: 'unknown.example/tool:v1' },
   'images.evict': { image: 'tool:v1', nodes: ['node-1'] },
   'cluster.set_voters': { most: 7 },
   'imagePolicy.set': { engine_unused_seconds: 86_400, cluster_unused_seconds: null },

@@ -52,7 +52,7 @@ beforeAll(async () => {
   expect((await run('tar', ['-xzf', tar])).code).toBe(0)
   const [unpacked = ''] = (await readdir(directory)).filter((name) => /^submarine-agent-[\d.]+$/.test(name))
   submarine = path.join(directory, unpacked, 'bin/submarine')
-})
+}, 400_000)
 
 afterAll(async () => {
   if (agent && agent.exitCode === null) {

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import indexes
 from build_plan import UV, directory, main_file, prefix, project, read, work, write
-from site_packages import normalize
+from site_packages import Package, compile_bytecode, normalize, site_of
 from tool_output import Failure, run, say
 
 # `pip freeze` in a conda environment prints the directories in which conda-build built the packages.
@@ -102,7 +102,10 @@ class UvSync:
         return pins_in(self._run(check, empty, True))
 
     def install(self, without=(), pins=()):
-        self._run(["--frozen", "--compile-bytecode"] + ["--no-install-package=" + name for name in without], prefix)
+        before = set(site_of(prefix).glob("*.dist-info"))
+        self._run(["--frozen"] + ["--no-install-package=" + name for name in without], prefix)
+        # With --compile-bytecode, `uv sync` would also check each file of the packages that were already there.
+        compile_bytecode(map(Package, set(site_of(prefix).glob("*.dist-info")) - before))
 
 
 class Poetry:

@@ -6,11 +6,12 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import sys
 import venv
 from pathlib import Path
 
-from build_plan import prefix, read, write
+from build_plan import prefix, read, work, write
 
 
 def normalize(name):
@@ -92,6 +93,16 @@ def uninstall(names, installed):
         delete(files[name])
         shutil.rmtree(str(installed[name].info), ignore_errors=True)
     return names
+
+
+def compile_bytecode(packages):
+    """Like pip, this ignores files with syntax errors, because packages also ship templates and examples."""
+    files = sorted(file for package in packages for file in package.files() if file.endswith(".py"))
+    count = min(len(files), len(os.sched_getaffinity(0)), 4)
+    lists = [write(work / ("modules-%d.txt" % at), "\n".join(files[at::count])) for at in range(count)]
+    command = [sys.executable, "-I", "-W", "ignore", "-m", "compileall", "-qq", "-i"]
+    for process in [subprocess.Popen(command + [one]) for one in lists]:
+        process.wait()
 
 
 def create_environment(environment, below):

@@ -3,6 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
+import { shippedFiles } from '../../../agent/daemon/shipped-files.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { KernelBuild } from '../../../contract/kernels/kernel.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
@@ -92,7 +93,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
 
   it('installs a project with a uv.lock offline, on the pack of that lock', async () => {
     const cwd = outside('locked')
-    await exec('uv', [
+    await exec(shippedFiles.uv, [
       'init',
       '--package',
       '--build-backend=hatch',
@@ -100,7 +101,7 @@ describe('environments', { ...allOf(needs.engine, commands('micromamba')), timeo
       '--python=/usr/bin/python3',
       cwd,
     ])
-    await exec('uv', ['add', '--no-sync', 'six==1.15.0'], { cwd })
+    await exec(shippedFiles.uv, ['add', '--no-sync', 'six==1.15.0'], { cwd })
     const DOCKER_HOST = `unix://${cluster.hosts.machine('gpu-1').engine.socket}`
     await pack(['locked', '-f', `${cwd}/uv.lock`, '--image', pythonImage, '--to', outside('locked.tar')], {
       DOCKER_HOST,

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
+import { shippedFiles } from '../../../agent/daemon/shipped-files.ts'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import { type PresetName, presets } from '../../../contract/kernels/presets.ts'
 import { pythonImage } from '../serving/programs.ts'
@@ -10,7 +11,8 @@ const cache = path.join(import.meta.dirname, '../../../node_modules/.cache/packs
 
 /** Runs `submarine environment pack` on this machine, which can reach the package registries. */
 export async function pack(args: string[], more: Record<string, string> = {}): Promise<void> {
-  const env = { ...(process.env as Record<string, string>), ...more }
+  const PATH = `${process.env['PATH']}:${path.dirname(shippedFiles.uv)}`
+  const env = { ...(process.env as Record<string, string>), PATH, ...more }
   const { code, stderr } = await runCli(['environment', 'pack', ...args], { env })
   if (code !== 0) throw new Error(stderr)
 }
