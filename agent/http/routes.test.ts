@@ -274,6 +274,11 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe(id === 'sweeps.sample' ? 'forbidden' : 'conflict')
       return
     }
+    if (id === 'images.build' || id === 'images.push') {
+      // These need a builder and a registry. See agent/api/images/build.test.ts and test/interop/image-builds/.
+      expect(await codeOf(response)).toBe(id === 'images.build' ? 'conflict' : 'not_found')
+      return
+    }
     if (id === 'models.import') {
       expect((await problemOf(response)).message).toContain('Your HF_ENDPOINT is')
       return
