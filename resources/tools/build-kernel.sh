@@ -128,6 +128,7 @@ status=0
 if [ $status = 75 ] && [ -z "$KERNEL_IS_REPEATED" ]; then
   echo "The earlier build cannot be reused. Installing all packages."
   start_empty
+  rm -rf "$work"
   KERNEL_IS_REPEATED=1 exec /bin/sh "$0" "$@"
 fi
 exit $status

@@ -32,7 +32,8 @@ class Package:
 
     def files(self):
         rows, parent = csv.reader(self.text("RECORD").splitlines()), str(self.info.parent)
-        return {os.path.normpath(parent + "/" + row[0]) for row in rows if row}
+        # Poetry records absolute paths for an editable project.
+        return {os.path.normpath(os.path.join(parent, row[0])) for row in rows if row}
 
     def pin(self):
         """Returns the line of a requirements file that installs exactly this package."""
