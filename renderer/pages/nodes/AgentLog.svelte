@@ -21,7 +21,7 @@
 
   const id = $derived(node.id)
   const read = (query: { after?: string; level: LogLevel }) =>
-    api.call('nodes.log', { params: { node: node.name }, query })
+    api.call('nodes.log', { params: { node: node.id }, query })
   const reading = new Reading(async () => {
     const [asked, from] = [level, after]
     const { lines, next } = await read({ level, ...(after ? { after } : {}) })
