@@ -34,6 +34,8 @@ const requirementsPath = /(requirement|constraint|dependenc|reqs|deps)[^.]{0,200
 const nativeSource = /\.(c|cc|cpp|cxx|cu|cuh|h|hh|hpp|hxx|hip|inl|pyx|pxd|pxi|rs|f|f90|i|proto|cmake|in|tp)$/i
 const buildFile =
   /^(CMakeLists\.txt|Makefile|meson\.\w+|Cargo\.(toml|lock)|VERSION|version\.txt|(hatch|pdm)_build\.py|_*(version|about)_*\.py)$/
+const buildScript = /^(setup|build|(hatch|pdm)_build)\.py$/
+const importLine = /^(?:from ([\w.]{1,200}) )?import ([\w., ()]{1,400})/
 const archive = /\.(whl|zip|tar\.gz)$/
 /** A line of a requirements file, also in the list of a conda file, that changes where packages are searched. */
 export const indexOption = /^(?:- ["']?)?((?:-[if]|--(?:(?:extra-)?index-url|find-links|no-index))[^"'#]*)/
@@ -51,13 +53,16 @@ export async function inputsOf(
   if (scan.isWorkspace)
     for await (const { path } of code.entries())
       if (nameOf(path) === 'pyproject.toml') await scan.package(parentOf(path), undefined)
+  if (scan.hasInnerPackages())
+    for await (const { path, target } of code.entries()) if (target) await scan.link(path, target)
   const [dependencies, sources, origins] = [scan.digest, createHash('sha256'), createHash('sha256')]
   origins.update(JSON.stringify([[...scan.indexes], [...scan.origins]]))
   const isFlat = scan.indexes.values().some((line) => !/https?:/.test(line))
   for await (const { path, sha256, target } of code.entries()) {
     const role = scan.roleOf(path)
     const line = `${path} ${role === 'layout' ? '' : (sha256 ?? target)}\n`
-    if (role) (role === 'dependencies' ? dependencies : sources).update(line)
+    if (role === 'dependencies' || role === 'both') dependencies.update(line)
+    if (role && role !== 'dependencies') sources.update(line)
     if (isFlat && archive.test(path)) origins.update(line)
   }
   return {
@@ -85,8 +90,12 @@ class Scan {
   #steps = 0
   /** Paths and file names that the definition mentions. */
   readonly #mentioned = new Set<string>()
+  /** The modules that a build script imports, as paths without `.py`. */
+  readonly #imported = new Set<string>()
   /** The directories of local packages, with false for those that are copied instead of editable. */
   readonly #packages = new Map<string, boolean | undefined>()
+  /** The directories of local packages, and their parents. */
+  readonly #directories = new Set<string>()
 
   constructor(code: CodeFiles, project: Project) {
     this.#code = code
@@ -116,8 +125,38 @@ class Scan {
     for (const [line] of text.matchAll(/[^\r\n]{1,4000}/g)) {
       await this.#step()
       await this.line(line.trim(), parentOf(path), isList)
+      if (buildScript.test(nameOf(path))) this.#readImport(line.trim(), parentOf(path))
     }
     return true
+  }
+
+  #readImport(line: string, directory: string): void {
+    const [, from, names = ''] = importLine.exec(line) ?? []
+    for (const name of ['', ...(names.match(/[\w.]+/g) ?? [])]) {
+      const module = (from ? `${from}.${name}` : name).replaceAll('.', '/')
+      if (module) this.#imported.add(pathInCode(directory, module) ?? '')
+    }
+    if (this.#imported.size > most.words) throw tooMany()
+  }
+
+  hasInnerPackages(): boolean {
+    return this.#directories.size > 0
+  }
+
+  /** Adds the target of a symlink that leads to a local package, or that is inside one. */
+  async link(path: string, target: string): Promise<void> {
+    const real = pathInCode(parentOf(path), target)
+    if (!real) return
+    const outer = this.#packageOf(path)
+    const added = new Map(outer && outer !== this.#packageOf(real) ? [[real, this.#packages.get(outer)]] : [])
+    if (this.#directories.has(path))
+      for (const [directory, isEditable] of this.#packages) {
+        await this.#step()
+        if (`${directory}/`.startsWith(`${path}/`)) added.set(real + directory.slice(path.length), isEditable)
+      }
+    for (const [directory, isEditable] of added)
+      if (this.#packages.size < most.lookups && !this.#packages.has(directory))
+        this.#packages.set(directory, isEditable)
   }
 
   /** `isList` marks a line of a requirements or conda file, where a path needs no key. */
@@ -163,12 +202,14 @@ class Scan {
     if (!(await this.file(files[0] ?? '')) && !(await this.file(files[1] ?? ''))) return
     const before = this.#packages.get(directory)
     this.#packages.set(directory, before ? true : (isEditable ?? before))
+    for (let one = directory; one; one = parentOf(one)) this.#directories.add(one)
     for (const file of files) await this.file(file)
   }
 
   /** Returns how a file affects the build. For `layout`, only its existence does. */
-  roleOf(path: string): 'dependencies' | 'sources' | 'layout' | undefined {
+  roleOf(path: string): 'dependencies' | 'sources' | 'both' | 'layout' | undefined {
     const name = nameOf(path)
+    if (name.endsWith('.py') && this.#imported.has(path.replace(/(\/__init__)?\.py$/, ''))) return 'both'
     // The text of a very large file, or of an archive's file with an unusual name, is incomplete.
     if (this.#lookedUp.get(path) && path !== this.#project.script && !metadataNames.includes(name))
       return 'dependencies'
@@ -190,6 +231,7 @@ class Scan {
   }
 
   #packageOf(path: string): string | undefined {
+    if (this.#packages.has(path)) return path
     for (let directory = path.slice(0, most.directoryLength + 1); directory && this.#packages.size;)
       if (this.#packages.has((directory = parentOf(directory)))) return directory
     return undefined

@@ -42,9 +42,12 @@ async function built(...args: Parameters<typeof buildOf>): Promise<string> {
 const baseOf = (id: string) => world.log.state.workloads.get(id)?.build?.base
 
 const project = {
-  'requirements.txt': '-r lists/base\n./vendor/copied\n-e vendor/linked\n',
+  'requirements.txt': '-r lists/base\n./vendor/copied\n-e vendor/linked\n./alias/tool\n',
   'lists/base': 'six',
-  'setup.py': 'open("README.md"), open(join(here, "packages.txt"))',
+  'setup.py': 'import flags\nfrom tools import cuda\nopen("README.md"), open(join(here, "packages.txt"))',
+  alias: '-> libraries',
+  'libraries/tool/setup.py': '',
+  'libraries/tool/shared.py': '-> ../../shared.py',
   'vendor/copied/setup.py': '',
   'vendor/linked/setup.py': '',
   'paper/__init__.py': '',
@@ -62,6 +65,10 @@ test.each([
   'other/__init__.py',
   'vendor/copied/a.py',
   'vendor/linked/setup.py',
+  'flags.py',
+  'tools/cuda.py',
+  'libraries/tool/a.py',
+  'shared.py',
 ])("builds a project's kernel again after an edit of %s", async (file) =>
   expect(await buildOf({ ...project, [file]: 'x' })).not.toBe(await buildOf(project)),
 )

@@ -1,7 +1,7 @@
 import type { TreeEntry } from '../../../contract/index.ts'
 import { comparePaths, parentOf } from '../../../contract/trees/path.ts'
 
-/** Returns the entries of a tree that has these files below `prefix`, each stored as a blob by `store`. */
+/** Returns the entries of a tree with these files below `prefix`, each stored by `store`. `-> TARGET` is a symlink. */
 export function entriesOf(
   files: Readonly<Record<string, string>>,
   prefix: string,
@@ -9,8 +9,13 @@ export function entriesOf(
 ): TreeEntry[] {
   const entries = new Map<string, TreeEntry>()
   for (const [name, content] of Object.entries(files)) {
-    const { sha256, bytes } = store(content)
-    entries.set(prefix + name, { path: prefix + name, type: 'file', mode: 0o644, mtime_us: 0, bytes, sha256 })
+    const base = { path: prefix + name, mode: 0o644, mtime_us: 0 }
+    if (content.startsWith('-> '))
+      entries.set(base.path, { ...base, type: 'symlink', bytes: 0, target: content.slice(3) })
+    else {
+      const { sha256, bytes } = store(content)
+      entries.set(base.path, { ...base, type: 'file', bytes, sha256 })
+    }
     for (let path = parentOf(prefix + name); path; path = parentOf(path))
       entries.set(path, { path, type: 'directory', mode: 0o755, mtime_us: 0, bytes: 0 })
   }
