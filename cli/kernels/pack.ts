@@ -13,6 +13,7 @@ import {
 import { packagesOf } from '../../contract/kernels/kernel.ts'
 import { notebookPackages } from '../../contract/kernels/presets.ts'
 import type { Environment } from '../../contract/kinds/environment.ts'
+import { editors, isEditor } from '../../contract/notebooks/editors.ts'
 import { importImageFile } from '../connection/image-upload.ts'
 import type { Connection } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
@@ -30,7 +31,7 @@ export interface PackOptions {
   readonly withoutImage?: boolean
 }
 
-/** A pack of JupyterLab has the wheels that sessions add to these versions of Python. */
+/** A pack of an editor has the wheels that sessions add to these versions of Python. */
 const notebookPythons = ['3.9', '3.10', '3.11', '3.12', '3.13', '3.14']
 
 async function inTemporary<T>(parent: string, job: (directory: string) => Promise<T>): Promise<T> {
@@ -51,14 +52,15 @@ export function writePack(
   )
   const definition = checkDefinition(unhashed, 'The environment')
   const { channels, conda, pip, constraints } = packagesOf(given.kernel ?? {})
-  const isLab = definition.kernel?.name === 'jupyterlab'
+  const name = definition.kernel?.name
+  const editor = isEditor(name) ? editors[name] : undefined
   return inTemporary(path.dirname(file), async (work) => {
     const [root, packages] = [path.join(work, 'pack'), path.join(work, 'pack/packages')]
     const wheels = path.join(packages, 'wheels')
     await mkdir(wheels, { recursive: true })
     const downloader = new Downloader(terminal, work, {
       arch: options.arch,
-      glibc: isLab ? '2.17' : '2.28',
+      glibc: editor?.glibc ?? '2.28',
       cuda: definition.cuda,
     })
     const ofImage = options.withoutImage
@@ -83,9 +85,9 @@ export function writePack(
         'Use --python, for example --python 3.12.',
       )
     if (pip.length && python) await downloader.wheels(pip, constraints, python, wheels)
-    if (isLab)
+    if (editor)
       for (const version of options.python ? [options.python] : notebookPythons)
-        await downloader.wheels([...notebookPackages, '--only-binary :all:'], [], version, wheels)
+        await downloader.wheels([...notebookPackages(), '--only-binary :all:'], [], version, wheels)
     await writeFile(path.join(root, 'environment.yaml'), formatDefinition(definition))
     await create({ file: `${root}.tar`, cwd: root, portable: true }, await readdir(root))
     await rename(`${root}.tar`, file)

@@ -47,6 +47,7 @@ const settings: Record<keyof EnvironmentSettings, readonly [value: string, help:
   credentials: ['owner/secret', 'Secret with a netrc file for the mirrors'],
   approved_images: ['a,b', 'Limit members to these images; a final * matches any text'],
   jupyterlab: ['owner/environment', 'Environment that supplies JupyterLab to all users'],
+  vscode: ['owner/environment', 'Environment that supplies VS Code to all users'],
   tensorboard: ['owner/environment', 'Environment that supplies TensorBoard to all users'],
   session_url: ['url', 'Serve sessions on subdomains, such as https://*.nb.example.org'],
 }

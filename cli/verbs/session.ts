@@ -5,6 +5,7 @@ import { type Command, Option } from 'commander'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
+import { editorNames } from '../../contract/notebooks/editors.ts'
 import { isActive, type Session, SessionInput, sessionSizes } from '../../contract/notebooks/session.ts'
 import type { Connection } from '../connection/open.ts'
 import { Exit, exitCode } from '../failure.ts'
@@ -36,6 +37,7 @@ export interface OpenOptions extends CommonOptions {
 }
 
 interface StartOptions extends OpenOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
+  editor?: string
   size?: string
   code?: string
   model?: string[]
@@ -49,6 +51,7 @@ const sizeText = ({ cpu, memory }: { cpu: number; memory: number }) => `${cpu} C
 const columns: Column<Session>[] = [
   { title: 'NAME', cell: ({ owner, name, shared }) => `${owner}/${name}${shared ? ' (shared)' : ''}` },
   { title: 'ID', cell: ({ id }) => id },
+  { title: 'EDITOR', cell: ({ editor }) => editor ?? '-' },
   { title: 'STATE', cell: ({ state }) => state },
   { title: 'NODE', cell: ({ cluster, node }) => cluster ?? node ?? '-' },
   {
@@ -123,8 +126,9 @@ export function sessionVerbs(group: Command, tool: Tool): void {
 
 function startVerb(group: Command, tool: Tool): void {
   const sizes = Object.entries(sessionSizes).map(([name, size]) => `${name}: ${sizeText(size)}`)
-  const command = verb(group, 'start', 'Start JupyterLab, and open it in the browser')
+  const command = verb(group, 'start', 'Start JupyterLab or VS Code, and open it in the browser')
     .argument('[name]', 'Name of the session; a notebook with this name is opened in it', 'notebook')
+    .addOption(new Option('--editor <editor>', 'Editor to run (default: jupyterlab)').choices(editorNames))
     .addOption(
       new Option('--size <size>', `${sizes.join('; ')} (default: S, or the GPUs' share of a node)`).choices(
         Object.keys(sessionSizes),
@@ -162,11 +166,11 @@ function startVerb(group: Command, tool: Tool): void {
 
 async function start(tool: Tool, name: string, options: StartOptions): Promise<void> {
   const { terminal } = tool
-  const { size, shared, idleTimeout: idle_seconds, model: models, volume: volumes, code } = options
+  const { editor, size, shared, idleTimeout: idle_seconds, model: models, volume: volumes, code } = options
   const listing = code ? await listDirectory(terminal, path.resolve(terminal.cwd, code)) : undefined
   if (listing) showListing(terminal, listing, options)
   const { data: body, error } = SessionInput.safeParse({
-    ...{ name, size, shared, idle_seconds, models, volumes },
+    ...{ name, editor, size, shared, idle_seconds, models, volumes },
     ...taskFieldsOf(terminal, options),
     ...dataFieldsOf(options),
     ...schedulingOf(options),

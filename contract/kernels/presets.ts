@@ -12,11 +12,17 @@ export const presets = {
     'python=3.14',
     'jupyterlab=4.6',
     'jupyter-collaboration=4.2',
+    'jupyter-resource-usage=1',
     'jupyterlab_widgets',
     'papermill=2.7',
     'pip',
-    // Runs cells on the server, so that their output is saved while no browser is open.
-    { pip: ['jupyter-server-nbmodel==0.2.9'] },
+  ]),
+  vscode: preset('vscode', 'VS Code in the browser (code-server), for sessions', [
+    'code-server=4.114',
+    // The program in front of code-server needs these.
+    'python=3.14',
+    'psutil',
+    'pip',
   ]),
   tensorboard: preset('tensorboard', 'TensorBoard, for viewing experiments', [
     'python=3.13',
@@ -29,5 +35,11 @@ export const presets = {
 }
 export type PresetName = keyof typeof presets
 
-/** The packages that JupyterLab needs to run cells in the Python of a session's image or environment. */
-export const notebookPackages = ['ipykernel', 'pip']
+/**
+ * Returns the packages that a session adds to the Python of its image or environment. Plotly and pandas' styles need the
+ * last two, which they find wherever JupyterLab is installed. The packs of version 0.2, which have nbmodel, lack them.
+ */
+export const notebookPackages = (pack?: Kernel): string[] => [
+  ...['ipykernel', 'pip'],
+  ...(JSON.stringify(pack ?? {}).includes('nbmodel') ? [] : ['nbformat', 'jinja2']),
+]

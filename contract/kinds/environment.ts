@@ -84,6 +84,9 @@ export const EnvironmentSettings = z
     jupyterlab: FullId.describe(
       'The environment that supplies JupyterLab. Default: it is built for each user and image.',
     ),
+    vscode: FullId.describe(
+      'The environment that supplies VS Code. Default: it is built for each user and image.',
+    ),
     tensorboard: FullId.describe(
       'The environment that TensorBoard runs in. Default: it is built for each user.',
     ),

@@ -4,6 +4,7 @@ import { Sharing } from '../api/sharing.ts'
 import { Defaulted, Resources } from '../grammar/resources.ts'
 import { Name, Time } from '../grammar/text.ts'
 import { Deployment } from '../kinds/endpoint.ts'
+import { editorNames } from './editors.ts'
 
 const GiB = 1024 ** 3
 /** CPUs, and memory in bytes. */
@@ -19,6 +20,7 @@ export const SessionInput = z
     name: Name.default('notebook').describe(
       'If you have a notebook with this name, a private session opens it.',
     ),
+    editor: z.enum(editorNames).default('jupyterlab').describe('JupyterLab, or VS Code (code-server).'),
     size: z.enum(['S', 'M', 'L']).optional().describe('Default: S, or with GPUs their share of a node.'),
     resources: z
       .record(z.string(), z.union([z.string(), z.number()]))
@@ -55,12 +57,13 @@ export const SessionInput = z
   .meta({ id: 'SessionInput' })
 export type SessionInput = z.output<typeof SessionInput>
 
-/** A running JupyterLab or TensorBoard. */
+/** A running JupyterLab, VS Code or TensorBoard. */
 export const Session = z
   .object({
     id: z.string().describe("Works like an experiment's ID for logs, shells, files, sharing and stopping."),
     name: Name,
     owner: z.string(),
+    editor: z.enum(editorNames).optional().describe('Absent for TensorBoard.'),
     shared: z.boolean(),
     workspace: z.string().describe('Where it works: home, or /code as code:NAME or shared:NAME.'),
     tensorboard: z

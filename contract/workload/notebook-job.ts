@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { line } from '../grammar/text.ts'
 import { formatJsonValues, Literal, parseJsonValues } from '../grammar/spelling.ts'
-import { toolsPath } from '../kernels/kernel.ts'
 
 /** Values for the cell that has the tag `parameters`, as papermill injects them. */
 export const NotebookParameters = z
@@ -43,13 +42,6 @@ export const notebookCommand = (notebook: string, parameters: NotebookParameters
   notebookFileOf(notebook),
   `--parameters-json=${formatJsonValues(parameters)}`,
 ]
-
-/** The command of a session. */
-export const labProgram = `${toolsPath}/start-lab`
-
-/** Whether a command needs the JupyterLab kernel, which also has papermill. */
-export const usesJupyter = ([program, option, script = '']: readonly string[]): boolean =>
-  program === labProgram || program === 'runipy' || (option === '-c' && /(^|[\s;&|])runipy\s/.test(script))
 
 /** Reads `NAME=VALUE` pairs. A value that is valid JSON keeps its type, and any other is a string. */
 export function parseParameters(pairs: readonly string[]): NotebookParameters {

@@ -51,6 +51,7 @@ export const t = texts({
   approvedHint: ['If you list any, members can use only these.', '填写后，成员只能使用这些镜像。'],
   tensorboard: ['Environment that supplies TensorBoard', '提供 TensorBoard 的环境'],
   jupyterlab: ['Environment that supplies JupyterLab', '提供 JupyterLab 的环境'],
+  vscode: ['Environment that supplies VS Code', '提供 VS Code 的环境'],
   sessionUrl: ['Wildcard URL for sessions', '会话的通配符 URL'],
 
   userDefault: ['Your default', '您的默认环境'],

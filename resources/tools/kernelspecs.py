@@ -7,17 +7,21 @@ import tempfile
 from pathlib import Path
 
 
+def task_prefixes():
+    """Returns the installations that the task's programs come from. An earlier one hides the later ones."""
+    return list(dict.fromkeys(Path(programs).parent for programs in os.get_exec_path()))
+
+
 def install_kernelspecs():
     """Sets JUPYTER_PATH and returns a temporary directory. If the task has no Python, JupyterLab's own is the kernel."""
     directory = Path(tempfile.mkdtemp(prefix="jupyter-"))
     kernels = directory / "kernels"
-    # Only the kernels are taken from the image. Its JupyterLab extensions may be for another version.
-    for programs in reversed(os.get_exec_path()):
-        for spec in Path(programs).parent.glob("share/jupyter/kernels/*/kernel.json"):
+    for prefix in reversed(task_prefixes()):
+        for spec in prefix.glob("share/jupyter/kernels/*/kernel.json"):
             shutil.copytree(spec.parent, kernels / spec.parent.name, dirs_exist_ok=True)
     if python := shutil.which("python3"):
         argv = [python, "-m", "ipykernel_launcher", "-f", "{connection_file}"]
-        spec = {"argv": argv, "display_name": "Python 3", "language": "python", "metadata": {"debugger": True}}
+        spec = {"argv": argv, "display_name": "Python 3 (ipykernel)", "language": "python", "metadata": {"debugger": True}}
         (kernels / "python3").mkdir(parents=True, exist_ok=True)
         (kernels / "python3/kernel.json").write_text(json.dumps(spec))
     os.environ.update(JUPYTER_PATH=str(directory), JUPYTER_RUNTIME_DIR=str(directory / "runtime"))

@@ -75,5 +75,7 @@ shift
 [ -n "$_saved" ] && [ -n "$VIRTUAL_ENV" ] && _link_venv "$@" 2>/dev/null
 _warnings=/opt/submarine/kernels/project/.submarine/warnings
 [ -n "$_saved" ] && [ -f $_warnings ] && while IFS= read -r _line; do printf '%s\n' "$_line" >&2; done <$_warnings
+# A shell in a session sees the packages that were installed there (session_packages.py).
+[ -O /tmp/submarine-session/activate.sh ] && [ -n "$SUBMARINE_PACKAGES" ] && . /tmp/submarine-session/activate.sh
 export PATH="$PATH:${0%/*}"
 exec "$@"

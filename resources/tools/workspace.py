@@ -62,6 +62,8 @@ class Workspace:
         # The paths that JupyterLab has saved, and the renames, which the cluster does not know yet.
         self.saved = set()
         self.moves = []
+        # By path: how often a version from the cluster has replaced the file.
+        self.replaced = {}
 
     def move(self, old, new):
         """Records the rename of a file or directory, or with None its deletion."""
@@ -144,4 +146,5 @@ class Workspace:
         if stamp_of(file) != stamp:
             return draft.unlink()
         draft.replace(file)
+        self.replaced[path] = self.replaced.get(path, 0) + 1
         self.synced[path] = (digest(content), written)

@@ -10,7 +10,7 @@ import {
 import { countPackages } from '../../../contract/kernels/kernel.ts'
 import { volumeUses } from '../../../contract/kinds/volume.ts'
 import { hasPeers } from '../../../contract/workload/distributed.ts'
-import { usesJupyter } from '../../../contract/workload/notebook-job.ts'
+import { editorKernelOf } from '../../../contract/notebooks/editors.ts'
 import { checkFeasible, checkWithinQuota } from '../../scheduler/feasible.ts'
 import { computeOf, computesOf, isLocal, usableCompute } from '../../state/computes.ts'
 import { imageToRun } from '../../state/images.ts'
@@ -169,5 +169,5 @@ function needsKernel(
   const row = resourceOf(state, 'environment', id)
   const used = row && [row, ...row.past].find((one) => one.version === Number(version))
   if (kernel?.apt?.length || used?.spec.apt?.length) return true
-  return usesJupyter(command) || countPackages(kernel) + countPackages(used?.spec.kernel) > 0
+  return !!editorKernelOf(command) || countPackages(kernel) + countPackages(used?.spec.kernel) > 0
 }

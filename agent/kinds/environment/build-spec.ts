@@ -40,8 +40,8 @@ export interface Layer {
   readonly cuda?: string | undefined
   /** Whether the owner wrote the kernel, and their own index credentials may be used. */
   readonly isPersonal?: boolean
-  /** The kernel works in every image with glibc. */
-  readonly isPortable?: boolean
+  /** The kernel must work in every image with this version of glibc or a newer one. */
+  readonly glibc?: string | undefined
   /** The kernel is left empty if the image has no Python. */
   readonly needsPython?: boolean
 }
@@ -129,7 +129,7 @@ export function buildSpec(state: State, layer: Layer, base: Base): WorkloadSpec 
     KERNEL_NEEDS_PYTHON: layer.needsPython ? '1' : undefined,
     // A build has no GPU, so the solver would choose packages for CPUs.
     CONDA_OVERRIDE_CUDA: layer.cuda ?? oldestCuda(state),
-    CONDA_OVERRIDE_GLIBC: layer.isPortable && !layer.packages ? '2.17' : undefined,
+    CONDA_OVERRIDE_GLIBC: layer.packages ? undefined : layer.glibc,
   })
   const { image, image_digest, image_arch, image_build } = role
   const build = {

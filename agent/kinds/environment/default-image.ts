@@ -2,7 +2,7 @@
 import { type Actor, normalImage, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
 import { countPackages } from '../../../contract/kernels/kernel.ts'
 import { isPythonFile } from '../../../contract/kernels/pending-code.ts'
-import { usesJupyter } from '../../../contract/workload/notebook-job.ts'
+import { editorKernelOf } from '../../../contract/notebooks/editors.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { suitableNodes } from '../../api/workloads/default-resources.ts'
@@ -58,7 +58,7 @@ async function planOf(deps: ServiceDeps, spec: WorkloadSpec, role: RoleSpec) {
 }
 
 const needsKernel = ({ kernel }: WorkloadSpec, { command }: RoleSpec) =>
-  usesJupyter(command) || countPackages(kernel) > 0 || !!kernel?.with?.length
+  !!editorKernelOf(command) || countPackages(kernel) > 0 || !!kernel?.with?.length
 
 async function usesPython(
   deps: ServiceDeps,

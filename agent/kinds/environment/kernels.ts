@@ -9,7 +9,7 @@ import {
 import { countPackages, type KernelUse, packagesOf } from '../../../contract/kernels/kernel.ts'
 import { notebookPackages, presets } from '../../../contract/kernels/presets.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
-import { usesJupyter } from '../../../contract/workload/notebook-job.ts'
+import { type Editor, editorKernelOf, editors, isEditor } from '../../../contract/notebooks/editors.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { findVersion } from '../../api/resources.ts'
@@ -52,14 +52,16 @@ export async function withKernels(
 
 async function roleWithKernels(request: Request, requested: RoleSpec): Promise<RoleSpec> {
   const { cluster, owner, spec } = request
-  const lab = usesJupyter(requested.command) ? labOf(cluster.state(), owner) : undefined
+  const editorName = editorKernelOf(requested.command)
+  const editor = editorName && editorLayerOf(cluster.state(), editorName, owner)
   const { layers: found, notes } = await layersOf(request, requested)
   const layers = found.map((one) =>
-    lab && one.name === labName ? { ...one, name: `${labName}-environment` } : one,
+    one.name === editorName ? { ...one, name: `${editorName}-environment` } : one,
   )
-  if (lab) {
-    const kernel = { pip: notebookPackages }
-    layers.push({ name: 'ipykernel', kernel, owner, packages: lab.layer.packages, needsPython: true })
+  if (editor) {
+    const { packages } = editor.layer
+    const kernel = { pip: notebookPackages(packages ? editor.layer.kernel : undefined) }
+    layers.push({ name: 'ipykernel', kernel, owner, packages, needsPython: true })
   }
   if (!layers.length && !hasSystemPackages(request, requested))
     return notes.length ? { ...requested, kernels: described([], [], notes) } : requested
@@ -71,8 +73,8 @@ async function roleWithKernels(request: Request, requested: RoleSpec): Promise<R
     const withApt = await withSystemPackages(request, role, !!layer.environment)
     kernels.push(await use(request, layer, { ...base, role: withApt, below: kernels }))
   }
-  if (lab) {
-    const built = await use(request, lab.layer, { ...base, role: { ...role, ...lab.image }, below: [] })
+  if (editor) {
+    const built = await use(request, editor.layer, { ...base, role: { ...role, ...editor.image }, below: [] })
     kernels.push({ ...built, inactive: true })
   }
   const variables = layers.flatMap(({ kernel }) => Object.entries(kernel.variables ?? {}))
@@ -116,7 +118,6 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   return { layers: isConda ? [own] : [...below, own], notes }
 }
 
-const labName = 'jupyterlab'
 const reservedNames = ['project', 'ipykernel']
 
 /** The environment's owner builds for all its users. If that owner has lost access, each user builds their own. */
@@ -134,17 +135,17 @@ function layerOf(state: State, row: ResourceRow<SpecOf<'environment'>>, user: st
     kernel,
     packages,
     cuda,
-    isPortable: name === labName,
+    glibc: isEditor(name) ? editors[name].glibc : undefined,
   }
 }
 
-/** A shared JupyterLab is built in its own image, because the user controls the session's image. */
-function labOf(state: State, owner: string): { layer: Layer; image?: Partial<RoleSpec> } {
-  const row = resourceOf(state, 'environment', environmentSettingsOf(state).jupyterlab ?? '')
-  if (!row) return { layer: { name: labName, kernel: presets.jupyterlab.kernel, owner, isPortable: true } }
+/** An editor for all users is built in its own image, because the user controls the session's image. */
+function editorLayerOf(state: State, name: Editor, owner: string): { layer: Layer; image?: Partial<RoleSpec> } {
+  const row = resourceOf(state, 'environment', environmentSettingsOf(state)[name] ?? '')
+  if (!row) return { layer: { name, kernel: presets[name].kernel, owner, glibc: editors[name].glibc } }
   const image = row.spec['docker-image']
   return {
-    layer: { ...layerOf(state, row, owner), name: labName },
+    layer: { ...layerOf(state, row, owner), name },
     image: { image, image_digest: imageToRun(state, image)?.digest },
   }
 }

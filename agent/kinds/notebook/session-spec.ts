@@ -1,48 +1,82 @@
+import { hash } from 'node:crypto'
 import { type Actor, ProblemError, type RoleSpec, type WorkloadSpec } from '../../../contract/index.ts'
 import { parseResourceRequest } from '../../../contract/grammar/resource-request.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { type SessionInput, sessionSizes } from '../../../contract/notebooks/session.ts'
-import { labProgram } from '../../../contract/workload/notebook-job.ts'
+import { editors } from '../../../contract/notebooks/editors.ts'
+import { defaultVolumeBytes } from '../../../contract/kinds/volume.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { resourceOf } from '../../state/references.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 import { defaultQueue, queueOf } from '../../state/workloads.ts'
+import { authorizeOwn } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { readSpec, resolveSpec } from '../../api/workloads/submit.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 
+const sharedPackagesPath = '/opt/submarine/packages'
+
 /** Returns the workload of a session, and starts the builds that it needs. Throws what a submission throws. */
 export async function sessionSpec(
   deps: ServiceDeps,
   actor: Actor,
   { id, owner }: { id: string; owner: string },
-  { size, shared, idle_seconds, ...input }: SessionInput,
+  { editor, size, shared, idle_seconds, ...input }: SessionInput,
 ): Promise<WorkloadSpec> {
   await deps.cluster.barrier()
+  if (editor !== 'jupyterlab' && !supportsLevel(deps.cluster.state(), 2))
+    throw new ProblemError('conflict', 'VS Code needs version 0.3 on all nodes.', {
+      hint: 'Try again when the upgrade has finished.',
+    })
   // Volumes are on our own nodes, so a remote session works in /code.
   const remote = chooseCluster(deps.cluster.state(), actor, input)
   const request = parseResourceRequest(input.resources ?? {})
   const hasGpus = 'resources' in request && request.resources.gpu > 0
+  const { role, program } = editors[editor]
+  const mode = shared ? 'shared' : (input.code ?? remote) ? 'code' : 'home'
+  const volume = shared && !remote && (await packagesVolume(deps, actor, owner, input.name))
   const fields = {
     ...input,
+    ...(volume && { volumes: [...(input.volumes ?? []), `${volume}:${sharedPackagesPath}`] }),
     cluster: remote ?? 'local',
     resources: { ...(hasGpus && !size ? {} : sessionSizes[size ?? 'S']), ...input.resources },
-    command: [
-      labProgram,
-      '{host}',
-      '{port}',
-      String(idle_seconds),
-      shared ? 'shared' : (input.code ?? remote) ? 'code' : 'home',
-    ],
+    command: [program, '{host}', '{port}', String(idle_seconds), mode],
     home: !shared && !remote,
     sync_interval: 60,
     grace: 30,
   }
-  return serverSpec(deps, actor, { id, owner, shared, role: 'lab' }, fields)
+  const spec = await serverSpec(deps, actor, { id, owner, shared, role }, fields)
+  const resolved = spec.roles[role] as RoleSpec
+  const root = volume ? sharedPackagesPath : '.local/share/submarine/packages'
+  const SUBMARINE_PACKAGES = `${root}/${packagesName(resolved, mode === 'code' ? input.name : undefined)}`
+  return { ...spec, roles: { [role]: { ...resolved, env: { ...resolved.env, SUBMARINE_PACKAGES } } } }
+}
+
+/**
+ * Names the directory of resources/tools/session_packages.py. As on a plain server, installed packages belong to one
+ * environment or project, so that they never replace the PyTorch of another.
+ */
+function packagesName({ environment, image }: RoleSpec, project: string | undefined): string {
+  const base = (environment ?? image ?? 'default').replace(/@.*/, '').replaceAll(/[^\w.-]/g, '-')
+  return `${project ? `${project}@` : ''}${base.slice(-100)}`
+}
+
+/** A shared session has no home volume, so its packages get a volume of their own. Returns its name. */
+async function packagesVolume({ cluster }: ServiceDeps, actor: Actor, owner: string, session: string) {
+  const name = `packages.${session.length > 54 ? hash('sha1', session) : session}`
+  const id = resourceId(owner, name)
+  authorizeOwn(actor, 'volume:edit')
+  if (!resourceOf(cluster.state(), 'volume', id)) {
+    const description = `Packages that were installed in the shared session ${session}`
+    const content = { team: null, description, spec: { size: defaultVolumeBytes } }
+    await cluster.propose({ type: 'resource.put', kind: 'volume', id, version: 1, ...content }, actor)
+  }
+  return name
 }
 
 /** Like `sessionSpec`, for any program that answers at /sessions/ID/api. `input` has the fields of an experiment. */

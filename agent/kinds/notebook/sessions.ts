@@ -1,6 +1,7 @@
 import { type Actor, isFinal, permits, ProblemError, type RoleSpec } from '../../../contract/index.ts'
 import { resourceId } from '../../../contract/kinds/define.ts'
 import { message, reasonView } from '../../../contract/messages/cluster.ts'
+import { editorOf } from '../../../contract/notebooks/editors.ts'
 import type { Session, SessionInput } from '../../../contract/notebooks/session.ts'
 import { userOf } from '../../api/access/actors.ts'
 import type { State, TaskRow } from '../../state/state.ts'
@@ -74,7 +75,7 @@ export class SessionService {
     }
     const text = message('audit.session_link', { name })
     await this.#audit.note(actor, { action: 'session.open', object: { kind: 'session', id }, text })
-    if (row.session.tensorboard) return { row, page: '' }
+    if (sessionView(cluster.state(), row).editor !== 'jupyterlab') return { row, page: '' }
     const [path] =
       [...notebooksIn(cluster.state(), row)].find(([, one]) => one.id === `${owner}/${notebook ?? name}`) ??
       []
@@ -108,7 +109,8 @@ export class SessionService {
 export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
   const { id, name, owner, created_at, session } = row
   const task = tasks.get(row.tasks[0] ?? '') as TaskRow
-  const { environment, image = null, resources, defaulted } = row.spec.roles[task.role] as RoleSpec
+  const { environment, image = null, resources, defaulted, command } = row.spec.roles[task.role] as RoleSpec
+  const editor = editorOf(command)
   const node = nodes.get(task.node ?? '')
   const isLost = !!node?.unreachable_since && !isFinal(row.state)
   const state = stateOf(row, task.server?.ready === true && !isLost)
@@ -119,6 +121,7 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
       : task.reason
   return {
     ...{ id, name, owner, state, resources, defaulted, created_at },
+    ...(editor && { editor }),
     shared: session.shared,
     workspace: session.workspace,
     ...(session.tensorboard && { tensorboard: [...session.tensorboard] }),

@@ -5,7 +5,7 @@ import type Docker from 'dockerode'
 import { isWithin } from '../../../contract/index.ts'
 import { encodeName } from '../../../contract/trees/path.ts'
 import { tarArchive } from '../../../contract/trees/tar-writer.ts'
-import { labProgram } from '../../../contract/workload/notebook-job.ts'
+import { editorOf } from '../../../contract/notebooks/editors.ts'
 import type { Launch } from '../runtime.ts'
 import { unsavedWorkdirNote } from '../task/workdir.ts'
 import { hasOwnCache } from './cache.ts'
@@ -102,7 +102,7 @@ async function forTaskUser(
     )
     return { env: {}, groups: groups.given, directories: [], notes }
   }
-  const keepsHome = launch.interactive ?? launch.command[0] === labProgram
+  const keepsHome = launch.interactive ?? !!editorOf(launch.command)
   if (home && keepsHome && !launch.env['HOME'])
     notes.push(
       `HOME is your home volume, so the image's settings in ${home.path} do not apply. Use --env HOME=${home.path} to apply them.`,

@@ -27,14 +27,14 @@ export async function installTools(
   directory: string,
   onMissing: (program: string, error: unknown) => void,
 ): Promise<Bind> {
-  for (const one of ['', 'host', 'kernel_build', 'python', 'python/submarine'].map((name) =>
+  const shipped = ['', 'kernel_build', 'session-page']
+  for (const one of [...shipped, 'host', 'python', 'python/submarine'].map((name) =>
     path.join(directory, name),
   )) {
     await mkdir(one, { recursive: true, mode: 0o700 })
     await chmod(one, 0o755)
   }
-  await installFiles(shippedFiles.tools, directory)
-  await installFiles(path.join(shippedFiles.tools, 'kernel_build'), path.join(directory, 'kernel_build'))
+  for (const name of shipped) await installFiles(path.join(shippedFiles.tools, name), path.join(directory, name))
   await installFiles(path.join(shippedFiles.pythonSdk, 'submarine'), path.join(directory, 'python/submarine'))
   for (const program of hostPrograms)
     await installProgram(directory, program).catch((error: unknown) => onMissing(program, error))

@@ -16,6 +16,7 @@
     credentials: { label: t.credentials, optional: true, example: 'admin/netrc' },
     approved_images: { label: t.approved, hint: t.approvedHint, optional: true, example: 'python:*' },
     jupyterlab: { label: t.jupyterlab, optional: true, example: 'admin/jupyterlab' },
+    vscode: { label: t.vscode, optional: true, example: 'admin/vscode' },
     tensorboard: { label: t.tensorboard, optional: true, example: 'admin/tensorboard' },
     session_url: { label: t.sessionUrl, optional: true, example: 'https://*.nb.example.org' },
   }

@@ -1,5 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { type Editor, editors } from '../../../contract/notebooks/editors.ts'
   import { sessionSizes } from '../../../contract/notebooks/session.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
@@ -21,6 +22,7 @@
   let form = $state({
     ...{
       name: untrack(() => name),
+      editor: 'jupyterlab',
       size: 'default',
       cpu: '2',
       memory: '8Gi',
@@ -36,6 +38,7 @@
   )
   const fields = $derived({
     name: { label: words.name },
+    editor: { label: t.editor, options: Object.entries(editors).map(([id, { title }]) => [id, title] as const) },
     size: {
       label: words.size,
       options: [['default', t.defaultSize] as const, ...sizes, ['', t.custom] as const],
@@ -68,6 +71,7 @@
     const code = await codeField?.resolve(storages)
     const body = {
       name: form.name.trim(),
+      editor: form.editor as Editor,
       size: size in sessionSizes ? (size as keyof typeof sessionSizes) : undefined,
       resources: { ...(size ? {} : { cpu, memory }), gpu },
       environment: form.environment || (image ? { image } : undefined),

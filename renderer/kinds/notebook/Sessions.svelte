@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { Sharing } from '../../../contract/api/sharing.ts'
+  import { editors } from '../../../contract/notebooks/editors.ts'
   import { isActive, type Session } from '../../../contract/notebooks/session.ts'
   import { problemText } from '../../api/client.ts'
   import { getConsole } from '../../app/context.ts'
@@ -47,7 +48,7 @@
 
 {#snippet cell(one: Session, key: string)}
   {#if key === 'name'}<a href={href('experiment', { id: one.id })}>{one.owner}/{one.name}</a><small
-      >{one.environment}</small
+      >{[one.editor && editors[one.editor].title, one.environment].filter(Boolean).join(' · ')}</small
     >
   {:else if key === 'state'}
     <State state={one.state} />

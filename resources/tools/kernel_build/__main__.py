@@ -16,7 +16,8 @@ import indexes
 from build_imports import LINKED, BuildImports
 from build_plan import conda_definition, directory, earlier_build, is_conda, prefix, project, read, records, work, write
 from installers import Pip, UvPip, choose_installer, is_readable_by_pip, uv_pip
-from site_packages import adopt_scripts, advertised, create_environment, delete, normalize, packages_in, site_of, uninstall
+from python_scripts import adopt_scripts
+from site_packages import advertised, create_environment, delete, normalize, packages_in, site_of, uninstall
 from tool_output import NETWORK_ERROR, Failure, say
 
 # build-kernel.sh then repeats the build in an empty directory.
@@ -214,7 +215,7 @@ def finish(build):
             shutil.rmtree(str(path)) if path.is_dir() and not path.is_symlink() else path.unlink()
         return
     scripts = write_programs(build) if prefix.name == "project" else []
-    scripts += adopt_scripts() if build.below and not is_conda else []
+    scripts += adopt_scripts(prefix / "bin", prefix / "bin/python3") if build.below and not is_conda else []
     write(records / "warnings", "".join("Warning: %s\n" % warning for warning in build.warnings))
     if isinstance(build.installer, Pip) and own:
         return

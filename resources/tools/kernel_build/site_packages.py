@@ -141,20 +141,3 @@ def advertised(environment, packages):
         for info in infos:
             if not (info / "WHEEL").exists():
                 shutil.rmtree(str(info), ignore_errors=True)
-
-
-def adopt_scripts():
-    """Copies programs such as torchrun, which name the image's Python and would not see the kernel. Returns the copies."""
-    own, copies = os.path.realpath(sys.executable), []
-    for directory in filter(os.path.isdir, os.get_exec_path()):
-        for script in Path(directory).glob("*"):
-            copy = prefix / "bin" / script.name
-            if os.path.lexists(str(copy)) or not os.access(str(script), os.R_OK) or not script.is_file():
-                continue
-            with script.open("rb") as file:
-                first = re.match(rb"#! ?(/[!-~]*python[\d.]*)\s*$", file.readline(300))
-                if first and os.path.realpath(first.group(1).decode()) == own:
-                    copy.write_bytes(b"#!" + bytes(prefix / "bin/python3") + b"\n" + file.read())
-                    copy.chmod(0o755)
-                    copies.append(str(copy))
-    return copies

@@ -116,7 +116,7 @@ describe('main features', { ...programs, timeout: 900_000 }, () => {
       await new Comparison(hosts, baseImageTag).verify(layout)
     })
 
-  it('runs a cell in JupyterLab, and stores the notebook with its output', async () => {
+  it('runs a cell in JupyterLab after a restart of its busy kernel, and stores the notebook', async () => {
     await hosts.cli(['environment', 'import', await presetPack('jupyterlab')])
     await hosts.cli(['environment', 'settings', '--jupyterlab', 'admin/jupyterlab'])
     const url = await hosts.cli(['notebook', 'start', '--image', pythonImage])
@@ -126,6 +126,9 @@ describe('main features', { ...programs, timeout: 900_000 }, () => {
     lab.page.setDefaultTimeout(120_000)
     await lab.page.goto(url)
     await lab.newNotebook()
+    await lab.run('import time; print("sleep" + "ing"); time.sleep(600)')
+    await lab.output('sleeping')
+    await lab.restartKernel()
     await lab.run('print("answer", 6 * 7)')
     await lab.output('answer 42')
     await lab.saveAs('study.ipynb')

@@ -8,22 +8,73 @@ export class LabPage {
     this.page = page
   }
 
-  /** The session's URL, with a final slash. */
+  /** The server's URL, with a final slash. */
   get base(): string {
-    return /^.*?\/sessions\/[^/]+\//.exec(this.page.url())?.[0] ?? ''
+    const { origin, pathname } = new URL(this.page.url())
+    return origin + (/^\/sessions\/[^/]+\//.exec(pathname)?.[0] ?? '/')
   }
 
   get notebook(): Locator {
     return this.page.locator('.jp-NotebookPanel:visible')
   }
 
-  async newNotebook(): Promise<void> {
-    await this.page.locator('.jp-LauncherCard[data-category="Notebook"]').first().click()
+  /** Calls Jupyter's REST API from the page. */
+  api<T>(method: string, route: string, json?: object): Promise<T> {
+    const request = JSON.stringify({ method, body: json && JSON.stringify(json) })
+    return this.page.evaluate(`(async () => {
+      const headers = { 'x-xsrftoken': /_xsrf=([^;]*)/.exec(document.cookie)?.[1] ?? '' }
+      const response = await fetch(${JSON.stringify(`${this.base}api/${route}`)}, { ...${request}, headers })
+      if (!response.ok) throw new Error(await response.text())
+      return response.status === 204 ? null : response.json()
+    })()`)
+  }
+
+  async newNotebook(kernel = /Python 3/): Promise<void> {
+    await this.page.locator('.jp-LauncherCard[data-category="Notebook"]:visible', { hasText: kernel }).click()
+    await this.notebook.waitFor()
     await this.ready()
   }
 
+  /** Waits until JupyterLab has started, and returns `base`. */
+  async opened(): Promise<string> {
+    await this.page.locator('.jp-FileBrowser').waitFor()
+    return this.base
+  }
+
+  /** Opens a file of the file browser. */
+  open(name: string): Promise<void> {
+    return this.page.locator('.jp-DirListing-item', { hasText: name }).dblclick()
+  }
+
   async ready(): Promise<void> {
-    await this.page.getByText('Python 3 | Idle').waitFor()
+    await this.page.locator('#jupyterlab-splash').waitFor({ state: 'detached' })
+    await this.page.locator('#jp-main-statusbar').getByText('| Idle').waitFor()
+  }
+
+  /** Clicks an entry of the menu bar, and then one entry of each menu that opens. */
+  async menu(top: string, ...entries: string[]): Promise<void> {
+    await this.page.locator('.lm-MenuBar').getByText(top, { exact: true }).click()
+    for (const entry of entries) await this.page.locator('.lm-Menu').getByText(entry, { exact: true }).click()
+  }
+
+  confirm(button: string): Promise<void> {
+    return this.page.locator('.jp-Dialog-button').getByText(button, { exact: true }).click()
+  }
+
+  async restartKernel(): Promise<void> {
+    await this.menu('Kernel', 'Restart Kernel…')
+    await Promise.all([this.page.waitForResponse(/\/restart\b/), this.confirm('Restart')])
+    await this.ready()
+  }
+
+  async runCell(index: number): Promise<void> {
+    await this.notebook.locator('.jp-Cell .jp-InputArea .cm-content').nth(index).click()
+    await this.page.keyboard.press('Control+Enter')
+  }
+
+  /** Waits for one of the session's notices. */
+  notice(text: string): Promise<void> {
+    return this.page.locator('.submarine-notices').getByText(text).waitFor()
   }
 
   /** Types code into the last cell, and runs it. */
@@ -34,7 +85,7 @@ export class LabPage {
   }
 
   output(text: string): Promise<void> {
-    return this.notebook.locator('.jp-OutputArea-output', { hasText: text }).waitFor()
+    return this.notebook.locator('.jp-OutputArea-output', { hasText: text }).first().waitFor()
   }
 
   /** Saves a new notebook. */

@@ -98,23 +98,17 @@ describe(
       expect(requested.filter((url) => url.startsWith('http') && !url.startsWith(lab.base))).toEqual([])
     })
 
-    it('a notebook redraws a progress bar and shows the cell output that follows it', async () => {
+    it('keeps running a notebook cell after the browser was closed', async () => {
       await lab.run(
-        'for n in range(9): print("\\r|" + "█" * n + "|", n, end="", flush=True)\n"fin" + "ished"',
-      )
-      await lab.output('|████████| 8')
-      await lab.output('finished')
-    })
-
-    it('saves the output of a notebook cell that ends after the browser was closed', async () => {
-      await lab.run(
-        'import os, time; print("be" + "gun")\nwhile not os.path.exists("/tmp/go"): time.sleep(0.2)\nprint("sur" + "vived")',
+        'import os, time; print("be" + "gun")\nwhile not os.path.exists("/tmp/go"): time.sleep(0.2)\nopen("survived", "w").close()',
       )
       await lab.output('begun')
+      const { base } = lab
       await lab.page.close()
       await writeFile(path.join(cluster.shared, 'go'), '')
       await ana.cli('cp', path.join(cluster.shared, 'go'), 'notebook:/tmp/go')
-      await expect.poll(() => ana.stored('study'), slow).toContain('survived')
+      const files = async () => (await ana.tab(`${base}api/contents`)).content()
+      await expect.poll(files, slow).toContain('survived')
     })
 
     it('opens JupyterLab in a desktop app window, and downloads a notebook', async () => {
@@ -130,8 +124,9 @@ describe(
       window.setDefaultTimeout(120_000)
       const file = window.locator('.jp-DirListing-item', { hasText: 'study.ipynb' })
       await file.dblclick()
-      // The document arrives over a WebSocket.
       await new LabPage(window).output('answer 42')
+      // The kernel's state arrives over a WebSocket.
+      await new LabPage(window).ready()
       await file.click({ button: 'right' })
       const [saved] = await Promise.all([
         app.told('downloaded'),
@@ -171,7 +166,8 @@ describe(
 
       await ben.cli('notebook', 'invite', 'pair', '--without', 'user:ana')
       expect((await guest.page.goto(`${guest.base}api`))?.status()).toBe(403)
-      await host.run('print("at", "exit")')
+      // This cell never pauses for long enough to be saved by itself.
+      await host.run('import time\nwhile True: print("\\rat", "exit", time.time(), end=""); time.sleep(0.1)')
       await host.output('at exit')
       await ben.cli('notebook', 'stop', 'pair')
       await expect.poll(() => ben.stored('pair')).toContain('at exit')

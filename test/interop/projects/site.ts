@@ -88,7 +88,8 @@ async function loadImages(hosts: Hosts, wheels: PackageIndex): Promise<void> {
   await container.remove()
 }
 
-async function addMember(hosts: Hosts, name: string): Promise<Record<string, string>> {
+/** Creates a member, and returns the environment of their CLI. */
+export async function addMember(hosts: Hosts, name: string): Promise<Record<string, string>> {
   await hosts.cli(['user', 'create', name, '--password-stdin'], password)
   const env = { ...hosts.env, SUBMARINE_CONFIG: path.join(hosts.directory, `${name}.json`) }
   const ca = path.join(hosts.directory, 'gpu-1/agent/tls/ca.pem')

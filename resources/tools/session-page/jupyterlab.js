@@ -1,0 +1,87 @@
+// A prebuilt JupyterLab extension. It needs no bundler, because it is a container of webpack's module federation by itself.
+// It shows the session's notices, reloads restored notebooks, and reports the user's extensions that fail.
+{
+  const config = JSON.parse(document.getElementById('jupyter-config-data').textContent)
+  const name = 'submarine-session'
+  const patienceMs = 20_000
+  const notices = new URL('notices.js', document.currentScript.src)
+  document.head.appendChild(document.createElement('script')).src = notices
+
+  let app
+  let onStarted
+  const started = new Promise((resolve) => (onStarted = resolve))
+  const errors = []
+  addEventListener('unhandledrejection', ({ reason }) => app ?? errors.push(String(reason)))
+
+  /** A document with unsaved changes stays. JupyterLab asks about the conflict at its next save. */
+  const reloadReplaced = () => {
+    let known
+    addEventListener('submarine-status', ({ detail: { replaced } }) => {
+      for (const { context } of known ? app.shell.widgets('main') : []) {
+        const isNew = context && replaced[context.path] !== known[context.path]
+        if (isNew && !context.model.dirty && !context.model.collaborative) void context.revert()
+      }
+      known = replaced
+    })
+  }
+
+  const pluginsOf = async ({ name: scope, extension, mimeExtension }) => {
+    const container = window._JUPYTERLAB[scope]
+    if (!container) throw new Error('its script has an error')
+    const load = async (path) => (await container.get(path))()
+    const modules = await Promise.all([extension, mimeExtension].filter(Boolean).map(load))
+    const plugins = modules.flatMap((module) => (Object.hasOwn(module, '__esModule') ? module.default : module))
+    if (!plugins.every((plugin) => plugin?.id)) throw new Error('it has an invalid plugin')
+    return plugins
+  }
+
+  /** Returns why an extension with these plugins is broken, or undefined. */
+  const faultOf = (plugins, hasStarted) => {
+    if (!app) return plugins.some(({ id }) => errors.join().includes(id)) ? `of an error (${errors[0]})` : undefined
+    const automatic = plugins.filter(({ id, autoStart }) => autoStart === true && app.hasPlugin(id))
+    const inactive = automatic.filter(({ id }) => !app.isPluginActivated(id))
+    // Many extensions also have plugins for other applications, such as Jupyter Notebook.
+    if (hasStarted)
+      return inactive.length && !plugins.some(({ id }) => app.isPluginActivated(id))
+        ? 'it failed to start, and may be for another version of JupyterLab'
+        : undefined
+    const isReady = (token) =>
+      app.info.availablePlugins.some(({ id, provides }) => provides === token && app.isPluginActivated(id))
+    return inactive.some(({ requires = [] }) => requires.every(isReady)) ? 'its start did not finish' : undefined
+  }
+
+  const checkExtensions = async () => {
+    const all = config.federated_extensions.filter((one) => one.name !== name)
+    // The time limit starts after the downloads, so that a slow network turns nothing off.
+    const loaded = await Promise.allSettled(all.map(pluginsOf))
+    const timeout = new Promise((resolve) => setTimeout(resolve, patienceMs, false))
+    const hasStarted = await Promise.race([started, timeout])
+    const results = config.userExtensions.map((one) => [one, loaded[all.findIndex((it) => it.name === one)]])
+    let faults = results
+      .map(([one, { value, reason }]) => [
+        one,
+        value ? faultOf(value, hasStarted) : `it failed to load (${reason?.message ?? reason})`,
+      ])
+      .filter(([, fault]) => fault)
+    if (!app && !faults.length)
+      faults = results.map(([one]) => [one, `JupyterLab did not start with your extensions (${errors[0]})`])
+    if (!faults.length) return
+    const body = JSON.stringify(Object.fromEntries(faults))
+    const { ok } = await fetch(`${config.baseUrl}submarine/broken-extensions`, { method: 'POST', body })
+    if (ok && !hasStarted) location.reload()
+  }
+
+  const activate = (given) => {
+    app = given
+    void app.started.then(() => onStarted(true))
+    reloadReplaced()
+  }
+  window._JUPYTERLAB ??= {}
+  window._JUPYTERLAB[name] = {
+    init() {},
+    get() {
+      void checkExtensions()
+      return Promise.resolve(() => ({ id: `${name}:plugin`, autoStart: true, activate }))
+    },
+  }
+}

@@ -1,0 +1,52 @@
+// Shows a session's notices in its editor's page, and reports typing and clicking. An open tab alone is not activity.
+{
+  const base = /^.*?\/sessions\/[^/]+\//.exec(location.pathname)[0]
+  const storageKey = `dismissed-notices:${base}`
+  const list = document.body.appendChild(document.createElement('div'))
+  list.className = 'submarine-notices'
+  list.style.cssText = 'position:fixed;z-index:99999;inset:auto 20% 32px;font:14px sans-serif'
+  const dismissed = () => JSON.parse(localStorage.getItem(storageKey) ?? '[]')
+  const store = (keys) => localStorage.setItem(storageKey, JSON.stringify(keys))
+  const rows = new Map()
+
+  const addRow = (key) => {
+    const row = Object.assign(document.createElement('div'), { role: 'alert' })
+    row.style.cssText =
+      'display:flex;gap:12px;justify-content:space-between;margin-top:4px;padding:12px;background:#fde68a;color:#000'
+    const button = Object.assign(document.createElement('button'), { textContent: 'Dismiss' })
+    button.style.alignSelf = 'start'
+    button.addEventListener('click', () => {
+      store([...dismissed(), key])
+      row.remove()
+    })
+    row.append(document.createElement('span'), button)
+    rows.set(key, list.appendChild(row))
+    return row
+  }
+
+  const show = (notices) => {
+    // A notice that ends and comes back is shown again.
+    store(dismissed().filter((key) => key in notices))
+    const shown = Object.keys(notices).filter((key) => !dismissed().includes(key))
+    for (const [key, row] of rows) if (!shown.includes(key) && rows.delete(key)) row.remove()
+    for (const key of shown) (rows.get(key) ?? addRow(key)).firstChild.textContent = notices[key]
+  }
+
+  let isUsed = false
+  for (const type of ['keydown', 'pointerdown', 'wheel']) addEventListener(type, () => (isUsed = true), true)
+
+  const poll = async () => {
+    const wasUsed = isUsed
+    isUsed = false
+    try {
+      const detail = await (await fetch(`${base}submarine/status?used=${wasUsed}`)).json()
+      show(detail.notices)
+      dispatchEvent(new CustomEvent('submarine-status', { detail }))
+    } catch {
+      // The editor reports a lost connection itself.
+      isUsed ||= wasUsed
+    }
+    setTimeout(poll, 3000)
+  }
+  void poll()
+}

@@ -1,0 +1,138 @@
+"""The part of a session that is the same for every editor: notebook sync, the idle stop, and notices for the page.
+
+An editor's program gets these arguments: HOST PORT IDLE_SECONDS home|code|shared
+"""
+
+import asyncio
+import hmac
+import itertools
+import os
+import re
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+from workspace import Workspace, call, digest
+
+host, port, idle_seconds, mode = sys.argv[1], int(sys.argv[2]), int(sys.argv[3]), sys.argv[4]
+base_url = f"/sessions/{os.environ['SUBMARINE_EXPERIMENT_ID']}/"
+page_scripts = Path(__file__).with_name("session-page")
+workspace = Workspace(Path.home() if mode == "home" else Path("/code"))
+# The page shows each text until the user dismisses its key.
+notices = {}
+
+_key = digest(os.environ["SUBMARINE_TOKEN"].encode()).encode()
+_syncer = ThreadPoolExecutor(1)
+os.environ.setdefault("SHELL", "/bin/bash" if os.path.exists("/bin/bash") else "/bin/sh")
+
+
+def is_from_gateway(key):
+    """Checks the Submarine-Key header of a request. The gateway sends it after it has checked the user and the origin."""
+    return hmac.compare_digest(key.encode(), _key)
+
+
+def page_status(is_used):
+    """Returns the JSON for session-page/notices.js. `is_used` tells that the user has typed or clicked."""
+    if is_used:
+        activity.last = time.time()
+    return {"notices": {key: text for key, text in dict(notices).items() if text}, "replaced": dict(workspace.replaced)}
+
+
+def sync_now(scans):
+    try:
+        if scans:
+            with suppress(OSError):
+                workspace.scan()
+        notices["sync"] = " ".join(workspace.sync()[:3])
+    except Exception as error:
+        notices["sync"] = f"Notebooks are saved only on this node for now: {error}"
+
+
+async def sync(timeout=10, scans=False):
+    """Continues in the background after the timeout, so that an agent that hangs never blocks a local save."""
+    done, _ = await asyncio.wait([asyncio.wrap_future(_syncer.submit(sync_now, scans))], timeout=timeout)
+    if not done:
+        notices["sync"] = "Notebooks are saved only on this node for now: the cluster is slow to respond."
+
+
+class Activity:
+    """Work is a busy kernel, output, input in the page, an open SSH or exec shell, or a process that uses a CPU."""
+
+    def __init__(self):
+        self.last = time.time()
+        self.is_warned = False
+
+    def observe(self, times):
+        others = [one.info for one in psutil.process_iter(["cpu_percent", "environ", "ppid"]) if one.pid != os.getpid()]
+        has_shell = any(one["ppid"] == 0 and "SUBMARINE_SHELL" in (one["environ"] or {}) for one in others)
+        if has_shell or sum(one["cpu_percent"] or 0 for one in others) > 10:
+            self.last = time.time()
+        # Linux updates the time of a terminal's device when a program writes to it.
+        with suppress(OSError):
+            times = [*times, *(terminal.stat().st_mtime for terminal in Path("/dev/pts").glob("[0-9]*"))]
+        self.last = max([self.last, *times])
+
+    async def check(self):
+        left = max(0 if self.is_warned else 1, round(self.last + idle_seconds - time.time()))
+        is_due = left <= min(600, idle_seconds / 2)
+        notices["idle"] = is_due and f"This session is idle and stops in {left} s. Click anywhere to keep it running."
+        if is_due != self.is_warned or not left:
+            await asyncio.to_thread(call, "PUT", "idle", {"stops_in_seconds": left if is_due else None})
+            self.is_warned = is_due
+
+
+activity = Activity()
+
+
+def _cgroup_number(pattern, *names):
+    for name in names:
+        with suppress(OSError):
+            if found := re.search(pattern, Path("/sys/fs/cgroup", name).read_text(), re.MULTILINE):
+                return int(found[1])
+    return 0
+
+
+def memory_limit():
+    """Returns the container's limit in bytes, or 0 if it has none."""
+    return _cgroup_number(r"^(\d{1,15})$", "memory.max", "memory/memory.limit_in_bytes")
+
+
+def check_memory():
+    kills = _cgroup_number(r"^oom_kill (\d+)", "memory.events", "memory/memory.oom_control")
+    if not kills or f"memory-{kills}" in notices:
+        return
+    notices.update({key: None for key in notices if key.startswith("memory-")})
+    notices[f"memory-{kills}"] = (
+        f"A kernel or another process was killed, because the session ran out of memory (limit: {memory_limit() / 2**30:.3g} GiB). "
+        "Shut down kernels that you do not need, or start the session again with a larger --memory."
+    )
+
+
+async def _keep_synced(scans):
+    # Collaboration saves after every pause in typing, and each stored version pushes an older one out of the history.
+    seconds = 10 if mode == "shared" else 3
+    for turn in itertools.count(1):
+        await sync(None, scans=scans and turn % (60 // seconds) == 0)
+        await asyncio.sleep(seconds)
+
+
+async def _observe(activity_times):
+    while True:
+        await asyncio.sleep(2)
+        check_memory()
+        # The agent may be restarting. The next turn tries again.
+        with suppress(Exception):
+            activity.observe(activity_times())
+            await activity.check()
+
+
+async def watch(scans, activity_times=list):
+    """Runs until it is cancelled.
+
+    With `scans`, it also stores the notebooks that other programs than JupyterLab create. `activity_times` returns the
+    times of the editor's own activity, in seconds since the epoch.
+    """
+    await asyncio.gather(_keep_synced(scans), _observe(activity_times))

@@ -1,0 +1,3 @@
+name: statistics
+channels: [conda-forge]
+dependencies: [r-base=4.4, r-irkernel]
