@@ -98,6 +98,8 @@ export interface ServiceDeps {
   readonly agentLog: (query: AgentLogQuery) => AgentLog
   /** Runs an additional command in a running attempt on this node. */
   readonly runIn: RunIn
+  /** Returns whether the command of an interactive attempt on this node has started on a terminal. */
+  readonly hasTerminal: (where: Pick<TaskRow, 'attempt'> & { task: string }) => Promise<boolean>
   /** Asks a running task's node to sync its outputs, and waits briefly for the result. Never rejects. */
   readonly syncNow?: (task: TaskRow) => Promise<void>
   readonly liveEventFiles?: Pick<LiveEventFiles, 'list' | 'read'>

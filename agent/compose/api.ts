@@ -7,7 +7,7 @@ import { upgradeToGateway } from '../http/gateway-path.ts'
 import { isFromHelper, listenLoopback } from '../http/listeners.ts'
 import { createMonitor, type Monitor } from '../monitoring/monitor.ts'
 import { taskHost } from '../node/docker/spec.ts'
-import { runIn } from '../node/run-in.ts'
+import { hasTerminal, runIn } from '../node/run-in.ts'
 import { openBaseImage } from '../api/images/base-image.ts'
 import { shippedFiles } from '../daemon/shipped-files.ts'
 import { occupantsOf } from '../state/rules/allocations.ts'
@@ -102,6 +102,7 @@ export async function openApi(
     load: (span) => load.read(span),
     agentLog: (query) => recent.read(query),
     runIn: (where, request) => runIn(runtimes, where, request),
+    hasTerminal: (where) => hasTerminal(runtimes, where),
     anonymousDenials: (note) => anonymousDenials.add(note),
     syncNow,
     liveEventFiles,

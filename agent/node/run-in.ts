@@ -1,17 +1,34 @@
 import { ProblemError } from '../../contract/index.ts'
 import type { ExecRequest, Execution, Runtime } from './runtime.ts'
 
+interface Where {
+  readonly task: string
+  readonly attempt: number
+}
+
 /** Runs one more command in an attempt that runs on this host. */
 export async function runIn(
   runtimes: readonly Runtime[],
-  where: { readonly task: string; readonly attempt: number },
+  where: Where,
   request: ExecRequest,
 ): Promise<Execution> {
+  const container = await findContainer(runtimes, where)
+  if (container?.runtime.exec) return container.runtime.exec(container.found, request)
+  throw new ProblemError('conflict', 'The task has no running container on this node.')
+}
+
+/** Returns whether the command of an interactive attempt on this host has started on a terminal. */
+export async function hasTerminal(runtimes: readonly Runtime[], where: Where): Promise<boolean> {
+  const container = await findContainer(runtimes, where)
+  return container?.runtime.hasTerminal?.(container.found) ?? false
+}
+
+async function findContainer(runtimes: readonly Runtime[], where: Where) {
   for (const runtime of runtimes) {
     if (!runtime.exec) continue
     const all = await runtime.list()
     const found = all.find(({ task, attempt }) => task === where.task && attempt === where.attempt)
-    if (found) return runtime.exec(found, request)
+    if (found) return { runtime, found }
   }
-  throw new ProblemError('conflict', 'The task has no running container on this node.')
+  return undefined
 }

@@ -1,5 +1,12 @@
 import type { Duplex } from 'node:stream'
-import type { ContainerAsks, StoredReason, Resources, RuntimeName, WindowSize } from '../../contract/index.ts'
+import type {
+  ContainerAsks,
+  StoredReason,
+  Resources,
+  RuntimeName,
+  ShellRequest,
+  WindowSize,
+} from '../../contract/index.ts'
 import { render } from '../../contract/messages/cluster.ts'
 import type { Message } from '../../contract/messages/catalog.ts'
 import type { LogBatch } from './log/spool.ts'
@@ -49,6 +56,8 @@ export interface Runtime {
   log(found: Found, after: number, signal: AbortSignal): AsyncIterable<LogBatch>
   /** Runs another command in an attempt, as its user and within its limits. Absent if the runtime has no isolation. */
   exec?(found: Found, request: ExecRequest): Promise<Execution>
+  /** Whether the command of an interactive attempt has started on a terminal, to which a client can attach again. */
+  hasTerminal?(found: Found): Promise<boolean>
 }
 
 export type TaskSocket = Duplex & { readonly bytesRead: number }
@@ -84,6 +93,7 @@ export interface ExecRequest {
   readonly term: string
   /** `main` is the command of an interactive attempt. `tar` takes `command` as its arguments. */
   readonly program?: 'main' | 'tar' | undefined
+  readonly resumes?: ShellRequest['resumes']
 }
 
 /** An additional command that runs in an attempt. */
@@ -96,7 +106,7 @@ export interface Execution {
   resize(window: WindowSize): Promise<void>
   /** Call it after `output` has ended. `attemptEnded` means that the whole attempt has ended too. */
   exit(): Promise<{ readonly exitCode: number | null; readonly attemptEnded: boolean }>
-  /** Sends SIGHUP to all of the command's processes, then SIGKILL to those that remain. */
+  /** Sends SIGHUP to all of the command's processes, then SIGKILL to those that remain. `main` on a terminal only detaches. */
   kill(): Promise<void>
 }
 

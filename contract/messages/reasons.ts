@@ -38,6 +38,11 @@ export const reasons = templates({
       `Stopped because no terminal was connected to this interactive experiment for ${seconds} seconds.`,
     ({ seconds }) => `此交互式实验已有 ${seconds} 秒没有终端连接，因此已停止。`,
   ],
+  'end.detached': [
+    ({ minutes }: Args<never, 'minutes'>) =>
+      `Stopped because no terminal was attached to this interactive experiment for ${minutes} minutes.`,
+    ({ minutes }) => `此交互式实验已有 ${minutes} 分钟没有终端连接，因此已停止。`,
+  ],
   'end.peer_failed': [
     'Stopped because another task of the experiment failed.',
     '因同一实验的另一个任务失败而停止。',

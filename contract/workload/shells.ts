@@ -28,8 +28,15 @@ export const ShellRequest = z
       .enum(['main', 'tar'])
       .optional()
       .describe(
-        'main: run the command of an interactive experiment, which ends with it. tar: run the node’s tar, with `command` as its arguments.',
+        'main: run the command of an interactive experiment, which ends with it; if it already runs on a terminal, take that over. tar: run the node’s tar, with `command` as its arguments.',
       ),
+    resumes: z
+      .strictObject({
+        shell: line(64).describe('ID of the shell with which this client first attached.'),
+        since: z.int().min(0).describe('The `at` of the last output received, or 0.'),
+      })
+      .optional()
+      .describe('For main on a terminal: continue after a lost shell, unless another client has taken over.'),
   })
   .meta({ id: 'ShellRequest' })
 export type ShellRequest = z.infer<typeof ShellRequest>
@@ -54,7 +61,12 @@ export type ShellInput = z.infer<typeof ShellInput>
 
 export const ShellOutput = z
   .discriminatedUnion('kind', [
-    z.object({ kind: z.literal('output'), stream: z.enum(['stdout', 'stderr']), data: Bytes }),
+    z.object({
+      kind: z.literal('output'),
+      stream: z.enum(['stdout', 'stderr']),
+      data: Bytes,
+      at: z.int().optional().describe('For main on a terminal: the node’s time, in ms since 1970.'),
+    }),
     z.object({
       kind: z.literal('end'),
       exit_code: z.int().nullable(),
@@ -68,3 +80,7 @@ export type ShellOutput = z.infer<typeof ShellOutput>
 
 /** An interactive experiment is stopped when its client has sent no keep-alive request for this long, in seconds. */
 export const keepAliveGraceSeconds = 60
+/** The same once its command runs on a terminal, to which the user can attach again. */
+export const detachedGraceSeconds = 3600
+
+export const takenOver: Reason = { code: 'taken_over', message: 'Another terminal has attached.' }

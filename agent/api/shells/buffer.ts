@@ -23,7 +23,12 @@ export class OutputBuffer {
     this.#waiting += sizeOf(event)
     this.#ended ||= event.kind === 'end'
     this.#notify()
-    while (this.#waiting > mostWaiting && !this.#ended) await this.#changed.promise
+    while (this.isFull) await this.#changed.promise
+  }
+
+  /** Whether the command has to wait for a reader. */
+  get isFull(): boolean {
+    return this.#waiting > mostWaiting && !this.#ended
   }
 
   /** Stops applying back-pressure, because nothing will read the remaining output. */

@@ -1,14 +1,16 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { keepAliveGraceSeconds, parseSpec } from '../../../contract/index.ts'
+import { detachedGraceSeconds, keepAliveGraceSeconds, parseSpec } from '../../../contract/index.ts'
 import { checkRunnable } from '../workloads/compute.ts'
 import { admin, World } from '../testing/world.ts'
 import { KeepAlives, sweepSeconds } from './keep-alive.ts'
 
 let world: World
 let agents: KeepAlives[]
+let hasTerminal: (task: string) => Promise<boolean>
 beforeEach(async () => {
+  hasTerminal = async () => false
   world = await World.create(2)
-  agents = world.agents.map((agent) => new KeepAlives(agent))
+  agents = world.agents.map((agent) => new KeepAlives(agent, ({ task }) => hasTerminal(task)))
 })
 afterEach(async () => {
   for (const agent of agents) agent.stop()
@@ -52,6 +54,30 @@ it("gives an interactive job's client a new grace period to reconnect after a le
   expect(taskOf('shell')?.state).toBe('Accepted')
   await advanceSeconds(sweepSeconds)
   expect(taskOf('shell')?.state).toBe('Stopped')
+})
+
+it('keeps a command on a terminal for an hour without a client, but not one that has not started', async () => {
+  hasTerminal = async (task) => task.startsWith('started')
+  for (const id of ['started', 'waiting']) {
+    submit(id)
+    world.run(id, 'node-2')
+  }
+  await advanceSeconds(keepAliveGraceSeconds + sweepSeconds)
+  expect(taskOf('waiting')?.evict).toMatchObject({ then: 'stop' })
+  await advanceSeconds(detachedGraceSeconds - keepAliveGraceSeconds - sweepSeconds)
+  expect(taskOf('started')?.evict).toBeFalsy()
+  await advanceSeconds(sweepSeconds)
+  expect(taskOf('started')?.evict).toMatchObject({ then: 'stop', reason: { code: 'abandoned' } })
+})
+
+it('does not stop an interactive experiment early while its node cannot tell whether it has started', async () => {
+  hasTerminal = () => Promise.reject(new Error('the Docker Engine is down'))
+  submit('shell')
+  world.run('shell', 'node-1')
+  await advanceSeconds(detachedGraceSeconds)
+  expect(taskOf('shell')?.evict).toBeFalsy()
+  await advanceSeconds(sweepSeconds)
+  expect(taskOf('shell')?.evict).toMatchObject({ then: 'stop' })
 })
 
 it('requires Docker, a single task and no retries for an interactive experiment', () => {

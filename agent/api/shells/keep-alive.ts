@@ -1,11 +1,22 @@
-import { holdsResources, isFinal, keepAliveGraceSeconds, ProblemError } from '../../../contract/index.ts'
+import { json } from 'node:stream/consumers'
+import {
+  detachedGraceSeconds,
+  failedWith,
+  holdsResources,
+  isFinal,
+  keepAliveGraceSeconds,
+  ProblemError,
+  type StoredReason,
+} from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Command } from '../../state/commands.ts'
-import type { State, WorkloadRow } from '../../state/state.ts'
+import type { TaskRow, WorkloadRow } from '../../state/state.ts'
+import type { ServiceDeps } from '../context.ts'
 import { discard } from '../../store/peer-io.ts'
 
 const prefix = '/keep-alive/'
+const terminalPrefix = '/has-terminal/'
 export const sweepSeconds = 5
 
 /**
@@ -16,10 +27,18 @@ export class KeepAlives {
   readonly #cluster: Cluster
   /** Sweeps since each workload's last request. Unlike a clock, this count does not advance while the leader stalls. */
   #missed = new Map<string, number>()
+  /** The workloads whose command is known to run on a terminal. */
+  readonly #withTerminal = new Set<string>()
+  readonly #hasTerminal: ServiceDeps['hasTerminal']
   readonly #timer = setInterval(() => void this.sweep(), sweepSeconds * 1000).unref()
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, hasTerminal: ServiceDeps['hasTerminal']) {
     this.#cluster = cluster
+    this.#hasTerminal = hasTerminal
+    cluster.peers.serve(terminalPrefix, async (_from, request, response) => {
+      const [task = '', attempt] = (request.url ?? '').slice(terminalPrefix.length).split('/')
+      response.end(JSON.stringify(await hasTerminal({ task, attempt: Number(attempt) })))
+    })
     cluster.peers.serve(prefix, async (_from, request, response) => {
       this.#record((request.url ?? '').slice(prefix.length))
       response.writeHead(204).end()
@@ -41,11 +60,41 @@ export class KeepAlives {
       (row) => row.spec.interactive && !isFinal(row.state) && !row.stop_requested,
     )
     this.#missed = new Map(rows.map(({ id }) => [id, (this.#missed.get(id) ?? 0) + 1]))
-    const commands = rows
-      .filter(({ id }) => (this.#missed.get(id) ?? 0) * sweepSeconds > keepAliveGraceSeconds)
-      .flatMap((row) => stopCommand(state, row) ?? [])
-    // The next sweep repeats a command that fails.
-    await Promise.allSettled(commands.map((command) => this.#cluster.propose(command, { kind: 'system' })))
+    for (const id of this.#withTerminal) if (!this.#missed.has(id)) this.#withTerminal.delete(id)
+    // The next sweep repeats a check or a command that fails.
+    await Promise.allSettled(
+      rows.map((row) => this.#stopIfAbandoned(row, state.tasks.get(row.tasks[0] ?? ''))),
+    )
+  }
+
+  async #stopIfAbandoned(row: WorkloadRow, task: TaskRow | undefined): Promise<void> {
+    const isOver = (seconds: number) => (this.#missed.get(row.id) ?? 0) * sweepSeconds > seconds
+    if (!isOver(keepAliveGraceSeconds)) return
+    const isExpired = isOver(detachedGraceSeconds)
+    if (!isExpired && task && holdsResources(task.state) && (await this.#mayAttach(task))) return
+    // The client may have come back while the node was asked.
+    if (!isOver(keepAliveGraceSeconds)) return
+    const text = isExpired
+      ? message('end.detached', { minutes: detachedGraceSeconds / 60 })
+      : message('end.abandoned', { seconds: keepAliveGraceSeconds })
+    const command = stopCommand(row, task, { code: 'abandoned', text })
+    if (command) await this.#cluster.propose(command, { kind: 'system' })
+  }
+
+  /** Asks the task's node whether the command runs on a terminal. Throws if the node does not respond. */
+  async #mayAttach({ id, workload, attempt, node }: TaskRow): Promise<boolean> {
+    if (this.#withTerminal.has(workload)) return true
+    const { peers, self } = this.#cluster
+    const ask = async (peer: string) =>
+      json((await peers.request(peer, { method: 'GET', path: `${terminalPrefix}${id}/${attempt}` })).body)
+    const answer = await (
+      node === null || node === self.node ? this.#hasTerminal({ task: id, attempt }) : ask(node)
+    ).catch(
+      // An agent of version 0.2 does not know the request.
+      (error: unknown) => (failedWith(error, 'not_found') ? false : Promise.reject(error as Error)),
+    )
+    if (answer === true) this.#withTerminal.add(workload)
+    return answer === true
   }
 
   stop(): void {
@@ -59,9 +108,11 @@ export class KeepAlives {
 }
 
 /** A task that is on a node is evicted, because a plain stop would lose the reason. */
-function stopCommand(state: State, { id, tasks }: WorkloadRow): Command | undefined {
-  const reason = { code: 'abandoned', text: message('end.abandoned', { seconds: keepAliveGraceSeconds }) }
-  const task = state.tasks.get(tasks[0] ?? '')
+function stopCommand(
+  { id, tasks }: WorkloadRow,
+  task: TaskRow | undefined,
+  reason: StoredReason,
+): Command | undefined {
   if (!task || !holdsResources(task.state)) return { type: 'workload.stop', id, reason }
   if (task.evict && task.evict.then !== 'queue') return undefined
   return { type: 'workload.evict', id, tasks, eviction: { cause: 'idle', reason, then: 'stop' } }

@@ -28,6 +28,7 @@ export class ShellSession {
   /** When the last reader left, and when something was last typed or printed, ms. */
   #leftAt: number
   #usedAt: number
+  #printedAt = 0
   #why: Reason | null = null
   #over = false
 
@@ -41,6 +42,16 @@ export class ShellSession {
 
   get isOver(): boolean {
     return this.#over
+  }
+
+  /** Whether this is the terminal of an interactive experiment. Ending such a session leaves the command running. */
+  get isAttachment(): boolean {
+    return this.order.request.program === 'main' && this.order.request.window !== null
+  }
+
+  /** Milliseconds for which the command's output has been waiting for a reader. */
+  get stalledMs(): number {
+    return this.#output.isFull ? this.#now() - this.#printedAt : 0
   }
 
   /** Why the shell was closed, or null if the command exited by itself. */
@@ -99,8 +110,9 @@ export class ShellSession {
 
   async #run(): Promise<void> {
     for await (const { stream, bytes } of this.#execution.output) {
-      this.#usedAt = this.#now()
-      await this.#output.push({ kind: 'output', stream, data: bytes.toString('base64') })
+      this.#usedAt = this.#printedAt = this.#now()
+      const time = this.isAttachment && { at: this.#printedAt }
+      await this.#output.push({ kind: 'output', stream, data: bytes.toString('base64'), ...time })
     }
     const { exitCode, attemptEnded } = await this.#execution
       .exit()

@@ -123,14 +123,39 @@ describe('shell sessions', () => {
     }
   })
 
-  it("lets only one terminal attach to a job's main process, with no idle timeout", async () => {
-    setUp({ idleMs: 1000 })
-    const request = { ...order('a').request, program: 'main' as const }
-    await sessions.open(order('a', { request }))
-    await expect(sessions.open(order('b', { request }))).rejects.toThrow('Another terminal is attached')
+  const main = { request: { ...order('a').request, program: 'main' as const } }
+
+  it('lets a second terminal take over an interactive experiment, which has no idle timeout', async () => {
+    const { runIn } = setUp({ idleMs: 1000 })
+    await sessions.open(order('a', main))
     now = 2000
     await sessions.reconcile()
     expect(ended).not.toHaveBeenCalled()
+    runIn.mockResolvedValue(command().execution)
+    await sessions.open(order('b', main))
+    expect(await read()).toEqual(['taken_over'])
+    expect(ended).toHaveBeenCalledOnce()
+  })
+
+  it('delivers the last output of an interactive experiment after its task has ended', async () => {
+    const { printed } = setUp()
+    await sessions.open(order('a', main))
+    refused = { code: 'task_ended', message: 'The task has ended.' }
+    await sessions.reconcile()
+    printed.end('last')
+    expect(await read()).toEqual(['last', 3])
+  })
+
+  it('detaches a client that blocks the output of an interactive experiment', async () => {
+    const { printed } = setUp({ stalledMs: 1000 })
+    await sessions.open(order('a', main))
+    printed.write(Buffer.alloc(2_000_000))
+    await new Promise(setImmediate)
+    await sessions.reconcile()
+    expect(ended).not.toHaveBeenCalled()
+    now = 2000
+    await sessions.reconcile()
+    expect(ended.mock.lastCall).toMatchObject([{ id: 'a' }, 2, { code: 'left' }])
   })
 
   it('pauses the output of a remote shell until a slow client catches up', async () => {

@@ -6,6 +6,7 @@ import {
   type Reason,
   type ShellInput,
   type ShellOutput,
+  takenOver,
 } from '../../../contract/index.ts'
 import type { ExecRequest, Execution } from '../../node/runtime.ts'
 import { UserSlots } from '../access/user-slots.ts'
@@ -16,9 +17,16 @@ export interface ShellTiming {
   readonly unheardMs: number
   /** How long a terminal survives without input or output, in ms. */
   readonly idleMs: number
+  /** How long the terminal of an interactive experiment waits for a client that does not read, in ms. */
+  readonly stalledMs: number
   readonly lookMs: number
 }
-export const usualTiming: ShellTiming = { unheardMs: 60_000, idleMs: 60 * 60_000, lookMs: 5_000 }
+export const usualTiming: ShellTiming = {
+  unheardMs: 60_000,
+  idleMs: 60 * 60_000,
+  stalledMs: 5_000,
+  lookMs: 1_000,
+}
 
 /** Runs a command in a running attempt of this node. */
 export type RunIn = (where: Pick<ShellOrder, 'task' | 'attempt'>, request: ExecRequest) => Promise<Execution>
@@ -47,8 +55,8 @@ export class ShellSessions {
   readonly #perUser = new UserSlots(limits.shellsPerUser, 'shells open on one node')
   /** Ids of the sessions that have ended, the oldest first. */
   readonly #ended = new Set<string>()
-  /** The attempts whose main command is running. */
-  readonly #mains = new Set<string>()
+  /** The session that is attached to each interactive task. */
+  readonly #attached = new Map<string, ShellSession>()
   readonly #timer: NodeJS.Timeout
 
   constructor(options: SessionsOptions) {
@@ -66,17 +74,7 @@ export class ShellSessions {
       throw new ProblemError('busy', `This node has reached its limit of ${mostSessions} open shells.`)
     const refused = this.#options.refusal(order)
     if (refused) throw new ProblemError('conflict', refused.message)
-    const main = order.request.program === 'main' ? `${order.task}/${order.attempt}` : undefined
-    if (main && this.#mains.has(main))
-      throw new ProblemError('conflict', 'Another terminal is attached to this experiment.', {
-        hint: 'To open a second shell, run `submarine exec`.',
-      })
-    const releaseSlot = this.#perUser.take(order.actor)
-    if (main) this.#mains.add(main)
-    const release = () => {
-      releaseSlot()
-      if (main) this.#mains.delete(main)
-    }
+    const release = this.#perUser.take(order.actor)
     const began = this.#options.now()
     const opening = this.#options
       .runIn(order, { ...order.request, id: order.id })
@@ -89,8 +87,13 @@ export class ShellSessions {
     })
     void session.ended.then(() => {
       release()
+      if (this.#attached.get(order.task) === session) this.#attached.delete(order.task)
       this.#over(session, began)
     })
+    if (!session.isAttachment) return
+    const previous = this.#attached.get(order.task)
+    this.#attached.set(order.task, session)
+    await previous?.end(takenOver)
   }
 
   async output(
@@ -131,10 +134,18 @@ export class ShellSessions {
   }
 
   #whyEnd(session: ShellSession): Reason | undefined {
-    // A main command may be quiet for hours. Keep-alive requests show whether its client is still there.
+    const { unheardMs, idleMs, stalledMs } = this.#timing
+    const left = { code: 'left', message: 'The client disconnected.' }
+    if (session.isAttachment) {
+      // A sleeping client must not block the program.
+      if (session.unheardMs > unheardMs || session.stalledMs > stalledMs) return left
+      // The output ends by itself with the task, and its last part may still be on the way.
+      const refused = this.#options.refusal(session.order)
+      return refused?.code === 'task_ended' ? undefined : refused
+    }
+    // A piped main command may be quiet for hours. Keep-alive requests show whether its client is still there.
     if (session.order.request.program === 'main') return this.#options.refusal(session.order)
-    const { unheardMs, idleMs } = this.#timing
-    if (session.unheardMs > unheardMs) return { code: 'left', message: 'The client disconnected.' }
+    if (session.unheardMs > unheardMs) return left
     const minutes = Math.round(idleMs / 60_000)
     if (session.order.request.window && session.idleMs > idleMs)
       return { code: 'idle', message: `The shell was idle for ${minutes} minutes.` }

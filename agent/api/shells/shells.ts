@@ -40,7 +40,7 @@ export function createShells(deps: ServiceDeps, audit: AuditService) {
     now,
   })
   serveShells(cluster.peers, own)
-  const keepAlives = new KeepAlives(cluster)
+  const keepAlives = new KeepAlives(cluster, deps.hasTerminal)
   const off = cluster.onApplied(({ changed, restored }) => {
     const touched = ['tasks', 'workloads', 'users', 'teams', 'tokens'] as const
     if (restored || touched.some((table) => changed.has(table))) void own.reconcile()

@@ -155,6 +155,7 @@ export class World {
       load: () => ({ every_seconds: 60, points: [] }),
       agentLog: () => ({ lines: [], next: '' }),
       runIn: () => Promise.reject(new ProblemError('unsupported', 'nothing runs in a double')),
+      hasTerminal: async () => false,
       openBaseImage: async () => ({
         language: 'node',
         archive: Readable.from([savedArchive([{ layers: [layerOf('node')] }])]),

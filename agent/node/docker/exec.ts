@@ -8,8 +8,10 @@ import { bootstrapOf } from './bootstrap.ts'
 import { gone } from './engine.ts'
 import { inWorkdir } from './enter-workdir.ts'
 import { FrameParser } from './frames.ts'
+import { untilBroken, writeTo } from './hijacked.ts'
 import { tarCommand, tarEnvironment } from './tools.ts'
-import { deferredCommand, exitWith } from './interactive.ts'
+import { claim, claimOf, deferredCommand, exitWith, terminateOthers } from './interactive.ts'
+import { attachTerminal } from './terminal.ts'
 
 /** Prefers Bash, which has line editing and completion. */
 const shell = ['/bin/sh', '-c', 'exec "$(command -v bash || echo /bin/sh)"']
@@ -33,6 +35,10 @@ for p in $(all "$1"); do kill -KILL "$p"; done 2>/dev/null`
 /** Runs a command in a container, with the same user, limits and environment as its main command. */
 export async function execIn(container: Docker.Container, request: ExecRequest): Promise<Execution> {
   const { id, program, window, term } = request
+  if (program === 'main') {
+    const { hasTerminal, isFirst } = claim(await container.inspect(), request)
+    if (hasTerminal && window) return attachTerminal(container, request, window, isFirst)
+  }
   const Tty = window !== null
   const exec = await container.exec({
     Cmd: await commandOf(container, request),
@@ -59,8 +65,7 @@ export async function execIn(container: Docker.Container, request: ExecRequest):
       // The first resize races with the start of the command: readline reads the size and writes it back.
       if (size && !hasInput) await resize(size)
       hasInput = true
-      if (!stream.writable || stream.write(bytes)) return
-      await Promise.race([once(stream, 'drain'), once(stream, 'close')]).catch(() => undefined)
+      await writeTo(stream, bytes)
     },
     endInput: () => void stream.end(),
     resize,
@@ -72,7 +77,8 @@ export async function execIn(container: Docker.Container, request: ExecRequest):
     kill: async () => {
       try {
         // The engine may never respond if the container exits meanwhile.
-        if ((await exec.inspect()).Running) await within(killMs, killAll(container, id), 'the Docker Engine')
+        if ((await exec.inspect()).Running)
+          await within(killMs, runScript(container, killer, id), 'the Docker Engine')
       } catch {
         // The processes have ended with the container.
       } finally {
@@ -99,15 +105,6 @@ async function* framedOutput(stream: Duplex) {
       yield { stream: from === 'e' ? ('stderr' as const) : ('stdout' as const), bytes: payload }
 }
 
-/** Treats a broken connection as the end of the output. The engine may drop it when the container exits. */
-async function* untilBroken(stream: Duplex): AsyncGenerator<Buffer> {
-  try {
-    for await (const chunk of stream) yield chunk as Buffer
-  } catch {
-    // `exit` reports how the command ended.
-  }
-}
-
 async function exitOf(container: Docker.Container, exec: Docker.Exec): ReturnType<Execution['exit']> {
   // The engine closes the stream a moment before it knows the exit code.
   for (let tries = 0; tries < 50; tries++) {
@@ -123,8 +120,16 @@ async function exitOf(container: Docker.Container, exec: Docker.Exec): ReturnTyp
   return { exitCode: null, attemptEnded: false }
 }
 
-async function killAll(container: Docker.Container, id: string): Promise<void> {
-  const exec = await container.exec({ Cmd: ['/bin/sh', '-c', killer, 'sh', id], AttachStdout: true })
+/** Gives the jobs of an interactive shell their grace period, because the shell does not forward SIGTERM. Never throws. */
+export async function terminateJobs(container: Docker.Container): Promise<void> {
+  const terminate = async () => {
+    if (claimOf(await container.inspect())?.hasTerminal) await runScript(container, terminateOthers)
+  }
+  await within(killMs, terminate(), 'the Docker Engine').catch(() => undefined)
+}
+
+async function runScript(container: Docker.Container, script: string, ...words: string[]): Promise<void> {
+  const exec = await container.exec({ Cmd: ['/bin/sh', '-c', script, 'sh', ...words], AttachStdout: true })
   const stream = await exec.start({})
   stream.resume()
   await once(stream, 'close')

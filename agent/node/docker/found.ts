@@ -20,7 +20,8 @@ export function foundOf(info: Docker.ContainerInspectInfo): Found | undefined {
     task,
     attempt: Number(attempt),
     handle: info.Id,
-    ...(directory ? { spool: spoolOf(directory, info.Id) } : {}),
+    // The output of a terminal is not captured.
+    ...(directory && !info.Config.Tty ? { spool: spoolOf(directory, info.Id) } : {}),
     imageId: info.Image,
     startedAt: state.Status === 'created' ? null : state.StartedAt,
     exit: over

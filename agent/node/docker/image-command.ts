@@ -141,7 +141,7 @@ function combined(
   const whole = [...entrypoint, ...(command.length ? again : []), ...inner.command]
   const staysParent =
     isCondaRun || (script !== '' && !execsArguments.test(script) && !/\btrap\b/.test(script))
-  // An interactive container signals all its processes itself.
+  // All processes of an interactive container get SIGTERM anyway.
   return staysParent && !interactive ? outlastWrapper(whole) : { ...inner, command: whole }
 }
 

@@ -1,28 +1,87 @@
-// The command of an interactive attempt runs as an exec, so that it starts on its user's terminal. The container's own
-// process only waits, and then exits with the command's exit code (docs/decisions/0014-interactive-runs-and-copy.md).
+// The container of an interactive attempt waits for its user. It then runs the command on its own terminal. With piped
+// streams, the command runs as an exec instead (docs/decisions/0014-interactive-runs-and-copy.md).
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
 import type Docker from 'dockerode'
+import { ProblemError, takenOver } from '../../../contract/index.ts'
 import { within } from '../deadline.ts'
+import type { ExecRequest } from '../runtime.ts'
+import { labels } from './spec.ts'
 
 const commandLabel = 'submarine.interactive'
 
 /**
- * Waits for the line `exit CODE` on stdin. SIGTERM interrupts `read`, and is passed on to all other processes, so that
- * they get their grace period. The script needs only shell built-ins.
+ * Waits for the line `submarine-start TERM` or `exit CODE` on stdin. SIGTERM interrupts `read`, and is passed on to all
+ * other processes, so that they get their grace period. Ctrl-Z is ignored, because no shell could resume the command.
+ * The script needs only shell built-ins.
  */
-const waiter = `trap 'signalled=1; kill -TERM -1 2>/dev/null || exit 143' TERM
-while signalled=; read -r word code || [ "$signalled" ]; do [ "$word" = exit ] && exit "$code"; done
+const waiter = `trap '_signalled=1; kill -TERM -1 2>/dev/null || exit 143' TERM; trap '' TSTP
+while _signalled=; read -r _word _value || [ "$_signalled" ]; do
+  case $_word in exit) exit "$_value";; submarine-start) export TERM="$_value"; exec "$@";; esac
+done
 exit 129`
 
-/** Replaces a container's command with one that waits, and saves the original in a label. */
+export const startLine = (term: string): string => `submarine-start ${term.replaceAll(/[^\w.+-]/g, '')}\n`
+
+/** Removes the terminal's echo of `startLine`. */
+export const withoutStartLine = (output: string): string => output.replace(/^submarine-start .*\r\n/, '')
+
+/** Sends SIGTERM to all processes but the init's first child, which gets it from the engine. */
+export const terminateOthers = `read -r main rest < /proc/1/task/1/children
+for p in /proc/[0-9]*; do p=\${p#/proc/}; case $p in 1|$$|"$main") ;; *) kill -TERM "$p";; esac; done 2>/dev/null`
+
+/** Gives a container a terminal, and makes its command wait for a user. */
 export function withDeferredCommand<T extends Docker.ContainerCreateOptions>(spec: T): T {
   const command = [spec.Entrypoint ?? [], spec.Cmd ?? []].flat()
   return {
     ...spec,
-    Entrypoint: ['/bin/sh', '-c', waiter],
-    Cmd: [],
+    Entrypoint: ['/bin/sh', '-c', waiter, 'sh'],
+    Cmd: command,
+    // With this variable, some processes would get SIGTERM twice.
+    Env: spec.Env?.filter((one) => !one.startsWith('TINI_KILL_PROCESS_GROUP=')),
     OpenStdin: true,
+    Tty: true,
     Labels: { ...spec.Labels, [commandLabel]: JSON.stringify(command) },
   }
+}
+
+/** The client that started the command or attached last. It is stored in a file, which outlives the agent. */
+interface Claim {
+  readonly client: string
+  readonly hasTerminal: boolean
+}
+
+const claimFile = ({ Id, Config }: Docker.ContainerInspectInfo) =>
+  path.join(Config.Labels[labels.directory] ?? '', `client-${Id.slice(0, 12)}.json`)
+
+/** Returns undefined until the command has been started. */
+export function claimOf(info: Docker.ContainerInspectInfo): Claim | undefined {
+  const file = claimFile(info)
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Claim) : undefined
+}
+
+/**
+ * Records the client of a container's command. It is synchronous, so only one request can be the first. Throws
+ * ProblemError `precondition_failed` if a resuming client has been replaced, and `conflict` if either side is piped.
+ */
+export function claim(
+  info: Docker.ContainerInspectInfo,
+  { id, window, resumes }: ExecRequest,
+): Claim & { readonly isFirst: boolean } {
+  const before = claimOf(info)
+  // The containers of version 0.2 have no terminal.
+  const next = { client: resumes?.shell ?? id, hasTerminal: window !== null && info.Config.Tty }
+  if (resumes && before && before.client !== next.client)
+    throw new ProblemError('precondition_failed', takenOver.message)
+  if (before ? !(before.hasTerminal && next.hasTerminal) : resumes && !next.hasTerminal)
+    throw new ProblemError('conflict', 'Cannot attach, because the command or this client has no terminal.', {
+      hint: 'To open a second shell, run `submarine exec`.',
+    })
+  const file = claimFile(info)
+  mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 })
+  writeFileSync(`${file}.new`, JSON.stringify(next), { mode: 0o600 })
+  renameSync(`${file}.new`, file)
+  return { ...next, isFirst: !before }
 }
 
 /** Returns the command that `withDeferredCommand` saved. It includes the image's entrypoint. */

@@ -30,12 +30,12 @@ import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
 import { checkDevices, deviceGroups, type HostDevices } from './devices.ts'
 import { type DockerEngine, type EngineFacts, gone, messageOf, statusOf } from './engine.ts'
-import { execIn } from './exec.ts'
+import { execIn, terminateJobs } from './exec.ts'
 import { footprintOf } from './footprint.ts'
 import { ended, exitOf, foundOf } from './found.ts'
 import { checkGrants } from './grants.ts'
 import { EngineImages } from './image.ts'
-import { withDeferredCommand } from './interactive.ts'
+import { claimOf, withDeferredCommand } from './interactive.ts'
 import { ContainerLogs } from './log.ts'
 import { ImageReaders } from './image-files.ts'
 import { giveDirectories, type ImageSetup, imageSetup } from './image-setup.ts'
@@ -135,7 +135,8 @@ export class DockerRuntime implements Runtime {
       const refusals = await giveDirectories(docker.getContainer(id), directories, launch.person.uid)
       if (launch.asks.user !== 'root') await openRoot(docker.getContainer(id))
       await launch.onNotes?.([...setup.notes, ...refusals])
-      await this.#logs.capture(id, launch.ownFolder)
+      // The output of a terminal is not saved.
+      if (!launch.interactive) await this.#logs.capture(id, launch.ownFolder)
     }
     if (begins && !(await this.#begin(docker, id, repeats > 1)))
       return this.start(launch, signal, repeats + 1)
@@ -185,6 +186,11 @@ export class DockerRuntime implements Runtime {
 
   async exec(found: Found, request: ExecRequest): Promise<Execution> {
     return execIn((await this.#options.engine.client()).getContainer(found.handle), request)
+  }
+
+  async hasTerminal(found: Found): Promise<boolean> {
+    const docker = await this.#options.engine.client()
+    return claimOf(await docker.getContainer(found.handle).inspect())?.hasTerminal ?? false
   }
 
   async counters(found: Found): Promise<TaskCounters | undefined> {
@@ -237,7 +243,7 @@ export class DockerRuntime implements Runtime {
     const docker = await this.#options.engine.client()
     const container = docker.getContainer(found.handle)
     try {
-      await container.stop({ t: Math.ceil(graceSeconds) })
+      await Promise.all([container.stop({ t: Math.ceil(graceSeconds) }), terminateJobs(container)])
     } catch (error) {
       // 304: it has ended already; 404: it is gone.
       if (statusOf(error) !== 304 && statusOf(error) !== 404) throw error
