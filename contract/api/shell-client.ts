@@ -1,4 +1,4 @@
-import type { Client } from './client.ts'
+import { type Client, parseEvents } from './client.ts'
 import { type ProblemCode, ProblemError } from './problem.ts'
 import type { Shell, ShellInput, ShellOutput, ShellRequest, WindowSize } from '../workload/shells.ts'
 
@@ -6,7 +6,7 @@ type Output = Extract<ShellOutput, { kind: 'output' }>
 export type ShellEnd = Extract<ShellOutput, { kind: 'end' }>
 
 export interface ShellOptions {
-  readonly client: Pick<Client, 'call' | 'events'>
+  readonly client: Pick<Client, 'call' | 'raw'>
   readonly experiment: string
   readonly task: string
   /** Called when the connection is lost or restored. */
@@ -16,6 +16,8 @@ export interface ShellOptions {
 /** How long to retry. The node closes a shell after a minute without a client. */
 const retryTimeoutMs = 50_000
 const pauseMs = 500
+/** A terminal's input that is not accepted in this time shows a dead connection, long before the output stream does. */
+const inputTimeoutMs = (bytes: number) => 5000 + Math.ceil(bytes / 10)
 /** The maximum input per request, in bytes. */
 const mostAtOnce = 512 * 1024
 const passing: ReadonlySet<ProblemCode> = new Set([
@@ -35,6 +37,10 @@ export class ShellConnection {
   #endsInput = false
   #sequence = 0
   #sending: Promise<void> | undefined
+  #hasTerminal = false
+  #isConnected = true
+  /** Aborts the current output stream. */
+  #reading = new AbortController()
 
   constructor(options: ShellOptions) {
     this.#options = options
@@ -43,26 +49,38 @@ export class ShellConnection {
     this.#params = { experiment: options.experiment, task: options.task, shell }
   }
 
+  get id(): string {
+    return this.#params.shell
+  }
+
   /** Starts the command. */
   open(body: Partial<ShellRequest>): Promise<Shell> {
-    return this.#persist(() => this.#options.client.call('shells.open', { params: this.#params, body }))
+    this.#hasTerminal = Boolean(body.window)
+    const input = { params: this.#params, body, signal: this.#over.signal }
+    return this.#persist(() => this.#options.client.call('shells.open', input))
   }
 
   /** Passes the output to `print` in order, and resolves to the command's result. */
-  async follow(print: (stream: Output['stream'], bytes: Uint8Array) => unknown): Promise<ShellEnd> {
-    let from = 0
-    for (;;) {
+  async follow(
+    print: (stream: Output['stream'], bytes: Uint8Array, at?: number) => unknown,
+  ): Promise<ShellEnd> {
+    for (let from = 0; ;) {
       const before = from
-      const end = await this.#persist(async () => {
-        const input = { params: this.#params, query: { from }, signal: this.#over.signal }
-        for await (const { data } of this.#options.client.events('shells.output', input)) {
+      const { body } = await this.#persist(() => {
+        this.#reading = new AbortController()
+        const signal = AbortSignal.any([this.#over.signal, this.#reading.signal])
+        return this.#options.client.raw('shells.output', { params: this.#params, query: { from }, signal })
+      })
+      try {
+        for await (const { data } of body ? parseEvents<ShellOutput>(body) : []) {
           from++
           if (data.kind === 'end') return data
-          await print(data.stream, fromBase64(data.data))
+          await print(data.stream, fromBase64(data.data), data.at)
         }
-        return undefined
-      })
-      if (end) return end
+      } catch (error) {
+        if (this.#over.signal.aborted || !mayPass(error)) throw error
+        this.#setConnected(false)
+      }
       if (from === before) await pause(pauseMs, this.#over.signal)
     }
   }
@@ -102,8 +120,15 @@ export class ShellConnection {
   async #sendAll(): Promise<void> {
     try {
       for (let body = this.#next(); body; body = this.#next()) {
-        const input = { params: this.#params, body, signal: this.#over.signal }
-        await this.#persist(() => this.#options.client.call('shells.input', input))
+        const input = { params: this.#params, body }
+        const timeout = () =>
+          this.#hasTerminal ? [AbortSignal.timeout(inputTimeoutMs(input.body.data?.length ?? 0))] : []
+        await this.#persist(() =>
+          this.#options.client.call('shells.input', {
+            ...input,
+            signal: AbortSignal.any([this.#over.signal, ...timeout()]),
+          }),
+        )
       }
     } finally {
       this.#sending = undefined
@@ -129,17 +154,24 @@ export class ShellConnection {
     return all.subarray(0, mostAtOnce)
   }
 
+  #setConnected(isConnected: boolean): void {
+    if (isConnected === this.#isConnected) return
+    this.#isConnected = isConnected
+    // The output stream may be dead too, without an error.
+    if (!isConnected) this.#reading.abort()
+    this.#options.onConnected?.(isConnected)
+  }
+
   /** Retries a request during elections, agent restarts and lost connections, for up to `retryTimeoutMs`. */
   async #persist<T>(ask: () => Promise<T>): Promise<T> {
-    const { onConnected } = this.#options
     for (let since: number | undefined; ;)
       try {
         const answer = await ask()
-        if (since !== undefined) onConnected?.(true)
+        this.#setConnected(true)
         return answer
       } catch (error) {
         if (this.#over.signal.aborted || !mayPass(error)) throw error
-        if (since === undefined) onConnected?.(false)
+        this.#setConnected(false)
         since ??= Date.now()
         if (Date.now() - since > retryTimeoutMs) throw error
         await pause(pauseMs, this.#over.signal)
@@ -147,7 +179,8 @@ export class ShellConnection {
   }
 }
 
-const mayPass = (error: unknown) => !(error instanceof ProblemError) || passing.has(error.code)
+/** Whether a request may succeed when it is sent again. */
+export const mayPass = (error: unknown) => !(error instanceof ProblemError) || passing.has(error.code)
 
 const pause = (ms: number, signal: AbortSignal) =>
   new Promise<void>((resolve, reject) => {
