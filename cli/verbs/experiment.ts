@@ -23,7 +23,7 @@ import { uploadDirectory, withFields } from '../pack/upload.ts'
 import { readSpecFile } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { experimentDataVerbs } from './experiment-data.ts'
-import { attachToEnd } from './attach.ts'
+import { attachToEnd, attachVerb } from './attach.ts'
 import { compareVerb } from './compare.ts'
 import { execVerb } from './exec.ts'
 import { exitOf, followToEnd, orInterrupt, printLogs } from './follow.ts'
@@ -46,6 +46,7 @@ export function experimentVerbs(program: Command, tool: Tool): void {
   listVerbs(experiment, tool)
   logsVerb(experiment, tool)
   execVerb(experiment, tool)
+  attachVerb(experiment, tool)
   editVerb(experiment, tool)
   pinVerbs(experiment, tool)
   shareVerb(experiment, tool)

@@ -175,7 +175,7 @@ export async function orInterrupt<T>(
   try {
     return await job(controller.signal)
   } catch (error) {
-    if (code !== undefined) throw new Exit(code, message)
+    if (code !== undefined && !(error instanceof Exit)) throw new Exit(code, message)
     // Abort the remaining streams, which would keep the process alive.
     controller.abort()
     throw error

@@ -142,10 +142,9 @@ export function runOptions(command: Command): Command {
     .option('--force-upload', 'Upload the working directory even if it is your home directory or /')
     .option('-d, --detach', 'Print the experiment ID and exit without streaming logs')
     .addOption(
-      new Option(
-        '-i, --interactive',
-        'Run the command on your terminal; the experiment ends when you leave',
-      ).conflicts('detach'),
+      new Option('-i, --interactive', 'Run the command on your terminal; Ctrl-P Ctrl-Q detaches').conflicts(
+        'detach',
+      ),
     )
     .addOption(new Option('-t, --tty', 'Same as --interactive, so that -it works').conflicts('detach'))
     .option('--dry-run', 'List the files to upload and show the placement, without running anything')

@@ -8,7 +8,7 @@ import type { Terminal } from '../terminal.ts'
 
 type Request = Partial<Pick<ShellRequest, 'command' | 'program'>>
 
-const ctrlC = 0x03
+export const ctrlC = 0x03
 
 /** Runs a command in a task on this process's standard streams. It gets a terminal if stdin and stdout are one. */
 export function runShell(
@@ -23,9 +23,7 @@ export function runShell(
     terminal.err(isUp ? 'Reconnected.\r\n' : 'Connection lost. Reconnecting (press Ctrl-C to exit) …\r\n')
   }
   const shell = new ShellConnection({ client, experiment: task.workload, task: task.id, onConnected })
-  return process.stdin.isTTY && process.stdout.isTTY
-    ? interactive(shell, request, link)
-    : piped(shell, request)
+  return isOnTerminal() ? interactive(shell, request, link) : piped(shell, request)
 }
 
 /** Connects the local terminal to the task's. Every key is sent, including Ctrl-C. */
@@ -34,30 +32,56 @@ async function interactive(
   request: Request,
   link: { readonly isUp: boolean },
 ): Promise<ShellEnd> {
-  const { stdin, stdout } = process
-  const window = (): WindowSize => ({ columns: stdout.columns || 80, rows: stdout.rows || 24 })
-  await shell.open({ ...request, window: window(), term: process.env.TERM ?? 'xterm-256color' })
-  const type = (bytes: Buffer) => {
+  await shell.open({ ...request, ...terminalRequest() })
+  const onKeys = (bytes: Buffer) => {
     if (!link.isUp && bytes.includes(ctrlC)) shell.leave()
     else void shell.send(bytes).catch(() => undefined)
   }
-  const resize = () => void shell.resize(window()).catch(() => undefined)
-  stdin.setRawMode(true)
-  stdin.on('data', type)
-  stdout.on('resize', resize)
-  const hangUp = () => shell.leave()
-  process.once('SIGTERM', hangUp).once('SIGHUP', hangUp)
+  const onResize = () => void shell.resize(terminalRequest().window).catch(() => undefined)
   try {
-    return await shell.follow((_, bytes) => write(stdout, bytes))
+    return await inRawMode({ onKeys, onResize, onSignal: () => shell.leave() }, () =>
+      shell.follow((_, bytes) => write(process.stdout, bytes)),
+    )
   } catch (error) {
     if (!link.isUp)
       throw new Exit(exitCode.unreachable, 'Connection lost. The remote shell will be closed automatically.')
     throw error
+  }
+}
+
+export const isOnTerminal = (): boolean => process.stdin.isTTY && process.stdout.isTTY
+
+/** Returns the current size and the type of the local terminal. */
+export const terminalRequest = (): { window: WindowSize; term: string } => ({
+  window: { columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 },
+  term: process.env.TERM ?? 'xterm-256color',
+})
+
+interface TerminalListeners {
+  readonly onKeys: (bytes: Buffer) => void
+  readonly onResize: () => void
+  /** Called on SIGINT, SIGTERM and SIGHUP. */
+  readonly onSignal: () => void
+}
+
+/** Runs a job with the local terminal in raw mode. */
+export async function inRawMode<T>(
+  { onKeys, onResize, onSignal }: TerminalListeners,
+  job: () => Promise<T>,
+): Promise<T> {
+  const { stdin, stdout } = process
+  stdin.setRawMode(true)
+  stdin.on('data', onKeys)
+  stdout.on('resize', onResize)
+  process.once('SIGTERM', onSignal).once('SIGHUP', onSignal).once('SIGINT', onSignal)
+  try {
+    return await job()
   } finally {
-    process.off('SIGTERM', hangUp).off('SIGHUP', hangUp)
-    stdin.off('data', type)
-    stdout.off('resize', resize)
-    stdin.setRawMode(false)
+    process.off('SIGTERM', onSignal).off('SIGHUP', onSignal).off('SIGINT', onSignal)
+    stdin.off('data', onKeys)
+    stdout.off('resize', onResize)
+    // This fails if the terminal has been closed.
+    stdin.once('error', () => undefined).setRawMode(false)
     stdin.pause()
   }
 }
@@ -92,6 +116,6 @@ async function feed(shell: ShellConnection, { program }: Request): Promise<void>
   await shell.endInput()
 }
 
-async function write(to: NodeJS.WriteStream, bytes: Uint8Array): Promise<void> {
+export async function write(to: NodeJS.WriteStream, bytes: Uint8Array): Promise<void> {
   if (!to.write(bytes)) await once(to, 'drain')
 }
