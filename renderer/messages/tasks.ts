@@ -78,6 +78,10 @@ export const t = texts({
     'This experiment is interactive. Its output goes to the user’s terminal and is not saved.',
     '这是交互式实验，其输出显示在用户的终端中，不会保存。',
   ],
+  attachHint: [
+    (id: string) => `To attach to it, run: submarine attach ${id}`,
+    (id) => `如需连接到该终端，请运行：submarine attach ${id}`,
+  ],
   noOutputYet: ['No log output yet.', '暂无日志输出。'],
 })
 

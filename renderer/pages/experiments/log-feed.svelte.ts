@@ -52,8 +52,8 @@ export class LogFeed {
   get waiting(): string {
     if (this.isEarlier && this.#status === 'ended') return t.startOfLog
     if ((this.filter.since ?? this.filter.search) && this.model.read) return t.noMatchingLines
-    const { state, started_at, spec } = this.#experiment()
-    if (spec.interactive) return t.interactiveLog
+    const { id, state, started_at, spec } = this.#experiment()
+    if (spec.interactive) return isFinal(state) ? t.interactiveLog : `${t.interactiveLog} ${t.attachHint(id)}`
     if (!started_at && !isFinal(state)) return t.logBegins
     if (isFinal(state)) return this.#status === 'ended' ? t.noOutput : t.readingLog
     return this.model.read ? t.noOutputYet : t.readingLog
