@@ -14,7 +14,11 @@ export interface Screen {
   readonly sees: (text: string | RegExp) => Promise<void>
   /** Exit code. */
   readonly ended: Promise<number | null>
+  /** Signals the program that holds the terminal. SIGKILL is like closing its window. */
   readonly kill: (signal: NodeJS.Signals) => void
+  readonly isRunning: () => Promise<boolean>
+  /** Signals the command itself. */
+  readonly signal: (signal: NodeJS.Signals) => Promise<void>
 }
 
 const quoted = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
@@ -26,13 +30,14 @@ export async function startInTerminal(
   env: NodeJS.ProcessEnv,
 ): Promise<Screen> {
   const ttyFile = path.join(directory, `tty-${process.hrtime.bigint()}`)
-  const command = `tty > ${quoted(ttyFile)}; stty cols 100 rows 30; exec ${argv.map(quoted).join(' ')}`
+  const command = `tty > ${quoted(ttyFile)}; echo $$ > ${quoted(`${ttyFile}.pid`)}; stty cols 100 rows 30; exec ${argv.map(quoted).join(' ')}`
   const child = spawn('script', ['--quiet', '--return', '--flush', '--command', command, '/dev/null'], {
     env: { ...env, TERM: 'xterm-256color', SHELL: '/bin/sh' },
   })
   let text = ''
   child.stdout.setEncoding('utf8').on('data', (more: string) => (text += more))
   child.stdin.on('error', () => undefined)
+  const pid = async () => Number(await readFile(`${ttyFile}.pid`, 'utf8'))
   const has = (wanted: string | RegExp) =>
     typeof wanted === 'string' ? text.includes(wanted) : wanted.test(text)
   return {
@@ -48,5 +53,12 @@ export async function startInTerminal(
       }),
     ended: once(child, 'close').then(([code]) => code as number | null),
     kill: (signal) => void child.kill(signal),
+    isRunning: async () =>
+      /^State:\s[^Z]/m.test(await readFile(`/proc/${await pid()}/status`, 'utf8').catch(() => '')),
+    signal: async (signal) => {
+      process.kill(await pid(), signal)
+      // `script` stops itself when its command is stopped.
+      if (signal === 'SIGCONT') child.kill(signal)
+    },
   }
 }
