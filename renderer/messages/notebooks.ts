@@ -34,7 +34,10 @@ export const t = texts({
   ],
 
   sessions: ['Sessions', '会话'],
-  noSessions: ['Start a session to work in JupyterLab or VS Code.', '启动会话即可使用 JupyterLab 或 VS Code。'],
+  noSessions: [
+    'Start a session to work in JupyterLab or VS Code.',
+    '启动会话即可使用 JupyterLab 或 VS Code。',
+  ],
   editor: ['Editor', '编辑器'],
   start: ['Start session', '启动会话'],
   open: ['Open', '打开'],

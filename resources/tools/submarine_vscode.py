@@ -19,6 +19,8 @@ import session
 
 temporary = Path(tempfile.mkdtemp(prefix="vscode-"))
 socket = temporary / "socket"
+# The chat needs an account at GitHub.
+FIRST_SETTINGS = {"chat.disableAIFeatures": True, "workbench.secondarySideBar.defaultVisibility": "hidden"}
 NOTICES_SCRIPT = b'<script src="submarine/notices.js"></script>'
 
 
@@ -88,6 +90,11 @@ def start_editor():
     config = temporary / "config.yaml"
     config.write_text("auth: none\n")
     data = Path.home() / ".local/share/code-server"
+    # A full volume must not stop the start, because the user cleans it up here.
+    with suppress(OSError):
+        (data / "User").mkdir(parents=True, exist_ok=True)
+        with (data / "User/settings.json").open("x") as settings:
+            json.dump(FIRST_SETTINGS, settings, indent=2)
     options = ["--config", config, "--socket", socket, "--session-socket", temporary / "cli", "--user-data-dir", data]
     options += ["--extensions-dir", data / "extensions", "--disable-telemetry", "--disable-update-check", "--log", "warn"]
     options += ["--disable-workspace-trust", "--disable-getting-started-override", "--ignore-last-opened"]

@@ -140,7 +140,11 @@ function layerOf(state: State, row: ResourceRow<SpecOf<'environment'>>, user: st
 }
 
 /** An editor for all users is built in its own image, because the user controls the session's image. */
-function editorLayerOf(state: State, name: Editor, owner: string): { layer: Layer; image?: Partial<RoleSpec> } {
+function editorLayerOf(
+  state: State,
+  name: Editor,
+  owner: string,
+): { layer: Layer; image?: Partial<RoleSpec> } {
   const row = resourceOf(state, 'environment', environmentSettingsOf(state)[name] ?? '')
   if (!row) return { layer: { name, kernel: presets[name].kernel, owner, glibc: editors[name].glibc } }
   const image = row.spec['docker-image']

@@ -96,6 +96,29 @@ test('builds a separate JupyterLab installation for each notebook container imag
   expect(new Set(labs).size).toBe(2)
 })
 
+const roleOf = ({ id }: { id: string }) =>
+  Object.values(world.log.state.workloads.get(id)?.spec.roles ?? {})[0]
+
+test('starts VS Code with its own kernel, and refuses while a node runs version 0.2', async () => {
+  await expect(start(ana, { editor: 'vscode' })).rejects.toThrow('needs version 0.3 on all nodes')
+  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 2 })
+  const session = await start(ana, { editor: 'vscode' })
+  expect([session.editor, roleOf(session)?.kernels?.at(-1)?.name]).toEqual(['vscode', 'vscode'])
+  expect((await services.sessions.open(ana, session.id)).page).toBe('')
+})
+
+test('gives sessions the same installed packages only if they have the same image and are private', async () => {
+  const sessions = [
+    await start(ana, { name: 'a' }),
+    await start(ana, { name: 'b' }),
+    await start(ana, { name: 'c', environment: { image: 'lab/other:1' } }),
+    await start(ana, { name: 'd', shared: true }),
+  ]
+  const [first, ...others] = sessions.map((one) => roleOf(one)?.env['SUBMARINE_PACKAGES'])
+  expect(others.map((one) => one === first)).toEqual([true, false, false])
+  expect(world.log.state.resources.has('volume:ana/packages.d')).toBe(true)
+})
+
 test("retains a notebook's saved copy when its .ipynb file is moved or deleted", async () => {
   runLab()
   await save('a/Untitled.ipynb', 'one')

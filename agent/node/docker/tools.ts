@@ -34,7 +34,8 @@ export async function installTools(
     await mkdir(one, { recursive: true, mode: 0o700 })
     await chmod(one, 0o755)
   }
-  for (const name of shipped) await installFiles(path.join(shippedFiles.tools, name), path.join(directory, name))
+  for (const name of shipped)
+    await installFiles(path.join(shippedFiles.tools, name), path.join(directory, name))
   await installFiles(path.join(shippedFiles.pythonSdk, 'submarine'), path.join(directory, 'python/submarine'))
   for (const program of hostPrograms)
     await installProgram(directory, program).catch((error: unknown) => onMissing(program, error))

@@ -36,7 +36,9 @@
 
   async function open() {
     const { items } = await api.call('sessions.list', {}).catch(() => ({ items: [] }))
-    const own = items.filter((one) => isActive(one) && one.editor === 'jupyterlab' && one.owner === notebook.owner)
+    const own = items.filter(
+      (one) => isActive(one) && one.editor === 'jupyterlab' && one.owner === notebook.owner,
+    )
     const session =
       own.find(({ workspace }) => notebook.path?.startsWith(`${workspace}/`)) ??
       own.find(({ shared }) => !shared)

@@ -38,7 +38,10 @@
   )
   const fields = $derived({
     name: { label: words.name },
-    editor: { label: t.editor, options: Object.entries(editors).map(([id, { title }]) => [id, title] as const) },
+    editor: {
+      label: t.editor,
+      options: Object.entries(editors).map(([id, { title }]) => [id, title] as const),
+    },
     size: {
       label: words.size,
       options: [['default', t.defaultSize] as const, ...sizes, ['', t.custom] as const],

@@ -25,19 +25,37 @@
     })
   }
 
+  /** In a shared session, a cell would show as running forever if the page that started it has closed. */
+  const clearAbandonedCells = () => {
+    let suspects = []
+    addEventListener('submarine-status', () => {
+      const running = Array.from(app.shell.widgets('main'))
+        .filter(({ context }) => context?.model.collaborative && context.model.cells)
+        .filter(({ context }) => context.sessionContext.session?.kernel?.status === 'idle')
+        .flatMap(({ context }) => Array.from(context.model.cells))
+        .filter((cell) => cell.executionState === 'running')
+      // A kernel is also idle for a moment between two cells.
+      for (const cell of running) if (suspects.includes(cell)) cell.executionState = 'idle'
+      suspects = running
+    })
+  }
+
   const pluginsOf = async ({ name: scope, extension, mimeExtension }) => {
     const container = window._JUPYTERLAB[scope]
     if (!container) throw new Error('its script has an error')
     const load = async (path) => (await container.get(path))()
     const modules = await Promise.all([extension, mimeExtension].filter(Boolean).map(load))
-    const plugins = modules.flatMap((module) => (Object.hasOwn(module, '__esModule') ? module.default : module))
+    const plugins = modules.flatMap((module) =>
+      Object.hasOwn(module, '__esModule') ? module.default : module,
+    )
     if (!plugins.every((plugin) => plugin?.id)) throw new Error('it has an invalid plugin')
     return plugins
   }
 
   /** Returns why an extension with these plugins is broken, or undefined. */
   const faultOf = (plugins, hasStarted) => {
-    if (!app) return plugins.some(({ id }) => errors.join().includes(id)) ? `of an error (${errors[0]})` : undefined
+    if (!app)
+      return plugins.some(({ id }) => errors.join().includes(id)) ? `of an error (${errors[0]})` : undefined
     const automatic = plugins.filter(({ id, autoStart }) => autoStart === true && app.hasPlugin(id))
     const inactive = automatic.filter(({ id }) => !app.isPluginActivated(id))
     // Many extensions also have plugins for other applications, such as Jupyter Notebook.
@@ -47,7 +65,9 @@
         : undefined
     const isReady = (token) =>
       app.info.availablePlugins.some(({ id, provides }) => provides === token && app.isPluginActivated(id))
-    return inactive.some(({ requires = [] }) => requires.every(isReady)) ? 'its start did not finish' : undefined
+    return inactive.some(({ requires = [] }) => requires.every(isReady))
+      ? 'its start did not finish'
+      : undefined
   }
 
   const checkExtensions = async () => {
@@ -75,6 +95,7 @@
     app = given
     void app.started.then(() => onStarted(true))
     reloadReplaced()
+    clearAbandonedCells()
   }
   window._JUPYTERLAB ??= {}
   window._JUPYTERLAB[name] = {

@@ -65,8 +65,15 @@ const output: Record<string, Behaviour> = {
     'third',
     'import sys\nfor n, to in ("fir" + "st", sys.stdout), ("second", sys.stderr), ("thi" + "rd", sys.stdout):\n    print(n, file=to, flush=True)',
   ),
-  'renders Markdown with a formula': runs({ selector: 'mjx-container' }, 'md:# Title\n\n$e^{i\\pi} = -1$', '1'),
-  'renders a styled pandas table': runs({ selector: 'table' }, 'import pandas; pandas.DataFrame({"a": [1, 2]}).style.highlight_max()'),
+  'renders Markdown with a formula': runs(
+    { selector: 'mjx-container' },
+    'md:# Title\n\n$e^{i\\pi} = -1$',
+    '1',
+  ),
+  'renders a styled pandas table': runs(
+    { selector: 'table' },
+    'import pandas; pandas.DataFrame({"a": [1, 2]}).style.highlight_max()',
+  ),
   'updates a display': runs(
     'epoch 3',
     `${display}shown = display("epoch 0", display_id=True)\nfor n in 1, 2, 3: time.sleep(0.2); shown.update(f"epoch {n}")`,
@@ -199,14 +206,14 @@ const kernel: Record<string, Behaviour> = {
     cells: ['secret = 6 * 7\nprint("after", secret)'],
     async act(lab) {
       await lab.notebook.locator('.jp-DebuggerBugButton:not([disabled])').click()
-      await lab.notebook.locator('.cm-breakpoint-gutter').waitFor()
+      await lab.notebook.locator('.cm-gutter.cm-breakpoint-gutter').waitFor()
       const line = await lab.notebook.locator('.cm-line').nth(1).boundingBox()
-      const gutter = await lab.notebook.locator('.cm-breakpoint-gutter').boundingBox()
+      const gutter = await lab.notebook.locator('.cm-gutter.cm-breakpoint-gutter').boundingBox()
       await lab.page.mouse.click((gutter?.x ?? 0) + 5, (line?.y ?? 0) + 8)
       await lab.page.locator('.jp-DebuggerBreakpoint').waitFor()
       await lab.runCell(0)
       await lab.page.locator('.jp-DebuggerVariables-body', { hasText: 'secret' }).waitFor()
-      await lab.page.locator('.jp-DebuggerCallstack [data-command="debugger:continue"]').click()
+      await lab.page.keyboard.press('F9')
       await lab.output('after 42')
     },
   },
@@ -257,13 +264,16 @@ const files: Record<string, Behaviour> = {
     '!jupyter nbconvert --to script --stdout --log-level ERROR small.ipynb',
   ),
   "runs a terminal with the project's packages": {
-    cells: ['import os, time\nwhile not os.path.exists("version.txt"): time.sleep(0.1)\n"pandas " + open("version.txt").read()'],
+    cells: [
+      'import os, time\nwhile not os.path.exists("version.txt"): time.sleep(0.1)\n"pandas " + open("version.txt").read()',
+    ],
     async act(lab) {
       const tab = await lab.page.locator('.lm-DockPanel-tabBar .lm-mod-current').innerText()
       await lab.menu('File', 'New', 'Terminal')
-      await lab.page.locator('.lm-TabBar-tab', { hasText: '@' }).or(lab.page.locator('.xterm-screen')).first().click()
-      await lab.page.locator('.xterm-helper-textarea').focus()
-      await lab.page.keyboard.type('python -c "import pandas; print(pandas.__version__)" >v && mv v version.txt\n')
+      await lab.page.locator('.xterm-screen').click()
+      await lab.page.keyboard.type(
+        'python -c "import pandas; print(pandas.__version__)" >v && mv v version.txt\n',
+      )
       await lab.page.locator('.lm-DockPanel-tabBar').getByText(tab).click()
       await lab.runCell(0)
       await lab.output('pandas 3.')
@@ -292,7 +302,7 @@ const files: Record<string, Behaviour> = {
       const chooser = lab.page.waitForEvent('filechooser')
       await lab.page.getByRole('button', { name: 'Upload Files' }).click()
       await (await chooser).setFiles(file)
-      await lab.open(file.name)
+      // JupyterLab opens the file by itself.
       await lab.confirm('Select')
       await lab.ready()
       await lab.runCell(0)

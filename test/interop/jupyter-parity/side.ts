@@ -26,7 +26,8 @@ export class Side {
   async perform(title: string, behaviour: Behaviour): Promise<void> {
     const { lab } = this
     const name = `${title.replaceAll(/\W+/g, '-')}.ipynb`
-    for (const { id } of await lab.api<{ id: string }[]>('GET', 'sessions')) await lab.api('DELETE', `sessions/${id}`)
+    for (const { id } of await lab.api<{ id: string }[]>('GET', 'sessions'))
+      await lab.api('DELETE', `sessions/${id}`)
     await lab.api('PUT', `contents/${name}`, { type: 'notebook', content: notebookOf(behaviour.cells) })
     await lab.page.goto(`${lab.base}lab/tree/${name}?reset`)
     await lab.ready()

@@ -4,7 +4,11 @@ const container = (name: string, plugin: string) =>
 
 function extension(name: string, script: string, more: Record<string, string> = {}): Record<string, string> {
   const jupyterlab = { _build: { load: 'entry.js', extension: './extension' } }
-  const files = { 'package.json': JSON.stringify({ name, version: '1.0.0', jupyterlab }), 'entry.js': script, ...more }
+  const files = {
+    'package.json': JSON.stringify({ name, version: '1.0.0', jupyterlab }),
+    'entry.js': script,
+    ...more,
+  }
   return Object.fromEntries(Object.entries(files).map(([file, text]) => [`${name}/${file}`, text]))
 }
 

@@ -2,9 +2,12 @@
 import path from 'node:path'
 import type { Browser, Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { findNode } from '../../../cli/node24.js'
 import { runCli } from '../../../cli/testing/run-cli.ts'
 import type { Session } from '../../../contract/notebooks/session.ts'
+import { startInTerminal } from '../../docker/terminal.ts'
 import { launch } from '../../e2e/browser.ts'
+import { cliEntry } from '../../setup/cli-entry.ts'
 import { debianImage } from '../../setup/debian-image.ts'
 import { allOf, commands, needs } from '../../setup/needs.ts'
 import { presetPack } from '../environments/packs.ts'
@@ -26,7 +29,8 @@ describe('editors', { ...programs, timeout: 900_000 }, () => {
 
   beforeAll(async () => {
     site = await startSite(cleanup)
-    browser = cleanup.adopt(await launch(), (one) => one.close())
+    // VS Code draws its terminal with WebGL if it can, and a test cannot read that.
+    browser = cleanup.adopt(await launch(process.env, ['--disable-3d-apis']), (one) => one.close())
     await buildPythonImage(site.hosts.machine('gpu-1').engine.docker, '/usr/bin')
     await site.hosts.cli(['environment', 'import', await presetPack('vscode')])
     await site.hosts.cli(['environment', 'settings', '--vscode', 'admin/vscode'])
@@ -34,7 +38,9 @@ describe('editors', { ...programs, timeout: 900_000 }, () => {
   afterAll(() => cleanup.disposeAsync())
 
   const session = (name: string) =>
-    site.hosts.json<{ items: Session[] }>('notebook', 'sessions').then(({ items }) => items.find((one) => one.name === name))
+    site.hosts
+      .json<{ items: Session[] }>('notebook', 'sessions')
+      .then(({ items }) => items.find((one) => one.name === name))
   async function stop(name: string): Promise<void> {
     await site.hosts.cli(['notebook', 'stop', name])
     await expect.poll(async () => (await session(name))?.state, slow).toBe('stopped')
@@ -58,17 +64,20 @@ describe('editors', { ...programs, timeout: 900_000 }, () => {
     return lab
   }
 
-  it.for(['private', 'shared'])('keeps what %%pip has installed when a %s session starts again', async (kind) => {
-    const options = kind === 'shared' ? ['--shared'] : []
-    const first = await newNotebook(kind, ...options)
-    await first.run('%pip install cowsay==6.1')
-    await first.output('Successfully installed')
-    await stop(kind)
-    const second = await newNotebook(kind, ...options)
-    await second.run('import cowsay; print("version", cowsay.__version__)')
-    await second.output('version 6.1')
-    expect(await site.shell(kind, 'cowsay -t moo')).toContain('| moo |')
-  })
+  it.for(['private', 'shared'])(
+    'keeps what %%pip has installed when a %s session starts again',
+    async (kind) => {
+      const options = kind === 'shared' ? ['--shared'] : []
+      const first = await newNotebook(kind, ...options)
+      await first.run('%pip install cowsay==6.1')
+      await first.output('Successfully installed')
+      await stop(kind)
+      const second = await newNotebook(kind, ...options)
+      await second.run('import cowsay; print("version", cowsay.__version__)')
+      await second.output('version 6.1')
+      expect(await site.shell(kind, 'cowsay -t moo')).toContain('| moo |')
+    },
+  )
 
   it("does not give a project's session the packages that were installed in another", async () => {
     await start('other', ...project)
@@ -77,7 +86,10 @@ describe('editors', { ...programs, timeout: 900_000 }, () => {
 
   it('shows the memory use and limit in JupyterLab, and says that a kernel was killed for memory', async () => {
     const lab = await newNotebook('memory')
-    await lab.page.locator('#jp-main-statusbar').getByText(/Mem: [\d.]+ \/ 1(024)?\.00 [MG]B/).waitFor()
+    await lab.page
+      .locator('#jp-main-statusbar')
+      .getByText(/Mem: [\d.]+ \/ 1(024)?\.00 [MG]B/)
+      .waitFor()
     await lab.run('kept = []\nwhile True: kept.append(b"x" * 2**26)')
     await lab.notice('ran out of memory (limit: 1 GiB)')
   })
@@ -108,6 +120,39 @@ for name, text in json.loads(sys.argv[1]).items():
     await lab.run('source("fit.R"); plot(mtcars$wt, mtcars$mpg)')
     await lab.output('slope -5.3445')
     await lab.notebook.locator('.jp-OutputArea-output img').waitFor()
+  })
+
+  it('attaches again to a shell whose CLI was killed and whose agent has restarted', async () => {
+    const { hosts } = site
+    const inTerminal = async (...args: string[]) => {
+      const screen = await startInTerminal(hosts.directory, [findNode(), cliEntry, ...args], {
+        ...process.env,
+        ...hosts.env,
+      })
+      onTestFinished(() => screen.kill('SIGKILL'))
+      return screen
+    }
+    const first = await inTerminal(
+      'run',
+      '--no-upload',
+      '--name',
+      'shell',
+      '--image',
+      debianImage,
+      '-it',
+      '--',
+      'python',
+    )
+    await first.sees('>>> ')
+    first.type('kept = 6 * 7; print("set", kept)\r')
+    await first.sees('set 42')
+    await first.signal('SIGKILL')
+    await hosts.killAgent('gpu-1')
+    hosts.restartAgent('gpu-1')
+    const second = await inTerminal('attach', 'shell')
+    await second.sees('set 42')
+    second.type('exit(kept)\r')
+    expect(await second.ended).toBe(42)
   })
 
   describe('VS Code', () => {
@@ -143,7 +188,9 @@ except Exception as error: print(error)`
       const page = await start('quiet', ...vscode, '--idle-timeout', '30s')
       await page.locator('.monaco-workbench').waitFor()
       await page.getByText('This session is idle').waitFor()
-      await expect.poll(() => session('quiet'), slow).toMatchObject({ state: 'stopped', reason: { code: 'idle' } })
+      await expect
+        .poll(() => session('quiet'), slow)
+        .toMatchObject({ state: 'stopped', reason: { code: 'idle' } })
     })
   })
 })

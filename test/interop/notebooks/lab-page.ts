@@ -31,7 +31,6 @@ export class LabPage {
 
   async newNotebook(kernel = /Python 3/): Promise<void> {
     await this.page.locator('.jp-LauncherCard[data-category="Notebook"]:visible', { hasText: kernel }).click()
-    await this.notebook.waitFor()
     await this.ready()
   }
 
@@ -41,13 +40,9 @@ export class LabPage {
     return this.base
   }
 
-  /** Opens a file of the file browser. */
-  open(name: string): Promise<void> {
-    return this.page.locator('.jp-DirListing-item', { hasText: name }).dblclick()
-  }
-
   async ready(): Promise<void> {
     await this.page.locator('#jupyterlab-splash').waitFor({ state: 'detached' })
+    await this.notebook.locator('.jp-Notebook-ExecutionIndicator[data-status="idle"]').waitFor()
     await this.page.locator('#jp-main-statusbar').getByText('| Idle').waitFor()
   }
 
