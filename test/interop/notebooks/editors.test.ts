@@ -65,7 +65,7 @@ describe('editors', { ...programs, timeout: 900_000 }, () => {
   }
 
   it.for(['private', 'shared'])(
-    'keeps what %%pip has installed when a %s session starts again',
+    'keeps the packages that a cell has installed when a %s session starts again',
     async (kind) => {
       const options = kind === 'shared' ? ['--shared'] : []
       const first = await newNotebook(kind, ...options)
@@ -86,10 +86,8 @@ describe('editors', { ...programs, timeout: 900_000 }, () => {
 
   it('shows the memory use and limit in JupyterLab, and says that a kernel was killed for memory', async () => {
     const lab = await newNotebook('memory')
-    await lab.page
-      .locator('#jp-main-statusbar')
-      .getByText(/Mem: [\d.]+ \/ 1(024)?\.00 [MG]B/)
-      .waitFor()
+    const statusBar = () => lab.page.locator('#jp-main-statusbar').innerText()
+    await expect.poll(statusBar, slow).toMatch(/Mem: [\d.]+ \/ 1024\.00 MB/)
     await lab.run('kept = []\nwhile True: kept.append(b"x" * 2**26)')
     await lab.notice('ran out of memory (limit: 1 GiB)')
   })
@@ -104,7 +102,7 @@ for name, text in json.loads(sys.argv[1]).items():
     file.write_text(text)`
     await site.shell('extensions', 'python -c "$0" "$1"', script, JSON.stringify(extensionFiles))
     onTestFinished(async () => void (await site.shell('extensions', 'rm -r "$VIRTUAL_ENV/share"')))
-    await lab.page.reload()
+    await lab.page.goto(`${lab.base}lab?reset`)
     for (const name of brokenExtensions) await lab.notice(`extension ${name} is turned off`)
     await lab.newNotebook()
     await lab.page.locator('body[data-healthy]').waitFor()
@@ -173,7 +171,10 @@ for name, text in json.loads(sys.argv[1]).items():
       await page.locator('.xterm-rows').getByText('edited').waitFor()
 
       const ben = await addMember(site.hosts, 'ben')
-      expect(await runCli(['notebook', 'open', 'admin/code'], { env: ben })).toMatchObject({ code: 1 })
+      expect(await runCli(['notebook', 'open', 'admin/code'], { env: ben })).toMatchObject({
+        stdout: '',
+        stderr: expect.stringContaining('not found'),
+      })
       const stranger = await tab(page.url())
       expect(await stranger.content()).toContain('You are not logged in to this session')
       // A task of another user can reach the session's port without the gateway.
