@@ -98,6 +98,10 @@ export function sessionVerbs(group: Command, tool: Tool): void {
     async ({ client }, session, options: ShareOptions) => {
       const body = sharingChange({ ...options, level: 'write' })(session.sharing)
       const sharing = await client.call('experiments.share', { params: { experiment: session.id }, body })
+      if (options.without?.length)
+        terminal.err(
+          'note: Programs and packages that removed users left behind still run. To remove them, stop the session and delete its packages volume (see `submarine volume list`).\n',
+        )
       print(
         terminal,
         options.output,

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 
 
@@ -18,7 +19,9 @@ def install_kernelspecs():
     kernels = directory / "kernels"
     for prefix in reversed(task_prefixes()):
         for spec in prefix.glob("share/jupyter/kernels/*/kernel.json"):
-            shutil.copytree(spec.parent, kernels / spec.parent.name, dirs_exist_ok=True)
+            # A damaged kernel must not keep the session from starting.
+            with suppress(OSError):
+                shutil.copytree(spec.parent, kernels / spec.parent.name, dirs_exist_ok=True)
     if python := shutil.which("python3"):
         argv = [python, "-m", "ipykernel_launcher", "-f", "{connection_file}"]
         spec = {"argv": argv, "display_name": "Python 3 (ipykernel)", "language": "python", "metadata": {"debugger": True}}

@@ -27,6 +27,11 @@ def extensions_in(prefix):
     return {name: directory for name, directory in found.items() if not name.endswith("jupyter-server-nbmodel")}
 
 
+def read_json(file):
+    """As in JupyterLab, a byte order mark is an error."""
+    return json.loads(file.read_text("utf-8"))
+
+
 def needs_server(prefix, package):
     """Whether an extension's package also has a server extension, which JupyterLab's own Python lacks."""
     module = package["jupyterlab"].get("discovery", {}).get("server", {}).get("base", {}).get("name", "").replace("-", "_")
@@ -38,14 +43,16 @@ def needs_server(prefix, package):
 def fault_of(prefix, name, directory, _installed_at):
     """Returns why JupyterLab cannot use an extension, or None."""
     try:
-        package = json.loads((directory / "package.json").read_bytes())
+        package = read_json(directory / "package.json")
         if package["name"] != name or not package["version"] or not isinstance(package.get("repository", {}), (dict, str)):
             return "its package.json has a wrong name, version or repository"
         (directory / package["jupyterlab"]["_build"]["load"]).stat()
+        if not all(isinstance(one, str) for one in package["jupyterlab"].get("disabledExtensions") or []):
+            return "its package.json has a wrong disabledExtensions"
         for file in directory.glob("install.json"):
-            json.loads(file.read_bytes())
+            read_json(file)
         for file in directory.glob("schemas/**/*.json"):
-            Draft7Validator.check_schema(json.loads(file.read_bytes()))
+            Draft7Validator.check_schema(read_json(file))
         if needs_server(prefix, package):
             return "it needs a server extension, which only an admin can add to the JupyterLab environment"
     except Exception as error:

@@ -21,6 +21,8 @@ host, port, idle_seconds, mode = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 base_url = f"/sessions/{os.environ['SUBMARINE_EXPERIMENT_ID']}/"
 page_scripts = Path(__file__).with_name("session-page")
 workspace = Workspace(Path.home() if mode == "home" else Path("/code"))
+# A home volume retains its files by itself, and may have many notebooks from other projects.
+may_scan = mode != "home"
 # The page shows each text until the user dismisses its key.
 notices = {}
 
@@ -41,9 +43,9 @@ def page_status(is_used):
     return {"notices": {key: text for key, text in dict(notices).items() if text}, "replaced": dict(workspace.replaced)}
 
 
-def sync_now(scans):
+def _sync(scans):
     try:
-        if scans:
+        if scans and may_scan:
             with suppress(OSError):
                 workspace.scan()
         notices["sync"] = " ".join(workspace.sync()[:3])
@@ -53,9 +55,15 @@ def sync_now(scans):
 
 async def sync(timeout=10, scans=False):
     """Continues in the background after the timeout, so that an agent that hangs never blocks a local save."""
-    done, _ = await asyncio.wait([asyncio.wrap_future(_syncer.submit(sync_now, scans))], timeout=timeout)
+    done, _ = await asyncio.wait([asyncio.wrap_future(_syncer.submit(_sync, scans))], timeout=timeout)
     if not done:
         notices["sync"] = "Notebooks are saved only on this node for now: the cluster is slow to respond."
+
+
+def sync_before_exit():
+    """A file that is missing now must not come back in the next session."""
+    workspace.missing_seconds = 0
+    _syncer.submit(_sync, scans=True).result()
 
 
 class Activity:
@@ -111,11 +119,11 @@ def check_memory():
     )
 
 
-async def _keep_synced(scans):
+async def _keep_synced():
     # Collaboration saves after every pause in typing, and each stored version pushes an older one out of the history.
     seconds = 10 if mode == "shared" else 3
     for turn in itertools.count(1):
-        await sync(None, scans=scans and turn % (60 // seconds) == 0)
+        await sync(None, scans=turn % (60 // seconds) == 0)
         await asyncio.sleep(seconds)
 
 
@@ -129,10 +137,6 @@ async def _observe(activity_times):
             await activity.check()
 
 
-async def watch(scans, activity_times=list):
-    """Runs until it is cancelled.
-
-    With `scans`, it also stores the notebooks that other programs than JupyterLab create. `activity_times` returns the
-    times of the editor's own activity, in seconds since the epoch.
-    """
-    await asyncio.gather(_keep_synced(scans), _observe(activity_times))
+async def watch(activity_times=list):
+    """Runs until it is cancelled. `activity_times` returns the times of the editor's own activity, in seconds since 1970."""
+    await asyncio.gather(_keep_synced(), _observe(activity_times))

@@ -19,17 +19,22 @@ from kernel_build.python_scripts import adopt_scripts
 local = Path("/tmp/submarine-session")
 
 
+def has_content(file):
+    """A full volume leaves empty files."""
+    return file.exists() and file.stat().st_size > 0
+
+
 def main():
     # Packages that were compiled for one interpreter may not work in another.
     interpreter = hashlib.sha256(os.fsencode(os.path.realpath(sys.executable))).hexdigest()[:6]
     root = Path.home() / os.environ.get("SUBMARINE_PACKAGES", ".local/share/submarine/packages/default")
     prefix = root / "python{}.{}-{}".format(*sys.version_info[:2], interpreter)
     (local / "bin").mkdir(parents=True, exist_ok=True)
-    if not (prefix / "bin/activate").exists() or not (prefix / "bin/python3").exists():
+    if not all(map(has_content, [prefix / "pyvenv.cfg", prefix / "bin/activate", prefix / "bin/python3"])):
         venv.create(str(prefix), system_site_packages=True, symlinks=True)
     # The file sorts last, so that editable packages come before the kernels.
     link = Path(sysconfig.get_path("purelib", "posix_prefix", {"base": str(prefix)}), "~session.pth")
-    if not link.exists() or not link.stat().st_size:
+    if not has_content(link):
         link.write_text("import site; site.addsitedir(%r) if __import__('os').path.isdir(%r) else None\n" % ((str(local),) * 2))
     below = [path for path in sys.path if path.endswith(("site-packages", "dist-packages"))]
     (local / "kernels.pth").write_text("".join("import site; site.addsitedir(%r)\n" % path for path in below))
@@ -44,7 +49,4 @@ def main():
     (local / "activate.sh").write_text("\n".join(lines) + "\n")
 
 
-try:
-    main()
-except OSError as error:
-    sys.exit("Warning: Packages cannot be installed in this session: %s" % error)
+main()

@@ -21,8 +21,6 @@ from session import workspace
 from tornado import web
 
 is_shared = session.mode == "shared"
-# A home volume retains its files by itself, and may have many notebooks from other projects.
-scans = session.mode != "home"
 temporary = install_kernelspecs()
 extensions = LabExtensions(temporary / "labextensions", is_shared, session.notices)
 
@@ -100,12 +98,13 @@ async def save_open_notebooks(server):
 async def serve(server):
     stopping = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopping.set)
-    watching = asyncio.create_task(session.watch(scans, server.kernel_manager.activity_times))
+    watching = asyncio.create_task(session.watch(server.kernel_manager.activity_times))
     await stopping.wait()
     try:
         if is_shared:
             await save_open_notebooks(server)
-        await session.sync(scans=scans)
+        # Kernels can take longer to stop than the session's grace period.
+        await session.sync(scans=True)
     finally:
         watching.cancel()
         server.stop()
@@ -176,8 +175,7 @@ def main():
     server.web_app.add_handlers(".*", [(session.base_url + route, handler) for route, handler in routes.items()])
     server.io_loop.add_callback(serve, server)
     server.start()
-    # File > Shut Down ends the server without a signal.
-    session.sync_now(scans)
+    session.sync_before_exit()
 
 
 main()

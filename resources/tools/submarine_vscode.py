@@ -14,6 +14,7 @@ import tempfile
 from contextlib import suppress
 from http.client import HTTPException, parse_headers
 from pathlib import Path
+from urllib.parse import unquote
 
 import session
 
@@ -36,25 +37,31 @@ async def copy(reader, writer):
             await writer.drain()
 
 
+async def copy_response(from_editor, writer, path):
+    if path == "/":
+        head, _, body = (await from_editor.read()).partition(b"\r\n\r\n")
+        kept = [line for line in head.split(b"\r\n") if not line.lower().startswith(b"content-length:")]
+        return writer.write(b"\r\n".join([*kept, b"", body + NOTICES_SCRIPT]))
+    if "vscode-remote-resource" in unquote(path):
+        # This route serves any file, such as another user's HTML, which must not run on the session's origin.
+        writer.write(await from_editor.readline() + b"content-security-policy: sandbox\r\n")
+    await copy(from_editor, writer)
+
+
 async def relay(reader, writer, method, target, headers):
     from_editor, to_editor = await asyncio.open_unix_connection(socket)
-    is_page = method == "GET" and target.partition("?")[0] == "/" and "upgrade" not in headers
-    # An HTTP/1.0 response is not chunked, so the script can be appended.
-    lines = [f"{method} {target} HTTP/1.{0 if is_page else 1}"]
+    path = target.partition("?")[0] if "upgrade" not in headers else ""
+    if path == "/":
+        await session.sync()
+    # An HTTP/1.0 response is not chunked, so the script can be appended to the page.
+    lines = [f"{method} {target} HTTP/1.{0 if path == '/' else 1}"]
     lines += [f"{name}: {value}" for name, value in headers.items() if name.lower() != "submarine-key"]
     to_editor.write("\r\n".join([*lines, "", ""]).encode("latin-1"))
-    try:
-        if is_page:
-            await session.sync()
-            head, _, body = (await from_editor.read()).partition(b"\r\n\r\n")
-            kept = [line for line in head.split(b"\r\n") if not line.lower().startswith(b"content-length:")]
-            return writer.write(b"\r\n".join([*kept, b"", body + NOTICES_SCRIPT]))
-        copies = [asyncio.create_task(copy(*ends)) for ends in ((reader, to_editor), (from_editor, writer))]
-        await asyncio.wait(copies, return_when=asyncio.FIRST_COMPLETED)
-        for one in copies:
-            one.cancel()
-    finally:
-        to_editor.close()
+    copies = [asyncio.create_task(one) for one in (copy(reader, to_editor), copy_response(from_editor, writer, path))]
+    await asyncio.wait(copies, return_when=asyncio.FIRST_COMPLETED)
+    for one in copies:
+        one.cancel()
+    to_editor.close()
 
 
 async def answer(reader, writer):
@@ -98,6 +105,8 @@ def start_editor():
     options = ["--config", config, "--socket", socket, "--session-socket", temporary / "cli", "--user-data-dir", data]
     options += ["--extensions-dir", data / "extensions", "--disable-telemetry", "--disable-update-check", "--log", "warn"]
     options += ["--disable-workspace-trust", "--disable-getting-started-override", "--ignore-last-opened"]
+    # On the host's network, the proxy would show the servers of other users on the session's origin.
+    options += [] if session.host == "0.0.0.0" else ["--disable-proxy"]
     # Without VSCODE_CLI, it takes its environment from a login shell, which resets PATH and loses the kernels.
     env = {name: value for name, value in os.environ.items() if name != "PORT"} | {"VSCODE_CLI": "1"}
     program = [Path(sys.prefix, "bin/node"), Path(sys.prefix, "share/code-server")]
@@ -108,10 +117,10 @@ async def main():
     editor = await start_editor()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, editor.terminate)
     await asyncio.start_server(on_connection, session.host, session.port)
-    watching = asyncio.create_task(session.watch(scans=True))
+    watching = asyncio.create_task(session.watch())
     code = await editor.wait()
     watching.cancel()
-    await session.sync(scans=True)
+    session.sync_before_exit()
     return code if code >= 0 else 128 - code
 
 

@@ -12,8 +12,6 @@ import urllib.request
 from datetime import datetime
 
 MAX_BYTES = 64 * 1024**2  # limits.notebookBytes
-# A file may be gone for a moment, as during `git switch`.
-MISSING_SECONDS = 60
 
 _tls = ssl.create_default_context(cafile=os.environ.get("SUBMARINE_CA"))
 _tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
@@ -58,6 +56,8 @@ class Workspace:
         self.scanned_at = time.time()
         # By path: the digest and the modification time of the file when both sides were last the same.
         self.synced = {}
+        # A file may be gone for a moment, as during `git switch`.
+        self.missing_seconds = 60
         self.missing_since = {}
         # The paths that JupyterLab has saved, and the renames, which the cluster does not know yet.
         self.saved = set()
@@ -102,7 +102,7 @@ class Workspace:
             except OSError as error:
                 self.saved.add(path)
                 problems.append(f"{path} is not stored in the cluster: {error}")
-        return problems
+        return self.sync() if self.moves else problems
 
     def _sync_file(self, path, stored):
         file = self.root / path
@@ -111,7 +111,7 @@ class Workspace:
         if stamp is None:
             if stored and not base:
                 self._download(path, stamp)
-            elif stored and time.time() - self.missing_since.setdefault(path, time.time()) > MISSING_SECONDS:
+            elif stored and self.missing_since.setdefault(path, time.time()) + self.missing_seconds <= time.time():
                 self.move(path, None)
             return
         self.missing_since.pop(path, None)

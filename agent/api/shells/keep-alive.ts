@@ -27,8 +27,8 @@ export class KeepAlives {
   readonly #cluster: Cluster
   /** Sweeps since each workload's last request. Unlike a clock, this count does not advance while the leader stalls. */
   #missed = new Map<string, number>()
-  /** The workloads whose command is known to run on a terminal. */
-  readonly #withTerminal = new Set<string>()
+  /** By workload, the attempt whose command is known to run on a terminal. */
+  readonly #withTerminal = new Map<string, number>()
   readonly #hasTerminal: ServiceDeps['hasTerminal']
   readonly #timer = setInterval(() => void this.sweep(), sweepSeconds * 1000).unref()
 
@@ -60,7 +60,7 @@ export class KeepAlives {
       (row) => row.spec.interactive && !isFinal(row.state) && !row.stop_requested,
     )
     this.#missed = new Map(rows.map(({ id }) => [id, (this.#missed.get(id) ?? 0) + 1]))
-    for (const id of this.#withTerminal) if (!this.#missed.has(id)) this.#withTerminal.delete(id)
+    for (const id of this.#withTerminal.keys()) if (!this.#missed.has(id)) this.#withTerminal.delete(id)
     // The next sweep repeats a check or a command that fails.
     await Promise.allSettled(
       rows.map((row) => this.#stopIfAbandoned(row, state.tasks.get(row.tasks[0] ?? ''))),
@@ -83,7 +83,7 @@ export class KeepAlives {
 
   /** Asks the task's node whether the command runs on a terminal. Throws if the node does not respond. */
   async #mayAttach({ id, workload, attempt, node }: TaskRow): Promise<boolean> {
-    if (this.#withTerminal.has(workload)) return true
+    if (this.#withTerminal.get(workload) === attempt) return true
     const { peers, self } = this.#cluster
     const ask = async (peer: string) =>
       json((await peers.request(peer, { method: 'GET', path: `${terminalPrefix}${id}/${attempt}` })).body)
@@ -93,7 +93,7 @@ export class KeepAlives {
       // An agent of version 0.2 does not know the request.
       (error: unknown) => (failedWith(error, 'not_found') ? false : Promise.reject(error as Error)),
     )
-    if (answer === true) this.#withTerminal.add(workload)
+    if (answer === true) this.#withTerminal.set(workload, attempt)
     return answer === true
   }
 

@@ -125,14 +125,15 @@ class Scan {
     for (const [line] of text.matchAll(/[^\r\n]{1,4000}/g)) {
       await this.#step()
       await this.line(line.trim(), parentOf(path), isList)
-      if (buildScript.test(nameOf(path))) this.#readImport(line.trim(), parentOf(path))
+      if (buildScript.test(nameOf(path))) await this.#readImport(line.trim(), parentOf(path))
     }
     return true
   }
 
-  #readImport(line: string, directory: string): void {
+  async #readImport(line: string, directory: string): Promise<void> {
     const [, from, names = ''] = importLine.exec(line) ?? []
-    for (const name of ['', ...(names.match(/[\w.]+/g) ?? [])]) {
+    for (const name of names ? ['', ...(names.match(/[\w.]+/g) ?? [])] : []) {
+      await this.#step()
       const module = (from ? `${from}.${name}` : name).replaceAll('.', '/')
       if (module) this.#imported.add(pathInCode(directory, module) ?? '')
     }

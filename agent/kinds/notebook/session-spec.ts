@@ -39,7 +39,9 @@ export async function sessionSpec(
   const hasGpus = 'resources' in request && request.resources.gpu > 0
   const { role, program } = editors[editor]
   const mode = shared ? 'shared' : (input.code ?? remote) ? 'code' : 'home'
-  const volume = shared && !remote && (await packagesVolume(deps, actor, owner, input.name))
+  // A shared session has no home volume, so its packages get a volume of their own.
+  const volume =
+    shared && !remote && `packages.${input.name.length > 54 ? hash('sha1', input.name) : input.name}`
   const fields = {
     ...input,
     ...(volume && { volumes: [...(input.volumes ?? []), `${volume}:${sharedPackagesPath}`] }),
@@ -50,7 +52,8 @@ export async function sessionSpec(
     sync_interval: 60,
     grace: 30,
   }
-  const spec = await serverSpec(deps, actor, { id, owner, shared, role }, fields)
+  const resolve = () => serverSpec(deps, actor, { id, owner, shared, role }, fields)
+  const spec = await (volume ? withVolume(deps, actor, resourceId(owner, volume), resolve) : resolve())
   const resolved = spec.roles[role] as RoleSpec
   const root = volume ? sharedPackagesPath : '.local/share/submarine/packages'
   const SUBMARINE_PACKAGES = `${root}/${packagesName(resolved, mode === 'code' ? input.name : undefined)}`
@@ -66,17 +69,22 @@ function packagesName({ environment, image }: RoleSpec, project: string | undefi
   return `${project ? `${project}@` : ''}${base.slice(-100)}`
 }
 
-/** A shared session has no home volume, so its packages get a volume of their own. Returns its name. */
-async function packagesVolume({ cluster }: ServiceDeps, actor: Actor, owner: string, session: string) {
-  const name = `packages.${session.length > 54 ? hash('sha1', session) : session}`
-  const id = resourceId(owner, name)
+/** Creates a volume if it is missing, and deletes it again if the spec that mounts it is refused. */
+async function withVolume(
+  { cluster }: ServiceDeps,
+  actor: Actor,
+  id: string,
+  resolve: () => Promise<WorkloadSpec>,
+) {
   authorizeOwn(actor, 'volume:edit')
-  if (!resourceOf(cluster.state(), 'volume', id)) {
-    const description = `Packages that were installed in the shared session ${session}`
-    const content = { team: null, description, spec: { size: defaultVolumeBytes } }
-    await cluster.propose({ type: 'resource.put', kind: 'volume', id, version: 1, ...content }, actor)
-  }
-  return name
+  if (resourceOf(cluster.state(), 'volume', id)) return resolve()
+  const description = 'Packages that were installed in a shared session'
+  const content = { team: null, description, spec: { size: defaultVolumeBytes } }
+  await cluster.propose({ type: 'resource.put', kind: 'volume', id, version: 1, ...content }, actor)
+  return resolve().catch(async (error: unknown) => {
+    await cluster.propose({ type: 'resource.delete', kind: 'volume', id }, actor)
+    throw error
+  })
 }
 
 /** Like `sessionSpec`, for any program that answers at /sessions/ID/api. `input` has the fields of an experiment. */

@@ -119,6 +119,11 @@ test('gives sessions the same installed packages only if they have the same imag
   expect(world.log.state.resources.has('volume:ana/packages.d')).toBe(true)
 })
 
+test('leaves no volume behind when a shared session is refused', async () => {
+  await expect(start(ana, { shared: true, secrets: ['missing'] })).rejects.toThrow()
+  expect([...world.log.state.resources.keys()]).toEqual([])
+})
+
 test("retains a notebook's saved copy when its .ipynb file is moved or deleted", async () => {
   runLab()
   await save('a/Untitled.ipynb', 'one')

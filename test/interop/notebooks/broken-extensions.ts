@@ -20,10 +20,19 @@ export const extensionFiles = {
   ...withPlugin('healthy', '() => void (document.body.dataset.healthy = "yes")'),
   ...extension('bad-json', '', { 'package.json': '{' }),
   ...extension('bad-schema', '', { 'schemas/bad-schema/plugin.json': '{"type": 7}' }),
+  ...extension('with-bom', '', { 'schemas/with-bom/plugin.json': '\ufeff{}' }),
   ...extension('bad-script', 'this is not JavaScript'),
   ...withPlugin('throws', '() => { throw new Error("no") }'),
   ...withPlugin('hangs', '() => new Promise(() => {})'),
   ...withPlugin('duplicate', '() => {}', '@jupyterlab/launcher-extension:plugin'),
 }
 
-export const brokenExtensions = ['bad-json', 'bad-schema', 'bad-script', 'throws', 'hangs', 'duplicate']
+export const brokenExtensions = [
+  'bad-json',
+  'with-bom',
+  'bad-schema',
+  'bad-script',
+  'throws',
+  'hangs',
+  'duplicate',
+]

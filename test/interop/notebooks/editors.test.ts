@@ -71,6 +71,11 @@ describe('editors', { ...programs, timeout: 900_000 }, () => {
       const first = await newNotebook(kind, ...options)
       await first.run('%pip install cowsay==6.1')
       await first.output('Successfully installed')
+      // A damaged kernel in the saved environment must not stop the next start.
+      await site.shell(
+        kind,
+        'k=$VIRTUAL_ENV/share/jupyter/kernels/x; mkdir -p $k; echo { >$k/kernel.json; ln -sf none $k/logo.png',
+      )
       await stop(kind)
       const second = await newNotebook(kind, ...options)
       await second.run('import cowsay; print("version", cowsay.__version__)')
@@ -170,12 +175,17 @@ for name, text in json.loads(sys.argv[1]).items():
       await page.locator('.xterm-rows').getByText('six 1.16.0').waitFor()
       await page.locator('.xterm-rows').getByText('edited').waitFor()
 
+      await site.shell('code', 'echo "<script>document.title = 1</script>" > page.html')
+      const editor = page.url()
+      await page.goto(new URL('vscode-remote-resource?path=/code/page.html', editor).href)
+      expect([await page.content(), await page.title()]).toEqual([expect.stringContaining('<script>'), ''])
+
       const ben = await addMember(site.hosts, 'ben')
       expect(await runCli(['notebook', 'open', 'admin/code'], { env: ben })).toMatchObject({
         stdout: '',
         stderr: expect.stringContaining('not found'),
       })
-      const stranger = await tab(page.url())
+      const stranger = await tab(editor)
       expect(await stranger.content()).toContain('You are not logged in to this session')
       // A task of another user can reach the session's port without the gateway.
       const probe = `import os, re, urllib.request
@@ -183,6 +193,25 @@ port = re.search(r"submarine_vscode.py\\0\\S+?\\0(\\d+)", os.popen("cat /proc/[0
 try: urllib.request.urlopen(f"http://127.0.0.1:{port}/")
 except Exception as error: print(error)`
       expect(await site.shell('code', 'python -c "$0"', probe)).toContain('403')
+    })
+
+    it('does not bring back a notebook that was renamed in VS Code just before the session stopped', async () => {
+      await site.hosts.cli(['notebook', 'set', 'draft'])
+      await (
+        await start('draft', ...vscode)
+      )
+        .locator('.explorer-folders-view')
+        .getByText('draft.ipynb')
+        .waitFor()
+      await site.shell('draft', 'mv ~/draft.ipynb ~/final.ipynb')
+      await stop('draft')
+      await (
+        await start('again', ...vscode)
+      )
+        .locator('.explorer-folders-view')
+        .getByText('final.ipynb')
+        .waitFor()
+      expect(await site.shell('again', 'ls ~')).not.toContain('draft.ipynb')
     })
 
     it('stops an idle VS Code session after a warning although its tab is open', async () => {
