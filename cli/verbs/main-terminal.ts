@@ -14,8 +14,11 @@ export class Detached extends Exit {}
 const [ctrlP, ctrlQ] = [0x10, 0x11]
 const grace = `${detachedGraceSeconds / 60} minutes`
 
-/** Undoes what a full-screen program may have set: alternate screen, hidden cursor, key and mouse modes, and colors. */
-const resetModes = '\u001b7\u001b[?1049l\u001b[?25h\u001b[?1;1000;1002;1003;1004;1006;2004l\u001b>\u001b[m'
+/**
+ * Undoes what a full-screen program may have set: alternate screen, hidden cursor, key and mouse modes, and colors. Mode
+ * 1049 would also move the cursor to where an earlier program saved it.
+ */
+const resetModes = '\u001b[?1047l\u001b[?25h\u001b[?1;1000;1002;1003;1004;1006;2004l\u001b>\u001b[m'
 
 /** Returns a filter for typed keys, which returns undefined at Ctrl-P Ctrl-Q. As in Docker, Ctrl-P waits for the next key. */
 export function detachKeys(): (typed: Uint8Array) => Uint8Array | undefined {

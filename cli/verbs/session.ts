@@ -122,7 +122,8 @@ export function sessionVerbs(group: Command, tool: Tool): void {
         terminal,
         options.output,
         { id: session.id },
-        () => `Session ${session.name} ${isActive(session) ? 'is stopping' : 'is not running'}.\n`,
+        () =>
+          `Session ${session.name} ${isActive(session) ? 'is stopping' : 'is not running. See `submarine notebook sessions`'}.\n`,
       )
     },
   )

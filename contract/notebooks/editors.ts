@@ -17,6 +17,10 @@ export const isEditor = (name: string | undefined): name is Editor => Object.has
 export const editorOf = ([program]: readonly string[]): Editor | undefined =>
   editorNames.find((name) => editors[name].program === program)
 
+/** Whether a command starts a session that shows the home volume instead of /code. */
+export const showsHome = (command: readonly string[]): boolean =>
+  !!editorOf(command) && command.at(-1) === 'home'
+
 /** Returns the editor whose kernel a command needs. That of JupyterLab also has papermill, which `runipy` uses. */
 export function editorKernelOf(command: readonly string[]): Editor | undefined {
   const [program, option, script = ''] = command

@@ -54,6 +54,12 @@ export const t = texts({
     'Running cells end. Saved notebooks and your home volume are retained.',
     '正在运行的单元格将终止。已保存的笔记本和主目录存储卷会保留。',
   ],
+  stopCodeEffect: [
+    (id: string) =>
+      `Running cells end. Only saved notebooks carry over to the next session. To download other changes, such as edited scripts, run: submarine cp ${id}:. DIR`,
+    (id) =>
+      `正在运行的单元格将终止。只有已保存的笔记本会带入下一个会话。要下载其他更改（如编辑过的脚本），请运行：submarine cp ${id}:. DIR`,
+  ],
   stopping: ['The session is stopping', '会话正在停止'],
   notStopped: ['Could not stop the session', '无法停止会话'],
   stopsAt: [(time: string) => `Idle. Stops at ${time}.`, (time) => `空闲，将于 ${time} 停止。`],

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import nbformat
 import papermill
+from jupyter_client import AsyncKernelManager
 from jupyter_client.kernelspec import KernelSpecManager
 from kernelspecs import install_kernelspecs
 
@@ -55,12 +56,18 @@ def main():
         notebook = nbformat.read(source, as_version=4)
     except Exception as error:
         sys.exit(f"Error: Cannot read the notebook {source}: {error}")
-    install_kernelspecs()
+    temporary = install_kernelspecs()
+
+    class Kernel(AsyncKernelManager):
+        def __init__(self, **options):
+            # On the host's network, other users could read the kernel's output from its TCP ports.
+            super().__init__(transport="ipc", ip=str(temporary / "kernel"), **options)
+
     name, language = choose_kernel(notebook.metadata.get("kernelspec", {}))
     logging.basicConfig(level=logging.WARNING, format="%(message)s")
     if parameters and not any("parameters" in cell.metadata.get("tags", []) for cell in notebook.cells):
         logging.warning('No cell has the tag "parameters", so the values are set before the first cell, which may override them.')
-    options = dict(progress_bar=False, stdout_file=sys.stdout, stderr_file=sys.stderr, cwd=source.parent)
+    options = dict(progress_bar=False, stdout_file=sys.stdout, stderr_file=sys.stderr, cwd=source.parent, kernel_manager_class=Kernel)
     try:
         papermill.execute_notebook(source, output, parameters, kernel_name=name, language=language, **options)
     except papermill.PapermillExecutionError as error:

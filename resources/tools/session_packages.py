@@ -44,6 +44,8 @@ def main():
         os.makedirs(directory, exist_ok=True)
     lines = [
         'export VIRTUAL_ENV=%s PATH=%s:"$PATH"' % (shlex.quote(str(prefix)), shlex.quote("%s/bin:%s/bin" % (prefix, local))),
+        # The cache is on another mount.
+        "export UV_LINK_MODE=${UV_LINK_MODE:-copy}",
         "export R_LIBS_USER=${R_LIBS_USER:-%s}" % shlex.quote(str(root / "R")),
     ]
     (local / "activate.sh").write_text("\n".join(lines) + "\n")

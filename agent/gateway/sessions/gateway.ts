@@ -20,6 +20,8 @@ const cookieName = 'submarine_session'
 const howToOpen =
   'Open the session from the console, or with "submarine notebook open" or "submarine experiment tensorboard".'
 
+const howToStart = 'Start it again from the console or the CLI.'
+
 /** Serves the pages of sessions. See docs/decisions/0022-sessions.md. */
 export class SessionGateway {
   readonly #deps: SessionGatewayDeps
@@ -57,7 +59,8 @@ export class SessionGateway {
     served.catch((error: unknown) => {
       if (response.headersSent) return void response.destroy()
       const isRefused = error instanceof ProblemError && [401, 403, 404, 429].includes(error.status)
-      if (isRefused) sendPage(response, error.status, `${error.message} ${howToOpen}`)
+      if (isRefused)
+        sendPage(response, error.status, `${error.message} ${error.status === 404 ? howToStart : howToOpen}`)
       else
         sendPage(
           response,

@@ -5,7 +5,9 @@ import { isScript } from '../../../contract/workload/command-text.ts'
 import { type Launch, StartFailure } from '../runtime.ts'
 import { listCommand, takesScript, taskCommand } from '../task/script.ts'
 import { outlastWrapper, type Stoppable, stoppable } from '../task/stoppable.ts'
+import { showsHome } from '../../../contract/notebooks/editors.ts'
 import { workdirOf } from '../task/workdir.ts'
+import { homeOf } from './task-user.ts'
 import { bootstrap } from './bootstrap.ts'
 import { type ImageConfig, type ImageFiles, isOpen } from './image-files.ts'
 
@@ -41,7 +43,10 @@ export async function imageCommand(
   const inImage = await scriptsIn(files, imageDir, [...given, ...words])
   const usesImageDir =
     launch.withoutCode && (imageDir !== '/' || inImage.length > 0 || !launch.command.length)
-  const workdir = workdirOf(launch) ?? (usesImageDir ? imageDir : '/code')
+  // `exec` and `cp` must start in the directory that a session's editor shows.
+  const workdir = showsHome(launch.command)
+    ? homeOf(launch.person)
+    : (workdirOf(launch) ?? (usesImageDir ? imageDir : '/code'))
   const lost = workdir === imageDir ? [] : await notUploaded(launch, inImage)
   // The user did not write these words, and cannot correct them.
   const anchored = (word: string) => (lost.includes(word) ? path.posix.join(imageDir, word) : word)

@@ -38,6 +38,9 @@ const asRoot = 'Use --user root if the container policy allows it'
 const writableVariable = /^(XDG_\w+_HOME|HF_HOME|TORCH_HOME|TMPDIR|MPLCONFIGDIR|\w*CACHE(_?DIR)?)$/
 const system = ['/proc', '/sys', '/dev']
 
+/** Whether HOME stays the user's own directory, also if the image has settings in another. */
+const keepsHome = ({ interactive, command }: Launch) => interactive ?? !!editorOf(command)
+
 /** Decides how an attempt runs in an image. `targets` are the container's mount points. Throws StartFailure. */
 export async function imageSetup(
   launch: Launch,
@@ -53,7 +56,7 @@ export async function imageSetup(
   const ownCode = !!launch.withoutCode && !!(await treeAt(files, '/code'))?.hasFiles
   const mounted = targets.filter((target) => !ownCode || target !== '/code')
   const isSaved = mounted.some(
-    (target) => isWithin(command.workdir, target) && (target !== homeOf(launch.person) || launch.interactive),
+    (target) => isWithin(command.workdir, target) && (target !== homeOf(launch.person) || keepsHome(launch)),
   )
   const names = { passwd: await files.text('/etc/passwd'), group: await files.text('/etc/group') }
   const notes = [...command.notes, ...(isSaved ? [] : [unsavedWorkdirNote(command.workdir)])]
@@ -102,13 +105,12 @@ async function forTaskUser(
     )
     return { env: {}, groups: groups.given, directories: [], notes }
   }
-  const keepsHome = launch.interactive ?? !!editorOf(launch.command)
-  if (home && keepsHome && !launch.env['HOME'])
+  if (home && keepsHome(launch) && !launch.env['HOME'])
     notes.push(
       `HOME is your home volume, so the image's settings in ${home.path} do not apply. Use --env HOME=${home.path} to apply them.`,
     )
   const env = {
-    ...(home && !keepsHome && homeEnvironment(home, searchPath)),
+    ...(home && !keepsHome(launch) && homeEnvironment(home, searchPath)),
     ...Object.fromEntries(variables),
   }
   return { env, groups: groups.given, directories: access.directories, notes }

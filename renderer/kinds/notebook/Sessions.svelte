@@ -74,7 +74,7 @@
         verb={t.stop}
         label={t.stopOne(one.name)}
         title={t.stopOne(one.name)}
-        effect={t.stopEffect}
+        effect={one.editor && one.workspace !== 'home' ? t.stopCodeEffect(one.id) : t.stopEffect}
         act={() => stop(one.id)}
       />
     </span>

@@ -4,8 +4,8 @@
   const config = JSON.parse(document.getElementById('jupyter-config-data').textContent)
   const name = 'submarine-session'
   const patienceMs = 20_000
-  const notices = new URL('notices.js', document.currentScript.src)
-  document.head.appendChild(document.createElement('script')).src = notices
+  const script = new URL('notices.js', document.currentScript.src)
+  document.head.appendChild(document.createElement('script')).src = script
 
   let app
   let onStarted
@@ -13,13 +13,21 @@
   const errors = []
   addEventListener('unhandledrejection', ({ reason }) => app ?? errors.push(String(reason)))
 
-  /** A document with unsaved changes stays. JupyterLab asks about the conflict at its next save. */
+  /** Shows a notebook that was restored or edited in the cluster. A document with unsaved changes gets a notice instead. */
   const reloadReplaced = () => {
     let known
-    addEventListener('submarine-status', ({ detail: { replaced } }) => {
+    const outdated = new WeakMap()
+    addEventListener('submarine-status', ({ detail: { replaced, notices } }) => {
       for (const { context } of known ? app.shell.widgets('main') : []) {
-        const isNew = context && replaced[context.path] !== known[context.path]
-        if (isNew && !context.model.dirty && !context.model.collaborative) void context.revert()
+        if (!context || context.model.collaborative) continue
+        const { path, model, contentsModel } = context
+        if (replaced[path] !== known[path]) {
+          if (model.dirty) outdated.set(context, contentsModel)
+          else void context.revert()
+        }
+        if (contentsModel && outdated.get(context) === contentsModel)
+          notices[`replaced ${path}`] =
+            `${path} was changed in the cluster, but this tab has unsaved changes. To discard them, use File > Reload Notebook from Disk.`
       }
       known = replaced
     })

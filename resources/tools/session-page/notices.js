@@ -2,6 +2,8 @@
 {
   const base = /^.*?\/sessions\/[^/]+\//.exec(location.pathname)[0]
   const storageKey = `dismissed-notices:${base}`
+  const unreachable =
+    'The session has stopped or is unreachable, so changes cannot be saved. Copy unsaved work before you reload this page.'
   const list = document.body.appendChild(document.createElement('div'))
   list.className = 'submarine-notices'
   list.style.cssText = 'position:fixed;z-index:99999;inset:auto 20% 32px;font:14px sans-serif'
@@ -35,16 +37,19 @@
   let isUsed = false
   for (const type of ['keydown', 'pointerdown', 'wheel']) addEventListener(type, () => (isUsed = true), true)
 
+  let [last, failures] = [{}, 0]
   const poll = async () => {
     const wasUsed = isUsed
     isUsed = false
     try {
       const detail = await (await fetch(`${base}submarine/status?used=${wasUsed}`)).json()
-      show(detail.notices)
+      // Listeners can add notices.
       dispatchEvent(new CustomEvent('submarine-status', { detail }))
+      show((last = detail.notices))
+      failures = 0
     } catch {
-      // The editor reports a lost connection itself.
       isUsed ||= wasUsed
+      if (++failures > 1) show({ ...last, unreachable })
     }
     setTimeout(poll, 3000)
   }

@@ -203,7 +203,7 @@ except Exception as error: print(error)`
         .locator('.explorer-folders-view')
         .getByText('draft.ipynb')
         .waitFor()
-      await site.shell('draft', 'mv ~/draft.ipynb ~/final.ipynb')
+      await site.shell('draft', 'mv draft.ipynb final.ipynb')
       await stop('draft')
       await (
         await start('again', ...vscode)
@@ -211,7 +211,7 @@ except Exception as error: print(error)`
         .locator('.explorer-folders-view')
         .getByText('final.ipynb')
         .waitFor()
-      expect(await site.shell('again', 'ls ~')).not.toContain('draft.ipynb')
+      expect(await site.shell('again', 'ls')).not.toContain('draft.ipynb')
     })
 
     it('stops an idle VS Code session after a warning although its tab is open', async () => {
@@ -221,6 +221,7 @@ except Exception as error: print(error)`
       await expect
         .poll(() => session('quiet'), slow)
         .toMatchObject({ state: 'stopped', reason: { code: 'idle' } })
+      await page.getByText('The session has stopped').waitFor()
     })
   })
 })
