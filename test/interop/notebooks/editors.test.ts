@@ -110,7 +110,7 @@ for name, text in json.loads(sys.argv[1]).items():
     await lab.page.goto(`${lab.base}lab?reset`)
     for (const name of brokenExtensions) await lab.notice(`extension ${name} is turned off`)
     await lab.newNotebook()
-    await lab.page.locator('body[data-healthy]').waitFor()
+    await lab.page.locator('body[data-healthy]').waitFor({ state: 'attached' })
     expect(await lab.page.locator('.submarine-notices').innerText()).not.toContain('healthy')
   })
 
