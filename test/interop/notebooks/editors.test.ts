@@ -1,4 +1,4 @@
-// What a session adds to its editor, VS Code and R, on one host that reaches the package registries.
+// Installed packages, extensions, memory notices, R, shells and VS Code, on one host that reaches the package registries.
 import path from 'node:path'
 import type { Browser, Page } from 'playwright'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
