@@ -94,10 +94,6 @@ export function exitCodeOf(error: unknown): number {
   return exitCode.failure
 }
 
-const noLeaderHint =
-  'A majority of voters must be running. Check them with `submarine cluster status --local`. ' +
-  "Other read-only commands also accept --local, which reads one agent's possibly stale state."
-
 /** Whether the error's message adds nothing to its only field error. */
 const isRedundant = (error: unknown, fault: string): boolean =>
   error instanceof ProblemError && [fault, problems[error.code][1]].includes(error.message)
@@ -132,8 +128,7 @@ export function describeFailure(error: unknown, nameOf = fieldName, listCommand?
     error instanceof HostError
       ? error.hint
       : undefined
-  // The API's hint suggests a query parameter, but not every command has the matching --local option.
-  const hint = given?.includes('consistency=local') ? noLeaderHint : withListHint(message, given, listCommand)
+  const hint = withListHint(message, given, listCommand)
   if (hint) lines.push(`hint: ${hint}`)
   if (error instanceof HostError && error.command) lines.push(`run:  ${error.command}`)
   return lines.join('\n') + '\n'

@@ -33,7 +33,7 @@ export function verb(parent: Command, usage: string, summary: string): Command {
 export const readVerb = (parent: Command, usage: string, summary: string): Command =>
   verb(parent, usage, summary).option(
     '--local',
-    "Read one agent's local state, which may be stale (works without a leader)",
+    "Read one agent's local state, which may be stale, even if there is a leader",
   )
 
 /** The query parameter that `--local` stands for. */

@@ -93,6 +93,10 @@ export interface ServiceDeps {
   readonly open: (sealed: string, context: string, token?: string) => Promise<string>
   /** Records denied requests from callers that are not logged in. */
   readonly anonymousDenials?: (note: AuditNote) => void
+  /** Stores an audit record durably, also without a leader. The default writes it to the log. */
+  readonly recordAudit?: (note: AuditNote) => Promise<void>
+  /** Returns how long this node has been without a leader, in ms, across restarts. */
+  readonly isolatedMs?: () => number
   /** Returns the load history of this node. */
   readonly load: (span: LoadSpan) => NodeLoad
   /** Returns the recent log lines of this agent. */

@@ -4,7 +4,7 @@ import { eventSearch } from '../../contract/grammar/word-search.ts'
 import { ownersOf } from '../store/metadata/archive.ts'
 import type { EventQuery } from '../cluster/cluster.ts'
 import type { Archived, State } from '../state/state.ts'
-import { authorizeOwn, experimentFor } from './access/authorize.ts'
+import { authorizeOwn, findExperiment } from './access/authorize.ts'
 import { withArchived } from './workloads/archive.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from './context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from './paging.ts'
@@ -81,7 +81,7 @@ export function createEvents({ cluster }: ServiceDeps) {
     },
     async ofExperiment(actor: Actor, ref: string, query: Query): Promise<Page<Event>> {
       await awaitConsistency(cluster, query.consistency)
-      const row = await experimentFor(cluster, actor, 'event:read', ref, query.consistency)
+      const { row } = await findExperiment(cluster, actor, 'event:read', ref, query.consistency)
       return page(actor, query, { order: 'oldest', subject: { kind: 'experiment', id: row.id } })
     },
   }

@@ -4,13 +4,14 @@ import type { Peers } from './cluster.ts'
 import { Member } from './member.ts'
 import type { ClusterStateMachine } from './state-machine.ts'
 
+const nodes = [1, 2, 3, 4, 5].map((member) => ({ id: `node-${member}`, member, name: `gpu-${member}` }))
+
 /** Creates a member whose Raft never responds. `lead` sets the leader; `timeouts` records each call's timeout. */
-function member() {
+function member(voters: number[]) {
   let now = 0
   let notify: (status: Status) => void = () => {}
   const timeouts: (number | undefined)[] = []
-  const status = (leader: number) =>
-    ({ role: 'follower', leader, conf: { voters: [1, 2, 3] } }) as unknown as Status
+  const status = (leader: number) => ({ role: 'follower', leader, conf: { voters } }) as unknown as Status
   let last = status(0)
   const wait = (timeoutMs: number | undefined) => {
     timeouts.push(timeoutMs)
@@ -25,8 +26,8 @@ function member() {
   const follower = new Member(
     1,
     raft as unknown as RaftDriver,
-    {} as ClusterStateMachine,
-    {} as Peers,
+    { state: { nodes } } as unknown as ClusterStateMachine,
+    { liveness: () => new Map([['node-3', { answers: true }]]) } as unknown as Peers,
     () => now,
   )
   const lead = (leader: number) => notify((last = status(leader)))
@@ -37,7 +38,7 @@ const command = { type: 'token.delete', sha256: 's' } as const
 const system = { kind: 'system' } as const
 
 it('requests fail at once with no_leader only after the cluster has long had no leader', async () => {
-  const { follower, timeouts, lead, pass } = member()
+  const { follower, timeouts, lead, pass } = member([1, 2, 3, 4, 5])
   void follower.propose(command, system)
   void follower.barrier()
   expect(timeouts).toEqual([5_000, 3_000])
@@ -51,7 +52,8 @@ it('requests fail at once with no_leader only after the cluster has long had no 
   for (const refused of [follower.propose(command, system), follower.barrier()])
     await expect(refused).rejects.toMatchObject({
       code: 'no_leader',
-      message: 'The cluster has had no leader for 12s: 2 of the 3 voters must be able to reach each other.',
+      message:
+        'The cluster has had no leader for 12s, because gpu-2, gpu-4, gpu-5 are unreachable. Changes and new logins need a leader: 3 of the 5 voters must be able to reach each other.',
     })
   expect(timeouts).toHaveLength(4)
   // A call with an explicit timeout still waits.

@@ -1,4 +1,4 @@
-import { type Actor, type StoredAuditRecord, formatDuration, ProblemError } from '../../contract/index.ts'
+import { type Actor, type StoredAuditRecord, ProblemError } from '../../contract/index.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import { NONE, type RaftDriver, RaftError, type Status } from '../../raft/index.ts'
 import { awaitTurn } from '../daemon/event-loop.ts'
@@ -8,6 +8,7 @@ import { actorInLog, originOf } from './audit/origin.ts'
 import type { AuditPage, AuditRead } from '../store/metadata/audit-read.ts'
 import type { Applied, Command, ResultOf } from '../state/commands.ts'
 import { Freshness } from './freshness.ts'
+import { noLeader } from './no-leader.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { type ClusterStateMachine, encodeEntry, readAnswer } from './state-machine.ts'
 import type { EventRow, State } from '../state/state.ts'
@@ -66,21 +67,20 @@ export class Member implements Cluster {
     const origin = originOf(command, actor)
     const at = new Date().toISOString()
     const entry = encodeEntry({ v: 1, at, actor: actorInLog(actor), command, ...(origin ? { origin } : {}) })
-    const { result } = await this.#raft.propose(entry, { timeoutMs }).catch(throwProblem)
+    const { result } = await this.#raft
+      .propose(entry, { timeoutMs })
+      .catch((error) => this.#throwProblem(error))
     return readAnswer(result) as ResultOf<C>
   }
 
   async barrier(): Promise<void> {
-    const timeoutMs = this.#timeoutMs(barrierTimeoutMs, electionMs, staleReadHint)
+    const timeoutMs = this.#timeoutMs(barrierTimeoutMs, electionMs)
     const read = () => this.#raft.barrier({ timeoutMs })
     await this.#freshness.confirm(read).catch((error: unknown) => {
       // A read changes nothing, so its error is never `outcome_unknown`.
       if (error instanceof RaftError && (error.code === 'timeout' || error.code === 'stopped'))
-        throw new ProblemError('no_leader', 'A majority of the voters did not respond.', {
-          cause: error,
-          hint: staleReadHint,
-        })
-      return throwProblem(error)
+        throw noLeader(this, { cause: error })
+      return this.#throwProblem(error)
     })
     // One confirmation releases all waiting requests at once.
     await awaitTurn()
@@ -118,20 +118,27 @@ export class Member implements Cluster {
   }
 
   /** Returns the request timeout in ms. Throws ProblemError `no_leader` if there has been no leader for too long. */
-  #timeoutMs(usual: number, withoutLeader: number, hint?: string): number {
+  #timeoutMs(usual: number, withoutLeader: number): number {
     if (this.#leaderless === undefined) return usual
     const leaderlessMs = this.#clock() - this.#leaderless
     if (leaderlessMs < electionMs) return withoutLeader
-    const voters = this.#raft.status().conf.voters.length
-    if (!voters)
-      throw new ProblemError('no_leader', 'This agent has had no contact with the cluster since it joined.', {
-        hint: 'Make sure that the other nodes can reach the address it joined with. Run `submarine node list` on another node to see that address.',
-      })
-    throw new ProblemError(
-      'no_leader',
-      `The cluster has had no leader for ${formatDuration(leaderlessMs / 1000)}: ${Math.floor(voters / 2) + 1} of the ${voters} voters must be able to reach each other.`,
-      hint === undefined ? {} : { hint },
-    )
+    throw noLeader(this, { forMs: leaderlessMs })
+  }
+
+  /** Rethrows a Raft error as a ProblemError. */
+  #throwProblem(error: unknown): never {
+    if (!(error instanceof RaftError)) throw error
+    switch (error.code) {
+      case 'timeout':
+      case 'stopped':
+        throw new ProblemError('outcome_unknown', undefined, { cause: error })
+      case 'busy':
+        throw new ProblemError('busy', undefined, { cause: error })
+      case 'too_large':
+        throw new ProblemError('too_large', 'The change is too large for the Raft log.', { cause: error })
+      default:
+        throw noLeader(this, { cause: error })
+    }
   }
 
   onApplied(listener: (applied: Applied) => void): () => void {
@@ -171,8 +178,6 @@ export class Member implements Cluster {
   }
 }
 
-const staleReadHint = 'Use consistency=local to read this agent’s local state, which may be stale.'
-
 function toStatus(status: Status, self: number): ClusterStatus {
   return {
     leader: status.leader ? nodeIdOf(status.leader) : null,
@@ -183,21 +188,5 @@ function toStatus(status: Status, self: number): ClusterStatus {
     voters: status.conf.voters,
     learners: status.conf.learners,
     leaving: status.conf.votersOutgoing,
-  }
-}
-
-/** Rethrows a Raft error as a ProblemError. */
-function throwProblem(error: unknown): never {
-  if (!(error instanceof RaftError)) throw error
-  switch (error.code) {
-    case 'timeout':
-    case 'stopped':
-      throw new ProblemError('outcome_unknown', undefined, { cause: error })
-    case 'busy':
-      throw new ProblemError('busy', undefined, { cause: error })
-    case 'too_large':
-      throw new ProblemError('too_large', 'The change is too large for the Raft log.', { cause: error })
-    default:
-      throw new ProblemError('no_leader', undefined, { cause: error })
   }
 }

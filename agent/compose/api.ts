@@ -1,5 +1,7 @@
 import { join } from 'node:path'
 import { AnonymousDenials } from '../cluster/audit/anonymous-denials.ts'
+import { AuditBacklog } from '../cluster/audit/backlog.ts'
+import { measureIsolation } from '../cluster/isolation.ts'
 import { hashPassword, verifyPassword } from '../pki/crypto/seal.ts'
 import type { UsageMeter } from '../gateway/usage-meter.ts'
 import { createHttp } from '../http/server.ts'
@@ -73,6 +75,10 @@ export async function openApi(
     }),
     (it) => it.close(),
   )
+  const auditBacklog = await AuditBacklog.open(cluster, join(folder.folders.node, 'audit-backlog'), log)
+  started.add(auditBacklog, (it) => it.stop())
+  const isolation = await measureIsolation(cluster, join(folder.folders.node, 'isolation.json'), log)
+  started.add(isolation, (it) => it.stop())
   const sealing = { seal: sealer.seal.bind(sealer), open: sealer.open.bind(sealer) }
   const services = createServices({
     features,
@@ -112,6 +118,8 @@ export async function openApi(
     runIn: (where, request) => runIn(runtimes, where, request),
     hasTerminal: (where) => hasTerminal(runtimes, where),
     anonymousDenials: (note) => anonymousDenials.add(note),
+    recordAudit: (note) => auditBacklog.record(note),
+    isolatedMs: isolation.ms,
     syncNow,
     liveEventFiles,
     openBaseImage,

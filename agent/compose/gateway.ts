@@ -3,6 +3,7 @@ import { Gateway, type GatewayDeps } from '../gateway/gateway.ts'
 import { GatewayListener } from '../gateway/listener.ts'
 import { type PortForwardDeps, PortForwards } from '../gateway/port-forward.ts'
 import { SessionGateway, type SessionGatewayDeps } from '../gateway/sessions/gateway.ts'
+import { passKeys } from '../gateway/sessions/pass-keys.ts'
 import type { AgentPorts } from '../node/ports/agent-ports.ts'
 import { secureContext } from '../peers/listener.ts'
 import { siteCertificate } from '../pki/site-certificate.ts'
@@ -17,8 +18,12 @@ export function openGateway(
   deps: GatewayDeps & PortForwardDeps & SessionGatewayDeps,
 ) {
   const { options, address, started, log } = context
+  const sessions = new SessionGateway({
+    ...deps,
+    ...passKeys(deps.cluster, deps, () => held.credentials.key),
+  })
   const listener = started.add(
-    new GatewayListener(new Gateway(deps), new SessionGateway(deps), new PortForwards(deps)),
+    new GatewayListener(new Gateway(deps), sessions, new PortForwards(deps)),
     (it) => it.close(0),
   )
   const site = siteCertificate(deps.cluster, deps.open, (err) =>

@@ -2,6 +2,7 @@ import type { KindName } from '../../contract/kinds/index.ts'
 import type { ServiceDeps } from '../api/context.ts'
 import { createCoreServices } from '../api/index.ts'
 import { ResourceService } from '../api/resources.ts'
+import { withStaleReads } from '../api/stale-reads.ts'
 import { ComputeService } from '../kinds/compute/service.ts'
 import { DatasetService } from '../kinds/dataset/service.ts'
 import { createServingRuntimes } from '../kinds/endpoint/runtimes.ts'
@@ -29,7 +30,8 @@ import { VolumeService } from '../kinds/volume/service.ts'
 export type Services = ReturnType<typeof createServices>
 
 /** Creates the core services, and those of every feature. */
-export function createServices(deps: ServiceDeps) {
+export function createServices(given: ServiceDeps) {
+  const deps = { ...given, cluster: withStaleReads(given.cluster) }
   const core = createCoreServices(deps)
   const { audit, blobs, experiments, runs, runQueries, runFiles } = core
   const specialized = {

@@ -15,6 +15,7 @@ import { withOrigin } from '../cluster/audit/origin.ts'
 import type { CoreServices } from '../api/index.ts'
 import { checkScope } from '../api/access/authorize.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
+import { withConsistency } from './consistency.ts'
 import { sendEvents } from './events.ts'
 import { sendFile } from './files.ts'
 import type { Call, Credential, EventReply, FileReply, Handlers } from '../api/handlers.ts'
@@ -96,12 +97,13 @@ function mountAll(
         read ??= readerOf(id as RouteId, route)
         const input = read(request)
         reply.status(route.status)
-        markLocal(services, reply, input.query)
         request.actor = actor
         const call = { ...input, actor, credential, encrypted, signal: abort.signal, request, reply }
         const origin = { address: request.ip, request: request.id }
         const handle = options.handlers[id as RouteId] as (call: Call<RouteId>) => unknown
-        const answer = await withOrigin(origin, () => handle(call as unknown as Call<RouteId>))
+        const answer = await withConsistency(services, route, call, () =>
+          withOrigin(origin, () => handle(call as unknown as Call<RouteId>)),
+        )
         if (route.stream === 'bytes') return sendFile(request, reply, answer as FileReply)
         if (route.stream !== 'events') return sendObject(request, reply, answer)
         const stillAllowed = () => !credential || services.account.stillThere(credential.token) !== undefined
@@ -186,15 +188,6 @@ function parse<T extends z.ZodType>(schema: T, value: unknown, prefix: readonly 
   const parsed = schema.safeParse(value)
   if (parsed.success) return parsed.data
   throw new ProblemError('invalid_request', undefined, { errors: fieldErrors(parsed.error, prefix, schema) })
-}
-
-/** Adds headers that mark a local read and show how stale it may be. */
-function markLocal({ cluster }: CoreServices, reply: FastifyReply, query: Record<string, unknown>): void {
-  if (query.consistency !== 'local') return
-  reply
-    .header('submarine-consistency', 'local')
-    .header('submarine-applied-index', cluster.appliedIndex())
-    .header('submarine-age', cluster.copyAge() ?? 'unknown')
 }
 
 /** A single object carries its version as its ETag. */

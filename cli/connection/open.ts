@@ -1,11 +1,12 @@
 import { type Client, createClient } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
+import { formatDuration } from '../../contract/grammar/duration.ts'
 import { UsageError } from '../failure.ts'
 import { readInputFile } from '../input-file.ts'
 import type { Terminal } from '../terminal.ts'
 import { isLoopback, memberOrigins, originOf } from '../../onboarding/connection/address.ts'
 import { type Config, type Context, findContext, loadConfig } from './config.ts'
-import { Transport } from '../../onboarding/connection/transport.ts'
+import { Transport, type TransportOptions } from '../../onboarding/connection/transport.ts'
 import { readCa } from '../../onboarding/connection/trust.ts'
 
 export interface Connection {
@@ -34,10 +35,23 @@ export async function openConnection(
   laterTimeoutMs?: number,
 ): Promise<Connection> {
   const target = await resolveTarget(terminal, await loadConfig(terminal), context)
-  return connect(terminal, target, laterTimeoutMs)
+  let hasWarned = false
+  return connect(terminal, target, laterTimeoutMs, (age) => {
+    const when = age === 'unknown' ? '' : ` (last updated ${formatDuration(age)} ago)`
+    if (!hasWarned)
+      terminal.err(
+        `warning: The cluster has no leader. Using one node's local state, which may be stale${when}. See \`submarine cluster status\`.\n`,
+      )
+    hasWarned = true
+  })
 }
 
-export function connect(terminal: Terminal, target: Target, laterPatienceMs?: number): Connection {
+export function connect(
+  terminal: Terminal,
+  target: Target,
+  laterPatienceMs?: number,
+  onStale?: TransportOptions['onStale'],
+): Connection {
   const seconds = Number(terminal.env.SUBMARINE_PATIENCE_SECONDS)
   const transport = new Transport({
     ...target,
@@ -49,6 +63,7 @@ export function connect(terminal: Terminal, target: Target, laterPatienceMs?: nu
         'If the cluster was recreated, run `submarine login` again. For a reverse proxy, set NODE_EXTRA_CA_CERTS to the file of its CA, and log in without --ca.',
     },
     ...(seconds > 0 ? { patienceMs: seconds * 1000 } : { laterPatienceMs }),
+    onStale,
     onWait: (what) => terminal.err(`${what}\n`),
   })
   return { client: createClient(transport.send), transport, user: target.user }

@@ -114,8 +114,9 @@ function requestBody(route: Route, components: Json): Json {
 /** The response headers of a `consistency=local` read. */
 const localHeaders: Json = {
   'Submarine-Consistency': {
-    description: '`local` means that the response comes from this agent’s local state, which may be stale.',
-    schema: { const: 'local' },
+    description:
+      'The response comes from this agent’s local state, which may be stale. `local`: the request asked for that. `stale`: the agent has no leader.',
+    schema: { enum: ['local', 'stale'] },
   },
   'Submarine-Applied-Index': {
     description: 'Resource version of the local state.',

@@ -3,7 +3,9 @@ import { Transport, type TransportOptions } from '../../onboarding/connection/tr
 
 const hints = { untrusted: 'If the cluster was recreated, add the connection again.' }
 
-export const openTransport = (options: TransportOptions): Transport => new Transport({ ...options, hints })
+/** The console's banner says when responses may be stale. */
+export const openTransport = (options: TransportOptions): Transport =>
+  new Transport({ ...options, hints, onStale: () => undefined })
 
 /** Returns an API client for the app's own requests. The token is separate, because a transport outlives a login. */
 export const clientOf = (transport: Transport, token?: string): Client =>

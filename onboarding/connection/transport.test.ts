@@ -179,3 +179,24 @@ it('the API client prints no waiting notice while an agent unpacks an image', as
   }
   expect([await notices('experiments'), await notices('image-uploads/a/import')]).toEqual([1, 0])
 })
+
+it('the API client accepts a stale response only if no other agent has a leader', async () => {
+  const agent = async (handle: RequestListener) => {
+    const server = createServer(handle).listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    onTestFinished(() => void server.close().closeAllConnections())
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  }
+  const isolated = await agent((_, response) =>
+    response.writeHead(200, { 'submarine-consistency': 'stale', 'submarine-age': '90' }).end('old'),
+  )
+  const [hanging, healthy] = [await agent(() => undefined), await agent((_, response) => response.end('new'))]
+  const read = async (...addresses: string[]) => {
+    const onStale = vi.fn()
+    const transport = new Transport({ addresses, onStale })
+    open.push(transport)
+    return [await (await transport.send('/api/v2/nodes', {})).text(), onStale.mock.calls]
+  }
+  expect(await read(isolated, hanging, healthy)).toEqual(['new', []])
+  expect(await read(isolated, hanging)).toEqual(['old', [[90]]])
+})

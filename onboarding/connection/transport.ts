@@ -23,6 +23,8 @@ export interface TransportOptions {
   laterPatienceMs?: number | undefined
   /** Called with a status message, once per request that has to wait, and whenever a large upload restarts. */
   onWait?: (reason: string) => void
+  /** Accepts an agent's own state if no agent has a leader. Called with its age in seconds for each such response. */
+  onStale?: ((age: number | 'unknown') => void) | undefined
   /** Called with a log line whenever an agent does not respond. */
   onFailure?: (line: string) => void
   /** This program's advice for when no agent responds, and for when an agent's certificate is not trusted. */
@@ -39,6 +41,10 @@ const retryReasons: Record<string, string> = {
 /** Long enough for an election, and short enough to fail quickly without a quorum. */
 const defaultPatienceMs = 15_000
 const reportWaitAfterMs = 3000
+/** An agent that has had no leader for this many seconds is in an outage, so waiting for an election is useless. */
+const outageSeconds = 30
+/** How long to wait for an agent that has a leader, and how often to look for one. */
+const leaderSearchMs = { timeout: 700, every: 10_000 }
 /** How long a request may make no progress. */
 const timeoutsMs = {
   read: 10_000,
@@ -58,6 +64,7 @@ export class Transport {
   readonly #known: string[]
   #at = 0
   #answered = false
+  #searchedAt = -Infinity
   #copyAge: number | 'unknown' | undefined
   #replacedBy: string | undefined
   #learnedCa: string | undefined
@@ -114,9 +121,9 @@ export class Transport {
 
   /** Returns a `Send` without failover, for work that only one agent can continue. */
   sendTo(origin: string, waitMs: number, { quiet = false } = {}): Send {
-    const { patienceMs = waitMs, onWait, token, hints = {} } = this.#options
+    const { patienceMs = waitMs, onWait, onStale, token, hints = {} } = this.#options
     const waiting = quiet ? { patienceMs: waitMs } : { patienceMs, ...(onWait && { onWait }) }
-    return new Transport({ addresses: [origin], token, hints, ...waiting }, this.pool).send
+    return new Transport({ addresses: [origin], token, hints, onStale, ...waiting }, this.pool).send
   }
 
   /** Aborts all open requests. */
@@ -132,7 +139,7 @@ export class Transport {
 
   /** The body can be a string, a Uint8Array, a Blob or a ReadableStream. Only a stream is never sent again. */
   readonly send: Send = async (path, init) => {
-    const request = prepared(init, this.token)
+    const request = prepared(init, this.token, this.#options.onStale !== undefined)
     if (init.body instanceof ReadableStream) return this.#sendOnce(path, request)
     const failures: Failures = { reasons: new Map(), untrusted: new Set() }
     const tell = once(() => this.#options.onWait?.(waitingFor(failures)))
@@ -153,7 +160,8 @@ export class Transport {
   /** Tries the agents in turn until one responds or the timeout expires. */
   async #persist(path: string, init: HttpRequest, failures: Failures, tell: () => void): Promise<Response> {
     const { patienceMs = defaultPatienceMs, laterPatienceMs = patienceMs } = this.#options
-    const deadline = Date.now() + (this.#answered ? laterPatienceMs : patienceMs)
+    const began = Date.now()
+    let deadline = began + (this.#answered ? laterPatienceMs : patienceMs)
     let last: Response | undefined
     for (let tries = 1, waits = 0; ; tries++) {
       const at = this.#at
@@ -163,11 +171,17 @@ export class Transport {
       const answer = await this.#attempt(path, init, timeoutMs, failures)
       if (answer && !answer.isRetryable) {
         this.#answered = true
+        if (await this.#prefersOther(init, answer.response)) continue
         // An earlier try may have deleted the object.
         const isDeleted = tries > 1 && init.method === 'DELETE' && answer.response.status === 404
         return isDeleted ? new Response(null, { status: 204 }) : answer.response
       }
       last = answer?.response ?? last
+      const outage = answer?.response.headers.get('submarine-outage-seconds')
+      if (outage && init.method !== 'GET') {
+        const leftMs = Number(outage) < outageSeconds ? patienceMs : (this.#options.patienceMs ?? 0)
+        deadline = Math.min(deadline, began + leftMs)
+      }
       // A concurrent request may have switched to the next agent already.
       if (this.#at === at) this.#at++
       if (tries % this.#known.length !== 0) continue
@@ -178,6 +192,41 @@ export class Transport {
       if (waits === 2) tell()
       await sleep(pause, undefined, init.signal ? { signal: init.signal } : {})
     }
+  }
+
+  /** After a stale response, switches to an agent that has a leader. Returns whether to send the request there. */
+  async #prefersOther({ method }: HttpRequest, response: Response): Promise<boolean> {
+    const { onStale } = this.#options
+    if (!onStale || response.headers.get('submarine-consistency') !== 'stale') return false
+    const search = this.#switchToLeader()
+    // Input for a shell must not wait, and must not be repeated.
+    if (method === 'GET' && (await search)) {
+      void response.body?.cancel().catch(() => undefined)
+      return true
+    }
+    const age = Number(response.headers.get('submarine-age'))
+    onStale(Number.isSafeInteger(age) ? age : 'unknown')
+    return false
+  }
+
+  /** Asks all other agents at once, so that those that are down cost little time. */
+  async #switchToLeader(): Promise<boolean> {
+    if (performance.now() - this.#searchedAt < leaderSearchMs.every) return false
+    this.#searchedAt = performance.now()
+    const others = this.#known.filter((origin) => origin !== this.answering)
+    const probes = others.map(async (origin) => {
+      const { ok, headers } = await this.#fetch(
+        origin,
+        '/api/v2/version',
+        { method: 'GET' },
+        leaderSearchMs.timeout,
+      )
+      if (!ok || headers.has('submarine-consistency')) throw new Error('no leader')
+      return origin
+    })
+    const found = await Promise.any(probes).catch(() => undefined)
+    if (found) this.#at = this.#known.indexOf(found)
+    return found !== undefined
   }
 
   /** Sends the request to the current agent. On failure, records the reason and returns undefined. */
@@ -212,7 +261,8 @@ export class Transport {
       message.destroy()
       throw new Error('unexpected redirect')
     }
-    this.#noteAge(message.headers['submarine-age']?.toString())
+    if (message.headers['submarine-consistency'] === 'local')
+      this.#noteAge(message.headers['submarine-age']?.toString())
     this.#replacedBy = message.headers['submarine-ca']?.toString() ?? this.#replacedBy
     const { 'content-type': type = '', 'content-disposition': download } = message.headers
     if (download || !/[/+]json\b/.test(type)) return toResponse(message, timeoutsMs.stream)
@@ -246,6 +296,7 @@ function timeoutOf({ method, body }: HttpRequest, deadline: number): number {
 function prepared(
   { method = 'GET', headers, body, signal }: RequestInit,
   token: string | undefined,
+  allowsStale: boolean,
 ): HttpRequest {
   return {
     method,
@@ -256,6 +307,7 @@ function prepared(
       ...(['POST', 'PUT'].includes(method) && { 'idempotency-key': randomUUID() }),
       ...(headers as Record<string, string> | undefined),
       ...(token && { authorization: `Bearer ${token}` }),
+      ...(allowsStale && { 'submarine-allow-stale': '1' }),
       // This becomes the login's name in the list of tokens. A header cannot hold every character.
       'user-agent': `submarine on ${encodeURI(hostname())}`,
       'accept-encoding': 'identity',

@@ -185,6 +185,9 @@ export class Raft {
       this.electionElapsed = 0
       this.roles.campaign(this, 'preVote')
     }
+    // A learner never campaigns, so it would otherwise report a dead leader forever.
+    if (!this.promotable && this.electionElapsed >= 3 * this.config.electionTicks * this.patience)
+      this.leader = NONE
   }
 
   /**

@@ -12,17 +12,15 @@ const page = () => Response.json({ items: [], next_page_token: null, resource_ve
 function apiOver(...answers: (() => Response)[]) {
   const requests: { path: string; key: string | undefined }[] = []
   let logouts = 0
-  let leaderless = false
   const api = createApi({
     send: async (path, init) => {
       requests.push({ path, key: (init.headers as Record<string, string>)['idempotency-key'] })
       return (answers.length > 1 ? answers.shift() : answers[0])?.() ?? page()
     },
     onLoggedOut: () => logouts++,
-    withoutLeader: () => leaderless,
     sleep: async () => {},
   })
-  return { api, requests, logouts: () => logouts, loseLeader: () => (leaderless = true) }
+  return { api, requests, logouts: () => logouts }
 }
 const body = { name: 'a', command: 'true' }
 
@@ -61,25 +59,9 @@ describe("the console's API client", () => {
     expect(requests).toHaveLength(1)
   })
 
-  test("the console shows one agent's data, marked as stale, when the cluster has no leader", async () => {
-    const { api, requests } = apiOver(() => problem('no_leader'), page)
-    await expect(api.read('nodes.list', { query: { page_size: 5 } })).resolves.toMatchObject({ old: true })
-    expect(requests[1]?.path).toContain('page_size=5&consistency=local')
-  })
-
-  test('without a leader, the console accepts stale data unless a read needs strong consistency', async () => {
-    const { api, requests, loseLeader } = apiOver(page)
-    loseLeader()
-    await expect(api.read('nodes.list', {})).resolves.toMatchObject({ old: true })
-    await expect(api.read('nodes.list', { query: { consistency: 'strong' } })).resolves.toMatchObject({
-      old: false,
-    })
-    expect(requests.map(({ path }) => path.includes('consistency=local'))).toEqual([true, false])
-  })
-
   test('the console does not retry a read after a not_found error', async () => {
     const { api, requests } = apiOver(() => problem('not_found'))
-    await expect(api.read('nodes.get', { params: { node: 'x' } })).rejects.toMatchObject({
+    await expect(api.call('nodes.get', { params: { node: 'x' } })).rejects.toMatchObject({
       code: 'not_found',
     })
     expect(requests).toHaveLength(1)

@@ -1,10 +1,4 @@
-import {
-  type CallInput,
-  type CallOutput,
-  type Client,
-  createClient,
-  type Send,
-} from '../../contract/api/client.ts'
+import { type CallInput, type Client, createClient, type Send } from '../../contract/api/client.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { FieldError } from '../../contract/api/problem-schema.ts'
 import type { Route } from '../../contract/api/route.ts'
@@ -12,43 +6,19 @@ import { type RouteId, routes } from '../../contract/api/routes.ts'
 import { t } from '../messages/api.ts'
 import { language } from '../messages/language.ts'
 import { translated } from '../messages/problems.ts'
-import { isTransient, NoResponseError, type Sleep, withRetry } from './retry.ts'
+import { NoResponseError, type Sleep, withRetry } from './retry.ts'
 
-/** Routes whose reads any agent can answer from its own copy when no leader is there. */
-type LocallyReadable =
-  | 'cluster.get'
-  | 'nodes.list'
-  | 'nodes.get'
-  | 'experiments.list'
-  | 'experiments.get'
-  | 'experiments.events'
-  | 'events.list'
-
-export interface Read<T> {
-  readonly value: T
-  /** True if the value came from the agent's local state and may be stale. */
-  readonly old: boolean
-}
-
-export interface Api extends Client {
-  /**
-   * Does a strong read, or reads the agent's local state while the cluster has no leader. An explicit strong
-   * read is always tried first.
-   */
-  read<K extends LocallyReadable>(id: K, input: CallInput<K>): Promise<Read<CallOutput<K>>>
-}
+export type Api = Client
 
 export interface ApiPorts {
   readonly send: Send
   /** Called when a request fails with `unauthenticated`. */
   readonly onLoggedOut: () => void
-  /** Returns true while the cluster is known to have no leader, so that strong reads can be skipped. */
-  readonly withoutLeader?: () => boolean
   readonly sleep?: Sleep
 }
 
 /** Creates the console's API client. It retries transient failures of idempotent requests. */
-export function createApi({ send, onLoggedOut, withoutLeader, sleep }: ApiPorts): Api {
+export function createApi({ send, onLoggedOut, sleep }: ApiPorts): Api {
   const client = createClient(send)
   const guard = async <T>(operation: Promise<T>): Promise<T> => {
     try {
@@ -82,27 +52,15 @@ export function createApi({ send, onLoggedOut, withoutLeader, sleep }: ApiPorts)
         throw error
       }
     },
-    async read(id, input) {
-      const own = async () => {
-        const query = { ...(input.query as object | undefined), consistency: 'local' }
-        return { value: await guard(client.call(id, { ...input, query })), old: true }
-      }
-      const { consistency } = (input.query ?? {}) as { consistency?: string }
-      if (withoutLeader?.() && consistency !== 'strong') return own()
-      try {
-        return { value: await guard(client.call(id, input)), old: false }
-      } catch (error) {
-        if (!isTransient(error)) throw error
-        return own()
-      }
-    },
   }
 }
 
 /** Sends a request to the page's own origin. Throws NoResponseError if the agent does not respond. */
 export const sameOrigin: Send = async (path, init) => {
   try {
-    return await fetch(path, { ...init, credentials: 'same-origin' })
+    // The banner says when the agent has no leader.
+    const headers = { ...(init.headers as Record<string, string>), 'submarine-allow-stale': '1' }
+    return await fetch(path, { ...init, headers, credentials: 'same-origin' })
   } catch (cause) {
     if (init.signal?.aborted) throw cause
     throw new NoResponseError(t.noResponse, { hint: t.noResponseHint, cause })

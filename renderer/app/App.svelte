@@ -18,7 +18,6 @@
   const api = createApi({
     send: sameOrigin,
     onLoggedOut: () => login.ended(),
-    withoutLeader: () => cluster.withoutLeader,
   })
   const login = new Login(api)
   const cluster = new ClusterState(api)

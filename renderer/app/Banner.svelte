@@ -1,6 +1,7 @@
 <script lang="ts">
   import CloudOff from '@lucide/svelte/icons/cloud-off'
   import TriangleAlert from '@lucide/svelte/icons/triangle-alert'
+  import { t as apiTexts } from '../messages/api.ts'
   import { t } from '../messages/app.ts'
   import { clock } from '../state/clock.svelte.ts'
   import { duration } from '../ui/format.ts'
@@ -19,13 +20,12 @@
   const age = $derived(since(cluster.asOf))
   /** The voters that are unreachable. */
   const missing = $derived(
-    (cluster.info?.members ?? [])
-      .filter(({ role, reachable }) => role === 'voter' && reachable === false)
-      .map(({ name, node }) => {
-        const at = cluster.node(node)?.usage?.at
-        return `${name} (${at ? t.lastSeen(since(Date.parse(at))) : t.neverSeen})`
-      }),
+    (cluster.info?.members ?? []).filter(({ role, reachable }) => role === 'voter' && reachable === false),
   )
+  function withAge({ name, node }: (typeof missing)[number]): string {
+    const at = cluster.node(node)?.usage?.at
+    return `${name} (${at ? t.lastSeen(since(Date.parse(at))) : t.neverSeen})`
+  }
 </script>
 
 {#if cluster.connection === 'lost'}
@@ -51,7 +51,13 @@
         text={(login.isAdmin ? t.noLeader(cluster.info?.voters) : t.unavailable) +
           (age ? t.asOf(age) : t.noAge)}
       />
-      {#if login.isAdmin && missing.length}{t.missing} {missing.join(', ')}{/if}
+      {#if missing.length && login.isAdmin}
+        {t.missing}
+        {missing.map(withAge).join(', ')}<br />
+        <RichText text={apiTexts.waysOut((cluster.info?.voters ?? 1) < 3)} />
+      {:else if missing.length}
+        {apiTexts.nodesMissing(missing.map(({ name }) => name).join(', '))}
+      {/if}
     </p>
   </div>
 {/if}

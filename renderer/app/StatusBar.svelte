@@ -13,7 +13,7 @@
   <span class={['connection', cluster.connection]} role="status">
     <i></i>{connections[cluster.connection]}
   </span>
-  {#if cluster.old}<span class="old" title={t.staleHint}>{t.stale}</span>{/if}
+  {#if cluster.withoutLeader}<span class="old" title={t.staleHint}>{t.stale}</span>{/if}
   {#if cluster.loaded}
     <a href={href('nodes')}>{t.nodesReady(ready, cluster.nodes.length)}</a>
   {/if}
@@ -22,7 +22,7 @@
       <Crown size={12} />{cluster.nodeName(cluster.info.leader)}
     </span>
   {/if}
-  {#if cluster.info?.leader && !cluster.old && cluster.loaded && cluster.connection === 'live'}
+  {#if cluster.info?.leader && cluster.loaded && cluster.connection === 'live'}
     <span class="wide">
       {#if login.isAdmin && cluster.info.voters > 1}
         {cluster.info.may_fail === 0 ? t.noFaultTolerance : t.faultTolerance(cluster.info.may_fail)}

@@ -8,6 +8,22 @@ export const t = texts({
     '请检查 Agent 是否在运行，或打开其他节点上的控制台。',
   ],
   unavailable: ['The cluster is unavailable.', '集群不可用。'],
+  nodesMissing: [
+    (names: string) => `Changes and new logins are not possible while ${names} cannot be reached.`,
+    (names) => `${names} 不可达，因此无法修改任何内容，也无法重新登录。`,
+  ],
+  waysOut: [
+    (hasOneVoter: boolean) =>
+      'Start the missing nodes again, or repair the network. After a permanent loss, an admin can run `submarine cluster recover --from-data DIR` on a surviving node.' +
+      (hasOneVoter
+        ? ' Next time, run `submarine node promote NODE` before a planned reboot, or add a third machine with `submarine cluster join --tie-breaker HOST`.'
+        : ''),
+    (hasOneVoter) =>
+      '请重新启动缺失的节点，或修复网络。如果节点已永久丢失，管理员可在幸存的节点上运行 `submarine cluster recover --from-data DIR`。' +
+      (hasOneVoter
+        ? '今后请在计划重启前运行 `submarine node promote NODE`，或用 `submarine cluster join --tie-breaker HOST` 添加第三台机器。'
+        : ''),
+  ],
   unavailableHint: [
     'Try again. If the problem persists, contact a cluster admin.',
     '请重试；如果持续出现，请联系集群管理员。',

@@ -18,6 +18,12 @@ test('the console explains a cluster outage without Raft jargon', () => {
   expect(message + hint).not.toMatch(/voter|leader|投票/i)
 })
 
+test('the console names the missing node and the ways out in Chinese', () => {
+  const detail = 'The cluster has had no leader for 9s, because gpu-1 is unreachable.'
+  const { message, hint } = translated(new ProblemError('no_leader', detail, { hint: 'node promote' }))
+  expect(message + hint).toMatch(/^gpu-1 不可达.*cluster recover.*tie-breaker/)
+})
+
 test('has a Chinese message and hint for every error code', () => {
   const english = (Object.keys(problems) as ProblemCode[]).filter((code) => {
     const { message, hint } = translated(new ProblemError(code))

@@ -59,7 +59,13 @@ const isChinese = (text: string) => /\p{Script=Han}/u.test(text)
 export function translated(problem: ProblemError): ProblemError {
   const { code, message, hint, errors, cause } = problem
   // The agent explains this problem in Raft terms, for API clients. The banner gives admins those details.
-  if (code === 'no_leader' && /leader|voter|consistency=/.test(message + hint))
+  const missing = code === 'no_leader' && /because (.+) (?:is|are) unreachable/.exec(message)?.[1]
+  if (missing)
+    return new ProblemError(code, t.nodesMissing(missing), {
+      hint: t.waysOut(hint.includes('promote')),
+      cause,
+    })
+  if (code === 'no_leader' && /leader|voter/.test(message + hint))
     return new ProblemError(code, t.unavailable, { hint: t.unavailableHint, cause })
   if (language !== 'zh' || isChinese(message)) return problem
   const [title, usualHint] = chinese[code]

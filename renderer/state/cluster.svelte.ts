@@ -18,7 +18,6 @@ export class ClusterState {
   #snapshot = $state.raw<Snapshot>(emptySnapshot)
   #info = $state.raw<Cluster | undefined>(undefined)
   #connection = $state<Connection>('connecting')
-  #old = $state(false)
   #asOf = $state<number | undefined>(undefined)
   #loaded = $state(false)
   #heard = 0
@@ -64,10 +63,6 @@ export class ClusterState {
   }
   get connection(): Connection {
     return this.#connection
-  }
-  /** Whether the data came from the agent's local state and may be stale. */
-  get old(): boolean {
-    return this.#old || this.withoutLeader
   }
   /** When the local state was last known to be current, in ms by the browser's clock. Undefined if unknown. */
   get asOf(): number | undefined {
@@ -146,37 +141,34 @@ export class ClusterState {
 
   async #list(signal: AbortSignal): Promise<number> {
     const ask = (token?: string) =>
-      this.#api.read('experiments.list', {
+      this.#api.call('experiments.list', {
         query: { page_size: 500, ...(token ? { page_token: token } : {}) },
         signal,
       })
     const [nodes, newest] = await Promise.all([
-      this.#api.read('nodes.list', { query: { page_size: 1000 }, signal }),
+      this.#api.call('nodes.list', { query: { page_size: 1000 }, signal }),
       ask(),
     ])
     const experiments: ExperimentSummary[] = []
-    let old = nodes.old
-    let version = nodes.value.resource_version
+    let version = nodes.resource_version
     let older: string | undefined
     for (let page = newest; ; page = await ask(older)) {
-      experiments.push(...page.value.items)
-      old ||= page.old
+      experiments.push(...page.items)
       // The oldest of the versions: watching from there repeats a few changes and misses none.
-      version = Math.min(version, page.value.resource_version)
-      older = page.value.next_page_token ?? undefined
+      version = Math.min(version, page.resource_version)
+      older = page.next_page_token ?? undefined
       if (!older || experiments.length >= experimentsAtMost) break
       // On the first load, show the newest experiments while the remaining pages load.
-      if (!this.#loaded) this.#show(nodes.value.items, experiments, old)
+      if (!this.#loaded) this.#show(nodes.items, experiments)
     }
     this.#pending = []
     this.#older = older
-    this.#show(nodes.value.items, experiments, old)
+    this.#show(nodes.items, experiments)
     return version
   }
 
-  #show(nodes: readonly Node[], experiments: readonly ExperimentSummary[], old: boolean): void {
+  #show(nodes: readonly Node[], experiments: readonly ExperimentSummary[]): void {
     this.#snapshot = listed(this.#snapshot, nodes, experiments)
-    this.#old = old
     this.#loaded = true
   }
 
@@ -194,15 +186,10 @@ export class ClusterState {
       }, batchMs)
   }
 
-  /** Reads local state while there is no leader, and switches to a strong read when a leader appears. */
   async #readInfo(signal: AbortSignal): Promise<void> {
-    const without = this.withoutLeader
-    let { value, old } = await this.#api.read('cluster.get', { signal })
-    if (without && old && value.leader !== null)
-      ({ value, old } = await this.#api.read('cluster.get', { query: { consistency: 'strong' }, signal }))
-    this.#info = old ? { ...value, leader: null } : value
+    const value = await this.#api.call('cluster.get', { signal })
+    this.#info = value
     this.#asOf = value.copy_age === null ? undefined : Date.now() - value.copy_age * 1000
-    this.#old = old
   }
 
   /** Members and leadership are not on the stream. */

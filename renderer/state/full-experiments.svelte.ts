@@ -57,9 +57,7 @@ export class FullExperiments {
     while (!signal.aborted && this.#isStale(ref)) {
       this.#readAt.set(ref, this.#summary(ref))
       const params = { experiment: this.get(ref)?.id ?? ref }
-      const answer = await this.#api
-        .read('experiments.get', { params, signal })
-        .then(({ value }) => value, problemFrom)
+      const answer = await this.#api.call('experiments.get', { params, signal }).catch(problemFrom)
       // After a failure that may pass, the last answer stays visible.
       const mayPass = answer instanceof ProblemError && ![400, 401, 403, 404].includes(answer.status)
       // The watch stream has only experiments, so active sessions and builds are polled.

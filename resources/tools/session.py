@@ -55,6 +55,9 @@ def _sync(scans):
 
 async def sync(timeout=10, scans=False):
     """Continues in the background after the timeout, so that an agent that hangs never blocks a local save."""
+    if timeout and not scans and notices.get("sync"):
+        # The page already says that notebooks are not synced, so a save need not wait to find out.
+        timeout = 1
     done, _ = await asyncio.wait([asyncio.wrap_future(_syncer.submit(_sync, scans))], timeout=timeout)
     if not done:
         notices["sync"] = "Notebooks are saved only on this node for now: the cluster is slow to respond."

@@ -9,13 +9,20 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from contextlib import suppress
 from datetime import datetime
 
 MAX_BYTES = 64 * 1024**2  # limits.notebookBytes
+# Limits of the versions that wait in memory during an outage. The file itself is always synced.
+MAX_WAITING, MAX_WAITING_BYTES = 100, 32 * 1024**2
 
 _tls = ssl.create_default_context(cafile=os.environ.get("SUBMARINE_CA"))
 _tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
 _opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=_tls))
+
+
+class Refused(OSError):
+    """The same request would fail again."""
 
 
 def request(method, route, body=None, **query):
@@ -29,7 +36,8 @@ def request(method, route, body=None, **query):
         return _opener.open(outgoing, timeout=90)
     except urllib.error.HTTPError as error:
         problem = json.load(error)
-        raise OSError(f"{problem.get('detail') or problem['title']} {problem.get('hint', '')}") from None
+        kind = Refused if error.code < 500 and error.code != 429 else OSError
+        raise kind(f"{problem.get('detail') or problem['title']} {problem.get('hint', '')}") from None
 
 
 def call(method, route, body=None, **query):
@@ -62,6 +70,9 @@ class Workspace:
         # The paths that JupyterLab has saved, and the renames, which the cluster does not know yet.
         self.saved = set()
         self.moves = []
+        # The saves and renames during an outage, oldest first: (path, content), or a rename.
+        self.waiting = []
+        self.waiting_stamps = {}
         # By path: how often a version from the cluster has replaced the file.
         self.replaced = {}
 
@@ -83,18 +94,55 @@ class Workspace:
 
     def sync(self):
         """Returns a sentence for each notebook that could not be synced. Raises OSError if the cluster does not answer."""
+        try:
+            return self._sync()
+        except OSError:
+            self._hold_versions()
+            raise
+
+    def _hold_versions(self):
+        """Remembers what was saved since the last try, so that each save still becomes a version."""
         while self.moves:
-            old, new = self.moves[0].values()
-            call("POST", "moves", self.moves[0])
-            self.moves.pop(0)
-            for path in [path for path in self.synced if new and f"{path}/".startswith(f"{old}/")]:
-                self.synced[new + path[len(old) :]] = self.synced.pop(path)
+            self.waiting.append(self.moves.pop(0))
+        for path in [path for path in list(self.saved) if path.endswith(".ipynb")]:
+            with suppress(OSError):
+                file = self.root / path
+                sizes = [len(one[1]) for one in self.waiting if isinstance(one, tuple)]
+                has_room = len(sizes) < MAX_WAITING and sum(sizes) + file.stat().st_size <= MAX_WAITING_BYTES
+                stamp = stamp_of(file)
+                if has_room and stamp not in (self.waiting_stamps.get(path), self.synced.get(path, (None, None))[1]):
+                    content = file.read_bytes()
+                    if stamp_of(file) == stamp and content.rstrip().endswith(b"}") and not self.moves:
+                        self.waiting.append((path, content))
+                        self.waiting_stamps[path] = stamp
+
+    def _send(self, change):
+        if isinstance(change, tuple):
+            path, content = change
+            # If the file is refused too, `_sync_file` reports why.
+            with suppress(Refused):
+                call("PUT", "notebook", content, path=path)
+                self.synced[path] = (digest(content), None)
+            return
+        old, new = change.values()
+        call("POST", "moves", change)
+        for path in [path for path in self.synced if new and f"{path}/".startswith(f"{old}/")]:
+            self.synced[new + path[len(old) :]] = self.synced.pop(path)
+
+    def _sync(self):
+        if self.waiting:
+            # Nothing is uploaded until the cluster answers.
+            call("GET", "notebooks")
+        for changes in self.waiting, self.moves:
+            while changes:
+                self._send(changes[0])
+                changes.pop(0)
         stored = {one["path"]: one for one in json.loads(call("GET", "notebooks"))["items"]}
         self.synced = {path: known for path, known in self.synced.items() if path in stored}
         problems = []
         for path in {*stored, *self.saved}:
             if self.moves:
-                return self.sync()
+                return self._sync()
             try:
                 self.saved.discard(path)
                 if path.endswith(".ipynb"):
@@ -102,7 +150,7 @@ class Workspace:
             except OSError as error:
                 self.saved.add(path)
                 problems.append(f"{path} is not stored in the cluster: {error}")
-        return self.sync() if self.moves else problems
+        return self._sync() if self.moves else problems
 
     def _sync_file(self, path, stored):
         file = self.root / path

@@ -170,7 +170,7 @@ describe('loss of quorum', () => {
       return (
         refused instanceof ProblemError &&
         refused.code === 'no_leader' &&
-        /no leader for \d+s: 2 of the 3/.test(refused.message)
+        /no leader for \d+s, because host-\d, host-\d are unreachable/.test(refused.message)
       )
     })
     await expect(
@@ -178,7 +178,7 @@ describe('loss of quorum', () => {
     ).rejects.toMatchObject({
       status: 503,
       code: 'no_leader',
-      hint: expect.stringContaining('consistency=local') as string,
+      hint: expect.stringContaining('Submarine-Allow-Stale') as string,
     })
     const stale = await local(`/experiments/${first.id}`)
     expect([stale.status, stale.headers.get('submarine-consistency')]).toEqual([200, 'local'])

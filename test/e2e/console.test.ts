@@ -750,8 +750,6 @@ describe('the console', needs.chromium, () => {
     expect((await nodes.bars('host-2')).widths).toEqual([])
     expect(await nodes.banner.count()).toBe(0)
 
-    // Without a leader, consistent reads return 503, and the console retries them as local reads.
-    opened.expect(/status of 503.*\/api\/v2\//)
     await third?.kill()
     await nodes.banner.waitFor()
     expect(await nodes.banner.innerText()).toMatch(/no leader.*may be stale \(last updated \d+s ago/is)

@@ -58,10 +58,13 @@ export const bearerTokenOf = (actor: Actor): string | undefined => bearerTokens.
 export class TokenReader {
   readonly #now: () => number
   readonly #used: (sha256: string) => void
+  readonly #trustsUsers: () => boolean
   /** Caches task IDs by token digest, to avoid scanning all tasks. A hit is verified against the row. */
   readonly #taskOf = new Map<string, string>()
 
-  constructor(now: () => number, used: (sha256: string) => void) {
+  /** `trustsUsers` returns whether the state is recent enough to show that a user's token was not revoked. */
+  constructor(now: () => number, used: (sha256: string) => void, trustsUsers = () => true) {
+    this.#trustsUsers = trustsUsers
     this.#now = now
     this.#used = used
   }
@@ -73,6 +76,7 @@ export class TokenReader {
     if (row) {
       const user = state.users.get(row.user)
       if (!user || user.disabled || Date.parse(row.expires_at) <= this.#now()) return undefined
+      if (!this.#trustsUsers()) return undefined
       this.#used(sha256)
       if (row.only === 'monitoring') return { kind: 'monitor' }
       const actor = userActorOf(state, user, row, sha256)

@@ -156,6 +156,19 @@ export async function experimentFor(
   return cluster.state().workloads.get(row.id) ?? row
 }
 
+/** Like `experimentFor`, but without a leader an archived experiment stays archived. `state` always contains it. */
+export async function experimentToRead(
+  cluster: Cluster,
+  actor: Actor,
+  action: Action,
+  ref: string,
+): Promise<{ row: WorkloadRow; state: () => State }> {
+  const found = await findExperiment(cluster, actor, action, ref, 'strong')
+  if (cluster.status().leader !== null) await recall(cluster, found.row.id)
+  const row = cluster.state().workloads.get(found.row.id)
+  return row ? { row, state: () => cluster.state() } : { row: found.row, state: () => found.state }
+}
+
 /** Like `experimentFor`, but read-only. Returns the row and a state that contains it, even if it is archived. */
 export async function findExperiment(
   cluster: Cluster,

@@ -29,11 +29,11 @@ const auditedCodes: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
   'foreign_host',
 ])
 
-export function createAudit({ cluster, anonymousDenials, now = Date.now }: ServiceDeps) {
+export function createAudit({ cluster, anonymousDenials, recordAudit, now = Date.now }: ServiceDeps) {
   const self: Actor = { kind: 'node', node: cluster.self.node }
   const refusals = new Denials((notes) => cluster.propose({ type: 'audit.note', notes }, self), now)
   const at = () => new Date(now()).toISOString()
-  /** Records an action that does not change the state, such as reading a file. Resolves when the record is committed. */
+  /** Records an action that does not change the state, such as reading a file. Resolves when the record is durable. */
   const note = async (
     actor: Actor,
     { action, object, text }: Pick<AuditNote, 'action' | 'object' | 'text'>,
@@ -42,7 +42,7 @@ export function createAudit({ cluster, anonymousDenials, now = Date.now }: Servi
     const token = actor.kind === 'user' ? (actor.token ?? null) : null
     const who = { at: at(), actor: actorName(actor), token, address, request }
     const note = { ...who, action, object, decision: 'allowed' as const, code: null, text, count: 1 }
-    await cluster.propose({ type: 'audit.note', notes: [note] }, self)
+    await (recordAudit?.(note) ?? cluster.propose({ type: 'audit.note', notes: [note] }, self))
   }
   return {
     async list(
@@ -61,6 +61,7 @@ export function createAudit({ cluster, anonymousDenials, now = Date.now }: Servi
     /** Returns the records after a sequence number, oldest first. */
     async export(actor: Actor, after: number): Promise<AsyncIterable<AuditRecord>> {
       authorize(actor, 'audit:read')
+      await awaitConsistency(cluster, 'strong')
       const object = { kind: 'audit', id: null }
       await note(actor, {
         action: 'audit.export',

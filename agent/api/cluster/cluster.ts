@@ -108,6 +108,7 @@ export function createClusterService(deps: ServiceDeps) {
      * Returns the seconds since this agent was last known to be up to date, or null if it has not been since it started.
      */
     copyAge: () => copyAge(cluster),
+    hasLeader: (): boolean => cluster.status().leader !== null,
     /** Reports whether this agent can accept work: it has a leader and enough disk space. */
     ready(): { ready: boolean; leader: string | null; disk_low: boolean } {
       const { leader } = cluster.status()

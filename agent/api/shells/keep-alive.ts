@@ -48,7 +48,9 @@ export class KeepAlives {
   /** Tells the leader that a workload's client is still there. Throws ProblemError `no_leader` or `node_unreachable`. */
   async renew(id: string): Promise<void> {
     const { leader, isLeader } = this.#cluster.status()
-    if (isLeader || leader === null) return this.#record(id)
+    // Nothing is stopped without a leader, and the next one starts every count again.
+    if (leader === null) return
+    if (isLeader) return this.#record(id)
     discard(await this.#cluster.peers.request(leader, { method: 'POST', path: prefix + id }))
   }
 

@@ -140,7 +140,7 @@ function refusalOf(state: State, { actor, experiment, task, attempt }: Wanted): 
   return { code: 'forbidden', message: 'You no longer have permission to run commands in this experiment.' }
 }
 
-/** Writes a shell's end and duration to the audit log. It tries up to 20 times, in case there is no leader. */
+/** Writes a shell's end and duration to the audit log. */
 async function auditEnd(audit: AuditService, order: ShellOrder, seconds: number, why: Reason | null) {
   const { actor, origin, experiment, task } = order
   const short = task.startsWith(`${experiment}-`) ? task.slice(experiment.length + 1) : task
@@ -151,12 +151,8 @@ async function auditEnd(audit: AuditService, order: ShellOrder, seconds: number,
     code: why?.code,
   })
   const object = { kind: 'experiment', id: experiment }
-  for (let tries = 0; tries < 20; tries++)
-    try {
-      return await withOrigin(origin, () =>
-        audit.note(actor, { action: 'experiment.exec_end', object, text }),
-      )
-    } catch {
-      await new Promise((resolve) => setTimeout(resolve, 3000).unref())
-    }
+  // The shell has ended, so there is nothing left to refuse.
+  await withOrigin(origin, () => audit.note(actor, { action: 'experiment.exec_end', object, text })).catch(
+    () => undefined,
+  )
 }

@@ -24,6 +24,8 @@ import { userView } from './users.ts'
 
 /** Each password check takes tens of MiB and milliseconds, so a flood of logins could exhaust the agent. */
 const mostChecks = 8
+/** A node without a leader does not learn of revoked tokens. This is long enough for a weekend with a holiday. */
+const isolatedLoginHours = 96
 
 export type AccountService = ReturnType<typeof createAccount>
 
@@ -31,7 +33,8 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
   const { cluster, now = Date.now } = deps
   const backOff = new BackOff(now)
   const passwords = checker(deps, backOff)
-  const tokens = new TokenReader(now, (sha256) => use.used(sha256))
+  const trustsUsers = () => (deps.isolatedMs?.() ?? 0) < isolatedLoginHours * 3600_000
+  const tokens = new TokenReader(now, (sha256) => use.used(sha256), trustsUsers)
   return {
     async logIn({ user, password }: { user: string; password: string }, origin: Origin): Promise<LoginReply> {
       backOff.check(user, origin.address, () => hasComeFrom(cluster.state(), user, origin.address))
@@ -97,7 +100,7 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
      * Returns the actor for a bearer token or cookie. Throws ProblemError `unauthenticated`, or `no_leader` if it cannot
      * be checked.
      */
-    actorOf: (token: string) => actorOf(cluster, tokens, token),
+    actorOf: (token: string) => actorOf(cluster, tokens, token, trustsUsers),
     /**
      * Returns the token's actor from the local state, or undefined if it is no longer valid. Long streams call this
      * periodically.
@@ -111,11 +114,21 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
 const hasComeFrom = ({ tokens }: State, user: string, address: string): boolean =>
   tokens.some((token) => token.user === user && token.address === address)
 
-async function actorOf(cluster: Cluster, tokens: TokenReader, token: string): Promise<Actor> {
+async function actorOf(
+  cluster: Cluster,
+  tokens: TokenReader,
+  token: string,
+  trustsUsers: () => boolean,
+): Promise<Actor> {
   const known = tokens.read(cluster.state(), token)
   if (known) return known
   // The token may have just been created through another agent.
-  await cluster.barrier()
+  await cluster.barrier().catch((error: ProblemError) => {
+    if (trustsUsers() || !failedWith(error, 'no_leader')) throw error
+    // Unlike `unauthenticated`, this code makes clients try other agents and keep their login.
+    const why = `This node accepts logins and API tokens for only ${isolatedLoginHours} hours without a leader.`
+    throw new ProblemError('no_leader', `${why} ${error.message}`, { hint: error.hint })
+  })
   const actor = tokens.read(cluster.state(), token)
   if (!actor) throw new ProblemError('unauthenticated', 'The token is invalid or has expired.')
   return actor

@@ -14,7 +14,7 @@ import { withFiles } from '../../state/rules/attempts.ts'
 import { checkNotExpired } from '../../state/rules/retention.ts'
 import type { TaskRow } from '../../state/state.ts'
 import { TreeView } from '../../store/trees/view.ts'
-import { experimentFor, mayRunCodeOf, taskOf, tasksOf } from '../access/authorize.ts'
+import { experimentToRead, mayRunCodeOf, taskOf, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Page, type PageQuery, readToken, writeToken } from '../paging.ts'
 import { checkPathParameter } from '../path-parameter.ts'
@@ -50,11 +50,12 @@ const mostSynced = 16
 export function createArtifacts(deps: ServiceDeps) {
   const { cluster, blobs } = deps
   const select = async (actor: Actor, ref: string, task: string | undefined, sync = false) => {
-    const row = await experimentFor(cluster, actor, 'artifact:read', ref)
-    checkNotExpired(cluster.state(), row, 'outputs')
-    const tasks = () =>
-      task === undefined ? tasksOf(cluster.state(), row) : [taskOf(cluster.state(), row, task)]
-    const running = sync ? tasks().filter(({ state }) => state === 'Running') : []
+    const { row, state } = await experimentToRead(cluster, actor, 'artifact:read', ref)
+    checkNotExpired(state(), row, 'outputs')
+    const tasks = () => (task === undefined ? tasksOf(state(), row) : [taskOf(state(), row, task)])
+    // Only a leader can publish a sync.
+    const maySync = sync && cluster.status().leader !== null
+    const running = maySync ? tasks().filter((one) => one.state === 'Running') : []
     if (running.length <= mostSynced) await Promise.all(running.map(async (one) => deps.syncNow?.(one)))
     return { row, tasks: tasks() }
   }
@@ -84,7 +85,7 @@ export function createArtifacts(deps: ServiceDeps) {
       return archiveDownload(view, path, nameOf(path) || row.name)
     },
     async codeDiff(actor: Actor, ref: string): Promise<Download> {
-      const row = await experimentFor(cluster, actor, 'experiment:read', ref)
+      const { row } = await experimentToRead(cluster, actor, 'experiment:read', ref)
       if (!mayRunCodeOf(actor, row))
         throw new ProblemError('forbidden', `Permission denied: you may not read the code of ${row.name}.`, {
           hint: 'Ask its owner to share the experiment with the level "run".',

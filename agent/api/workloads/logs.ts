@@ -11,7 +11,7 @@ import {
 } from '../../../contract/index.ts'
 import { checkNotExpired } from '../../state/rules/retention.ts'
 import type { State, TaskRow } from '../../state/state.ts'
-import { workloadTarget, experimentFor, taskOf, tasksOf } from '../access/authorize.ts'
+import { workloadTarget, experimentToRead, taskOf, tasksOf } from '../access/authorize.ts'
 import { asOfNow } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type Start, TaskLog } from './task-log.ts'
@@ -52,8 +52,9 @@ export function createLogs({ cluster, streams }: ServiceDeps) {
       query: LogQuery,
       signal: AbortSignal,
     ): Promise<AsyncIterable<LogEvent>> {
-      const row = await experimentFor(cluster, actor, 'log:read', ref)
-      const state = cluster.state()
+      const { row, state: current } = await experimentToRead(cluster, actor, 'log:read', ref)
+      const state = current()
+      const source = { state: current, onApplied: cluster.onApplied.bind(cluster) }
       checkNotExpired(state, row, 'logs')
       const tasks = query.task === undefined ? tasksOf(state, row) : [taskOf(state, row, query.task)]
       const starts = startsOf(tasks, query)
@@ -62,15 +63,12 @@ export function createLogs({ cluster, streams }: ServiceDeps) {
       if (signal.aborted) release()
       else signal.addEventListener('abort', release, { once: true })
       const sources = tasks.map((task, at) =>
-        new TaskLog(cluster, streams, task.id, signal).read(
-          { ...starts[at], live: query.live },
-          query.follow,
-        ),
+        new TaskLog(source, streams, task.id, signal).read({ ...starts[at], live: query.live }, query.follow),
       )
       const lines = query.follow ? interleave(sources, signal) : inParts(sources)
       let checked: State | undefined
       const allowed = () => {
-        const now = cluster.state()
+        const now = current()
         // A denial ends the stream, so this state has already passed the check.
         if (now === checked) return true
         checked = now

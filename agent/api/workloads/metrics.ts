@@ -1,9 +1,9 @@
 import { isFinal, isUse, limits, ProblemError } from '../../../contract/index.ts'
 import type { Actor, MetricBatch, MetricSeries, MetricSource } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { WorkloadRow, TaskRow } from '../../state/state.ts'
+import type { State, WorkloadRow, TaskRow } from '../../state/state.ts'
 import { jsonValue } from '../../tracking/points.ts'
-import { experimentFor, nodesToAsk, taskOf, tasksOf } from '../access/authorize.ts'
+import { experimentFor, experimentToRead, nodesToAsk, taskOf, tasksOf } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { type SeriesQuery, SeriesReader } from './metric-series.ts'
 import type { RunQueries } from '../tracking/queries.ts'
@@ -41,8 +41,12 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
     }))
   }
 
-  function measured(actor: Actor, row: WorkloadRow, query: SeriesQuery): Promise<MetricSeries[]> {
-    const state = cluster.state()
+  function measured(
+    actor: Actor,
+    state: State,
+    row: WorkloadRow,
+    query: SeriesQuery,
+  ): Promise<MetricSeries[]> {
     const begun = tasksOf(state, row).filter(({ attempt, expired }) => attempt > 0 && !expired?.metrics)
     const streams = begun.map(({ id: task, attempt, ...stored }) => ({
       stream: { task, attempt, kind: 'metrics' } as const,
@@ -72,10 +76,10 @@ export function createMetrics(deps: ServiceDeps, runs: RunService, queries: RunQ
       ref: string,
       { source = 'command', ...query }: SeriesQuery & { source?: MetricSource },
     ): Promise<{ series: MetricSeries[] }> {
-      const row = await experimentFor(cluster, actor, 'metric:read', ref)
+      const { row, state } = await experimentToRead(cluster, actor, 'metric:read', ref)
       const parts = await Promise.all([
         source === 'node' ? [] : logged(actor, row, query),
-        source === 'command' && !isUse(query.key ?? '') ? [] : measured(actor, row, query),
+        source === 'command' && !isUse(query.key ?? '') ? [] : measured(actor, state(), row, query),
       ])
       return { series: parts.flat() }
     },

@@ -23,14 +23,16 @@ const lastWordsMs = 10_000
 const emptyLogWaitMs = 1000
 const retryMs = 300
 
+type Source = Pick<Cluster, 'state' | 'onApplied'>
+
 /** Reads one task's log across its attempts. */
 export class TaskLog {
-  readonly #cluster: Cluster
+  readonly #cluster: Source
   readonly #streams: Streams
   readonly #task: string
   readonly #signal: AbortSignal
 
-  constructor(cluster: Cluster, streams: Streams, task: string, signal: AbortSignal) {
+  constructor(cluster: Source, streams: Streams, task: string, signal: AbortSignal) {
     this.#cluster = cluster
     this.#streams = streams
     this.#task = task
@@ -167,7 +169,7 @@ class Idle {
   #timer: NodeJS.Timeout | undefined
 
   /** `timeoutMs` returns the idle timeout in ms. */
-  constructor(isOver: () => boolean, timeoutMs: () => number, cluster: Cluster, outer: AbortSignal) {
+  constructor(isOver: () => boolean, timeoutMs: () => number, cluster: Source, outer: AbortSignal) {
     this.#isOver = isOver
     this.#timeoutMs = timeoutMs
     this.signal = AbortSignal.any([this.#ended.signal, outer])

@@ -14,7 +14,7 @@ const contextOf = (what: string) => `login:session:${what}`
 
 /**
  * Lets a browser into a session without a second login. A link carries a ticket, which is exchanged for a cookie. Both
- * hold the user's token, encrypted with the cluster key, so they stop working when that token does.
+ * hold the user's token in encrypted form (see `passKeys`), so they stop working when that token does.
  */
 export class Passes {
   readonly #keys: Pick<ServiceDeps, 'seal' | 'open'>

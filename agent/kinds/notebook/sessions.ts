@@ -70,8 +70,10 @@ export class SessionService {
       })
     if (notebook && !row.session.tensorboard) {
       authorizeOwn(actor, 'notebook:edit')
-      findResource(actor, cluster.state(), 'notebook', notebook)
-      await cluster.propose({ type: 'session.attach', id, notebook }, actor)
+      const wanted = findResource(actor, cluster.state(), 'notebook', notebook)
+      // A notebook that is already there opens without a leader.
+      if (![...notebooksIn(cluster.state(), row).values()].some((one) => one.id === wanted.id))
+        await cluster.propose({ type: 'session.attach', id, notebook }, actor)
     }
     const text = message('audit.session_link', { name })
     await this.#audit.note(actor, { action: 'session.open', object: { kind: 'session', id }, text })

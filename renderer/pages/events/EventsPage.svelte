@@ -55,7 +55,7 @@
         ...(text ? { search: text } : {}),
         ...(page_token ? { page_token } : {}),
       }
-      const { value } = await api.read('events.list', { query })
+      const value = await api.call('events.list', { query })
       if (mine !== turn) return
       read = page_token ? [...(read ?? []), ...value.items] : value.items
       token = value.next_page_token

@@ -16,8 +16,7 @@
   const { api, cluster } = getConsole()
   const reading = new Reading(async (): Promise<readonly Event[]> => {
     const query = { page_size: 1000 }
-    return (await api.read('experiments.events', { params: { experiment: experiment.id }, query })).value
-      .items
+    return (await api.call('experiments.events', { params: { experiment: experiment.id }, query })).items
   })
   const live = $derived.by(() => {
     const ours = new Set([experiment.id, ...experiment.tasks.map(({ id }) => id)])

@@ -49,7 +49,7 @@
           ...(text.trim() ? { search: text } : {}),
           ...(owner ? { owner } : {}),
         }
-        const { value } = await api.read('experiments.list', { query })
+        const value = await api.call('experiments.list', { query })
         if (mine !== turn) return
         const today = new Date().setHours(0, 0, 0, 0)
         more = value.items.filter((one) => shows(filter, one, today))

@@ -224,7 +224,7 @@ export class NewExperiment {
 
   async fillFrom(experiment: string): Promise<void> {
     try {
-      const { value } = await this.#api.read('experiments.get', { params: { experiment } })
+      const value = await this.#api.call('experiments.get', { params: { experiment } })
       // Only the CLI can attach to an interactive experiment.
       const { interactive: _, ...spec } = value.spec
       this.beginWith(

@@ -18,8 +18,8 @@
 
   onMount(async () => {
     // Ignore errors in this preview. The Events page reports them.
-    const page = await api.read('events.list', { query: { page_size: 40 } }).catch(() => undefined)
-    read = page?.value.items ?? []
+    const page = await api.call('events.list', { query: { page_size: 40 } }).catch(() => undefined)
+    read = page?.items ?? []
   })
 </script>
 

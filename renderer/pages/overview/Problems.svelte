@@ -38,7 +38,7 @@
         </li>
       {/each}
     </ul>
-  {:else if cluster.old || cluster.connection === 'lost'}
+  {:else if cluster.withoutLeader || cluster.connection === 'lost'}
     <p>{t.unavailable}</p>
   {:else}
     <p><CircleCheck size={15} />{t.healthy}</p>

@@ -17,7 +17,7 @@ from typing import Any, Callable, Iterator, Mapping, TypeVar
 from urllib.parse import urlencode
 
 from ._config import Config
-from ._errors import SubmarineError
+from ._errors import SubmarineError, warn
 
 T = TypeVar("T")
 _TASK_HINT = (
@@ -66,6 +66,7 @@ class Transport:
     def __init__(self, config: Config) -> None:
         self.config = config
         self._address = config.addresses[0]
+        self._next_search = 0.0
 
     def send(self, request: Request, read: Callable[[HTTPResponse], Any] = read_json) -> Any:
         """Sends a request once. Raises SubmarineError."""
@@ -102,17 +103,37 @@ class Transport:
         try:
             with _network_errors(address), ExitStack() as stack:
                 response = self._exchange(address, request, stack)
+                if response.getheader("Submarine-Consistency") == "stale" and self._switch_to_leader(address):
+                    address = self._address
+                    response = self._exchange(address, request, stack)
                 if response.status >= 300:
                     raise self._error(response.status, response.read())
+                if response.getheader("Submarine-Consistency") == "stale":
+                    warn(f"The cluster has no leader. Results come from {address}, and may be stale.", "stale")
                 yield response
         except SubmarineError as error:
             if error.is_temporary:
                 self._address = addresses[(addresses.index(address) + 1) % len(addresses)]
             raise
 
+    def _switch_to_leader(self, stale: str) -> bool:
+        """Looks for another agent that has a leader, at most once a minute. A task stays with its own agent."""
+        if self.config.is_task or time.monotonic() < self._next_search:
+            return False
+        self._next_search = time.monotonic() + 60
+        for address in (one for one in self.config.addresses if one != stale):
+            with suppress(OSError, HTTPException), closing(self._connect(address, 0.5, 1)) as connection:
+                connection.request("GET", "/api/v2/version")
+                with connection.getresponse() as response:
+                    if response.status == 200 and not response.getheader("Submarine-Consistency"):
+                        self._address = address
+                        return True
+        return False
+
     def _exchange(self, address: str, request: Request, stack: ExitStack) -> HTTPResponse:
         body = request.body
         headers = {"Authorization": f"Bearer {self.config.token}", "Idempotency-Key": request.key, "Referer": address}
+        headers["Submarine-Allow-Stale"] = "1"
         if isinstance(body, (bytes, Path)):
             headers["Content-Type"] = "application/octet-stream"
         elif body is not None:
@@ -128,16 +149,16 @@ class Transport:
             connection.request(request.method, f"/api/v2{request.path}?{urlencode(query, True)}", body, headers)
         return stack.enter_context(connection.getresponse())
 
-    def _connect(self, address: str) -> HTTPConnection:
+    def _connect(self, address: str, connect_seconds: float = 5, read_seconds: float = 120) -> HTTPConnection:
         scheme, host = address.split("://")
         connection = HTTPConnection(host)
         # Large blocks matter, because the thread competes with training for the GIL after each one.
-        connection.timeout, connection.blocksize = 5, 1024**2
+        connection.timeout, connection.blocksize = connect_seconds, 1024**2
         connection.connect()
         if scheme == "https":
             context, name = self.config.tls(address)
             connection.sock = context.wrap_socket(connection.sock, server_hostname=name)
-        connection.sock.settimeout(120)
+        connection.sock.settimeout(read_seconds)
         return connection
 
     def _error(self, status: int, body: bytes) -> SubmarineError:

@@ -30,6 +30,8 @@ To follow changes after a list, pass its \`resource_version\` to [\`GET /watch\`
 
 By default, a read includes every acknowledged write, and needs a leader. With \`consistency=local\`, the agent answers from its own copy. The header \`Submarine-Age\` then says how many seconds old that copy may be.
 
+With the request header \`Submarine-Allow-Stale: 1\`, the agent uses its own copy only if it has no leader. This works for every route that only reads, for shells, and for links to sessions. Such a response has the header \`Submarine-Consistency: stale\`. The CLI, the console and the Python SDK always send this request header.
+
 ## Safe retries
 
 - Send a unique \`Idempotency-Key\` header where a route accepts it. If you repeat the request with the same key, on any node, the change is applied at most once.

@@ -1,0 +1,53 @@
+// Lets a request continue from this agent's own state when there is no leader. See docs/decisions/0059-local-use.md.
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { failedWith } from '../../contract/index.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+
+interface Permission {
+  readonly onStale: () => void
+  isUsed: boolean
+  /** Timers and callbacks that a request has started inherit its context, and must not keep its permission. */
+  isOver: boolean
+}
+
+const current = new AsyncLocalStorage<Permission>()
+
+/** Runs a request whose barriers may pass without a leader. `onStale` is called if one does. */
+export async function allowStale<T>(onStale: () => void, handle: () => T): Promise<Awaited<T>> {
+  const permission = { onStale, isUsed: false, isOver: false }
+  try {
+    return await current.run(permission, handle)
+  } finally {
+    permission.isOver = true
+  }
+}
+
+/** Returns the cluster as the services see it. Only their barriers follow `allowStale`, never those of the node. */
+export function withStaleReads(cluster: Cluster): Cluster {
+  async function barrier(): Promise<void> {
+    const permission = current.getStore()
+    if (!permission || permission.isOver) return cluster.barrier()
+    // One request waits for an election only once.
+    if (permission.isUsed) return
+    await cluster.barrier().catch((error: unknown) => {
+      if (!failedWith(error, 'no_leader') || permission.isOver) throw error
+      permission.isUsed = true
+      permission.onStale()
+    })
+  }
+  return {
+    barrier,
+    self: cluster.self,
+    peers: cluster.peers,
+    state: () => cluster.state(),
+    archive: () => cluster.archive(),
+    propose: (...args) => cluster.propose(...args),
+    staleMs: () => cluster.staleMs(),
+    onApplied: (listener) => cluster.onApplied(listener),
+    status: () => cluster.status(),
+    onStatus: (listener) => cluster.onStatus(listener),
+    events: (query) => cluster.events(query),
+    audit: (read) => cluster.audit(read),
+    auditAfter: (seq) => cluster.auditAfter(seq),
+  }
+}
