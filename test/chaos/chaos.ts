@@ -4,7 +4,7 @@ import { checkLinearizable } from '../history/check.ts'
 import { type Activity, neverSucceeded, runRounds, userOf, violationsOf } from './activity.ts'
 import { checkCopies, checkEdits } from './after.ts'
 import { endpoints } from './endpoints.ts'
-import { faults } from './faults.ts'
+import { faults, faultsFor } from './faults.ts'
 import type { Fault } from './fault.ts'
 import type { Fleet } from './fleet.ts'
 import { Tally } from './outcome.ts'
@@ -16,7 +16,7 @@ import { Submissions } from './submissions.ts'
 import { tracking } from './tracking.ts'
 
 export interface ChaosOptions {
-  readonly agents: 3 | 5
+  readonly agents: number
   readonly seed: number
   /** How long to inject faults. By default, each kind is injected once. */
   readonly seconds?: number
@@ -32,7 +32,7 @@ export interface ChaosReport {
   readonly elections: number
   readonly starts: number
   readonly operations: number
-  readonly acknowledged: { readonly edits: number; readonly submissions: number }
+  readonly acknowledged: { readonly edits: number; readonly submissions: number; readonly steps: number }
   readonly seconds: number
   /** Descriptions of the violations. */
   readonly wrong: readonly string[]
@@ -91,6 +91,7 @@ export async function runChaos(fleet: Fleet, options: ChaosOptions): Promise<Cha
     acknowledged: {
       edits: [...load.registers.edits.values()].reduce((sum, { acknowledged }) => sum + acknowledged, 0),
       submissions: load.submissions.acknowledged,
+      steps: load.runners.acknowledged,
     },
     seconds,
     wrong,
@@ -137,7 +138,7 @@ async function injectFaults(
     performance.now() - began < 300_000 && neverSucceeded(activities, tally).length > 0
   let bag: string[] = []
   do {
-    if (!bag.length) bag = Object.keys(faults)
+    if (!bag.length) bag = faultsFor(fleet.agents.length)
     const take = () => bag.splice(rng.int(bag.length), 1)[0] as string
     const active = [await begin(take())]
     if (bag.length && rng.chance(0.25)) {
@@ -169,7 +170,7 @@ async function checkAfterRecovery(
   wrong.push(...neverSucceeded(activities, tally).map((kind) => `no ${kind} succeeded during the faults`))
   wrong.push(...(await Promise.all(activities.map((activity) => violationsOf(activity, 180)))).flat())
   wrong.push(...(await submissions.faults(client)))
-  wrong.push(...(await runners.faults(fleet)))
+  wrong.push(...(await runners.faults(fleet)), ...(await runners.lostData(fleet)))
   wrong.push(...(await checkEdits(client, registers)))
   wrong.push(...(await checkCopies(fleet)))
   return wrong

@@ -63,6 +63,12 @@ async function jump(victim: ChaosAgent, rng: Rng): Promise<Fault> {
   return { what: `${victim.name}'s clock jumps by ${seconds} s`, undo: () => victim.setClock(0) }
 }
 
+/** Returns the kinds of fault that a cluster of this size can have. One agent has no network, and two have no minority. */
+export const faultsFor = (agents: number): string[] =>
+  Object.keys(faults).filter(
+    (kind) => agents > 2 || !(agents === 2 ? /minority/ : /partition|link|heard|hears/).test(kind),
+  )
+
 /** Every kind of fault. The target is the current leader, or is chosen from the seed. */
 export const faults: Readonly<Record<string, Begin>> = {
   'partition of the leader': async (fleet) => {

@@ -1,6 +1,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { wantedVoters } from '../../agent/cluster/voters.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import { ConnectionPool, type HttpRequest, tlsOptions } from '../../onboarding/connection/pool.ts'
 import { type Client, type Cluster, createClient, type Node, ProblemError } from '../../contract/index.ts'
@@ -81,7 +82,7 @@ export class Fleet {
   /** Waits until every agent responds, every node is ready and all voters are present. */
   async ready(seconds = 90): Promise<Node[]> {
     let items: Node[] = []
-    const voters = this.agents.length >= 5 ? 5 : 3
+    const voters = wantedVoters(this.agents.length)
     const isReady = async () => {
       for (const agent of this.agents) {
         const list = await this.client(agent)

@@ -7,8 +7,8 @@ import { killDuringGangs, wrongGangs } from './gangs.ts'
 import { describeReport, keep } from './report.ts'
 
 const USAGE = `Usage:
-  npm run chaos -- [--minutes 10] [--seed S] [--agents 3|5] [--out DIR]   Inject random faults for this duration
-  npm run chaos -- --once [--seed S] [--agents 3|5]                       Inject each kind of fault once
+  npm run chaos -- [--minutes 10] [--seed S] [--agents 1-5] [--out DIR]   Inject random faults for this duration
+  npm run chaos -- --once [--seed S] [--agents 1-5]                       Inject each kind of fault once
   npm run chaos -- --gangs N                                              Kill the leader at N points during gang placement`
 
 const { values } = readArguments(USAGE, {
@@ -22,7 +22,8 @@ const { values } = readArguments(USAGE, {
 
 function readOptions(): ChaosOptions {
   const agents = Number(values.agents)
-  if (agents !== 3 && agents !== 5) return misused(`--agents must be 3 or 5, not ${values.agents}.`, USAGE)
+  if (![1, 2, 3, 4, 5].includes(agents))
+    return misused(`--agents must be from 1 to 5, not ${values.agents}.`, USAGE)
   const minutes = Number(values.minutes)
   if (!(minutes > 0)) return misused(`--minutes must be a positive number, not ${values.minutes}.`, USAGE)
   const seed = values.seed === undefined ? randomInt(1e9) : Number(values.seed)

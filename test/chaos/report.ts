@@ -34,7 +34,7 @@ export function describeReport(report: ChaosReport): string {
     ...(reasons.length ? ['why not'] : []),
     ...rows(reasons),
     `elections ${report.elections}, agent starts ${report.starts}`,
-    `acknowledged: ${acknowledged.edits} edits, ${acknowledged.submissions} submissions`,
+    `acknowledged: ${acknowledged.edits} edits, ${acknowledged.submissions} submissions, ${acknowledged.steps} steps logged by tasks`,
     `history of ${report.operations} operations`,
     ...wrong.map((what) => `WRONG: ${what}`),
     `verdict: ${verdict}`,
