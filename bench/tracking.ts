@@ -1,8 +1,11 @@
 // Three agents, which sync each write to a majority of their disks, against one MLflow server on SQLite. Both get the same
-// requests over plain HTTP. Ours go to a follower, like those of most tasks.
+// requests over plain HTTP. Ours go to a follower, like those of most tasks. Single points are sent with the token of a task
+// on that node, which syncs them to its own disk.
 import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { request } from 'undici'
-import { type Agent, Lab } from '../test/cluster/lab.ts'
+import { type Agent, eventually, Lab } from '../test/cluster/lab.ts'
 import { startMlflow } from '../test/interop/tracking/mlflow-server.ts'
 import { mlflowBin } from '../test/interop/tracking/programs.ts'
 import { alternate, type Goals, type Row, row } from './report.ts'
@@ -11,6 +14,7 @@ import { scratchFolder } from './scratch.ts'
 export const trackingGoals: Goals = {
   'batch ingest': { leastRatio: 10 },
   'single log_metric': { leastRatio: 3 },
+  'log_metric without a leader': { leastRatio: 3 },
   'search runs': { leastRatio: 10 },
 }
 
@@ -91,24 +95,65 @@ async function repeat(times: number, work: (at: number) => Promise<unknown>, cli
   return (performance.now() - begun) / times
 }
 
-async function compare(ours: Server, theirs: Server, { rounds, runs }: Size): Promise<Row[]> {
-  const measure = async (name: string, unit: string, sample: (server: Server) => Promise<number>) => {
-    const [a = [], b = []] = await alternate(rounds, [() => sample(ours), () => sample(theirs)])
+/** Starts a task on an agent's node, and returns its token. */
+async function startTask(lab: Lab, agent: Agent): Promise<string> {
+  for (const { node } of lab.agents)
+    if (node !== agent.node) await lab.client().call('nodes.cordon', { params: { node }, body: {} })
+  const file = join(lab.folder, 'token')
+  await lab.submit({ name: 'logger', command: `printf %s "$SUBMARINE_TOKEN" > ${file}; exec sleep 1d` })
+  await eventually('the task runs', () => readFile(file, 'utf8').catch(() => ''))
+  return readFile(file, 'utf8')
+}
+
+async function withoutLeader<T>(lab: Lab, survivor: Agent, work: () => Promise<T>): Promise<T> {
+  const others = lab.agents.filter((agent) => agent !== survivor)
+  const query = { consistency: 'local' } as const
+  await Promise.all(others.map((agent) => agent.kill()))
+  await eventually(
+    'no leader',
+    async () => !(await lab.client(survivor).call('cluster.get', { query })).leader,
+  )
+  const result = await work()
+  await Promise.all(others.map((agent) => agent.start()))
+  await lab.ready()
+  return result
+}
+
+async function compare(lab: Lab, agent: Agent, ours: Server, theirs: Server, size: Size): Promise<Row[]> {
+  const { rounds, runs } = size
+  const measure = async (name: string, unit: string, sample: (one: Server) => Promise<number>, us = ours) => {
+    const [a = [], b = []] = await alternate(rounds, [() => sample(us), () => sample(theirs)])
     return row(name, unit, a, b, unit === 'ms')
+  }
+  const task = new Server(`${agent.url}/mlflow`, await startTask(lab, agent))
+  const logged: string[] = []
+  const logSinglePoints = async (server: Server) => {
+    const run_id = await server.createRun('single points')
+    if (server === task) logged.push(run_id)
+    return repeat(200, (step) => server.post('runs/log-metric', { run_id, ...point(step) }))
   }
   for (const server of [theirs, ours]) await repeat(runs, (at) => server.addRun(at))
   assert.deepEqual(await ours.search(), await theirs.search())
-  return [
+  const rows = [
     await measure('batch ingest', 'points/s', async (server) => {
       const run = await server.createRun('batches')
       return 1e6 / (await repeat(20, (at) => server.logBatch(run, at)))
     }),
-    await measure('single log_metric', 'ms', async (server) => {
-      const run_id = await server.createRun('single points')
-      return repeat(200, (step) => server.post('runs/log-metric', { run_id, ...point(step) }))
-    }),
     await measure('search runs', 'ms', (server) => repeat(10, () => server.search())),
+    await measure('single log_metric', 'ms', logSinglePoints, task),
+    await withoutLeader(lab, agent, () =>
+      measure('log_metric without a leader', 'ms', logSinglePoints, task),
+    ),
   ]
+  for (const run of logged)
+    await eventually('every point has arrived', async () => {
+      const found = await lab
+        .client(lab.agents.find((one) => one !== agent))
+        .call('runs.get', { params: { run } })
+        .catch(() => undefined)
+      return found?.metrics['loss']?.count === 200
+    })
+  return rows
 }
 
 /** MLflow would need about an hour to store this much. */
@@ -142,12 +187,10 @@ export async function compareTracking({ quick }: { quick: boolean }): Promise<Ro
   const lab = await Lab.start({ folder: (await scratchFolder()).dir })
   try {
     const leader = await lab.leader()
-    const ours = new Server(
-      `${(lab.agents.find((agent) => agent !== leader) as Agent).url}/mlflow`,
-      lab.token,
-    )
+    const follower = lab.agents.find((agent) => agent !== leader) as Agent
+    const ours = new Server(`${follower.url}/mlflow`, lab.token)
     const mlflow = await startMlflow(bin, lab.folder)
-    const rows = await compare(ours, new Server(mlflow.url), size).finally(() => mlflow.stop())
+    const rows = await compare(lab, follower, ours, new Server(mlflow.url), size).finally(() => mlflow.stop())
     return [...rows, ...(await atScale(ours, lab, size))]
   } finally {
     await lab.stop()
