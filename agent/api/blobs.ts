@@ -27,7 +27,7 @@ export type BlobService = ReturnType<typeof createBlobs>
 /** An upload that sends nothing for this long is ended, so that a lost connection frees its slot. */
 const idleMs = 5 * 60_000
 /** Time for the second copy: a minute, and more for large files, at 4 MB/s. */
-const copyMs = (bytes: number) => 60_000 + Math.ceil(bytes / 4000)
+export const copyMs = (bytes: number) => 60_000 + Math.ceil(bytes / 4000)
 
 export function createBlobs(deps: ServiceDeps) {
   const { cluster, blobs, space, maxUpload = 64 * 1024 ** 3 } = deps

@@ -19,6 +19,8 @@ import { type State, theCluster } from '../state/state.ts'
 import { dropDistrusted } from '../peers/tls.ts'
 import { Submitters } from '../submitters/processes.ts'
 import { DiskDatabase } from '../tracking/database.ts'
+import { Backlog } from '../tracking/spool/backlog.ts'
+import { LevelSpoolFile } from '../tracking/spool/file.ts'
 import { TrackingStore } from '../tracking/store.ts'
 import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
@@ -77,7 +79,8 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
   const certificates = await keepCertified(context, wire, raft, cluster, signer)
   const authority = new CaRotation({ cluster, keys })
   const runs = started.add(await DiskDatabase.open(folder.path, space), (it) => it.close())
-  const tracking = started.add(new TrackingStore(cluster, runs, log), (it) => it.replica.stop())
+  const backlog = await Backlog.load(started.add(new LevelSpoolFile(folder.path), (it) => it.close()))
+  const tracking = started.add(new TrackingStore(cluster, runs, backlog, log), (it) => it.stop())
   const sealer = new Sealer(cluster, keys)
   const submitters = new Submitters({ ...context.options, cluster, open: sealer.open.bind(sealer) })
   started.add(submitters, (it) => it.close())

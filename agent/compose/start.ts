@@ -25,6 +25,7 @@ import { startNodeWatch } from '../controllers/node-watch/watch.ts'
 import { theCluster } from '../state/state.ts'
 import { departure } from '../cluster/departure.ts'
 import type { Monitor } from '../monitoring/monitor.ts'
+import { appendNotes } from '../node/task/notes.ts'
 import { NodeReconciler } from '../node/reconcile.ts'
 import { Planner } from '../scheduler/planner.ts'
 import { surroundingsOf } from '../scheduler/surroundings.ts'
@@ -110,6 +111,10 @@ export async function start(
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())
   if (images) started.add(images, (it) => it.stop()).start()
+  tracking.spool.onRefusal = ({ task, attempt }, { detail, hint }) =>
+    void appendNotes({ ...blobStores, log }, task, attempt, [
+      ['Some logged data was not stored.', detail, hint].filter(Boolean).join(' '),
+    ])
   const reconciler = new NodeReconciler({
     cluster,
     ...blobStores,
@@ -123,6 +128,7 @@ export async function start(
       live: host.liveEventFiles,
       log: (task, points, part, params) => services.runs.logForTask(task, points, part, params, true),
       rewind: (...args) => services.runs.rewindForTask(...args),
+      flush: (signal) => tracking.spool.flush(signal),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
     },
     imageBuilder: images

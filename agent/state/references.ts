@@ -47,9 +47,14 @@ export const workloadRefs = new TableIndex<WorkloadRow>(
 export const resourceRefs = new TableIndex<ResourceRow>((row) => [
   `kind:${row.kind}`,
   `owner:${row.owner}`,
-  ...(row.kind === 'project' ? [`project-number:${(row.status as { number: number }).number}`] : []),
+  ...(row.kind === 'project' ? projectNumbers(row).map((number) => `project-number:${number}`) : []),
   ...[row, ...row.past].flatMap(({ refs }) => refs),
 ])
+
+function projectNumbers({ status }: ResourceRow): number[] {
+  const { number, aliases = [] } = status as { number: number; aliases?: number[] }
+  return [number, ...aliases]
+}
 
 /** Whether a live workload or a resource refers to something. Archived workloads are not included. */
 export const isReferenced = (state: Pick<State, 'workloads' | 'resources'>, ref: Ref): boolean =>

@@ -12,6 +12,7 @@ import { trackingOf } from '../state/rules/tracking.ts'
 import { DiskDatabase } from './database.ts'
 import { packPoints } from './points.ts'
 import { TrackingStore } from './store.ts'
+import { backlogInMemory } from './testing/memory.ts'
 import { pointsOfRun, runId, writesOfRun } from './testing/runs.ts'
 
 let world: World
@@ -28,7 +29,7 @@ async function start(running: number) {
   const open = async (agent: ClusterDouble) => {
     const data = await mkdtemp(join(tmpdir(), 'tracking-'))
     const db = await DiskDatabase.open(data)
-    const store = new TrackingStore(agent, db, pino({ level: 'silent' }))
+    const store = new TrackingStore(agent, db, backlogInMemory(), pino({ level: 'silent' }))
     onTestFinished(async () => {
       await store.replica.stop()
       await db.close()

@@ -22,6 +22,7 @@ export const errorOf = ({ code, detail, hint }: ProblemBody) => new ProblemError
 const quick = new Set<Operation>([
   'apply',
   'applied',
+  'preview',
   'skipTo',
   'resetHolders',
   'sync',

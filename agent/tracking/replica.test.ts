@@ -10,6 +10,7 @@ import { DiskDatabase } from './database.ts'
 import { parseFilter } from './filter.ts'
 import { trimBatches } from './maintenance.ts'
 import { TrackingStore } from './store.ts'
+import { backlogInMemory } from './testing/memory.ts'
 
 let world: World
 beforeEach(async () => void (world = await World.create()))
@@ -18,7 +19,12 @@ afterEach(() => world.close())
 async function open(agent: number): Promise<TrackingStore> {
   const data = await mkdtemp(join(tmpdir(), 'tracking-'))
   const db = await DiskDatabase.open(data)
-  const store = new TrackingStore(world.agents[agent] as ClusterDouble, db, pino({ level: 'silent' }))
+  const store = new TrackingStore(
+    world.agents[agent] as ClusterDouble,
+    db,
+    backlogInMemory(),
+    pino({ level: 'silent' }),
+  )
   onTestFinished(async () => {
     await store.replica.stop()
     await db.close()

@@ -1,11 +1,15 @@
 import type { Readable } from 'node:stream'
 import type { Logger } from 'pino'
-import { ProblemError } from '../../contract/index.ts'
+import { holdsResources, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { trackingOf } from '../state/rules/tracking.ts'
-import type { TaskRow, TrackingWrite } from '../state/state.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
+import type { Sender, State, TaskRow, TrackingWrite } from '../state/state.ts'
 import { errorOf, type RunDatabase } from './database.ts'
 import { Replica } from './replica.ts'
+import type { Backlog } from './spool/backlog.ts'
+import { batchBytes } from './spool/batches.ts'
+import { Spool } from './spool/spool.ts'
 import { DatabaseDamaged } from './sqlite/checksums.ts'
 import type { RunBlob } from './sqlite/files.ts'
 import type { ArgsOf, Operation, ResultOf } from './sqlite/operations.ts'
@@ -15,30 +19,50 @@ interface Queued extends PromiseWithResolvers<void> {
   readonly bytes: number
 }
 
-const batchBytes = 512 * 1024
+/** These queries include the spooled writes. The others serve the leader's chores, which act only on committed data. */
+const seesSpool = new Set<Operation>([
+  ...(['header', 'run', 'largeRun', 'search', 'keys', 'counts', 'file', 'files', 'children'] as const),
+  ...(['history', 'series', 'workloadSeries', 'results', 'nestedRuns'] as const),
+])
 
 /** The cluster's runs, metric points and run files. It checks no permissions. */
 export class TrackingStore {
   readonly replica: Replica
+  readonly spool: Spool
   readonly #cluster: Cluster
   readonly #db: RunDatabase
   readonly #queue: Queued[] = []
   #isProposing = false
 
-  constructor(cluster: Cluster, db: RunDatabase, log: Logger) {
+  constructor(cluster: Cluster, db: RunDatabase, backlog: Backlog, log: Logger) {
     this.#cluster = cluster
     this.#db = db
     this.replica = new Replica(cluster, db, log)
+    this.spool = new Spool(cluster, db, this.replica, backlog, log)
   }
 
   /** Until the first write, background work leaves the database closed. */
   get isUsed(): boolean {
-    return trackingOf(this.#cluster.state()).last > 0
+    return trackingOf(this.#cluster.state()).last > 0 || !this.spool.isEmpty
   }
 
-  /** Reads data that is at least as new as this agent's state. Throws ProblemError `busy` or `data_damaged`. */
+  /** Returns the state in which to look up projects. */
+  state(): State {
+    return this.spool.state()
+  }
+
+  /** Whether an attempt's writes go to the spool. It must be running on this node, as far as this agent knows. */
+  spools({ task, attempt }: Sender): boolean {
+    const state = this.#cluster.state()
+    const row = state.tasks.get(task)
+    const isHere = row?.node === this.#cluster.self.node && row.attempt === attempt
+    return isHere && holdsResources(row.state) && supportsLevel(state, 2)
+  }
+
+  /** Reads data that is at least as new as this agent's state and spool. Throws ProblemError `busy` or `data_damaged`. */
   async read<K extends Operation>(name: K, ...args: ArgsOf<K>): Promise<ResultOf<K>> {
-    return this.#intact(() => this.#db.call(name, ...args))
+    const spooled = !this.spool.isEmpty && seesSpool.has(name) && (await this.spool.read([name, args]))
+    return spooled ? (spooled.result as ResultOf<K>) : this.#intact(() => this.#db.call(name, ...args))
   }
 
   /**
@@ -86,9 +110,14 @@ export class TrackingStore {
     return this.#intact(() => this.#db.export(), 10 * 60_000)
   }
 
-  /** Describes damage to this agent's database. */
+  /** Describes damage to this agent's database, and the spool's backlog. */
   warnings() {
-    return this.#db.warnings()
+    return [...this.#db.warnings(), ...this.spool.warnings()]
+  }
+
+  stop(): Promise<void> {
+    this.spool.stop()
+    return this.replica.stop()
   }
 
   /** Repeats a read that has met damage, after waiting up to `repairMs` for the repair. */

@@ -113,6 +113,8 @@ export const limits = {
   runFiles: 100_000,
   /** One user's runs and points, which every node stores. A point takes 24 bytes. */
   trackingBytes: 8192 * MiB,
+  /** The run data that a node holds for one user's tasks while it has no leader. Files count as storage. */
+  spoolBytes: 1024 * MiB,
   /** Models that one workload mounts. */
   modelsPerWorkload: 16,
   /** Versions and aliases of one model, tags of a model or a version, and characters in a model card. */

@@ -60,6 +60,12 @@ export const warnings = templates({
     ({ path, count }) =>
       `运行数据库曾损坏，且没有节点存有完好的副本。可读的数据已恢复。已知丢失数据的运行：${count} 个，见 ${path}/runs.txt。请检查磁盘，然后删除 ${path} 以清除此警告。`,
   ],
+  'warning.runs_spooled': [
+    ({ count, files, size, limit }: Args<'size' | 'limit', 'count' | 'files'>) =>
+      `Run data is stored only on this node until the leader has received it. Spooled writes: ${count} (${size} of at most ${limit} per user). Spooled files: ${files}. Do not remove or reinstall this node.`,
+    ({ count, files, size, limit }) =>
+      `在 Leader 收到之前，运行数据仅存储在此节点上。等待中：写入 ${count} 次（${size}；每位用户上限 ${limit}），文件 ${files} 个。请勿移除或重装此节点。`,
+  ],
   'warning.disk_low': [
     ({ nodes }: Nodes) => `${verb(nodes, 'is', 'are')} low on disk space. No new tasks are placed there.`,
     ({ nodes }) => `${nodes.join('、')} 磁盘空间不足，不会再向其调度新任务。`,

@@ -1,9 +1,12 @@
 import { type Action, type Actor, permits, ProblemError, type UserActor } from '../../../contract/index.ts'
 import { resourceTarget } from '../../state/references.ts'
 import { hasHadGuests } from '../../state/rules/sharing.ts'
-import type { ResourceRow, State, TaskRow, WorkloadRow } from '../../state/state.ts'
+import type { ResourceRow, Sender, State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
+import { unlessAborted } from '../../store/peer-io.ts'
+import { stallMs } from '../../tracking/spool/forwarder.ts'
 import { authorizeOwn } from '../access/authorize.ts'
+import type { ServiceDeps } from '../context.ts'
 
 /** The user for whom a request reads or writes runs and models. A task acts for its owner. */
 export interface Caller {
@@ -41,6 +44,22 @@ function taskCaller(state: State, actor: Extract<Actor, { kind: 'task' }>): Call
     job: { task: { ...task, attempt: actor.attempt }, workload },
     isConfined: [spec.team, hasHadGuests(workload), session?.shared, replica].some(Boolean),
   }
+}
+
+/** Returns the caller's attempt, if its writes go to this node's spool. */
+export function spooledSender({ tracking }: ServiceDeps, { job }: Caller): Sender | undefined {
+  const sender = job && { task: job.task.id, attempt: job.task.attempt }
+  return sender && tracking.spools(sender) ? sender : undefined
+}
+
+/**
+ * Waits until this agent has every acknowledged write. A task of this node goes on with the local state if the leader
+ * does not respond. For other callers, this throws ProblemError `no_leader`.
+ */
+export async function awaitNewest(deps: ServiceDeps, caller: Caller): Promise<void> {
+  if (!spooledSender(deps, caller)) return deps.cluster.barrier()
+  if (deps.tracking.spool.isStalled) return
+  await unlessAborted(deps.cluster.barrier(), AbortSignal.timeout(stallMs)).catch(() => undefined)
 }
 
 /** Whether a project or model is within a task's reach. The user's own access is checked separately. */

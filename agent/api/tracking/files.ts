@@ -9,11 +9,13 @@ import { checkStorage, checkTeamStorage } from '../../state/rules/storage.ts'
 import { trackingOf } from '../../state/rules/tracking.ts'
 import type { StoredFile } from '../../state/state.ts'
 import { waitForSpace } from '../../store/space.ts'
+import { every } from '../../time/every.ts'
 import { UserSlots } from '../access/user-slots.ts'
-import { copied, limited } from '../blobs.ts'
+import { copied, copyMs, limited } from '../blobs.ts'
 import { type ServiceDeps, spacePatienceMs } from '../context.ts'
 import { type PageQuery, readToken, writeToken } from '../paging.ts'
 import type { Download } from '../tree-files.ts'
+import { spooledSender } from './caller.ts'
 import type { RunQueries } from './queries.ts'
 import type { RunService } from './runs.ts'
 
@@ -82,7 +84,7 @@ export class RunFiles {
     return { name: nameOf(path), bytes, etag: sha256, open }
   }
 
-  /** Resolves when the file is on two nodes. It counts against the storage quota of the run's owner. */
+  /** Resolves when the file is on two nodes, or for a task in an outage on one. It counts against the storage quota of the run's owner. */
   async upload(actor: Actor, ref: string, path: string, body: Readable): Promise<void> {
     const { cluster, blobs, space, maxUpload = 64 * 1024 ** 3 } = this.#deps
     const caller = this.#runs.writer(actor)
@@ -95,7 +97,8 @@ export class RunFiles {
       this.#incoming.add(incoming)
       await waitForSpace(space, spacePatienceMs)
       const { sha256, bytes } = await blobs.put(limited(body, maxUpload, await this.#quotaCheck(incoming)))
-      const holders = await copied(this.#deps, sha256, bytes)
+      const copy = spooledSender(this.#deps, caller) ? copiedIfPossible : copied
+      const holders = await copy(this.#deps, sha256, bytes)
       await this.#runs.write(caller, { type: 'put_file', id, file: { path, sha256, bytes, holders } })
     }
     await this.#uploads.run(caller.user, store).finally(() => this.#incoming.delete(incoming))
@@ -180,6 +183,21 @@ export class RunFiles {
       checkStorage(cluster.state(), owner, Math.max(0, current - published) + received)
     }
   }
+}
+
+/** Like `copied`, but gives up when no other node can take the file. The leader replicates it later. */
+async function copiedIfPossible(deps: ServiceDeps, sha256: string, bytes: number): Promise<string[]> {
+  const { cluster, blobs, tracking } = deps
+  const isPossible = () =>
+    !tracking.spool.isStalled &&
+    [...cluster.peers.liveness()].some(
+      ([node, { liveness, usage }]) => node !== cluster.self.node && liveness === 'ready' && !usage?.disk_low,
+    )
+  if (!isPossible()) return [cluster.self.node]
+  const givenUp = new AbortController()
+  const stop = every(250, () => isPossible() || givenUp.abort())
+  const signal = AbortSignal.any([givenUp.signal, AbortSignal.timeout(copyMs(bytes))])
+  return blobs.replicate(sha256, signal).finally(stop)
 }
 
 function manifestOf(files: readonly StoredFile[], root: string): Buffer {

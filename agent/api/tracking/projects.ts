@@ -1,14 +1,21 @@
-import { hash } from 'node:crypto'
-import { Name, ProblemError } from '../../../contract/index.ts'
+import { hash, randomInt } from 'node:crypto'
+import { failedWith, Name, ProblemError } from '../../../contract/index.ts'
+import { resourcesPerUser } from '../../../contract/kinds/define.ts'
 import type { InputOf } from '../../../contract/kinds/index.ts'
 import { defaultProject } from '../../../contract/kinds/project.ts'
-import { allProjects, type ProjectRow, titleOf } from '../../state/projects.ts'
+import {
+  allProjects,
+  projectByNumber,
+  type ProjectRow,
+  titleOf,
+  unusedProjectName,
+} from '../../state/projects.ts'
 import { resourceOf } from '../../state/references.ts'
-import type { State } from '../../state/state.ts'
-import { mayKnowResource } from '../access/authorize.ts'
+import type { State, TrackingWrite } from '../../state/state.ts'
+import { authorize, mayKnowResource } from '../access/authorize.ts'
 import type { ServiceDeps } from '../context.ts'
 import { ResourceService } from '../resources.ts'
-import type { Caller } from './caller.ts'
+import { awaitNewest, type Caller, spooledSender } from './caller.ts'
 
 /** Converts any text to a resource name. A digest is added if more than spaces had to change. */
 export function slugOf(text: string): string {
@@ -47,25 +54,56 @@ export async function createProject(
   title: string,
   input: InputOf<'project'> = {},
 ): Promise<ProjectRow> {
-  const { cluster } = deps
+  const { cluster, tracking } = deps
   const exists = new ProblemError('already_exists', `Project ${title} already exists.`)
-  await cluster.barrier()
-  if (projectTitled(cluster.state(), caller, title)) throw exists
-  let name = slugOf(title)
-  for (let number = 2; byId(cluster.state(), `${caller.user.name}/${name}`); number++)
-    name = `${slugOf(title).slice(0, 58)}-${number}`
-  const { id } = await new ResourceService(deps, 'project')
-    .put(caller.user, name, { ...input, ...(name !== title && { title }) }, { ifVersion: 0 })
-    .catch((error: unknown) => {
-      throw projectTitled(cluster.state(), caller, title) ? exists : error
-    })
-  return byId(cluster.state(), id) as ProjectRow
+  await awaitNewest(deps, caller)
+  if (projectTitled(tracking.state(), caller, title)) throw exists
+  const owner = caller.user.name
+  const name = unusedProjectName(tracking.state(), owner, slugOf(title))
+  const commit = async () => {
+    const { id } = await new ResourceService(deps, 'project')
+      .put(caller.user, name, { ...input, ...(name !== title && { title }) }, { ifVersion: 0 })
+      .catch((error: unknown) => {
+        throw projectTitled(cluster.state(), caller, title) ? exists : error
+      })
+    return byId(cluster.state(), id) as ProjectRow
+  }
+  return commitOrSpool(deps, caller, commit, () => {
+    authorize(caller.user, 'project:create', { team: null })
+    if (allProjects(tracking.state()).filter((row) => row.owner === owner).length >= resourcesPerUser)
+      throw new ProblemError('limit_exceeded', `A user can have at most ${resourcesPerUser} projects.`)
+    // Other projects are numbered by their log entry, so this range is unused.
+    return { number: randomInt(2 ** 47, 2 ** 48 - 1), create: { owner, name, title }, tags: input.tags ?? {} }
+  })
+}
+
+/**
+ * Changes a project through the leader with `commit`. If the leader does not respond to a task of this node, the change
+ * that `spooled` returns goes to the spool instead.
+ */
+export async function commitOrSpool(
+  deps: ServiceDeps,
+  caller: Caller,
+  commit: () => Promise<ProjectRow>,
+  spooled: () => Omit<Extract<TrackingWrite, { type: 'project' }>, 'type'>,
+): Promise<ProjectRow> {
+  const { tracking } = deps
+  const sender = spooledSender(deps, caller)
+  if (!sender || !tracking.spool.isStalled)
+    try {
+      return await commit()
+    } catch (error) {
+      if (!sender || !failedWith(error, 'no_leader', 'outcome_unknown')) throw error
+    }
+  const write = { type: 'project', ...spooled(), sender } as const
+  await tracking.spool.write(caller.user.name, write)
+  return projectByNumber(tracking.state(), write.number) as ProjectRow
 }
 
 /** Returns a project, and creates it if it would be the caller's own. Throws ProblemError `not_found`. */
 export async function ensureProject(deps: ServiceDeps, caller: Caller, ref = usualProject(caller)) {
-  const find = () => projectNamed(deps.cluster.state(), caller, ref)
-  if (!find()) await deps.cluster.barrier()
+  const find = () => projectNamed(deps.tracking.state(), caller, ref)
+  if (!find()) await awaitNewest(deps, caller)
   const found = find()
   if (found) return found
   const [, owner = '', name = ref] = /^([^/]+)\/(.+)$/.exec(ref) ?? []

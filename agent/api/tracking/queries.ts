@@ -45,7 +45,7 @@ export class RunQueries {
 
   async search(actor: Actor, query: RunSearch) {
     const caller = await this.#runs.reader(actor)
-    const state = this.#deps.cluster.state()
+    const state = this.#deps.tracking.state()
     const projects = query.projects?.map((ref) => this.#project(caller, ref)) ?? allProjects(state)
     const { runs, ...page } = await this.searchIn(caller, projects, {
       kind: 'run',
@@ -124,7 +124,7 @@ export class RunQueries {
   async counts(actor: Actor) {
     const caller = await this.#runs.reader(actor)
     const items = (await this.read(caller.user, 'counts')).flatMap((count) => {
-      const row = projectByNumber(this.#deps.cluster.state(), count.project)
+      const row = projectByNumber(this.#deps.tracking.state(), count.project)
       return row && callerMay(caller, 'project:read', row) ? [{ ...count, project: row.id }] : []
     })
     return { items }
@@ -138,7 +138,7 @@ export class RunQueries {
   }
 
   #project(caller: Caller, ref: string): ProjectRow {
-    const row = projectNamed(this.#deps.cluster.state(), caller, ref)
+    const row = projectNamed(this.#deps.tracking.state(), caller, ref)
     if (!row) throw projectNotFound(ref)
     return row
   }

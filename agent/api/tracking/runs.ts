@@ -13,7 +13,7 @@ import { authorize, mayKnowResource, ownTarget } from '../access/authorize.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
-import { type Caller, callerOf, reaches } from './caller.ts'
+import { awaitNewest, type Caller, callerOf, reaches, spooledSender } from './caller.ts'
 import { ensureProject } from './projects.ts'
 import { jobOf, runNameOf, runView } from './views.ts'
 
@@ -60,7 +60,7 @@ export class RunService {
   /** Returns a caller who may read runs, after waiting for every acknowledged write. */
   async reader(actor: Actor): Promise<Caller> {
     const caller = callerOf(this.#deps.cluster.state(), actor, 'project:read')
-    await this.#deps.cluster.barrier()
+    await awaitNewest(this.#deps, caller)
     return caller
   }
 
@@ -218,8 +218,14 @@ export class RunService {
     return found.run
   }
 
-  /** Commits an authorized write. It is refused if the caller's attempt has been replaced by then. */
-  write({ job }: Caller, write: TrackingWrite): Promise<void> {
+  /**
+   * Stores an authorized write. That of a task on this node goes to the spool. Any other is committed, and is refused if
+   * the caller's attempt has been replaced by then.
+   */
+  write(caller: Caller, write: TrackingWrite): Promise<void> {
+    const { user, job } = caller
+    const spooled = spooledSender(this.#deps, caller)
+    if (spooled) return this.#deps.tracking.spool.write(user.name, { ...write, sender: spooled })
     const isLateRun = job && write.type === 'create' && isFinal(job.task.state)
     const sender = job && !isLateRun ? { task: job.task.id, attempt: job.task.attempt } : undefined
     return this.#deps.tracking.write({ ...write, sender })
@@ -231,7 +237,7 @@ export class RunService {
 
   async #visible(caller: Caller, id: string) {
     const run = await this.#deps.tracking.read('header', id)
-    const project = run && projectByNumber(this.#deps.cluster.state(), run.project)
+    const project = run && projectByNumber(this.#deps.tracking.state(), run.project)
     if (!project || !mayKnowResource(caller.user, project)) return undefined
     return reaches(caller, project) || run.job?.experiment === caller.job?.workload.id
       ? { run, project }
@@ -252,6 +258,6 @@ export class RunService {
   async #view(caller: Caller, id: string): Promise<Run> {
     const run = await this.load(caller, id)
     if (run.kind !== 'run') throw notFound(id)
-    return runView(this.#deps.cluster.state(), caller, redacted(caller, run))
+    return runView(this.#deps.tracking.state(), caller, redacted(caller, run))
   }
 }

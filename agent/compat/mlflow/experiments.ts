@@ -6,6 +6,7 @@ import { authorize, mayKnowResource } from '../../api/access/authorize.ts'
 import { ResourceService } from '../../api/resources.ts'
 import { type Caller, callerMay, confinedError, reaches } from '../../api/tracking/caller.ts'
 import {
+  commitOrSpool,
   createProject,
   ensureProject,
   projectNamed,
@@ -21,7 +22,7 @@ import { search, searchRoute } from './search.ts'
 
 /** Looks up a project that the caller can see. ID 0 is the task's project, or else the caller's default project. */
 export function visibleProject({ deps, caller }: Context, id: number): ProjectRow | undefined {
-  const state = deps.cluster.state()
+  const state = deps.tracking.state()
   const row = id ? projectByNumber(state, id) : projectNamed(state, caller, usualProject(caller))
   return row && mayKnowResource(caller.user, row) ? row : undefined
 }
@@ -47,18 +48,31 @@ const experimentView = (caller: Caller, row: ProjectRow) => ({
   workspace: 'default',
 })
 
+async function editable(context: Context, id: number): Promise<ProjectRow> {
+  const row = await findProject(context, id)
+  if (!reaches(context.caller, row)) throw confinedError(`project ${row.id}`)
+  authorize(context.caller.user, 'project:edit', resourceTarget(row))
+  return row
+}
+
 /** The workers of one job often set tags at the same moment. */
 const update = (context: Context, id: number, change: (row: ProjectRow) => SpecOf<'project'>) =>
   retrying('precondition_failed', async () => {
     const { deps, caller } = context
-    const row = await findProject(context, id)
-    if (!reaches(caller, row)) throw confinedError(`project ${row.id}`)
-    authorize(caller.user, 'project:edit', resourceTarget(row))
+    const row = await editable(context, id)
     const input = parse(projectKind.input, change(row))
     await new ResourceService(deps, 'project').put(caller.user, row.id, input, {
       ifVersion: row.resource_version,
     })
   })
+
+async function setTags(context: Context, id: number, tags: Record<string, string>): Promise<void> {
+  const row = await editable(context, id)
+  const change = ({ spec }: ProjectRow) => ({ tags: { ...spec.tags, ...tags } })
+  parse(projectKind.input, change(row))
+  const commit = () => update(context, id, change).then(() => row)
+  await commitOrSpool(context.deps, context.caller, commit, () => ({ number: row.status.number, tags }))
+}
 
 const id = { experiment_id: ExperimentId }
 
@@ -75,7 +89,7 @@ const searchExperiments = searchRoute(
   'project:read',
   { ...searchFields, view_type: View },
   (query, { deps, caller }) => {
-    const all = allProjects(deps.cluster.state())
+    const all = allProjects(deps.tracking.state())
       .filter((row) => callerMay(caller, 'project:read', row))
       .map((row) => experimentView(caller, row))
       .filter(({ lifecycle_stage }) => ['all', lifecycle_stage].includes(query.view_type))
@@ -112,7 +126,7 @@ export const experimentRoutes = {
     'project:read',
     { experiment_name: Title },
     async ({ experiment_name: name }, { deps, caller }) => {
-      const row = projectTitled(deps.cluster.state(), caller, name)
+      const row = projectTitled(deps.tracking.state(), caller, name)
       if (!row && name !== 'Default') throw notFound(`Experiment ${name}`)
       return { experiment: experimentView(caller, row ?? (await ensureProject(deps, caller))) }
     },
@@ -133,7 +147,7 @@ export const experimentRoutes = {
             'forbidden',
             'Permission denied: a shared or team job cannot rename a project.',
           )
-        const other = projectTitled(context.deps.cluster.state(), context.caller, title)
+        const other = projectTitled(context.deps.tracking.state(), context.caller, title)
         if (other && other.id !== row.id)
           throw new ProblemError('already_exists', `Experiment ${title} already exists.`)
         return { title }
@@ -143,8 +157,7 @@ export const experimentRoutes = {
   'POST mlflow/experiments/set-experiment-tag': route(
     'project:edit',
     { ...id, ...Tag.shape },
-    ({ experiment_id, key, value }, context) =>
-      update(context, experiment_id, ({ spec }) => ({ tags: { ...spec.tags, [key]: value } })),
+    ({ experiment_id, key, value }, context) => setTags(context, experiment_id, { [key]: value }),
   ),
 
   'POST mlflow/experiments/delete-experiment-tag': route(

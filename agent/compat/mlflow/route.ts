@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import { type Action, type Actor, failedWith, fieldErrors, ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { type Caller, callerOf } from '../../api/tracking/caller.ts'
+import { awaitNewest, type Caller, callerOf } from '../../api/tracking/caller.ts'
 import type { RunFiles } from '../../api/tracking/files.ts'
 import type { RunQueries } from '../../api/tracking/queries.ts'
 import type { RunService } from '../../api/tracking/runs.ts'
@@ -46,7 +46,7 @@ export function route<Shape extends z.ZodRawShape>(
       const caller = callerOf(cluster.state(), request.actor, access)
       const input = parse(schema, fields)
       // Logging is frequent, and waits for the newest state only if it does not find its run.
-      if (access !== 'project:log') await cluster.barrier()
+      if (access !== 'project:log') await awaitNewest(request.deps, caller)
       return handle(input, { ...request, caller })
     },
   }

@@ -4,6 +4,7 @@ import { parseJson } from '../../../contract/grammar/json.ts'
 import { failedWith, line, MetricValue } from '../../../contract/index.ts'
 import { runStatuses } from '../../../contract/tracking/run.ts'
 import { readToken, writeToken } from '../../api/paging.ts'
+import { awaitNewest } from '../../api/tracking/caller.ts'
 import type { Field } from '../../state/state.ts'
 import { parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue } from '../../tracking/points.ts'
@@ -101,7 +102,7 @@ async function log({ runs, caller }: Context, run_id: string, metrics: Metric[],
 }
 
 async function tagOf({ deps, runs, caller }: Context, id: string, key: string): Promise<string | undefined> {
-  await deps.cluster.barrier()
+  await awaitNewest(deps, caller)
   return pairsOf(await runs.load(caller, id), 'tag').find((tag) => tag.key === key)?.value
 }
 

@@ -15,6 +15,6 @@ export const projectTable: KindTable<'project'> = {
   },
   status: {
     initial: (_, index) => ({ number: index }),
-    view: (_, row) => (row as ProjectRow).status,
+    view: (_, row) => ({ number: (row as ProjectRow).status.number }),
   },
 }

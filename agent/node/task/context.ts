@@ -42,6 +42,8 @@ export interface TaskTracking {
     params?: Record<string, string>,
   ) => Promise<unknown>
   readonly rewind: (task: TaskRow, rewind: Rewind, part?: string) => Promise<unknown>
+  /** Resolves when the cluster has everything that this node's tasks have logged so far. */
+  readonly flush?: (signal: AbortSignal) => Promise<void>
   readonly startTensorBoard: (workload: WorkloadRow) => Promise<void>
 }
 

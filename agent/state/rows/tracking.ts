@@ -49,6 +49,12 @@ export interface Rewind {
   readonly time: number
 }
 
+/** The attempt that a write comes from. */
+export interface Sender {
+  readonly task: string
+  readonly attempt: number
+}
+
 /** A change to the run database. Each one is applied completely or not at all, and can be repeated. */
 export type TrackingWrite = (
   | { type: 'create'; run: NewRun; fields: readonly Field[] }
@@ -73,9 +79,16 @@ export type TrackingWrite = (
   | { type: 'purge'; id: string }
   /** Deletes the metric history of a run, unless the run is pinned or running. */
   | { type: 'expire'; id: string }
+  /** Adds tags to a project, or creates one that a task needed during an outage. Only a spool has this write. */
+  | {
+      type: 'project'
+      number: number
+      create?: { readonly owner: string; readonly name: string; readonly title: string }
+      tags: Readonly<Record<string, string>>
+    }
   /** Replaces a write of an attempt that is no longer running. */
   | { type: 'stale' }
-) & { sender?: { readonly task: string; readonly attempt: number } | undefined }
+) & { sender?: Sender | undefined }
 
 /** Writes that not every run database has saved yet. The key is the index of their log entry. */
 export interface TrackingBatchRow extends Versioned {
@@ -94,4 +107,6 @@ export interface TrackingRow extends Versioned {
   readonly bytes: number
   /** The bytes of each user's runs and their files, as of a few seconds ago. */
   readonly usage: readonly (readonly [user: string, bytes: number])[]
+  /** The number of the newest entry that has arrived from each node's spool. */
+  readonly forwarded?: Readonly<Record<string, number>>
 }

@@ -1,7 +1,10 @@
 import { holdsResources, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import type { CommandOf } from '../commands.ts'
+import { allProjects, projectByNumber, titleOf, unusedProjectName } from '../projects.ts'
+import { resourceKey } from '../references.ts'
 import type { State, TrackingBatchRow, TrackingRow, TrackingWrite } from '../state.ts'
-import type { Transaction } from '../transaction.ts'
+import { Transaction } from '../transaction.ts'
 
 /** Writers must wait while the retained batches take more than this many bytes. */
 export const maxBacklog = 48 << 20
@@ -17,13 +20,22 @@ export function batchesAfter(state: State, index: number): TrackingBatchRow[] {
   return batches.reverse()
 }
 
-export function append(tx: Transaction, { writes, bytes }: CommandOf<'tracking.append'>): { index: number } {
+/** Returns the number of the newest entry that has arrived from a node's spool, or 0. */
+export const forwardedBy = (state: State, node: string): number => trackingOf(state).forwarded?.[node] ?? 0
+
+export function append(tx: Transaction, command: CommandOf<'tracking.append'>): { index: number } {
+  const { bytes, spool } = command
   const head = trackingOf(tx.state)
   if (head.bytes > maxBacklog)
     throw new ProblemError('busy', 'Metrics arrive faster than the nodes can store them.')
+  if (spool && spool.after !== forwardedBy(tx.state, spool.node))
+    throw new ProblemError('conflict', 'These spooled writes have arrived already.')
+  // A spooled write was fenced when its node acknowledged it, and must not be lost.
+  const writes = command.writes.map((write) => (spool ? inProject(tx, write) : fenced(tx, write)))
+  const forwarded = spool && { forwarded: { ...head.forwarded, [spool.node]: spool.through } }
   const batch = { previous: head.last, time: Date.parse(tx.at), bytes }
-  tx.put('trackingBatches', String(tx.index), { ...batch, writes: writes.map((one) => fenced(tx, one)) })
-  tx.put('tracking', 'self', { ...head, last: tx.index, bytes: head.bytes + bytes })
+  tx.put('trackingBatches', String(tx.index), { ...batch, writes })
+  tx.put('tracking', 'self', { ...head, ...forwarded, last: tx.index, bytes: head.bytes + bytes })
   return { index: tx.index }
 }
 
@@ -31,6 +43,47 @@ function fenced(tx: Transaction, { sender, ...write }: TrackingWrite): TrackingW
   if (!sender) return write
   const task = tx.get('tasks', sender.task)
   return task?.attempt === sender.attempt && holdsResources(task.state) ? write : { type: 'stale' }
+}
+
+/** Applies a write to a project, or gives a new run the number that its project has now. */
+function inProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
+  if (write.type === 'project') putProject(tx, write)
+  if (write.type !== 'create') return write
+  const project = projectByNumber(tx.state, write.run.project)?.status.number ?? write.run.project
+  return { ...write, run: { ...write.run, project } }
+}
+
+type ProjectWrite = Extract<TrackingWrite, { type: 'project' }>
+
+/** Returns the state as it will be when these spooled writes have arrived. */
+export function withProjects(state: State, writes: readonly ProjectWrite[], at: string): State {
+  const tx = new Transaction(state, 0, at, 'system')
+  for (const write of writes) putProject(tx, write)
+  return tx.state
+}
+
+/** If the owner has created a project with the same title meanwhile, that one gets the number as an alias. */
+function putProject(tx: Transaction, { number, create, tags }: ProjectWrite): void {
+  const known = projectByNumber(tx.state, number)
+  const row =
+    known ?? allProjects(tx.state).find((one) => one.owner === create?.owner && titleOf(one) === create.title)
+  const updated = { updated_at: tx.at, updated_by: tx.actor }
+  if (row) {
+    const spec = { ...row.spec, tags: { ...row.spec.tags, ...tags } }
+    const aliases = [...(row.status.aliases ?? []), number].slice(-100)
+    const status = known ? row.status : { ...row.status, aliases }
+    tx.put('resources', resourceKey(row), { ...row, ...updated, version: row.version + 1, spec, status })
+  } else if (create && tx.get('users', create.owner)) {
+    const { owner, title } = create
+    const name = unusedProjectName(tx.state, owner, create.name)
+    const subject = { kind: 'project', id: `${owner}/${name}` } as const
+    tx.put('resources', resourceKey(subject), {
+      ...{ ...subject, ...updated, owner, team: null, created_at: tx.at, version: 1, description: '' },
+      ...{ spec: { tags, ...(name !== title && { title }) }, refs: [], past: [], status: { number } },
+      sharing: { visibility: 'private', shares: [] },
+    })
+    tx.event('project.created', subject, message('resource.created', { who: owner, ...subject }))
+  }
 }
 
 export function trim(tx: Transaction, { index }: CommandOf<'tracking.trim'>): void {

@@ -21,7 +21,9 @@ export interface RepairAndGcOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'archive' | 'barrier' | 'onApplied'>
   readonly blobs: ReplicatedBlobs
   readonly streams: ReplicatedStreams
-  readonly tracking?: Pick<TrackingStore, 'blobs'>
+  readonly tracking?: Pick<TrackingStore, 'blobs'> & {
+    readonly spool?: Pick<TrackingStore['spool'], 'blobs'>
+  }
   readonly log: Logger
   /** Downloads in progress, some of which are only passed on to Docker. */
   readonly incoming?: Pick<Incoming, 'passing' | 'sweep'>
@@ -178,6 +180,8 @@ export class RepairAndGc {
         }
       }
     }
+    // The spool comes first, so that no file is missed if it is forwarded meanwhile.
+    for (const sha256 of this.#options.tracking?.spool?.blobs() ?? []) name(sha256)
     for await (const { sha256, holders } of this.#options.tracking?.blobs() ?? []) {
       if (isNeeded([sha256, holders])) name(sha256)
       if (holders.includes(this.#self)) missing.check(sha256, holders)

@@ -68,6 +68,10 @@ export class Connection {
     }
   }
 
+  get isInTransaction(): boolean {
+    return this.#db.isTransaction
+  }
+
   get<Row>(sql: string, ...values: SQLInputValue[]): Row | undefined {
     return this.all<Row>(sql, ...values)[0]
   }

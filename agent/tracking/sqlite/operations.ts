@@ -3,6 +3,7 @@ import type { Point } from '../points.ts'
 import { intact, verifiedRows, verifyAll } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
+import { discardPreview, extendPreview, type PreviewStep } from './preview.ts'
 import { nestedRuns, objective, results, workloadSeries } from './results.ts'
 import { expirableHistories, sizesByProject } from './retention.ts'
 import { headerOf, type LostPart, requireComplete, runOf } from './runs.ts'
@@ -25,10 +26,18 @@ const byId =
 
 const applied = (db: Connection) => verifiedRows<{ applied: number }>(db, 'progress', 0)[0]?.applied ?? 0
 
+/** The name and the arguments of a query. */
+export type Read = readonly [name: string, args: unknown[]]
+
 /** Everything that can be done with a run database. Arguments and results are copied between threads. */
 const operations = {
   apply: applyBatches,
   applied,
+  /** Extends the preview, and then runs a query in it. */
+  preview(db: Connection, step: PreviewStep, read?: Read) {
+    const reply = extendPreview(db, step)
+    return { ...reply, result: reply.outcomes && read && perform(db, read[0] as Operation, read[1]) }
+  },
   skipTo: (db: Connection, index: number) => void db.run('UPDATE progress SET applied = ?', index),
   verify: (db: Connection) => verifyAll(db),
   salvage,
@@ -130,7 +139,8 @@ export type ResultOf<K extends Operation> = ReturnType<(typeof operations)[K]>
 
 export function perform(db: Connection, name: Operation, args: unknown[]): unknown {
   const work = () => (operations[name] as (db: Connection, ...args: unknown[]) => unknown)(db, ...args)
-  return ['sync', 'exportTo', 'salvage'].includes(name) ? work() : db.transaction(work)
+  if (['apply', 'skipTo', 'resetHolders', 'sync'].includes(name)) discardPreview(db)
+  return ['sync', 'exportTo', 'salvage', 'preview'].includes(name) ? work() : db.transaction(work)
 }
 
 /** Returns an error in a form that survives being copied between threads. */

@@ -26,20 +26,56 @@ const rememberedWrites = 500_000
 export function applyBatches(db: Connection, batches: readonly TrackingBatchRow[]): (ProblemBody | null)[][] {
   return batches.map(({ writes, time, resource_version }) => {
     db.run('UPDATE progress SET applied = ?', resource_version)
-    return writes.map((write) => {
-      try {
-        const rule = rules[write.type] as (db: Connection, write: TrackingWrite, time: number) => void
-        db.transaction(() => rule(db, write, time))
-        return null
-      } catch (error) {
-        if (isLocalFailure(error)) throw error
-        return (
-          error instanceof ProblemError ? error : new ProblemError('internal', String(error))
-        ).toProblem()
-      }
-    })
+    return applyWrites(db, writes, time)
   })
 }
+
+/** Like `applyBatches`, for the writes of one batch. */
+export function applyWrites(db: Connection, writes: readonly TrackingWrite[], time: number) {
+  return writes.map((given): ProblemBody | null => {
+    try {
+      db.transaction(() => {
+        const write = isLate(db, given) ? additionsOf(db, given) : given
+        const rule = write && (rules[write.type] as (db: Connection, write: unknown, time: number) => void)
+        rule?.(db, write, time)
+      })
+      return null
+    } catch (error) {
+      if (isLocalFailure(error)) throw error
+      return (error instanceof ProblemError ? error : new ProblemError('internal', String(error))).toProblem()
+    }
+  })
+}
+
+/**
+ * Whether a spooled write arrives after a later attempt of its task has written to the same run. The run records the
+ * newest attempt of each task that has been retried.
+ */
+function isLate(db: Connection, { sender, ...write }: TrackingWrite): boolean {
+  if (!sender || !('id' in write)) return false
+  const key = `attempt:${sender.task}`
+  const newest = Number(fieldOf(db, write.id, 'attribute', key) ?? 1)
+  if (sender.attempt > newest) {
+    const run = existing(db, write.id)
+    charge(db, run, { field_bytes: setFields(db, run, [['attribute', key, String(sender.attempt)]]) })
+  }
+  return sender.attempt < newest
+}
+
+/** Returns the part of a late write that overwrites nothing. The later attempt has rolled back the points of event files. */
+function additionsOf(db: Connection, write: TrackingWrite): TrackingWrite | undefined {
+  if (write.type === 'put_file')
+    return fileOf(db, existing(db, write.id).n, write.file.path) ? undefined : write
+  if (write.type !== 'log' || write.replaces) return undefined
+  const fields = write.fields.filter(([kind, key]) => fieldOf(db, write.id, kind, key) === undefined)
+  return { ...write, fields }
+}
+
+const fieldOf = (db: Connection, id: string, kind: Field[0], key: string): string | undefined =>
+  db.column<string>(
+    'SELECT value FROM fields JOIN runs ON n = run WHERE id = ? AND fields.kind = ? AND key = ?',
+    ...[id, kind, key],
+  )[0]
 
 /** Other errors repeat on every node and every retry. See https://sqlite.org/rescode.html. */
 function isLocalFailure(error: unknown): boolean {
@@ -153,6 +189,9 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const field_bytes = setFields(db, run, [['tag', expiredTag, new Date(time).toISOString().slice(0, 10)]])
     charge(db, run, { field_bytes, data_bytes: -history.bytes })
   },
+
+  /** Projects are in the state. */
+  project() {},
 
   stale() {
     throw new ProblemError('stale_attempt', 'This attempt of the task is no longer running.')

@@ -1,0 +1,175 @@
+import pLimit from 'p-limit'
+import type { Logger } from 'pino'
+import { formatBytes, limits, type ProblemBody, ProblemError } from '../../../contract/index.ts'
+import type { Message } from '../../../contract/messages/catalog.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { forwardedBy, withProjects } from '../../state/rules/tracking.ts'
+import type { Sender, State, TrackingWrite } from '../../state/state.ts'
+import { pause } from '../../store/peer-io.ts'
+import { errorOf, type RunDatabase } from '../database.ts'
+import type { Replica } from '../replica.ts'
+import type { Read } from '../sqlite/operations.ts'
+import type { Backlog } from './backlog.ts'
+import { isFewPoints, merge, type Merged } from './batches.ts'
+import { Forwarder } from './forwarder.ts'
+
+/** A task that has ended holds its resources for at most this long while a leader refuses its writes. */
+const flushMs = 60_000
+
+/**
+ * Stores the writes of this node's tasks on its own disk, so that logging works without a leader. It checks no
+ * permissions. See docs/decisions/0057-tracking-spool.md.
+ */
+export class Spool {
+  /** Is called when the cluster refuses a write that was acknowledged. */
+  onRefusal: (sender: Sender, problem: ProblemBody) => void = () => undefined
+  readonly #cluster: Cluster
+  readonly #db: RunDatabase
+  readonly #replica: Replica
+  readonly #backlog: Backlog
+  readonly #forwarder: Forwarder
+  /** The entries whose clients are waiting, with the problem that each has met so far. */
+  readonly #awaited = new Map<number, ProblemBody | null>()
+  /** The entries that the preview has refused. Their clients know, although the entries are still forwarded. */
+  readonly #refused = new Set<number>()
+  /** The runs whose last write was refused. Their next write waits for its result. */
+  readonly #refusing = new Set<string>()
+  readonly #previewInTurn = pLimit(1)
+  /** The newest entry in the database's preview, as of the last call. */
+  #previewed = 0
+  #projects: { base: State; key: string; state: State } | undefined
+
+  constructor(cluster: Cluster, db: RunDatabase, replica: Replica, backlog: Backlog, log: Logger) {
+    this.#cluster = cluster
+    this.#db = db
+    this.#replica = replica
+    this.#backlog = backlog
+    this.#forwarder = new Forwarder({
+      ...{ cluster, replica, backlog, log },
+      isAwaited: (sequence) => this.#hasClient(sequence),
+      onOutcome: (write, problem) => this.#noteOutcome(write, problem),
+    })
+  }
+
+  get isEmpty(): boolean {
+    return this.#backlog.isEmpty
+  }
+
+  /** Whether the cluster does not take writes at the moment. */
+  get isStalled(): boolean {
+    return this.#forwarder.isStalled()
+  }
+
+  /**
+   * Resolves when a write is durable on this node. Unless it is only a few points, it also waits for the write's result,
+   * from the cluster if that responds. Throws the write's ProblemError, or `busy` if the user's share is full.
+   */
+  async write(user: string, write: TrackingWrite): Promise<void> {
+    if (this.#backlog.bytes(user) >= limits.spoolBytes)
+      throw new ProblemError(
+        'busy',
+        `This node cannot reach the cluster, and already holds ${formatBytes(limits.spoolBytes)} of run data for ${user}.`,
+        { hint: 'Logging continues when the cluster has a leader again. See `submarine cluster status`.' },
+      )
+    const floor = forwardedBy(this.#cluster.state(), this.#cluster.self.node)
+    const { sequence, saved } = this.#backlog.append(user, write, floor)
+    if (isFewPoints(write) && !this.#refusing.has(write.id)) return saved.then(() => this.#forwarder.soon())
+    this.#awaited.set(sequence, null)
+    try {
+      await saved
+      // The write is stored in any case. If it cannot be checked now, a refusal goes to the task's log.
+      if (!(await this.#forwarder.reach(sequence))) await this.#preview(sequence).catch(() => undefined)
+      const problem = this.#awaited.get(sequence)
+      if (problem) throw errorOf(problem)
+    } finally {
+      if (this.#awaited.get(sequence) && !this.#forwarder.has(sequence)) this.#refused.add(sequence)
+      this.#awaited.delete(sequence)
+    }
+  }
+
+  /** Runs a query that includes the spooled writes. Returns undefined if the plain database has them by now. */
+  async read(read: Read): Promise<{ result: unknown } | undefined> {
+    // Each write looks up its run, which no metric point changes.
+    const sequence = read[0] === 'header' ? this.#backlog.lastChange : this.#backlog.last
+    return (await this.#forwarder.reach(sequence)) ? undefined : this.#preview(sequence, read)
+  }
+
+  /** Returns the cluster's state with the projects that exist only in the spool so far. */
+  state(): State {
+    const [base, { projects }] = [this.#cluster.state(), this.#backlog]
+    if (!projects.size) return base
+    const key = String([...projects.keys()])
+    if (this.#projects?.base !== base || this.#projects.key !== key)
+      this.#projects = {
+        base,
+        key,
+        state: withProjects(base, [...projects.values()], new Date().toISOString()),
+      }
+    return this.#projects.state
+  }
+
+  /** Resolves when the current writes have been forwarded, which can take as long as an outage. Rejects on abort. */
+  async flush(signal: AbortSignal): Promise<void> {
+    const { last } = this.#backlog
+    while (!(await this.#forwarder.reach(last))) {
+      if (this.#cluster.status().leader !== null && this.#forwarder.isStalled(flushMs)) return
+      if (!(await pause(200, signal))) signal.throwIfAborted()
+    }
+  }
+
+  /** Returns the digests of the files in the spool, which nothing else protects from garbage collection. */
+  blobs(): string[] {
+    return [...this.#backlog.blobs.values()]
+  }
+
+  /** Describes the backlog while it cannot be forwarded, or is large. */
+  warnings(): Message[] {
+    const [{ count, blobs }, bytes] = [this.#backlog, this.#backlog.bytes()]
+    if (this.isEmpty || !(this.#forwarder.isStalled(5000) || bytes > limits.spoolBytes / 16)) return []
+    const [size, limit] = [formatBytes(bytes), formatBytes(limits.spoolBytes)]
+    return [message('warning.runs_spooled', { count, files: blobs.size, size, limit })]
+  }
+
+  stop(): void {
+    this.#forwarder.stop()
+  }
+
+  /** Applies the entries up to `sequence` to the database's preview, and runs a query there. */
+  #preview(sequence: number, read?: Read): Promise<{ result: unknown } | undefined> {
+    return this.#previewInTurn(async () => {
+      for (;;) {
+        const forwarded = forwardedBy(this.#cluster.state(), this.#cluster.self.node)
+        await this.#replica.caughtUp()
+        if (forwarded >= sequence) return undefined
+        const after = this.#previewed
+        const entries = after < sequence ? await this.#backlog.after(Math.max(after, forwarded)) : []
+        const merged = merge(entries, (one) => this.#hasClient(one))
+        const through = entries.at(-1)?.sequence ?? Math.max(after, sequence)
+        const step = { after, through, writes: merged.map(({ write }) => write), time: Date.now() }
+        const reply = await this.#db.call('preview', step, through >= sequence ? read : undefined)
+        this.#previewed = reply.through
+        reply.outcomes?.forEach((problem, at) => this.#tellClient(merged[at] as Merged, problem))
+        if (reply.outcomes && through >= sequence) return { result: reply.result }
+      }
+    })
+  }
+
+  #hasClient(sequence: number): boolean {
+    return this.#awaited.has(sequence) || this.#refused.has(sequence)
+  }
+
+  #tellClient({ sequence, write }: Merged, problem: ProblemBody | null): void {
+    if (this.#awaited.has(sequence)) this.#awaited.set(sequence, problem)
+    if (!isFewPoints(write)) return
+    if (problem) this.#refusing.add(write.id)
+    else this.#refusing.delete(write.id)
+  }
+
+  #noteOutcome(merged: Merged, problem: ProblemBody | null): void {
+    const { sequence, write } = merged
+    if (problem && write.sender && !this.#hasClient(sequence)) this.onRefusal(write.sender, problem)
+    this.#refused.delete(sequence)
+    this.#tellClient(merged, problem)
+  }
+}
