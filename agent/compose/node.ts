@@ -27,7 +27,6 @@ import { oursOn } from '../node/ours.ts'
 import { AgentPorts } from '../node/ports/agent-ports.ts'
 import { TaskPorts } from '../node/ports/task-ports.ts'
 import { ProcessRuntime } from '../node/process/runtime.ts'
-import type { NodeReconciler } from '../node/reconcile.ts'
 import { RemoteRuntime } from '../node/remote/runtime.ts'
 import { AttemptFolders } from '../node/task/folders.ts'
 import type { Runtime } from '../node/runtime.ts'
@@ -127,13 +126,10 @@ export async function openHost(
     return measured
   }
   const gpuUse = (uuid: string) => measured?.gpus.find((gpu) => gpu.uuid === uuid)
-  // The reconciler, which can end attempts, comes later.
-  const late: { reconciler?: NodeReconciler } = {}
   const leases = new LeaseGuard({
     cluster,
     dataDir,
     dockerSocket: docker ? (dockerSocket ?? defaultDockerSocket) : null,
-    expire: (task, attempt, graceSeconds) => late.reconciler?.expire(task, attempt, graceSeconds),
     log,
   })
   const renewals = started.add(new Renewals({ cluster, clock: sinceBoot }), (it) => it.stop())
@@ -228,7 +224,6 @@ export async function openHost(
     leases,
     renewals,
     confirm,
-    late,
     uses,
     syncRequests,
     liveEventFiles: new LiveEventFiles(cluster),

@@ -138,7 +138,6 @@ export async function start(
     resultsOf: (task) => tracking.resultsOf(task),
     log,
   })
-  host.late.reconciler = reconciler
   started.add(reconciler, (it) => it.flush().then(() => it.stop()))
   started.add(leases, (it) => it.stop()).start()
   await holdUpShutdown(log)

@@ -194,11 +194,6 @@ export class NodeReconciler {
         .catch((err: unknown) => log.warn({ err }, 'failed to write the files of tasks to disk'))
   }
 
-  /** Stops an attempt whose lease has expired, because the cluster may start it elsewhere. */
-  expire(task: string, attempt: number, graceSeconds: number): void {
-    this.#runners.get(attemptKey(task, attempt))?.runner.stop({ cause: 'lease', graceSeconds })
-  }
-
   /** Stops all tasks after this node has left the cluster. Their files are not deleted. */
   async endAll(): Promise<void> {
     await this.stop()

@@ -1,4 +1,5 @@
 import { ProblemError } from '../../contract/index.ts'
+import { taskPaused } from './ports/task-ports.ts'
 import type { ExecRequest, Execution, Runtime } from './runtime.ts'
 
 interface Where {
@@ -13,6 +14,7 @@ export async function runIn(
   request: ExecRequest,
 ): Promise<Execution> {
   const container = await findContainer(runtimes, where)
+  if (container?.found.isPaused) throw taskPaused(where.task)
   if (container?.runtime.exec) return container.runtime.exec(container.found, request)
   throw new ProblemError('conflict', 'The task has no running container on this node.')
 }

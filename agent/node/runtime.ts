@@ -45,7 +45,14 @@ export interface Runtime {
   network?(found: Found): Promise<TaskNetwork>
   /** Copies the settled outputs of an attempt that runs elsewhere to its directory. Returns notes for its log. */
   pullOutputs?(found: Found, options: { stableMs: number; fillMs?: number | undefined }): Promise<string[]>
-  /** SIGTERM, then SIGKILL after the grace; resolves when it has ended. */
+  /** Freezes all processes of an attempt. It is idempotent. Absent if the runtime's attempts have no lease. */
+  pause?(found: Found): Promise<void>
+  /** Lets a paused attempt continue. It is idempotent. */
+  resume?(found: Found): Promise<void>
+  /**
+   * SIGTERM, then SIGKILL after the grace; resolves when it has ended. A paused attempt is killed without running again,
+   * because its successor may be running.
+   */
   stop(found: Found, graceSeconds: number): Promise<void>
   /** Removes an ended attempt's container, and its files outside the task's directory. */
   remove(found: Found): Promise<void>
@@ -225,6 +232,8 @@ export interface Found {
   readonly isolation?: 'container' | 'none'
   /** null: created, but not started yet. */
   readonly startedAt: string | null
+  /** Set if it was paused when it was listed. */
+  readonly isPaused?: true
   readonly exit: Exit | null
 }
 

@@ -20,6 +20,7 @@ import { withConsoleLinks } from './task/tracking.ts'
 import { LogCollector } from './task/log-collector.ts'
 import { appendNotes } from './task/notes.ts'
 import { noteOom, watchOom } from './task/oom.ts'
+import { LeasePause } from './task/pause.ts'
 import { bootOf } from './task/records.ts'
 import { beganAt, graceOf, type StopOrder, stopWhenDue } from './task/stopper.ts'
 import { keepSynced } from './task/sync.ts'
@@ -73,7 +74,6 @@ export class TaskRunner {
   /** Stops the attempt. The first order takes precedence over later ones. */
   stop(order: StopOrder): void {
     this.#stop.abort(order)
-    if (order.cause === 'lease') this.#skipDrain.abort()
   }
 
   /** Ends the grace period of a task that is being stopped. The reconciler repeats the call if it fails. */
@@ -137,7 +137,6 @@ export class TaskRunner {
     const attempt = this.#attempt
     const over = new AbortController()
     const watching = AbortSignal.any([signal, over.signal])
-    this.#context.leases?.holds(attempt.task)
     this.#following ??= this.#followLog(found, signal)
     const side: Promise<unknown>[] = [watchDisk(attempt, found, this.#context, watching)]
     const checkVolumes = this.#context.volumes.watch(attempt, found, runtime, watching)
@@ -164,8 +163,9 @@ export class TaskRunner {
       // A task can fill the disk and exit between two readings.
       await this.#context.diskGuard.check()
       await checkVolumes()
-      const { id, attempt: number } = attempt.task
-      if (!attempt.record.stopped && this.#context.leases?.endedByKeeper(id, number))
+      // An attempt that ends while paused, as in a restart of Docker, has not failed by itself.
+      const wasPaused = attempt.isPaused || this.#context.leases?.pauseMarkOf(attempt.task) !== undefined
+      if (wasPaused && !attempt.record.stopped && (exit.exitCode !== 0 || exit.failure))
         await attempt.save({ stopped: 'lease' })
       await attempt.ended(exit)
     } finally {
@@ -189,7 +189,10 @@ export class TaskRunner {
     context.ports?.add(found.task, found.attempt, ports, signal)
     const drainMs = (attempt.server?.drain_seconds ?? 0) * 1000
     const drain = () => ports.drain(drainMs, AbortSignal.any([signal, this.#skipDrain.signal]))
+    const { leases } = context
     return Promise.allSettled([
+      // This comes first, so that the others know whether the attempt is paused.
+      leases && new LeasePause(attempt, found, ports, context, leases).watch(signal),
       stopWhenDue(attempt, found, context, this.#stop.signal, signal, drain),
       watchHealth(attempt, found, ports, context, signal),
     ])
@@ -265,7 +268,7 @@ export class TaskRunner {
       if (found) await runtime.remove(found)
       await folders.remove(task.id, task.attempt)
       await records.delete(task.id, task.attempt)
-      leases?.forget(task.id, task.attempt)
+      leases?.release(task)
     } catch (error) {
       this.#log.warn({ err: error }, 'failed to clean up a finished attempt')
     }

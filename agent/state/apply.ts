@@ -17,6 +17,7 @@ import * as health from './rules/liveness.ts'
 import { reportPaths } from './rules/host-paths.ts'
 import * as identity from './rules/identity.ts'
 import * as idle from './rules/idle.ts'
+import * as leases from './rules/leases.ts'
 import * as loss from './rules/loss.ts'
 import * as members from './rules/nodes.ts'
 import * as operations from './rules/node-operations.ts'
@@ -99,6 +100,7 @@ const rules: Rules<Command> = {
   'workload.preempt': preemption.preempt,
   'workload.evict': eviction.evictTasks,
   'task.lost': loss.taskLost,
+  'task.resume': leases.resume,
   'task.adopt': adopt,
   'task.idle': idle.idle,
   'task.report': tasks.report,
@@ -157,7 +159,10 @@ const rules: Rules<Command> = {
   'upgrade.pause': upgrade.pause,
   'upgrade.resume': upgrade.resume,
   'upgrade.rollback': upgrade.rollback,
-  'upgrade.finish': upgrade.finish,
+  'upgrade.finish': (tx) => {
+    upgrade.finish(tx)
+    leases.waiveLeases(tx)
+  },
 }
 
 /**

@@ -71,7 +71,7 @@ export function schedulingOptions(command: Command): Command {
     .option('--even', 'Run the same number of tasks on each node (per role)')
     .option(
       '--loss-policy <policy>',
-      'Action when a task\'s node is unreachable: hold (wait for the node), "lease 10m" (stop the task after that time, then reschedule it) or replace-now (it may run twice) (default: hold, or "lease 10m" with --retries)',
+      'Action when a task\'s node is unreachable: hold (wait for the node), "lease 10m" (pause the task after that time, then reschedule it) or replace-now (it may run twice) (default: hold, or "lease 10m" with --retries and at least three nodes)',
     )
     .option(
       '--idle-stop <duration>',

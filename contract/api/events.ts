@@ -151,6 +151,7 @@ export const eventCodes = {
   'task.running': { subject: 'task', meaning: 'The command is running.' },
   'task.ready': { subject: 'task', meaning: 'The server of the task passes its health check.' },
   'task.unready': { subject: 'task', meaning: 'The server of the task no longer passes its health check.' },
+  'task.resumed': { subject: 'task', meaning: 'The task continues. Its node had paused it, because its lease had expired.' },
   'task.succeeded': { subject: 'task', meaning: 'The command exited with code 0.' },
   'task.failed': { subject: 'task', meaning: 'The command failed or could not be started. See the reason.' },
   'task.stopped': { subject: 'task', meaning: 'The task was stopped.' },

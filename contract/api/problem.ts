@@ -96,6 +96,11 @@ export const problems = {
     'Ask an admin to check the disks, and to restore the data from a backup.',
   ],
   busy: [503, 'Cluster is busy', 'Try again in a moment.'],
+  task_paused: [
+    409,
+    'Task is paused',
+    'The task continues when its node reaches a leader. Run `submarine cluster status` to see which nodes are missing.',
+  ],
   no_leader: [
     503,
     'Cluster has no leader',

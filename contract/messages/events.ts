@@ -559,6 +559,11 @@ export const events = templates({
     ({ id, cause }: Args<'id' | 'cause'>) => `${id} is running with a warning: ${cause}`,
     ({ id, cause }) => `${id} 仍在运行，但有警告：${cause}`,
   ],
+  'task.resumed': [
+    ({ id, seconds }: Args<'id', 'seconds'>) =>
+      `${id} continues. It was paused for ${seconds} s, because its node had no contact with a leader.`,
+    ({ id, seconds }) => `${id} 继续运行。因节点与领导者失去联系，任务曾暂停 ${seconds} 秒。`,
+  ],
   'task.lost': [
     ({ id, cause }: Args<'id' | 'cause'>) => `${id} was lost: ${cause}`,
     ({ id, cause }) => `${id} 已丢失：${cause}`,

@@ -59,8 +59,8 @@ export const reasons = templates({
   'end.evicted': ['Evicted from the node.', '已从节点上驱逐。'],
   'end.unknown': ['Failed for an unknown reason.', '因未知原因失败。'],
   'end.lease_expired': [
-    'Stopped because the node was cut off from the cluster for longer than the lease.',
-    '节点与集群断开的时间超过了租约，任务已停止。',
+    'The node was cut off from the cluster for longer than the lease, and the task could not be resumed.',
+    '节点与集群断开的时间超过了租约，任务无法恢复运行。',
   ],
   'end.host_shutdown': [
     'Stopped because its node was rebooted or shut down. This does not count as a retry.',
@@ -188,8 +188,8 @@ export const reasons = templates({
   ],
   'lost.lease': [
     ({ node }: Args<'node'>) =>
-      `${node} is unreachable. The task's lease has expired, so it has been stopped there.`,
-    ({ node }) => `${node} 不可达。任务的租约已到期，因此已在该节点上停止。`,
+      `${node} is unreachable. The task's lease has expired, so it no longer runs there.`,
+    ({ node }) => `${node} 不可达。任务的租约已到期，因此不再在该节点上运行。`,
   ],
   'lost.repeatedly': [
     ({ cause, count }: Args<'cause', 'count'>) =>

@@ -47,7 +47,8 @@ export type Affinity = z.infer<typeof Affinity>
 
 /**
  * The action when a task's node becomes unreachable. `hold` waits until the node returns, reboots or is marked as down.
- * With `lease`, the task stops itself when the lease expires, and then runs elsewhere. `replace-now` starts a new
+ * With `lease`, its node pauses the task when the lease expires, and the task then runs elsewhere.
+ * `replace-now` starts a new
  * attempt at once, which may overlap with the old one.
  */
 export const LossPolicy = z
@@ -98,7 +99,7 @@ export const schedulingFields = {
   constraints: z.array(Constraint).optional(),
   affinities: z.array(Affinity).optional(),
   loss_policy: LossPolicy.optional().describe(
-    'Default: hold, or a lease of 600 s if retries or restarts are enabled.',
+    'Default: hold, or a lease of 600 s if retries or restarts are enabled and the cluster has at least three nodes.',
   ),
   retries: Retries.optional(),
   restart: z.enum(restartPolicies).optional().describe('Default: never. Retries still apply.'),

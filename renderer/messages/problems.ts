@@ -50,6 +50,7 @@ const chinese: Readonly<Record<ProblemCode, readonly [title: string, hint: strin
   outcome_unknown: ['修改结果未知', '请刷新页面查看结果，再决定是否重试。'],
   disk_low: ['Agent 磁盘空间不足', '请释放节点的磁盘空间。在此之前，Agent 会拒绝新的工作以防数据丢失。'],
   provider_unreachable: ['身份提供方不可达', '请稍后重试。已有的登录和本地账户不受影响。'],
+  task_paused: ['任务已暂停', '任务所在节点与领导者恢复联系后，任务将继续运行。'],
   node_unreachable: ['节点不可达', '请在节点恢复后重试。'],
 }
 

@@ -73,10 +73,14 @@ class Activity:
     """Work is a busy kernel, output, input in the page, an open SSH or exec shell, or a process that uses a CPU."""
 
     def __init__(self):
-        self.last = time.time()
+        self.last = self.observed = time.time()
         self.is_warned = False
 
     def observe(self, times):
+        # The user could not work while the node had paused the session.
+        if time.time() - self.observed > 60:
+            self.last = time.time()
+        self.observed = time.time()
         others = [one.info for one in psutil.process_iter(["cpu_percent", "environ", "ppid"]) if one.pid != os.getpid()]
         has_shell = any(one["ppid"] == 0 and "SUBMARINE_SHELL" in (one["environ"] or {}) for one in others)
         if has_shell or sum(one["cpu_percent"] or 0 for one in others) > 10:

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { isAlive } from '../../agent/node/process/proc.ts'
+import { isAlive, isStopped } from '../../agent/node/process/proc.ts'
 import { runCli } from '../../cli/testing/run-cli.ts'
 import type { Experiment, ExperimentInput } from '../../contract/index.ts'
 import { type Agent, eventually, Lab } from './lab.ts'
@@ -90,7 +90,7 @@ describe('tasks on an unreachable node', () => {
 })
 
 describe('task leases', () => {
-  it('a node without a quorum kills only the tasks that are configured to need a lease', async () => {
+  it('a node without a quorum pauses only the tasks with a lease, and resumes them after its own restart', async () => {
     const testLab = (lab = await Lab.start())
     const isolated = await follower(testLab)
     const leased = await submitTo(testLab, isolated, endless('leased', { loss_policy: 'lease 10 s' }))
@@ -100,16 +100,19 @@ describe('task leases', () => {
     expect([lease, hold].map((one) => one && isAlive(one))).toEqual([true, true])
     const others = testLab.agents.filter((agent) => agent !== isolated)
     for (const other of others) await other.kill()
-    await eventually('the lease has expired', () => lease && !isAlive(lease))
+    await eventually('the lease has expired', () => lease && isStopped(lease))
     expect(isolated.running).toBe(true)
-    expect(hold && isAlive(hold)).toBe(true)
-    for (const other of others) await other.start()
-    const restarted = await testLab.until(leased, (now) => running(now) && now.tasks[0]?.attempt === 2)
-    expect(restarted.tasks[0]?.past?.[0]?.reason?.code).toBe('lease_expired')
+    expect(hold && isAlive(hold) && !isStopped(hold)).toBe(true)
+    await isolated.kill()
+    await Promise.all(testLab.agents.map((agent) => agent.start()))
+    await eventually('the task continues', () => lease && isAlive(lease) && !isStopped(lease))
+    expect((await testLab.get(leased)).tasks[0]).toMatchObject({ state: 'Running', attempt: 1 })
+    const { items } = await testLab.client().call('events.list', {})
+    expect(items.map(({ code }) => code)).toContain('task.resumed')
     expect((await testLab.get(held)).tasks[0]).toMatchObject({ state: 'Running', attempt: 1 })
   })
 
-  it('kills a task whose lease expired before the task is retried on another node', async () => {
+  it('pauses a task before it is retried on another node, and kills it when its agent is back', async () => {
     const testLab = (lab = await Lab.start({ env: { SUBMARINE_TEST_TIME_SCALE: '1' } }))
     const dead = await follower(testLab)
     const id = await submitTo(testLab, dead, endless('leased', { loss_policy: 'lease 10 s' }))
@@ -119,14 +122,15 @@ describe('task leases', () => {
     const moved = await testLab.until(
       id,
       (now) => {
-        overlap ||= now.tasks[0]?.attempt === 2 && task !== undefined && isAlive(task)
+        overlap ||= now.tasks[0]?.attempt === 2 && task !== undefined && !isStopped(task)
         return running(now) && now.tasks[0]?.attempt === 2
       },
       120,
     )
     expect(overlap).toBe(false)
-    expect(task && isAlive(task)).toBe(false)
     expect(moved.tasks[0]?.node).not.toBe(dead.node)
     expect(moved.tasks[0]?.past?.[0]?.reason).toMatchObject({ code: 'node_lost' })
+    await dead.start()
+    await eventually('the replaced attempt is killed', () => task && !isAlive(task))
   })
 })

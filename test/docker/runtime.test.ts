@@ -20,7 +20,7 @@ import { workloadRow, taskRow } from '../../agent/node/testing/rows.ts'
 import { saver } from '../../agent/node/testing/saver.ts'
 import { sinceBoot, writeDeadlines } from '../../agent/node/lease/deadlines.ts'
 import { ensureWatchdog, watchdogOf } from '../../agent/node/lease/watchdog-process.ts'
-import { wasStopped } from '../../agent/node/lease/stopped.ts'
+import { pauseMarkOf } from '../../agent/node/lease/pause-marks.ts'
 import { logRecords } from '../../agent/node/testing/log.ts'
 import { NodeReconciler } from '../../agent/node/reconcile.ts'
 import type { Exit, Found, Launch } from '../../agent/node/runtime.ts'
@@ -480,23 +480,44 @@ s = socket.create_server(("0.0.0.0", 8000)); print("listens", flush=True); time.
     await runtime.stop(found, 1)
   })
 
-  test('the watchdog stops only containers whose lease expired while the agent is down', async () => {
+  test('the watchdog pauses only containers whose lease expired while the agent is down', async () => {
     const runtime = newRuntime()
     const [leased, held] = [
       await runtime.start(launch('trap "exit 5" TERM; sleep 600 & wait')),
       await runtime.start(launch('sleep 600', { attempt: 2 })),
     ]
     const dataDir = path.join(directory, 'agent')
-    const lease = { task: leased.task, attempt: 1, runtime: 'docker', seconds: 60, graceSeconds: 5 } as const
+    const lease = { task: leased.task, attempt: 1, runtime: 'docker', seconds: 60 } as const
     const heard = sinceBoot() - 59_000
     writeDeadlines(dataDir, { heard, dockerSocket: engine.socket, leases: [lease] })
     ensureWatchdog(dataDir)
-    expect((await runtime.wait(leased, never)).exitCode).toBe(5)
+    await expect.poll(() => pauseMarkOf(dataDir, leased.task, 1), { timeout: 30_000 }).toBeDefined()
     // The watchdog waits for the lease to expire, plus a few seconds in which a live agent would act.
     expect(sinceBoot()).toBeGreaterThanOrEqual(heard + 60_000)
-    expect(wasStopped(dataDir, leased.task, 1)).toBe(true)
-    expect((await inspect(held)).State.Running).toBe(true)
     process.kill(watchdogOf(dataDir)?.pid ?? 0, 'SIGKILL')
+    expect((await inspect(leased)).State.Status).toBe('paused')
+    expect((await inspect(held)).State.Status).toBe('running')
+    await runtime.resume(leased)
+    await runtime.stop(leased, 30)
+    expect((await runtime.wait(leased, never)).exitCode).toBe(5)
+  })
+
+  test.each<[string, (found: Found) => Promise<unknown>]>([
+    ['the agent', (found) => newRuntime().stop(found, 600)],
+    // The engine does the same to each container when it shuts down.
+    ['Docker', (found) => engine.docker.getContainer(found.handle).stop({ t: 1 })],
+  ])('a paused container writes nothing more when %s stops it', async (_, stop) => {
+    const runtime = newRuntime()
+    const script = 'trap "echo term >>/output/log" TERM; while :; do echo x >>/output/log; done & wait'
+    const found = await runtime.start(launch(script))
+    const written = () => readFile(path.join(directory, 'output/log'), 'utf8').then(({ length }) => length)
+    await expect.poll(written).toBeGreaterThan(0)
+    await runtime.pause(found)
+    await runtime.pause(found)
+    const before = await written()
+    await stop(found)
+    expect((await runtime.wait(found, never)).exitCode).toBe(137)
+    expect(await written()).toBe(before)
   })
 
   test("logs a container's stdout, stderr, long lines, invalid UTF-8 and an unterminated last line", async () => {

@@ -33,7 +33,10 @@ function submit(id: string): void {
   world.propose({ type: 'workload.create', kind: 'experiment', id, spec, owner: 'admin' })
 }
 
-const running = () => world.hosts.flatMap((host) => [...host.running.keys()])
+const running = () =>
+  world.hosts.flatMap((host) =>
+    [...host.running.values()].flatMap(({ task, isPaused }) => (isPaused ? [] : task)),
+  )
 function advanceSeconds(seconds: number): void {
   for (let at = 0; at < seconds; at++) world.tick()
 }
@@ -63,7 +66,7 @@ describe('fifty tasks without a leader', () => {
     expect(world.told).toEqual([])
   })
 
-  it('stops only tasks configured with loss_policy "lease" during a long network partition', () => {
+  it('pauses only tasks with a lease during a long network partition, and resumes them afterwards', () => {
     world.leading = false
     setLinks('down')
     advanceSeconds(2 * lease)
@@ -72,11 +75,8 @@ describe('fifty tasks without a leader', () => {
     setLinks('up')
     world.leading = true
     advanceSeconds(300)
-    const ends = world.told.filter((line) => /^task\.(queued|failed|stopped|succeeded)/.test(line))
-    expect(ends.toSorted()).toEqual([...new Set(ends)].toSorted())
-    expect(ends).toHaveLength(25)
-    expect(ends.every((line) => line.includes('leased'))).toBe(true)
-    // The stopped tasks have been restarted.
+    expect(world.told).toHaveLength(25)
+    expect(world.told.filter((line) => !line.startsWith('task.resumed leased'))).toEqual([])
     expect(running()).toHaveLength(50)
   })
 
@@ -90,7 +90,7 @@ describe('fifty tasks without a leader', () => {
     expect(world.told).toEqual([])
   })
 
-  it('the watchdog stops tasks whose lease expires while agents and network are down', () => {
+  it('the watchdog pauses tasks whose lease expires while agents and network are down', () => {
     world.leading = false
     setLinks('down')
     for (const host of world.hosts) host.kill()

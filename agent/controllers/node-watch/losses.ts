@@ -2,9 +2,11 @@ import { holdsResources, type StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { NodeLiveness } from '../../cluster/cluster.ts'
 import type { CommandOf } from '../../state/commands.ts'
+import { leaseSecondsOf } from '../../state/rules/leases.ts'
 import { hasBegun } from '../../state/rules/loss.ts'
 import type { State, TaskRow } from '../../state/state.ts'
 import { workloadOf } from '../../state/workloads.ts'
+import { leaseLength } from '../../time/time-scale.ts'
 
 /**
  * A safety margin on top of the lease and grace period. It covers clock drift (5% at the shortest usual lease) and a
@@ -50,13 +52,13 @@ function lossOf(
   }
   const unreachable = liveness === 'unreachable'
   if (unreachable && !hasBegun(task)) return lost('unstarted', true)
-  const policy = workload.loss_policy
-  if (unreachable && policy.kind === 'replace-now') return lost('replaced')
-  if (policy.kind !== 'lease') return undefined
-  const over = 1000 * (policy.seconds + graceOf(task, workload.grace_seconds) + leaseMarginSeconds)
+  if (unreachable && workload.loss_policy.kind === 'replace-now') return lost('replaced')
+  const seconds = leaseSecondsOf(state, task)
+  if (seconds === undefined) return undefined
+  const over = 1000 * (leaseLength(seconds) + graceOf(task, workload.grace_seconds) + leaseMarginSeconds)
   if (silent_ms < over || unrenewed(task.node ?? '') < over) return undefined
-  return lost('lease')
+  return { ...lost('lease'), resumes: task.resumes ?? 0 }
 }
 
-/** Returns the longest grace period that the task's node may apply. */
+/** Returns the longest grace period that the task's node may apply. Version 0.2 stops a task instead of pausing it. */
 const graceOf = (task: TaskRow, usual: number) => Math.max(usual, task.evict?.grace_seconds ?? 0)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { afflicted, disturb, outOfTouch, run } from './testing/story.ts'
+import { afflicted, disturb, flickering, outOfTouch, run } from './testing/story.ts'
 import type { World } from './testing/world.ts'
 import type { Faults } from './testing/host.ts'
 
@@ -32,4 +32,11 @@ describe('the never-twice check', () => {
     },
     600_000,
   )
+
+  it('a late decision to replace an attempt does not apply after the attempt has been resumed', () => {
+    const overlaps = (seed: number, faults: Faults) => run(seed, faults, flickering).overlaps
+    const seeds = Array.from({ length: 400 }, (_, seed) => seed + 1)
+    const seed = seeds.find((one) => overlaps(one, { careless: true }).length > 0)
+    expect(seed && overlaps(seed, {})).toEqual([])
+  }, 600_000)
 })

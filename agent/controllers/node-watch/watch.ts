@@ -33,6 +33,7 @@ export function startNodeWatch({
     expectsRefusals: true,
     reset: () => (idle = new IdleWatch()),
     async work() {
+      // The table is as new as the state, so it has the heartbeat that came before any resume in the state.
       const [state, table] = [cluster.state(), cluster.peers.liveness()]
       const losses = await confirmedLosses(state, table, sinceRenewed)
       for (const command of [...losses, ...idle.look(state, table, clock())])

@@ -61,6 +61,11 @@ export class SessionGateway {
       const isRefused = error instanceof ProblemError && [401, 403, 404, 429].includes(error.status)
       if (isRefused)
         sendPage(response, error.status, `${error.message} ${error.status === 404 ? howToStart : howToOpen}`)
+      else if (error instanceof ProblemError && error.code === 'task_paused')
+        sendPage(response, 503, `${error.message} Its variables are retained. This page reloads by itself.`, [
+          'refresh',
+          '5',
+        ])
       else
         sendPage(
           response,

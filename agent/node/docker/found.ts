@@ -24,6 +24,7 @@ export function foundOf(info: Docker.ContainerInspectInfo): Found | undefined {
     ...(directory && !info.Config.Tty ? { spool: spoolOf(directory, info.Id) } : {}),
     imageId: info.Image,
     startedAt: state.Status === 'created' ? null : state.StartedAt,
+    ...(state.Status === 'paused' && { isPaused: true }),
     exit: over
       ? { exitCode: state.ExitCode, oomKilled: state.OOMKilled, failure: null, finishedAt: state.FinishedAt }
       : null,

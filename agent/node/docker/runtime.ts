@@ -44,6 +44,7 @@ import { layerOf, layersDirectory, openRoot } from './layer.ts'
 import { checkUnfilteredPort, servesLowPort } from './low-ports.ts'
 import { isAboutNetwork, networkName, Networks } from './network.ts'
 import { OomKills } from './oom.ts'
+import { pauseContainer, signalProcesses } from './pause.ts'
 import { networkOf } from './task-network.ts'
 import { homeOf, makePerson, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, ReadyNetworks } from './ready-networks.ts'
@@ -259,10 +260,21 @@ export class DockerRuntime implements Runtime {
     return layersDirectory(await this.#options.engine.facts())
   }
 
+  async pause(found: Found): Promise<void> {
+    await pauseContainer(this.#options.engine.socketPath, found.handle)
+  }
+
+  async resume(found: Found): Promise<void> {
+    const container = (await this.#options.engine.client()).getContainer(found.handle)
+    await signalProcesses(found.handle, 'SIGCONT')
+    if ((await container.inspect()).State.Paused) await container.unpause()
+  }
+
   async stop(found: Found, graceSeconds: number): Promise<void> {
     const docker = await this.#options.engine.client()
     const container = docker.getContainer(found.handle)
     try {
+      if ((await container.inspect()).State.Paused) return await this.kill(found)
       await Promise.all([container.stop({ t: Math.ceil(graceSeconds) }), terminateJobs(container)])
     } catch (error) {
       // 304: it has ended already; 404: it is gone.

@@ -9,18 +9,19 @@ import { bootId } from '../process/proc.ts'
  */
 export const sinceBoot = (): number => Math.round(os.uptime() * 1000)
 
-/** An attempt that must be stopped when its node has had no contact with the leader for `seconds`. */
+/** An attempt that must be paused when its node has had no contact with the leader for `seconds`. */
 export interface Lease {
   readonly task: string
   readonly attempt: number
   readonly runtime: RuntimeName
   readonly seconds: number
-  readonly graceSeconds: number
 }
 
 /** The leases that the watchdog enforces if the agent dies. Times are in ms since boot. */
 export interface Deadlines {
   readonly v: 1
+  /** Absent if version 0.2 wrote the file. That version stops attempts, and cannot resume them. */
+  readonly pauses?: true
   /** The boot ID. Times from another boot are meaningless. */
   readonly boot: string
   /** The send time of the last heartbeat that a confirmed leader accepted. */
@@ -46,9 +47,13 @@ export function readDeadlines(dataDir: string): Deadlines | undefined {
 export function writeDeadlines(dataDir: string, deadlines: Omit<Deadlines, 'v' | 'boot'>): void {
   mkdirSync(leaseFolder(dataDir), { recursive: true, mode: 0o700 })
   const draft = `${fileIn(dataDir)}.draft`
-  writeFileSync(draft, JSON.stringify({ v: 1, boot: bootId(), ...deadlines } satisfies Deadlines), {
-    mode: 0o600,
-  })
+  writeFileSync(
+    draft,
+    JSON.stringify({ v: 1, pauses: true, boot: bootId(), ...deadlines } satisfies Deadlines),
+    {
+      mode: 0o600,
+    },
+  )
   renameSync(draft, fileIn(dataDir))
 }
 

@@ -1,21 +1,19 @@
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { occupantsOf } from '../../state/rules/allocations.ts'
+import { leaseSecondsOf } from '../../state/rules/leases.ts'
 import type { TaskRow } from '../../state/state.ts'
-import { workloadOf } from '../../state/workloads.ts'
-import { attemptKey } from '../key.ts'
-import { isOver, type Lease, readDeadlines, sinceBoot, writeDeadlines } from './deadlines.ts'
+import { type Lease, readDeadlines, sinceBoot, writeDeadlines } from './deadlines.ts'
 import type { Leases } from '../task/context.ts'
-import { forgetStopped, wasStopped } from './stopped.ts'
+import { pauseMarkOf, removePauseMark } from './pause-marks.ts'
 import { ensureWatchdog } from './watchdog-process.ts'
 import { every } from '../../time/every.ts'
+import { leaseLength } from '../../time/time-scale.ts'
 
 export interface LeaseGuardOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state'>
   readonly dataDir: string
   readonly dockerSocket: string | null
-  /** Stops an attempt whose lease has expired. */
-  readonly expire: (task: string, attempt: number, graceSeconds: number) => void
   readonly log: Pick<Logger, 'warn'>
   /** Milliseconds on a clock that goes on while the host sleeps. */
   readonly clock?: () => number
@@ -25,9 +23,8 @@ export interface LeaseGuardOptions {
 const checkIntervalMs = 1_000
 
 /**
- * Stops the node's attempts with the `lease` policy when no leader has acknowledged a heartbeat for the length of
- * their lease. After that and the grace period, the leader may start them elsewhere. The local state is stale by then,
- * but still lists what runs here.
+ * Tracks when the leases of this node's attempts expire, and shares that with the watchdog. The local state is stale by
+ * then, but still lists what runs here.
  */
 export class LeaseGuard implements Leases {
   readonly #options: Required<LeaseGuardOptions>
@@ -35,8 +32,6 @@ export class LeaseGuard implements Leases {
   #heard: number
   #stopTimer: (() => void) | undefined
   #written = false
-  /** The keys of the attempts that may be running. Others do not expire, but wait for a renewal. */
-  readonly #begun = new Set<string>()
 
   constructor(options: LeaseGuardOptions) {
     this.#options = { clock: sinceBoot, ensureKeeper: ensureWatchdog, ...options }
@@ -45,7 +40,7 @@ export class LeaseGuard implements Leases {
   }
 
   start(): void {
-    this.#stopTimer ??= every(checkIntervalMs, () => this.look())
+    this.#stopTimer ??= every(checkIntervalMs, () => this.#save())
   }
 
   /** Stops checking. The watchdog keeps running. */
@@ -66,37 +61,31 @@ export class LeaseGuard implements Leases {
 
   /** Records an attempt for the watchdog before it starts. Throws if its lease has already expired. */
   begin(task: TaskRow): void {
-    const lease = this.#leaseOf(task)
-    if (!lease) return
+    if (!this.#leaseOf(task)) return
     this.#write(this.#leases())
     // A reconnected node can receive work before its next heartbeat is accepted. The caller retries.
-    if (isOver(lease, this.#heard, this.#options.clock()))
+    if (this.#options.clock() >= this.deadlineOf(task))
       throw new Error('the lease has expired: this node has had no contact with a leader')
-    this.holds(task)
   }
 
-  holds({ id, attempt }: Pick<TaskRow, 'id' | 'attempt'>): void {
-    this.#begun.add(attemptKey(id, attempt))
+  deadlineOf(task: TaskRow): number {
+    const row = this.#options.cluster.state().tasks.get(task.id)
+    const lease = this.#leaseOf(row?.attempt === task.attempt ? row : task)
+    return this.#heard + (lease?.seconds ?? Infinity) * 1000
   }
 
-  endedByKeeper(task: string, attempt: number): boolean {
-    return wasStopped(this.#options.dataDir, task, attempt)
+  pauseMarkOf({ id, attempt }: TaskRow): number | undefined {
+    return pauseMarkOf(this.#options.dataDir, id, attempt)
   }
 
-  forget(task: string, attempt: number): void {
-    this.#begun.delete(attemptKey(task, attempt))
-    forgetStopped(this.#options.dataDir, task, attempt)
+  release({ id, attempt }: TaskRow): void {
+    this.#save()
+    removePauseMark(this.#options.dataDir, id, attempt)
   }
 
-  /** Saves the deadlines, and stops the attempts whose leases have expired. */
-  look(): void {
+  #save(): void {
     const leases = this.#leases()
-    if (!leases.length && !this.#written) return
-    this.#write(leases)
-    const now = this.#options.clock()
-    for (const lease of leases)
-      if (this.#begun.has(attemptKey(lease.task, lease.attempt)) && isOver(lease, this.#heard, now))
-        this.#options.expire(lease.task, lease.attempt, lease.graceSeconds)
+    if (leases.length || this.#written) this.#write(leases)
   }
 
   #write(leases: readonly Lease[]): void {
@@ -106,7 +95,7 @@ export class LeaseGuard implements Leases {
       this.#written = leases.length > 0
       if (leases.length) this.#options.ensureKeeper(dataDir)
     } catch (error) {
-      // The watchdog then uses an older heartbeat, so it may stop an attempt too early, but never too late.
+      // The watchdog then uses an older heartbeat, so it may pause an attempt too early, but never too late.
       log.warn({ err: error }, 'failed to update the lease watchdog')
     }
   }
@@ -117,11 +106,9 @@ export class LeaseGuard implements Leases {
   }
 
   #leaseOf(task: TaskRow): Lease | undefined {
-    const workload = workloadOf(this.#options.cluster.state(), task.workload)
-    const policy = workload?.loss_policy
-    if (!workload || policy?.kind !== 'lease' || task.runtime === 'remote') return undefined
-    const { id, attempt, runtime, evict } = task
-    const graceSeconds = Math.max(workload.grace_seconds, evict?.grace_seconds ?? 0)
-    return { task: id, attempt, runtime: runtime ?? 'docker', seconds: policy.seconds, graceSeconds }
+    const seconds = leaseSecondsOf(this.#options.cluster.state(), task)
+    if (seconds === undefined) return undefined
+    const { id, attempt, runtime } = task
+    return { task: id, attempt, runtime: runtime ?? 'docker', seconds: leaseLength(seconds) }
   }
 }

@@ -6,6 +6,10 @@ import { dialInside, dialTcp, listenerOf, tasksOnPort } from './sockets.ts'
 export const notRunning = (task: string) =>
   new ProblemError('conflict', `Task ${task} is not running, or is being stopped.`)
 
+/** The refusal of a connection or command, which a paused task would leave unanswered. */
+export const taskPaused = (task: string) =>
+  new ProblemError('task_paused', `Task ${task} is paused, because its node has no contact with a leader.`)
+
 /** The ports of the attempts that run on this node. */
 export class TaskPorts {
   readonly #attempts = new Map<string, AttemptPorts>()
@@ -30,17 +34,16 @@ export class TaskPorts {
     for (const attempt of await tasksOnPort(port, pids)) await attempt.evict?.(port)
   }
 
-  /** Connects to a port of an attempt. Throws ProblemError `conflict`, or the signal's abort reason. */
+  /** Connects to a port of an attempt. Throws ProblemError `conflict` or `task_paused`, or the signal's abort reason. */
   async connect(task: string, attempt: number, port: number, signal?: AbortSignal): Promise<TaskSocket> {
-    const socket = await this.#attempts
-      .get(attemptKey(task, attempt))
-      ?.connect(port, signal)
-      .catch((cause: Error) => {
-        signal?.throwIfAborted()
-        throw new ProblemError('conflict', `Cannot connect to port ${port} of ${task}: ${cause.message}.`, {
-          hint: 'Check that a program in the task listens on this port.',
-        })
+    const ports = this.#attempts.get(attemptKey(task, attempt))
+    if (ports?.isPaused) throw taskPaused(task)
+    const socket = await ports?.connect(port, signal).catch((cause: Error) => {
+      signal?.throwIfAborted()
+      throw new ProblemError('conflict', `Cannot connect to port ${port} of ${task}: ${cause.message}.`, {
+        hint: 'Check that a program in the task listens on this port.',
       })
+    })
     if (!socket) throw notRunning(task)
     return socket
   }
@@ -57,6 +60,7 @@ export class AttemptPorts {
   readonly #refusing = new AbortController()
   #network: TaskNetwork | undefined
   #onIdle = () => {}
+  #isPaused = false
 
   constructor(locate: () => Promise<TaskNetwork>) {
     this.#locate = locate
@@ -70,6 +74,20 @@ export class AttemptPorts {
   /** The bytes that the attempt has sent on its open connections, or undefined if there is none. */
   get sent(): number | undefined {
     return this.#sockets.size ? [...this.#sockets].reduce((sum, one) => sum + one.bytesRead, 0) : undefined
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused
+  }
+
+  /** Closes the open connections, whose clients would otherwise wait for the whole pause. */
+  pause(): void {
+    this.#isPaused = true
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  resume(): void {
+    this.#isPaused = false
   }
 
   /** Resolves to undefined if the attempt is being stopped. */

@@ -31,6 +31,15 @@ export function isAlive(id: ProcessId): boolean {
   return identify(id.pid)?.start === id.start
 }
 
+/** Whether a signal such as SIGSTOP has stopped the process. */
+export function isStopped({ pid }: ProcessId): boolean {
+  try {
+    return /^State:\s+T/m.test(readFileSync(`/proc/${pid}/status`, 'latin1'))
+  } catch {
+    return false
+  }
+}
+
 let thisBoot: string | undefined
 
 /** Returns the kernel's boot ID. */

@@ -30,7 +30,7 @@ import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../task/workdir.ts'
 import { groupCounters, groupPids } from './counters.ts'
-import { bootId, isAlive, signalGroup } from './proc.ts'
+import { bootId, isAlive, isStopped, signalGroup } from './proc.ts'
 import { proxyVariables } from '../task/proxy.ts'
 
 export interface ProcessOptions {
@@ -127,8 +127,17 @@ export class ProcessRuntime implements Runtime {
     return { address: null, isAlive: () => isAlive(leader), pids: () => groupPids(leader.pid) }
   }
 
+  async pause(found: Found): Promise<void> {
+    await signalTask(found.handle, 'SIGSTOP')
+  }
+
+  async resume(found: Found): Promise<void> {
+    await signalTask(found.handle, 'SIGCONT')
+  }
+
   async stop(found: Found, graceSeconds: number): Promise<void> {
-    const killAt = Date.now() + graceSeconds * 1000
+    const { leader } = ((await readJson(filesIn(found.handle).running)) ?? {}) as Partial<Running>
+    const killAt = leader && isStopped(leader) ? 0 : Date.now() + graceSeconds * 1000
     let sent: NodeJS.Signals | undefined
     while (!(await observe(found.handle, found)).exit) {
       const signal = Date.now() >= killAt ? 'SIGKILL' : 'SIGTERM'

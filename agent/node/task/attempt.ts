@@ -1,4 +1,5 @@
 import os from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Server } from '../../../contract/workload/server.ts'
 import type { TaskReport } from '../../state/commands.ts'
@@ -70,6 +71,21 @@ export class Attempt {
     return this.workload.build
       ? exit?.exitCode === 0 && !stopped && !violation
       : this.workload.kind !== 'replica' && !exit?.outputsLost
+  }
+
+  get isPaused(): boolean {
+    return this.#record.pausedAt !== undefined
+  }
+
+  /** Returns the ms since boot without the attempt's pauses, which do not count towards any of its time limits. */
+  clock(): number {
+    const { pausedAt = sinceBoot(), pausedMs = 0 } = this.#record
+    return pausedAt - pausedMs
+  }
+
+  /** Resolves when the attempt is not paused. */
+  async untilResumed(signal: AbortSignal): Promise<void> {
+    while (this.isPaused) await delay(100, undefined, { signal })
   }
 
   /** On disk when it resolves. Changes are written one after the other. */

@@ -20,6 +20,7 @@ export async function endOnWrongDevices(
   const { runtime, timing, log } = context
   const { gpus, id, attempt: number } = attempt.task
   async function check(): Promise<DeviceCheck> {
+    await attempt.untilResumed(signal)
     const result = await runtime
       .checkDevices?.(found, gpus)
       .catch((err: unknown) => void log.warn({ err, task: id }, 'failed to check the GPUs of a task'))

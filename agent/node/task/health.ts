@@ -3,7 +3,6 @@ import { get, type IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { StoredReason } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
-import { sinceBoot } from '../lease/deadlines.ts'
 import type { AttemptPorts } from '../ports/task-ports.ts'
 import type { Found } from '../runtime.ts'
 import type { Attempt } from './attempt.ts'
@@ -55,12 +54,12 @@ class Health {
     const failure = this.#ports.serverPort ? undefined : await this.#untilReady(signal)
     if (failure) return failure
     const { probe, unready } = this.#context.timing
-    for (let failed = 0, readyAt = sinceBoot(); ; await delay(probe, undefined, { signal })) {
+    for (let failed = 0, readyAt = this.#attempt.clock(); ; await delay(probe, undefined, { signal })) {
       const result = await this.#probe(signal)
       failed = result ? failed + 1 : 0
-      if (failed <= maxFailedProbes) readyAt = sinceBoot()
+      if (failed <= maxFailedProbes) readyAt = this.#attempt.clock()
       if (!result || failed >= maxFailedProbes) await this.publish(!result)
-      if (result && sinceBoot() - readyAt > unready) {
+      if (result && this.#attempt.clock() - readyAt > unready) {
         const args = { path: this.#server.health_path, seconds: unready / 1000, result }
         return { code: 'unhealthy', text: message('server.unhealthy', args) }
       }
@@ -81,13 +80,13 @@ class Health {
 
   async #untilReady(signal: AbortSignal): Promise<StoredReason | undefined> {
     const { port, health_path: path, start_seconds: seconds } = this.#server
-    const { beganAt = sinceBoot() } = this.#attempt.record
+    const { beganAt = this.#attempt.clock() } = this.#attempt.record
     for (;;) {
       const result = await this.#probe(signal)
       const listener = result ? 'none' : await this.#ports.listenerOf(port)
       if (listener === 'other') return portTaken(port).reason
       if (listener === 'task') break
-      const age = sinceBoot() - beganAt
+      const age = this.#attempt.clock() - beganAt
       if (age > seconds * 1000) {
         const args = { path, port, seconds, result: result ?? 'answered by an unknown process' }
         return { code: 'not_ready', text: message('server.not_ready', args) }
@@ -105,6 +104,7 @@ class Health {
    * much longer while other connections are open, and for as long as they carry data.
    */
   async #probe(signal: AbortSignal): Promise<string | undefined> {
+    await this.#attempt.untilResumed(signal)
     signal.throwIfAborted()
     const { probeTimeout, busy } = this.#context.timing
     const over = new AbortController()

@@ -34,6 +34,10 @@ export interface AttemptRecord {
   readonly startedAt: string | null
   /** The start time in ms since boot, which is not affected by changes to the wall clock. */
   readonly beganAt?: number
+  /** Set while it is paused because its lease expired, in ms since boot. */
+  readonly pausedAt?: number | undefined
+  /** The length of its earlier pauses together, in ms. */
+  readonly pausedMs?: number
   /** Why this agent ended it, if it did. */
   readonly stopped: StopCause | null
   /** The time between SIGTERM and SIGKILL, once a stop has been ordered. */
@@ -85,7 +89,7 @@ export interface MountedVolume {
 
 /**
  * Why an attempt was stopped: on request, because a task of its gang failed, at its time limit, by eviction,
- * because its lease expired, or because the host is shutting down.
+ * because it ended while paused, or because the host is shutting down.
  */
 export type StopCause =
   'requested' | 'peer_failed' | 'timeout' | 'evicted' | 'lease' | 'host_shutdown' | 'host_restarted'

@@ -1,9 +1,9 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { bootId } from '../process/proc.ts'
-import { workloadRow } from '../testing/rows.ts'
-import type { Attempt } from './attempt.ts'
+import { taskRow, workloadRow } from '../testing/rows.ts'
+import { Attempt } from './attempt.ts'
 import type { RunnerContext } from './context.ts'
-import type { AttemptRecord } from './records.ts'
+import type { AttemptRecord, AttemptRecords } from './records.ts'
 import { beganAt, stopWhenDue } from './stopper.ts'
 
 afterEach(() => void vi.useRealTimers())
@@ -13,23 +13,23 @@ afterEach(() => void vi.useRealTimers())
  */
 async function cause(record: Partial<AttemptRecord>, limit: (stop: () => void) => number): Promise<unknown> {
   const requested = new AbortController()
-  const saved: unknown[] = []
-  const attempt = {
+  const attempt = new Attempt({ put: () => Promise.resolve() } as unknown as AttemptRecords, {
+    task: taskRow(),
     workload: workloadRow(),
-    record,
+    record: record as AttemptRecord,
+    found: undefined,
     limitSeconds: () => limit(() => requested.abort({ cause: 'requested', graceSeconds: 1 })),
-    remember: ({ stopped }: Partial<AttemptRecord>) => Promise.resolve(void saved.push(stopped)),
-  }
+  })
   const context = { timing: { grace: 1000, retry: 1 }, runtime: { stop: () => Promise.resolve() } }
   const found = { startedAt: record.startedAt ?? new Date().toISOString() }
   await stopWhenDue(
-    attempt as unknown as Attempt,
+    attempt,
     found as Parameters<typeof stopWhenDue>[1],
     context as unknown as RunnerContext,
     requested.signal,
     new AbortController().signal,
   )
-  return saved[0]
+  return attempt.record.stopped
 }
 
 test('does not stop a task at its old time limit after the limit is raised', async () => {
@@ -54,4 +54,9 @@ test("a clock jump does not count towards a task's time limit, even after an age
   expect(await cause({ startedAt }, hour)).toBe('requested')
   expect(await cause(recorded, hour)).toBe('requested')
   expect(await cause({ ...recorded, beganAt: recorded.beganAt - 3600_000 }, hour)).toBe('timeout')
+})
+
+test("a pause does not count towards a task's time limit", async () => {
+  const record = { bootId: bootId(), beganAt: beganAt(null) - 3600_000, pausedMs: 60_000 }
+  expect(await cause(record, (stop) => (setImmediate(stop), 3600))).toBe('requested')
 })

@@ -36,6 +36,8 @@ export async function stopWhenDue(
       })
   signal.throwIfAborted()
   await attempt.remember({ stopped: order.cause, graceSeconds: order.graceSeconds })
+  // A paused attempt gets its grace period if the cluster confirms it. A shutdown cannot wait for that.
+  if (order.cause !== 'host_shutdown' && order.cause !== 'host_restarted') await attempt.untilResumed(signal)
   await drain?.()
   signal.throwIfAborted()
   for (;;) {
@@ -58,14 +60,15 @@ export const beganAt = (startedAt: string | null): number =>
  * clock, so neither a restart of the agent nor a change of the wall clock affects it.
  */
 async function stopOrder(
-  { limitSeconds, record }: Attempt,
+  attempt: Attempt,
   found: Found,
   requested: AbortSignal,
   signal: AbortSignal,
 ): Promise<StopOrder | undefined> {
+  const { limitSeconds, record } = attempt
   const noted = record.bootId === bootId() ? record.beganAt : undefined
   const began = noted ?? beganAt(found.startedAt ?? record.startedAt)
-  const left = () => began + (limitSeconds() ?? Infinity) * 1000 - sinceBoot()
+  const left = () => began + (limitSeconds() ?? Infinity) * 1000 - attempt.clock()
   const either = AbortSignal.any([signal, requested])
   for (let ms = left(); !either.aborted && ms > 0; ms = left())
     // The limit may be raised meanwhile, and timers cannot be set for more than some weeks.

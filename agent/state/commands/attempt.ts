@@ -18,8 +18,20 @@ export type AttemptCommand =
       tasks: readonly string[]
       eviction: Omit<Eviction, 'at' | 'grace_seconds'> & { readonly grace_seconds?: number }
     }
-  /** Marks an attempt as lost. With `unstarted`, this applies only if the node never announced the start. */
-  | { type: 'task.lost'; task: string; attempt: number; reason: StoredReason; unstarted?: boolean }
+  /**
+   * Marks an attempt as lost. With `unstarted`, this applies only if the node never announced the start. With `resumes`,
+   * it applies only if the task has been resumed exactly that often.
+   */
+  | {
+      type: 'task.lost'
+      task: string
+      attempt: number
+      reason: StoredReason
+      unstarted?: boolean
+      resumes?: number
+    }
+  /** Asks to continue an attempt that its node paused `seconds` ago. */
+  | { type: 'task.resume'; task: string; attempt: number; seconds: number }
   /** Moves the supervision of a workload's remote tasks from one node to another. */
   | { type: 'task.adopt'; workload: string; from: string; node: string }
   /** Reports how long a task, or its GPUs if it has any, has been idle. 0 means that it is busy again. */

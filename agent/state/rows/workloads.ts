@@ -157,6 +157,10 @@ export interface TaskRow extends Versioned {
   readonly array_index?: number
   /** The node's boot ID when the attempt started. */
   readonly boot_id?: string | null
+  /** The newest attempt has no lease, although its loss policy has one by default. */
+  readonly lease_waived?: boolean
+  /** How often the task has been resumed after its lease had expired. */
+  readonly resumes?: number
   /** Set while the attempt is being evicted. */
   readonly evict?: Eviction | null
   /** The idle time of this attempt in seconds, not counting the current idle period. */

@@ -4,7 +4,9 @@ import { defaultContainerPolicy } from '../../../contract/cluster/policy.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import { apply } from '../apply.ts'
 import type { Command, Placement, TaskReport } from '../commands.ts'
+import type { TaskRow } from '../state.ts'
 import { emptyState } from '../transaction.ts'
+import { leaseSecondsOf } from './leases.ts'
 import { because } from '../../cluster/testing/reasons.ts'
 
 const GiB = 1024 ** 3
@@ -66,11 +68,11 @@ class Replica {
 }
 
 const inventory = { runtimes: ['docker'], default_image: 'base', gpus: [] } as unknown as Inventory
-const nodeReport = (n: number, boot_id = 'b1'): Command => ({
+const nodeReport = (n: number, boot_id = 'b1', state_level = 1): Command => ({
   type: 'node.report',
   node: `node-${n}`,
   address: `h${n}:1`,
-  inventory,
+  inventory: { ...inventory, state_level },
   boot_id,
   gpus: [],
   allocatable: { cpu: 4, memory: 8 * GiB, gpu: 0, disk: 100 * GiB },
@@ -505,5 +507,52 @@ describe('a task with a server', () => {
     const reason = { code: 'preempted', text: message('end.evicted') }
     replica.do({ type: 'workload.preempt', id: 'urgent', victims: [{ workload: 'e' }], reason }, 1000)
     expect(replica.experiment('urgent')?.nominated?.until).toBe(at(1000 + 300 + 10 + 300))
+  })
+})
+
+describe('default leases', () => {
+  function twoNodes(level = 2): Replica {
+    const replica = new Replica()
+    for (const n of [1, 2]) replica.do(nodeReport(n, 'b1', level))
+    return replica
+  }
+  function addThirdNode(replica: Replica): void {
+    replica.do({ type: 'joinToken.create', sha256: 'u', expires_at: '2027-01-01T00:00:00.000Z' })
+    replica.do({ type: 'node.join', token_sha256: 'u', name: 'host-3', address: 'h3:1' })
+    replica.do(nodeReport(3, 'b1', 2))
+  }
+  const leaseOf = (replica: Replica, id: string) =>
+    leaseSecondsOf(replica.state, replica.task(`${id}-worker-0`) as TaskRow)
+
+  it('waives the default lease in a cluster of two nodes, but not one that the user asked for', () => {
+    const replica = twoNodes()
+    replica.run('default', retries(1))
+    replica.run('asked', { loss_policy: { kind: 'lease', seconds: 60 } })
+    expect([leaseOf(replica, 'default'), leaseOf(replica, 'asked')]).toEqual([undefined, 60])
+  })
+
+  it('waives no lease while a node runs version 0.2', () => {
+    const replica = twoNodes(1)
+    replica.run('e', retries(1))
+    expect(leaseOf(replica, 'e')).toBe(600)
+  })
+
+  it('gives a task a lease only with its next attempt after a third node has joined', () => {
+    const replica = twoNodes()
+    replica.run('e', retries(1))
+    addThirdNode(replica)
+    expect(leaseOf(replica, 'e')).toBeUndefined()
+    replica.do(lost('e'))
+    replica.do(place('e', [0], 2))
+    expect(leaseOf(replica, 'e')).toBe(600)
+  })
+
+  it('waives the default lease of a running attempt when the third node is removed', () => {
+    const replica = twoNodes()
+    addThirdNode(replica)
+    replica.run('e', retries(1))
+    expect(leaseOf(replica, 'e')).toBe(600)
+    replica.do({ type: 'node.remove', node: 'node-3', force: true })
+    expect(leaseOf(replica, 'e')).toBeUndefined()
   })
 })

@@ -21,6 +21,8 @@ export function taskLost(tx: Transaction, command: CommandOf<'task.lost'>): void
     throw new ProblemError('stale_attempt', `Attempt ${command.attempt} of ${task.id} has already ended.`)
   if (command.unstarted && hasBegun(task))
     throw new ProblemError('conflict', `${task.id} has started on its node in the meantime.`)
+  if (command.resumes !== undefined && command.resumes !== (task.resumes ?? 0))
+    throw new ProblemError('conflict', `${task.id} has been resumed on its node in the meantime.`)
   lose(tx, task, command.reason)
   if (hasBegun(task)) fenceVolumesOf(tx, task)
 }

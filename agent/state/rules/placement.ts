@@ -10,6 +10,7 @@ import { meets, usableGpu } from './constraints.ts'
 import { occupantsOf, tasksOn } from './allocations.ts'
 import { leftBesideNominations } from './nominations.ts'
 import { checkQuota, reservedOn } from './admission.ts'
+import { waivesLease } from './leases.ts'
 import { leasePort } from './ports.ts'
 import { wholeGpus } from './prices.ts'
 import { failGang } from './status.ts'
@@ -158,9 +159,11 @@ function start(
 ): void {
   const isPart = task.gpu?.mig !== undefined || task.gpu?.share !== undefined
   const whole = isPart && { whole_gpus: wholeGpus(tx.state, { ...task, node, gpus }) }
+  const lease_waived = waivesLease(tx.state, task)
   tx.put('tasks', task.id, {
     ...task,
     ...whole,
+    ...((lease_waived || task.lease_waived) && { lease_waived }),
     state: 'Starting',
     reason: null,
     attempt,

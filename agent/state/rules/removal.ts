@@ -8,6 +8,7 @@ import { archiveOf } from './archive.ts'
 import { retireIfDone } from './ca.ts'
 import { workloadFor } from './gangs.ts'
 import { forgetNode } from './images.ts'
+import { waiveLeases } from './leases.ts'
 import { loseAllOn } from './loss.ts'
 import { reservationsOf } from './reserved.ts'
 import { replaceVolumeNodes, volumeNeeding } from './volume-use.ts'
@@ -31,6 +32,7 @@ export function removeNode(tx: Transaction, { node: id, force }: CommandOf<'node
   loseAllOn(tx, id, reason)
   leaveReservations(tx, node)
   tx.delete('nodes', id)
+  waiveLeases(tx)
   forgetNode(tx, id)
   replaceVolumeNodes(tx, (one) => (tx.get('nodes', one) ? one : null), [node.name])
   tx.event(

@@ -29,6 +29,7 @@ export interface Faults {
   readonly gullible?: boolean
   readonly forgetful?: boolean
   readonly stubborn?: boolean
+  readonly careless?: boolean
 }
 
 interface Container {
@@ -37,6 +38,7 @@ interface Container {
   /** When the container exits. After SIGTERM, it uses a part of its grace period. */
   endsAt: number
   stopped: TaskReport['reason'] | null
+  isPaused?: boolean
 }
 
 /** A simulated node: an agent that acts like the reconciler, a watchdog, and containers that outlive both. */
@@ -110,12 +112,12 @@ export class Host {
 
   tick(): void {
     const { now } = this.#world
-    for (const [key, one] of this.running) if (one.endsAt <= now) this.#ended(key, one)
+    for (const [key, one] of this.running)
+      if (one.endsAt <= now && (!one.isPaused || one.stopped)) this.#ended(key, one)
     if (!this.on) return
     if (!this.#world.faults.noWatchdog)
       for (const task of this.#leases)
-        if (this.#world.leaseOver(this.#known, task, this.#heard + 3))
-          this.#stop(task.id, task, 'lease_expired')
+        if (this.#world.leaseOver(this.#known, task, this.#heard + 3)) this.#pause(task)
     if (!this.alive) return
     this.#beat()
     this.#obey()
@@ -148,9 +150,15 @@ export class Host {
       const container = this.running.get(task.id)
       const stop = workloadOf(this.#known, task.workload)?.stop_requested
       if (container?.attempt === task.attempt) {
-        if (stop || task.evict) this.#stop(task.id, task, 'evicted')
-        else if (this.#world.leaseOver(this.#known, task, this.#heard))
-          this.#stop(task.id, task, 'lease_expired')
+        if (this.#world.leaseOver(this.#known, task, this.#heard)) this.#pause(task)
+        else if (container.isPaused && this.led)
+          container.isPaused = !this.#world.propose({
+            type: 'task.resume',
+            task: task.id,
+            attempt: task.attempt,
+            seconds: 1,
+          })
+        if (!container.isPaused && (stop || task.evict)) this.#stop(task.id, task, 'evicted')
       } else if (!container && this.led) this.#begin(task, Boolean(stop || task.evict))
     }
     if (!this.led || this.#world.faults.stubborn) return
@@ -199,6 +207,11 @@ export class Host {
       stopped: null,
     })
     this.#reports.push({ ...report, state: 'Running' })
+  }
+
+  #pause({ id, attempt }: TaskRow): void {
+    const container = this.running.get(id)
+    if (container?.attempt === attempt) container.isPaused = true
   }
 
   #stop(id: string, task: TaskRow | undefined, code: string): void {

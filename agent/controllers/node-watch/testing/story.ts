@@ -50,6 +50,11 @@ export function outOfTouch(world: World): void {
   if (world.chance(world.leading ? 0.2 : 0.5)) world.leading = !world.leading
 }
 
+/** One host is cut off, and returns for a second at about the time when the leader replaces its tasks. */
+export function flickering(world: World): void {
+  afflicted((host) => (host.link = (world.now - 1_030) % 48 ? 'down' : 'up'))(world)
+}
+
 function drain(world: World, node: string): void {
   const deadline = '2026-01-01T00:00:00.000Z'
   world.propose({ type: 'node.drain', node, reason: '', deadline, grace_seconds: 3, power_off: false })
@@ -84,7 +89,10 @@ function heal(world: World): void {
  */
 export function checkNeverTwice(seed: number, planning?: Planning): void {
   const world = run(seed, {}, disturb, planning)
-  const overlaps = [...world.overlaps, ...run(seed, {}, outOfTouch, planning).overlaps]
+  const overlaps = [
+    ...world.overlaps,
+    ...[outOfTouch, flickering].flatMap((scenario) => run(seed, {}, scenario, planning).overlaps),
+  ]
   if (overlaps.length) throw new Error(overlaps.join('; '))
   heal(world)
   // A placed task may not have started yet, so only lasting mismatches count.

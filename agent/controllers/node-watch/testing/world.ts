@@ -11,7 +11,8 @@ import {
 import { isOver } from '../../../node/lease/deadlines.ts'
 import { apply } from '../../../state/apply.ts'
 import type { NodeLiveness } from '../../../cluster/cluster.ts'
-import type { Command } from '../../../state/commands.ts'
+import type { Command, CommandOf } from '../../../state/commands.ts'
+import { leaseSecondsOf } from '../../../state/rules/leases.ts'
 import { waits } from '../../../state/rules/gangs.ts'
 import type { State, TaskRow } from '../../../state/state.ts'
 import { emptyState } from '../../../state/transaction.ts'
@@ -64,6 +65,7 @@ export class World {
   readonly #replaced = new Map<string, number>()
   readonly #planning: Planning | undefined
   #liveness: ReadonlyMap<string, NodeLiveness> = new Map()
+  readonly #decided: CommandOf<'task.lost'>[] = []
   #index = 0
   #submitted = 0
 
@@ -162,8 +164,20 @@ export class World {
       table.set(id, { liveness, silent_ms: silent_ms + (silent_ms >= 8000 ? hurried : 0), usage: null })
     }
     this.#liveness = table
-    const unrenewed = (node: string) => (this.faults.forgetful ? Infinity : this.#sinceRenewed(node))
-    for (const command of lossesDue(this.state, table, unrenewed)) this.propose(command)
+    const unrenewed = (node: string) =>
+      this.faults.forgetful || this.faults.impatient ? Infinity : this.#sinceRenewed(node)
+    // A decision can take seconds to be committed, and its node may return in the meantime.
+    for (const command of this.#decided.splice(0))
+      if (this.chance(0.8)) this.#decided.push(command)
+      else
+        this.propose(
+          this.faults.careless
+            ? { ...command, resumes: this.state.tasks.get(command.task)?.resumes ?? 0 }
+            : command,
+        )
+    for (const command of lossesDue(this.state, table, unrenewed))
+      if (command.resumes === undefined) this.propose(command)
+      else if (!this.#decided.some(({ task }) => task === command.task)) this.#decided.push(command)
     const now = Date.UTC(2026, 0, 1) + this.now * 1000
     for (const node of drainController.all(this.state))
       for (const command of drainController.reconcile(this.state, node, now).commands ?? [])
@@ -220,8 +234,8 @@ export class World {
   #check(): void {
     const running = new Map<string, { readonly attempt: number; readonly host: Host }[]>()
     for (const host of this.hosts)
-      for (const { task, attempt } of host.running.values())
-        running.set(task, [...(running.get(task) ?? []), { attempt, host }])
+      for (const { task, attempt, isPaused } of host.running.values())
+        if (!isPaused) running.set(task, [...(running.get(task) ?? []), { attempt, host }])
     for (const [task, where] of running) {
       const policy = this.policyOf(task)
       if (where.length < 2 || (policy === 'replace-now' && !this.#isTooLong(task, where))) continue
@@ -248,8 +262,8 @@ export class World {
 
   /** Whether the task's lease has expired from its node's point of view. */
   leaseOver(state: State, task: TaskRow, heard: number): boolean {
-    const policy = workloadOf(state, task.workload)?.loss_policy
-    return policy?.kind === 'lease' && isOver(policy, heard * 1000, this.now * 1000)
+    const seconds = leaseSecondsOf(state, task)
+    return seconds !== undefined && isOver({ seconds }, heard * 1000, this.now * 1000)
   }
 
   /** Returns the mismatches between the placed tasks and the containers on the hosts. */
@@ -257,7 +271,8 @@ export class World {
     const held = [...this.state.tasks.values()].filter(({ state }) => holdsResources(state))
     const lost = held.filter(({ id, attempt, node }) => {
       const host = this.hosts.find((one) => one.id === node)
-      return host?.running.get(id)?.attempt !== attempt
+      const container = host?.running.get(id)
+      return container?.attempt !== attempt || container.isPaused
     })
     const extra = this.hosts.flatMap((host) =>
       [...host.running.values()].filter(({ task }) => this.state.tasks.get(task)?.node !== host.id),
