@@ -5,7 +5,7 @@ import { SkipReport } from './test/setup/skips.ts'
 const extended = [
   'test/{bench,chaos,onboarding}/**/*.test.ts',
   'test/cluster/{addresses,attempts,certificates,durability,gateway,loss,members,recovery,refusal}.test.ts',
-  'test/cluster/{remote,remote-faults,replicas,serve,tracking}.test.ts',
+  'test/cluster/{remote,remote-faults,replicas,serve,tie-breaker,tracking}.test.ts',
   'test/docker/{abandoned,base-image,engine,exec,failures,image-setup,images,logs,models,no-leader,ports,usual-images,volumes}.test.ts',
   'test/{cluster,e2e}/schedules.test.ts',
   'test/e2e/{accessibility,computes,data,files,flows,images,members,retention,serving,terminal,users}.test.ts',

@@ -48,7 +48,14 @@ export async function startAgent(given: AgentOptions): Promise<{ stop(): Promise
       clusterName: options.create.clusterName,
       password: options.create.adminPassword,
     })
-  if (options.join) await joinCluster({ data: options.data, token: options.join, name, address: advertise })
+  if (options.join)
+    await joinCluster({
+      data: options.data,
+      token: options.join,
+      name,
+      address: advertise,
+      tieBreaker: options.tieBreaker,
+    })
   const stopping = new AbortController()
   const start = () => runOnceWritable(options, log, recent, stopping.signal)
   let current = await start()
@@ -108,9 +115,18 @@ async function run(options: AgentOptions, root: Logger, recent: RecentLog) {
     if (wasFull) restart.resolve('because its disk is full')
     else fail(log, error)
   }
-  const agent = await compose(directory, options, { log, recent }, onFatal).catch((error: unknown) => {
-    throw refusal(error, options.data, directory.identity.name)
-  })
+  if (options.tieBreaker && !directory.identity.tie_breaker) {
+    await directory.close()
+    throw new ProblemError('invalid_request', `${directory.identity.name} did not join as a tie-breaker.`, {
+      hint: 'Remove --tie-breaker, or remove the node and join again with an empty data directory.',
+    })
+  }
+  const runtimes = directory.identity.tie_breaker && { docker: false, processRuntime: false }
+  const agent = await compose(directory, { ...options, ...runtimes }, { log, recent }, onFatal).catch(
+    (error: unknown) => {
+      throw refusal(error, options.data, directory.identity.name)
+    },
+  )
   void agent.outdated.then(() => restart.resolve('to rebuild its state'))
   void agent.removed.then(() => leave(agent, options.data, log))
   void agent.replaced.then(() => exitForUpgrade(agent, log))

@@ -64,6 +64,7 @@ export interface AgentOptions {
   data: string
   create?: { clusterName: string }
   join?: string
+  tieBreaker?: boolean
   name?: string
   advertise?: string
   bind?: string

@@ -15,6 +15,7 @@ import { validateManifest } from '../store/trees/validate.ts'
 import { authorize, hasUploaded } from './access/authorize.ts'
 import { type ServiceDeps, spacePatienceMs } from './context.ts'
 import { UserSlots } from './access/user-slots.ts'
+import { serversOf } from '../state/servers.ts'
 
 export interface Upload {
   readonly sha256?: string | undefined
@@ -44,7 +45,7 @@ export function createBlobs(deps: ServiceDeps) {
   }
 
   return {
-    /** Stores an upload. Resolves when it is registered and durable on two nodes (one in a single-node cluster). */
+    /** Stores an upload. Resolves when it is registered and durable on two nodes (one if no other is reachable). */
     async create(actor: Actor, body: Readable, upload: Upload): Promise<Blob> {
       authorize(actor, 'blob:create')
       if ((upload.bytes ?? 0) > maxUpload) throw tooLarge(maxUpload)
@@ -138,7 +139,10 @@ function checkDailyUploads({ cluster, now = Date.now }: ServiceDeps, actor: Acto
     )
 }
 
-/** Replicates a blob to a second node and returns the nodes that store it. Throws if no second node is available. */
+/**
+ * Replicates a blob to a second node and returns the nodes that store it. If all other nodes are unreachable,
+ * the blob gets its second replica later. Throws if a reachable node does not take it.
+ */
 export function copied(deps: ServiceDeps, sha256: string, bytes: number): Promise<string[]> {
   return replicated(deps, sha256, AbortSignal.timeout(copyMs(bytes)))
 }
@@ -160,9 +164,14 @@ export async function copiedTogether(
       common = (common ?? now).filter((node) => now.includes(node))
     }
     const holders = common ?? [deps.cluster.self.node]
-    if (holders.length > 1 || deps.cluster.state().nodes.size < 2 || !common) return holders
+    if (holders.length > 1 || isAlone(deps.cluster) || !common) return holders
   }
 }
+
+const isAlone = (cluster: ServiceDeps['cluster']): boolean =>
+  serversOf(cluster.state()).every(
+    ({ id, unreachable_since }) => id === cluster.self.node || !!unreachable_since,
+  )
 
 async function replicated(
   { cluster, blobs }: ServiceDeps,
@@ -170,11 +179,19 @@ async function replicated(
   signal: AbortSignal,
   together?: string,
 ): Promise<string[]> {
-  const holders = await blobs.replicate(sha256, signal, together).catch((cause: unknown) => {
-    if (cause instanceof ProblemError) throw cause
-    throw new ProblemError('node_unreachable', 'Could not replicate the upload to a second node.', { cause })
-  })
-  if (holders.length < 2 && cluster.state().nodes.size > 1)
+  const alone = new AbortController()
+  const check = () => void (isAlone(cluster) && alone.abort())
+  check()
+  const holders = await blobs
+    .replicate(sha256, AbortSignal.any([signal, alone.signal]), together)
+    .finally(cluster.onApplied(check))
+    .catch((cause: unknown) => {
+      if (cause instanceof ProblemError) throw cause
+      throw new ProblemError('node_unreachable', 'Could not replicate the upload to a second node.', {
+        cause,
+      })
+    })
+  if (holders.length < 2 && !alone.signal.aborted)
     throw new ProblemError('node_unreachable', 'Could not replicate the upload to a second node.')
   return holders
 }

@@ -15,7 +15,7 @@ import type { CaRotation } from '../pki/ca-rotation.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { AuditNote } from '../state/commands/audit.ts'
 import type { KindTable } from '../state/kind-table.ts'
-import type { TaskRow } from '../state/state.ts'
+import type { NodeRow, TaskRow } from '../state/state.ts'
 import type { Family } from '../monitoring/family.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
 import type { Backups } from '../recovery/backups.ts'
@@ -73,6 +73,8 @@ export interface ServiceDeps {
   readonly backups: Pick<Backups, 'make' | 'file'>
   /** Rotates the cluster key and re-encrypts everything that the old key protects. */
   readonly rotateKey: (actor: Actor) => Promise<void>
+  /** Makes a node the only voter. */
+  readonly promote: (node: NodeRow) => Promise<void>
   /** Rotates the certificate authority. */
   readonly authority: Pick<CaRotation, 'rotate' | 'finish'>
   /** Returns the public key (PEM) that verifies releases, or undefined if this agent has none. */

@@ -78,7 +78,7 @@ export function createCoreServices(deps: ServiceDeps) {
     cluster,
     cliInstaller: createCliInstaller(deps, cluster),
     audit,
-    nodes: createNodes(deps),
+    nodes: createNodes(deps, audit),
     doctor: createDoctor(deps, audit),
     publicAccess: createPublicAccess(deps),
     gateways: createGateways(deps),

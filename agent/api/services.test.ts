@@ -51,7 +51,9 @@ describe('cluster status', () => {
     await start(2)
     const { warnings } = await services.cluster.get(admin, strong)
     expect(warnings).toHaveLength(1)
-    expect(warnings[0]).toMatch(/^host-1 is the only voter\. If it fails.*host-2 has a full replica/)
+    expect(warnings[0]).toMatch(
+      /^host-1 is the only voter\. Before you reboot it, run `submarine node promote host-2`/,
+    )
   })
 
   it('warns about an unreachable voter, low disk space and a missing leader', async () => {

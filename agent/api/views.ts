@@ -129,6 +129,7 @@ export function nodeView(cluster: Cluster, state: State, row: NodeRow): Node {
     member: row.member,
     address: row.address,
     role: roleOf(cluster, row.member),
+    ...(row.tie_breaker && { tie_breaker: true }),
     ...live,
     unreachable_since: row.unreachable_since ?? null,
     joined_at: row.joined_at,

@@ -103,10 +103,16 @@ export class Member implements Cluster {
    */
   async handOver(): Promise<string | undefined> {
     for (let tries = 0; ; tries++) {
-      const { role, conf } = this.#raft.status()
+      const { role, conf, progress } = this.#raft.status()
       if (role !== 'leader' || conf.voters.every((voter) => voter === this.self.member)) return undefined
       try {
-        await this.#raft.transferLeadership()
+        // A tie-breaker could hand leadership straight back.
+        const isTieBreaker = (voter: number) => this.state().nodes.get(nodeIdOf(voter))?.tie_breaker
+        const canLead = (voter: number) =>
+          voter !== this.self.member && !isTieBreaker(voter) && progress.get(voter)?.recentActive
+        await this.#raft.transferLeadership(
+          conf.voters.some(isTieBreaker) ? conf.voters.find(canLead) : undefined,
+        )
         const { leader } = this.status()
         return leader === this.self.node ? undefined : (leader ?? undefined)
       } catch (error) {

@@ -1,9 +1,11 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { ProblemError } from '../../contract/index.ts'
 import type { RaftDriver } from '../../raft/index.ts'
 import type { Log } from '../daemon/log.ts'
 import type { Cluster } from './cluster.ts'
 import { nodeIdOf } from '../state/rules/nodes.ts'
 import { LastContact } from './last-contact.ts'
-import { theCluster } from '../state/state.ts'
+import { type NodeRow, theCluster } from '../state/state.ts'
 import { type Candidate, nextStep, type Step } from './voters.ts'
 import { every } from '../time/every.ts'
 
@@ -74,6 +76,32 @@ export class Membership {
     }
   }
 
+  /**
+   * Moves the vote of the only voter, which is this node, to a learner. As the new leader, it then demotes this node.
+   * Throws ProblemError `conflict` if the learner is behind, or the error of the step that failed.
+   */
+  moveVoteTo({ id, name, member }: NodeRow): Promise<void> {
+    const { raft, log } = this.#options
+    return this.alone(async () => {
+      const isReady = () => this.#candidates().some((one) => one.member === member && one.ready)
+      // Raft periodically resets which peers are active.
+      for (let tries = 0; !isReady(); tries++) {
+        if (tries === 20)
+          throw new ProblemError(
+            'conflict',
+            `Cannot promote ${name}: it is not responding, or has not caught up with the leader.`,
+            {
+              hint: 'Check that its agent is running, and try again.',
+            },
+          )
+        await pause(100)
+      }
+      await this.#take({ change: { changes: [{ type: 'voter', id: member }] } })
+      log.info({ to: id }, 'transferring leadership to the promoted node')
+      await raft.transferLeadership(member)
+    })
+  }
+
   async #reconcile(): Promise<void> {
     const status = this.#options.raft.status()
     if (status.role !== 'leader') return
@@ -102,11 +130,17 @@ export class Membership {
   #candidates(): Candidate[] {
     const { cluster, raft } = this.#options
     const { progress, commit } = raft.status()
-    return [...cluster.state().nodes.values()].map(({ member, cordon }) => {
+    return [...cluster.state().nodes.values()].map(({ member, cordon, tie_breaker }) => {
       const peer = progress.get(member)
       // Require `match > 0`: a new member counts as active before it responds, and a short log passes the lag check.
       const ready = !!peer?.recentActive && peer.match > 0 && peer.match + nearlyAll >= commit
-      return { member, ready, lost: this.#silence.isLost(member), leaving: cordon?.drain?.power_off ?? false }
+      return {
+        member,
+        ready,
+        lost: this.#silence.isLost(member),
+        leaving: cordon?.drain?.power_off ?? false,
+        tieBreaker: !!tie_breaker,
+      }
     })
   }
 
@@ -115,7 +149,7 @@ export class Membership {
     if ('handTo' in step) {
       log.info(
         { to: nodeIdOf(step.handTo) },
-        'transferring leadership because this node was removed or is about to be powered off',
+        'transferring leadership because this node was removed, is about to be powered off, or is a tie-breaker',
       )
       return raft.transferLeadership(step.handTo)
     }

@@ -34,6 +34,37 @@ describe('voters', () => {
     expect(nextStep(nodes('rrrrr'), conf([1, 2, 3, 4, 5]), 1, 3)).toEqual(change('~4 ~5'))
   })
 
+  describe('with a tie-breaker as member 3', () => {
+    const lab = (text: string, leaving = 0) =>
+      nodes(text).map((node) => ({
+        ...node,
+        tieBreaker: node.member === 3,
+        leaving: node.member === leaving,
+      }))
+
+    it('gives two servers three voters', () => {
+      expect(nextStep(lab('rrr'), conf([1], [2, 3]), 1)).toEqual(change('+2 +3'))
+    })
+
+    it('hands leadership from the tie-breaker to a server, and never back', () => {
+      expect(nextStep(lab('lrr'), conf([1, 2, 3]), 3)).toEqual({ handTo: 2 })
+      expect(nextStep(lab('lrr', 2), conf([1, 2, 3]), 3)).toEqual({ handTo: 2 })
+      expect(nextStep(lab('lrr', 2), conf([1, 2, 3]), 2)).toBeUndefined()
+    })
+
+    it('never makes the tie-breaker the only voter', () => {
+      expect(nextStep(lab('r-r', 1), conf([1], [3]), 1)).toBeUndefined()
+      expect(nextStep(lab('-rr'), conf([1, 2, 3]), 1)).toEqual({ handTo: 2 })
+    })
+
+    it('replaces the tie-breaker with a third server, and uses it again for a lost voter or a fifth vote', () => {
+      expect(nextStep(lab('rrrr'), conf([1, 2, 3], [4]), 1)).toEqual(change('+4 ~3'))
+      expect(nextStep(lab('rrrr'), conf([1, 2, 4], [3]), 1)).toBeUndefined()
+      expect(nextStep(lab('rlrr'), conf([1, 2, 4], [3]), 1)).toEqual(change('+3 ~2'))
+      expect(nextStep(lab('rrrrr'), conf([1, 2, 4], [3, 5]), 1)).toEqual(change('+5 +3'))
+    })
+  })
+
   it('adds a new node as a learner', () => {
     expect(nextStep(nodes('rb'), conf([1]), 1)).toEqual(change('~2'))
     expect(nextStep(nodes('rr'), conf([1], [2]), 1)).toBeUndefined()

@@ -9,6 +9,8 @@ export interface Candidate {
   readonly lost: boolean
   /** Whether it is about to be powered off, and should neither lead nor vote. */
   readonly leaving?: boolean
+  /** A tie-breaker never leads for long, and votes only if no server can. */
+  readonly tieBreaker?: boolean
 }
 
 /** The leader's next membership action. */
@@ -38,11 +40,16 @@ export function nextStep(
   const newcomer = nodes.find(({ member }) => !known.includes(member))
   if (newcomer) return { change: { changes: [{ type: 'learner', id: newcomer.member }] } }
   const voters = nodes.filter(({ member }) => conf.voters.includes(member))
-  const spare = nodes.filter(
-    ({ member, ready, leaving }) => ready && !leaving && conf.learners.includes(member),
-  )
+  const spare = nodes
+    .filter(({ member, ready, leaving }) => ready && !leaving && conf.learners.includes(member))
+    .sort((a, b) => Number(!!a.tieBreaker) - Number(!!b.tieBreaker))
   const here = nodes.find(({ member }) => member === self)
   if (!here) return succession(voters, spare)
+  if (here.tieBreaker)
+    return succession(
+      voters.toSorted((a, b) => Number(!!a.leaving) - Number(!!b.leaving)),
+      [],
+    )
   if (here.leaving) {
     const others = voters.filter(({ member, leaving }) => member !== self && !leaving)
     // Without a successor, this node remains the leader.
@@ -56,11 +63,12 @@ export function nextStep(
 
 /** Returns the step that replaces a departing leader: a transfer, or first a promotion if there is no other voter. */
 function succession(voters: readonly Candidate[], spare: readonly Candidate[]): Step | undefined {
-  const heir = voters.find(({ ready }) => ready)
+  const canLead = ({ ready, tieBreaker }: Candidate) => ready && !tieBreaker
+  const [heir, learner] = [voters.find(canLead), spare.find(canLead)]
   if (heir) return { handTo: heir.member }
-  return voters.length || !spare[0]
+  return voters.length || !learner
     ? undefined
-    : { change: { changes: [{ type: 'voter', id: spare[0].member }] } }
+    : { change: { changes: [{ type: 'voter', id: learner.member }] } }
 }
 
 function changesOf(
@@ -71,7 +79,15 @@ function changesOf(
   self: NodeId,
 ): ConfChangeItem[] {
   const fit = (each: Candidate) =>
-    each.member === self ? 3 : each.ready && !each.leaving ? 2 : each.lost || each.leaving ? 0 : 1
+    each.member === self
+      ? 3
+      : each.ready && !each.leaving
+        ? each.tieBreaker
+          ? 1.5
+          : 2
+        : each.lost || each.leaving
+          ? 0
+          : 1
   const ranked = voters.toSorted((a, b) => fit(b) - fit(a) || a.member - b.member)
   const retained = ranked.slice(0, wanted)
   const missing = wanted - retained.length
@@ -79,6 +95,9 @@ function changesOf(
   const replaced = retained
     .filter(({ lost, leaving, member }) => (lost || leaving) && member !== self)
     .slice(0, spare.length - seats)
+  const next = spare[seats + replaced.length]
+  if (next && !next.tieBreaker)
+    replaced.push(...retained.filter((each) => each.tieBreaker && !replaced.includes(each)))
   const promoted = spare.slice(0, seats + replaced.length)
   const demoted = [...ranked.slice(wanted), ...replaced]
   const after = [...retained.filter((each) => !replaced.includes(each)), ...promoted]

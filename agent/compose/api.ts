@@ -28,6 +28,7 @@ import type { Stores } from './stores.ts'
 import { releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 import { Sandboxes } from '../api/data/sandboxes.ts'
+import { referToServers } from '../http/tie-breaker.ts'
 
 /** Creates the agent's Prometheus monitor. */
 export function openMonitor(
@@ -57,7 +58,18 @@ export async function openApi(
   context: AgentContext,
   { space, machine }: Stores,
   wire: Wire,
-  { cluster, admission, clusterKey, sealer, rotation, authority, demand, tracking, submitters }: Core,
+  {
+    cluster,
+    admission,
+    clusterKey,
+    sealer,
+    rotation,
+    promotion,
+    authority,
+    demand,
+    tracking,
+    submitters,
+  }: Core,
   blobStores: BlobStores,
   { engine, runtimes, load, images, sandbox, syncNow, liveEventFiles, connect, remote, agentPorts }: Host,
   monitor: Monitor,
@@ -101,6 +113,7 @@ export async function openApi(
       version: agentVersion,
     }),
     rotateKey: (actor) => rotation.rotate(actor),
+    promote: (node) => promotion.promote(node),
     authority,
     certificate: () => held.credentials.cert,
     families: () => monitor.families(),
@@ -150,6 +163,7 @@ export async function openApi(
     consoleFolder: shippedFiles.console,
     demoFile,
     answered: monitor.answered,
+    ...(folder.identity.tie_breaker && { onRequest: referToServers(cluster) }),
   })
   started.add(api, (it) => it.close())
   http.handle(api.handler)
@@ -182,5 +196,9 @@ export async function openApi(
     started.add(agentPorts, (it) => it.stop())
   }
   const plainPort = loopback?.port ?? httpLoopback
-  return { services, loopback: plainPort ? `http://localhost:${plainPort}` : undefined }
+  return {
+    services,
+    gateway: gateway.listener,
+    loopback: plainPort ? `http://localhost:${plainPort}` : undefined,
+  }
 }

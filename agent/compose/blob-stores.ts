@@ -9,6 +9,7 @@ import type { Wire } from './peers.ts'
 import { OutputStorage } from '../store/output-storage.ts'
 import type { Core } from './cluster.ts'
 import { ReplicationStatus } from '../store/upkeep/replication-status.ts'
+import { serversOf } from '../state/servers.ts'
 
 /** Opens the replicated stores for blobs and streams. */
 export async function openBlobStores(
@@ -17,7 +18,7 @@ export async function openBlobStores(
   { peers }: Wire,
   { cluster, sealer, tracking }: Core,
 ) {
-  const group = { peers, self: cluster.self.node, nodes: () => [...nodes().keys()] }
+  const group = { peers, self: cluster.self.node, nodes: () => [...serversOf({ nodes: nodes() }).keys()] }
   const local = await LocalBlobs.open(folder.path, space)
   const outputStorage = new OutputStorage(cluster, sealer.open.bind(sealer))
   const blobs = new ReplicatedBlobs({ ...group, local, outputStorage, log })

@@ -25,6 +25,7 @@ import { TrackingStore } from '../tracking/store.ts'
 import type { AgentContext } from './context.ts'
 import type { Stores } from './stores.ts'
 import type { Wire } from './peers.ts'
+import { Promotion } from '../cluster/promotion.ts'
 
 /** Heartbeats are the main cost of an idle agent, at about 1 ms of CPU each. */
 const pace = { tickMs: 100, heartbeatMs: 300, electionMs: 800 }
@@ -66,15 +67,11 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
   const handover = new KeyHandover(cluster, keys)
   // The membership reconciler starts later, when its dependencies are ready.
   const voters: { membership?: Membership } = {}
-  const rotation = new KeyRotation({
-    cluster,
-    keys,
-    handover,
-    alone: (work) => {
-      if (!voters.membership) throw new ProblemError('busy', 'This agent is still starting.')
-      return voters.membership.alone(work)
-    },
-  })
+  const membership = () => {
+    if (!voters.membership) throw new ProblemError('busy', 'This agent is still starting.')
+    return voters.membership
+  }
+  const rotation = new KeyRotation({ cluster, keys, handover, alone: (work) => membership().alone(work) })
   const signer = new ClusterSigner(() => machine.state, keys.current)
   const certificates = await keepCertified(context, wire, raft, cluster, signer)
   const authority = new CaRotation({ cluster, keys })
@@ -95,6 +92,7 @@ export async function openCluster(context: AgentContext, { machine, raftLog, spa
     roster,
     handover,
     rotation,
+    promotion: new Promotion(cluster, tracking, (node) => membership().moveVoteTo(node)),
     authority,
     voters,
     clusterKey: keys.current,

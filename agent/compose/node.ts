@@ -84,7 +84,7 @@ export async function openHost(
       agentVersion,
       stateLevel,
       selfUpgrade: versions !== undefined,
-      gpus: async () => (await gpus.read()).gpus,
+      gpus: async () => (folder.identity.tie_breaker ? [] : (await gpus.read()).gpus),
     })
   const advertised = () => address.advertise
   const reporter = new NodeReporter({

@@ -62,7 +62,7 @@ export async function start(
 ) {
   const { folder, options, log, onFatal, started, address } = context
   const { reporter, heartbeat, images, leases, renewals, confirm } = host
-  const { cluster, raft, roster, handover, voters, sealer, loads, tracking } = core
+  const { cluster, raft, roster, handover, voters, sealer, tracking } = core
   started.add(heartbeat, (it) => it.stop()).start()
   started.add(
     onLeader(cluster, () => void heartbeat.leaderChanged()),
@@ -81,33 +81,10 @@ export async function start(
     (it) => it.stop(),
   )
   started.add(startLivenessLog(cluster, log), (it) => it.stop())
-  const controllers = [
-    drainController,
-    checkController(),
-    remoteController(cluster),
-    services.flowController,
-    services.backups.controller,
-    volumeController,
-    buildController,
-    endpointController(loads),
-    scheduleController(cluster, services.experiments),
-    notificationController(services.notifications),
-    upgradeController(cluster, log),
-  ]
-  started.add(startYielder(cluster, loads, log), (it) => it.stop())
-  started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
-  for (const chore of startRetention({ cluster, tracking }, log)) started.add(chore, (it) => it.stop())
-  started.add(startArchivist({ cluster, log }), (it) => it.stop())
-  for (const chore of startMaintenance(cluster, tracking, log)) started.add(chore, (it) => it.stop())
   const sinceRenewed = (node: string) => renewals.sinceRenewed(node)
   started.add(startNodeWatch({ cluster, log, sinceRenewed }), (it) => it.stop())
-  const surroundings = () => surroundingsOf(cluster, Date.now)
-  started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
-  started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
-  const scrubber = new Scrubber({ cluster, ...blobStores, tracking, log })
-  started.add(new Replicator({ cluster, tracking, scrubber, log }), (it) => it.stop()).start()
-  started.add(scrubber, (it) => it.stop()).start()
-  started.add(new OutputMover({ cluster, ...blobStores, log }), (it) => it.stop())
+  const isServer = !folder.identity.tie_breaker
+  if (isServer) startServerWork(context, core, blobStores, monitor, services)
   started.add(reporter, (it) => it.stop())
   void founded.then(() => reporter.start())
   if (images) started.add(images, (it) => it.stop()).start()
@@ -141,7 +118,7 @@ export async function start(
   started.add(reconciler, (it) => it.flush().then(() => it.stop()))
   started.add(leases, (it) => it.stop()).start()
   await holdUpShutdown(log)
-  await reconciler.start()
+  if (isServer) await reconciler.start()
   const { replaced } = await openUpgrade(context, core, blobStores)
   started.add(cluster, (it) => handOver(it, log))
   started.add(heartbeat, (it) => it.announceRestart())
@@ -151,6 +128,41 @@ export async function start(
   const removed = departure({ folder, roster, peers, endTasks: () => reconciler.endAll(), log })
   removed.catch(onFatal)
   return { founded, removed, replaced }
+}
+
+/** Starts the scheduler, the controllers and the upkeep of data. A tie-breaker leads only until a server can take over. */
+function startServerWork(
+  { log, started }: AgentContext,
+  { cluster, loads, tracking }: Core,
+  blobStores: BlobStores,
+  monitor: Monitor,
+  services: Services,
+): void {
+  const controllers = [
+    drainController,
+    checkController(),
+    remoteController(cluster),
+    services.flowController,
+    services.backups.controller,
+    volumeController,
+    buildController,
+    endpointController(loads),
+    scheduleController(cluster, services.experiments),
+    notificationController(services.notifications),
+    upgradeController(cluster, log),
+  ]
+  started.add(startYielder(cluster, loads, log), (it) => it.stop())
+  started.add(new ControllerRunner({ cluster, controllers, log }), (it) => it.stop())
+  for (const chore of startRetention({ cluster, tracking }, log)) started.add(chore, (it) => it.stop())
+  started.add(startArchivist({ cluster, log }), (it) => it.stop())
+  for (const chore of startMaintenance(cluster, tracking, log)) started.add(chore, (it) => it.stop())
+  const surroundings = () => surroundingsOf(cluster, Date.now)
+  started.add(new Planner({ cluster, surroundings, log, meter: monitor.planner }), (it) => it.stop())
+  started.add(new RepairAndGc({ cluster, ...blobStores, tracking, log }), (it) => it.stop()).start()
+  const scrubber = new Scrubber({ cluster, ...blobStores, tracking, log })
+  started.add(new Replicator({ cluster, tracking, scrubber, log }), (it) => it.stop()).start()
+  started.add(scrubber, (it) => it.stop()).start()
+  started.add(new OutputMover({ cluster, ...blobStores, log }), (it) => it.stop())
 }
 
 /** Calls `changed` when the leader changes or is lost. Returns a function that unsubscribes. */

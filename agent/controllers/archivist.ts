@@ -9,6 +9,7 @@ import { isNextDay } from '../state/rules/event-days.ts'
 import { bytesOfRow, keptFinished } from '../state/rules/limits.ts'
 import type { WorkloadRow, State } from '../state/state.ts'
 import { isInActiveFlow } from '../state/flows.ts'
+import { serversOf } from '../state/servers.ts'
 
 export interface ArchivistOptions {
   readonly cluster: Cluster
@@ -111,7 +112,7 @@ function mayGo(state: State, workload: WorkloadRow): boolean {
   // An endpoint deletes its own old replicas.
   if (workload.replica || tasks.length > mostTasks || !tasks.every((task) => isFinal(task.state)))
     return false
-  return !holdersIn({ workload, tasks }).some((key) => isLonely(state.nodes, key.split(',')))
+  return !holdersIn({ workload, tasks }).some((key) => isLonely(serversOf(state), key.split(',')))
 }
 
 /** Whether data has exactly one replica, although the cluster has nodes for two. */

@@ -6,6 +6,8 @@ export interface AgentOptions {
   readonly create?: { readonly clusterName: string; readonly adminPassword?: string }
   /** Join a cluster with this token. Fails if the data directory already belongs to one. */
   readonly join?: string
+  /** Join as a node that only votes. The data directory remembers this. */
+  readonly tieBreaker?: boolean
   readonly name?: string
   /** The HOST:PORT to advertise. The default is the first non-loopback address and the port of `bind`. */
   readonly advertise?: string

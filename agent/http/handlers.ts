@@ -74,6 +74,7 @@ export function coreHandlers(services: CoreServices) {
     'nodes.uncordon': ({ actor, params }) => nodes.uncordon(actor, params.node),
     'nodes.drain': ({ actor, params, body }) => nodes.drain(actor, params.node, body),
     'nodes.reboot_notice': ({ actor, params, body }) => nodes.rebootNotice(actor, params.node, body),
+    'nodes.promote': ({ actor, params }) => nodes.promote(actor, params.node),
     'nodes.confirm_down': ({ actor, params }) => nodes.confirmDown(actor, params.node),
     'nodes.remove': ({ actor, params, query }) => nodes.remove(actor, params.node, query),
 

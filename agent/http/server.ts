@@ -6,6 +6,7 @@ import {
   fastify,
   type FastifyBaseLogger,
   type FastifyInstance,
+  type FastifyReply,
   type FastifyRequest,
   LogController,
 } from 'fastify'
@@ -40,6 +41,8 @@ export interface HttpDeps extends ConsoleDeps {
   readonly gateway: GatewayListener
   /** The advertised and bound HOST:PORT addresses of this agent. */
   readonly hosts: readonly string[]
+  /** Runs before the routes, and may answer in their place. */
+  readonly onRequest?: (request: FastifyRequest, reply: FastifyReply) => Promise<unknown>
   readonly heartbeatMs?: number
   /** How long a JSON body may take to arrive, in ms. */
   readonly bodyMs?: number
@@ -104,6 +107,7 @@ function addHooks(app: FastifyInstance, deps: HttpDeps): void {
     const ca = cluster.replacedCa()
     if (ca !== undefined) reply.header('submarine-ca', ca)
   })
+  if (deps.onRequest) app.addHook('onRequest', deps.onRequest)
   app.addHook('preHandler', (request, _reply, done) => runInTurn(senderOf(deps.services, request), done))
   app.addHook('onResponse', async (request, reply) => {
     const { method, url } = request

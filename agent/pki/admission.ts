@@ -10,6 +10,7 @@ import { Origin } from '../state/audit/origin.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { system } from '../state/commands.ts'
 import { theCluster } from '../state/state.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
 
 /** The CA operations that admission needs. */
 export interface Signer {
@@ -57,12 +58,30 @@ export class Admission {
     return JoinReplySchema.parse(JSON.parse(await text(body)))
   }
 
+  /** An older agent would take a tie-breaker for a server. */
+  #checkLevel(): void {
+    const state = this.#cluster.state()
+    if (supportsLevel(state, 2)) return
+    const starting = state.nodes.find(({ inventory }) => !inventory)
+    if (starting) throw new ProblemError('busy', `${starting.name} has not reported its version yet.`)
+    throw new ProblemError('conflict', 'A tie-breaker requires version 0.3 or newer on all nodes.', {
+      hint: 'Finish the upgrade first. See `submarine cluster upgrade status`.',
+    })
+  }
+
   async #admitHere(request: JoinRequest): Promise<JoinReply> {
     // Validate first, so that an invalid request does not consume the token.
     await this.#signer.check(request.request)
-    const { name, address } = request
+    const { name, address, tie_breaker } = request
+    if (tie_breaker) this.#checkLevel()
     const { member, node } = await this.#cluster.propose(
-      { type: 'node.join', token_sha256: this.#signer.sha256Of(request.secret), name, address },
+      {
+        type: 'node.join',
+        token_sha256: this.#signer.sha256Of(request.secret),
+        name,
+        address,
+        ...(tie_breaker && { tie_breaker }),
+      },
       system,
     )
     const certificate = await this.#signer.sign(request.request, { member, name, address })

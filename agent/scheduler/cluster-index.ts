@@ -10,6 +10,7 @@ import { type VictimGang, victimGangsOf } from './victim-gangs.ts'
 import { Releases } from './releases.ts'
 import { CalendarMemory } from './reservations.ts'
 import { Shapes } from './shape.ts'
+import { serversOf } from '../state/servers.ts'
 
 /** The tasks of a workload that hold resources. */
 export interface Live {
@@ -44,7 +45,7 @@ export class ClusterIndex {
   static *build(state: State): Generator<void, ClusterIndex, void> {
     const index = new ClusterIndex()
     let done = 0
-    for (const row of [...state.nodes.values()].toSorted((a, b) => a.member - b.member)) {
+    for (const row of [...serversOf(state).values()].toSorted((a, b) => a.member - b.member)) {
       index.view.setNode(row.id, row)
       if (++done % rowsAtOnce === 0) yield
     }
@@ -76,7 +77,7 @@ export class ClusterIndex {
       // Workloads inherit settings from their queue.
       if (changed.has('queues')) for (const id of state.workloads.keys()) workloads.add(id)
     }
-    for (const id of nodes) this.view.setNode(id, state.nodes.get(id))
+    for (const id of nodes) this.view.setNode(id, serversOf(state).get(id))
     for (const id of workloads) this.#setWorkload(state, id)
   }
 

@@ -26,6 +26,7 @@ import type { Shape } from './shape.ts'
 import type { NodeCapacity } from './node-capacity.ts'
 import { calm } from './surroundings.ts'
 import { reasonsOn } from './pending-reasons.ts'
+import { serversOf } from '../state/servers.ts'
 
 /** Returns the state as it would be after a submission. Throws the ProblemError that would reject it. */
 export function withSubmission(
@@ -88,7 +89,7 @@ function emptyNodes(state: State): ClusterIndex | undefined {
   const before = known.get(state.nodes)
   if (before && before.shapes.size <= mostShapes) return before
   // Ignore nodes that became unreachable before their first report.
-  const there = state.nodes.filter((row) => row.inventory || !row.unreachable_since)
+  const there = serversOf(state).filter((row) => row.inventory || !row.unreachable_since)
   if (!there.size || there.some((row) => !row.inventory || !row.allocatable)) return undefined
   const nodes = there.map(atItsBest)
   const index = ClusterIndex.of({ ...state, ...nothingRuns, nodes })

@@ -14,6 +14,7 @@ import { gangsOf, type Workload, workloadOf } from '../state/workloads.ts'
 import { priorityOf } from './lanes.ts'
 import { verdicts } from './pending-reasons.ts'
 import type { Surroundings } from './surroundings.ts'
+import { serversOf } from '../state/servers.ts'
 
 /** The pending reason of a workload, or a command that places or adopts its tasks. */
 export type RemoteStep = CommandOf<'workload.wait' | 'workload.place' | 'task.adopt'>
@@ -90,7 +91,7 @@ function lostSupervisors(state: State, { liveness }: Surroundings, workload: Wor
 
 /** Returns the ready node that supervises the fewest tasks. A cordoned node is the last resort. */
 function chooseSupervisor(state: State, { liveness, diskLow }: Surroundings): string | undefined {
-  return [...state.nodes.values()]
+  return [...serversOf(state).values()]
     .filter(({ id, cordon }) => !cordon?.drain && liveness(id) === 'ready' && !diskLow(id))
     .map(({ id, member, cordon }) => ({
       id,

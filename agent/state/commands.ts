@@ -50,7 +50,7 @@ export type Command =
       node: { name: string; address: string }
     }
   | { type: 'joinToken.create'; sha256: string; expires_at: string }
-  | { type: 'node.join'; token_sha256: string; name: string; address: string }
+  | { type: 'node.join'; token_sha256: string; name: string; address: string; tie_breaker?: true }
   | {
       type: 'node.report'
       node: string

@@ -1,11 +1,12 @@
 // Which nodes have a usable replica of stored data. See docs/decisions/0030-re-replication.md.
 import { isOnStorage } from './output-storage.ts'
 import type { State, StoredOutput } from './state.ts'
+import { serversOf } from './servers.ts'
 
 type Nodes = Pick<State, 'nodes'>
 type Replicated = Pick<StoredOutput, 'sha256' | 'holders'>
 
-export const targetReplicas = ({ nodes }: Nodes): number => Math.min(2, nodes.size)
+export const targetReplicas = (state: Nodes): number => Math.min(2, serversOf(state).size)
 
 /** Returns the holders that are in the cluster and have not found their replica damaged. */
 export const intactHolders = ({ nodes }: Nodes, { sha256, holders }: Replicated): string[] =>

@@ -4,11 +4,12 @@ import { shippedFiles } from '../daemon/shipped-files.ts'
 import type { ComputeRow } from '../state/computes.ts'
 import { type State, theCluster } from '../state/state.ts'
 import type { Helper } from './interface.ts'
+import { serversOf } from '../state/servers.ts'
 
 /** Returns the files that tell a helper where the agents are and how to verify them. */
 export function agentFiles(state: State, { agent_urls }: ComputeRow['spec']): Helper['files'] {
   const own = state.cluster.get(theCluster)
-  const addresses = [...state.nodes.values()].map(({ address }) => `https://${address}`).sort()
+  const addresses = [...serversOf(state).values()].map(({ address }) => `https://${address}`).sort()
   return {
     'agents.json': JSON.stringify(agent_urls.length ? agent_urls : addresses),
     'ca.pem': [own?.ca, own?.former_ca].filter(Boolean).join('\n'),

@@ -8,6 +8,7 @@ import { nodeIdOf } from '../state/rules/nodes.ts'
 import { maxBacklog, trackingOf } from '../state/rules/tracking.ts'
 import { archivedTask } from '../store/metadata/archive.ts'
 import type { TrackingStore } from './store.ts'
+import { serversOf } from '../state/servers.ts'
 
 const retainedMs = 30 * 24 * 3600_000
 const trimBytes = 256 * 1024
@@ -31,18 +32,27 @@ export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Lo
 /**
  * Removes the batches that the databases have saved. A node that misses a batch must copy a whole database, so a small
  * backlog waits for all nodes, and a larger one for all that respond. A majority of the voters is always required.
+ * A tie-breaker has no database and always agrees, so that logging goes on while one of two servers is off.
  */
 export async function trimBatches(cluster: Cluster, store: TrackingStore): Promise<void> {
-  const { bytes, trimmed } = trackingOf(cluster.state())
+  const { bytes, trimmed, last } = trackingOf(cluster.state())
   if (bytes < trimBytes) return
   const needsAll = bytes < maxBacklog / 6
-  const isUnreachable = cluster.state().nodes.some(({ unreachable_since }) => !!unreachable_since)
+  const servers = serversOf(cluster.state())
+  const isUnreachable = servers.some(({ unreachable_since }) => !!unreachable_since)
   if (needsAll && isUnreachable) return
   const saved = await store.replica.syncAll()
-  if (needsAll && saved.size < cluster.state().nodes.size) return
-  const voters = cluster.status().voters.map((member) => saved.get(nodeIdOf(member)) ?? 0)
+  if (needsAll && saved.size < servers.size) return
+  const voters = cluster
+    .status()
+    .voters.map(nodeIdOf)
+    .map((id) => (cluster.state().nodes.get(id)?.tie_breaker ? last : (saved.get(id) ?? 0)))
   const byMajority = voters.sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? 0
-  const index = Math.min(byMajority, ...(bytes < maxBacklog * 0.75 ? saved.values() : []))
+  const index = Math.min(
+    byMajority,
+    Math.max(0, ...saved.values()),
+    ...(bytes < maxBacklog * 0.75 ? saved.values() : []),
+  )
   if (index > trimmed) await cluster.propose({ type: 'tracking.trim', index }, system)
 }
 

@@ -7,6 +7,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { batchesAfter, trackingOf } from '../state/rules/tracking.ts'
 import { chunksOf, pause } from '../store/peer-io.ts'
 import type { RunDatabase } from './database.ts'
+import { serversOf } from '../state/servers.ts'
 
 const waitMs = 15_000
 const exportMs = 30 * 60_000
@@ -75,7 +76,7 @@ export class Replica {
     return this.#outcomes.get(index)
   }
 
-  /** Asks every node to make its database durable. Returns the applied index of each node that responds. */
+  /** Asks every server to make its database durable. Returns the applied index of each node that responds. */
   async syncAll(): Promise<Map<string, number>> {
     const { self, peers } = this.#cluster
     const request = { method: 'POST', path: '/tracking-sync', signal: this.#stopped.signal } as const
@@ -87,7 +88,7 @@ export class Replica {
           ? await this.#sync()
           : Number(await text((await peers.request(node, request)).body)),
       )
-    await Promise.allSettled([...this.#cluster.state().nodes.keys()].map(ask))
+    await Promise.allSettled([...serversOf(this.#cluster.state()).keys()].map(ask))
     return indexes
   }
 
@@ -125,6 +126,7 @@ export class Replica {
   }
 
   #follow(): void {
+    if (this.#cluster.state().nodes.get(this.#cluster.self.node)?.tie_breaker) return
     const isBehind = this.#applied < trackingOf(this.#cluster.state()).last || this.#needsRepair
     if (this.#following || !isBehind || this.#stopped.signal.aborted) return
     this.#verified ??= Promise.race([
@@ -195,7 +197,7 @@ export class Replica {
     }
     // Only one node salvages its database. The others then copy it, so that all have the same runs.
     const salvager = ranked.find(([, index]) => index < 0)?.[0]
-    if (indexes.size < state.nodes.size || (salvager && salvager !== this.#cluster.self.node))
+    if (indexes.size < serversOf(state).size || (salvager && salvager !== this.#cluster.self.node))
       throw new Error('no reachable node has a complete run database')
     if (salvager) {
       this.#log.error('no node has an intact run database; continuing with the intact rows')

@@ -13,6 +13,7 @@ import { Spool } from './spool/spool.ts'
 import { DatabaseDamaged } from './sqlite/checksums.ts'
 import type { RunBlob } from './sqlite/files.ts'
 import type { ArgsOf, Operation, ResultOf } from './sqlite/operations.ts'
+import { serversOf } from '../state/servers.ts'
 
 interface Queued extends PromiseWithResolvers<void> {
   readonly write: TrackingWrite
@@ -99,7 +100,7 @@ export class TrackingStore {
   async dependsOn(node: string): Promise<boolean> {
     const state = this.#cluster.state()
     const isOther = (one: string) => one !== node && state.nodes.has(one)
-    if (!this.isUsed || state.nodes.size < 2) return false
+    if (!this.isUsed || serversOf(state).size < 2 || !serversOf(state).has(node)) return false
     const saved = [...(await this.replica.syncAll())]
     return !saved.some(([one, index]) => isOther(one) && index >= trackingOf(state).trimmed)
   }

@@ -1,11 +1,11 @@
 import { render } from '../../contract/messages/hosts.ts'
 import {
   type AskCluster,
-  type Bundles,
   type Check,
   check,
   type CreatedCluster,
   type Host,
+  type Installation,
   type Installed,
   joinMode,
   nodeAddresses,
@@ -28,6 +28,7 @@ import { runPreflight, requireChecksPassed } from './preflight.ts'
 
 export interface HostBatchOptions extends SshOptions, BundleOptions {
   readonly fix?: boolean
+  readonly tieBreaker?: boolean
   readonly yes?: boolean
   readonly ignore?: readonly string[]
   readonly name?: string
@@ -81,10 +82,12 @@ export const checkAll = (
     const checked = []
     for (const host of hosts) {
       // A host that is already a node is checked as a member of its cluster.
-      const cluster = (await nodeOn(host))?.cluster.id
+      const there = await nodeOn(host)
+      const cluster = there?.cluster.id
       const ours = contexts.find((context) => context.cluster.id === cluster)?.cluster.id
+      const tieBreaker = !!(options.tieBreaker ?? there?.tieBreaker)
       const checkWith = (nodes: string[]) =>
-        runPreflight(terminal, host, { ...(ours && { cluster: ours }), nodes }, options)
+        runPreflight(terminal, host, { ...(ours && { cluster: ours }), nodes, tieBreaker }, options)
       const members = await membersOf(terminal, ours)
       const checks = await checkWith(members ?? addressesOf(hosts))
       // The host's firewall may have been what hid the cluster, and it must admit the other nodes too.
@@ -126,7 +129,7 @@ export async function createAll(
       ? await withJoinMode(terminal, there.cluster.id, installFirst)
       : await installFirst({ kind: 'create', clusterName: options.name ?? 'lab', logIn })
     const others = await withJoinMode(terminal, founder.cluster.id, (mode, connection) =>
-      joinEach(terminal, connection, rest, mode, bundles),
+      joinEach(terminal, connection, rest, { mode, bundles }),
     )
     const { ca = '', name, ssh } = await savedContext(terminal, founder.cluster.id)
     return {
@@ -147,18 +150,21 @@ export async function joinAll(
   targets: readonly string[],
   options: HostBatchOptions,
 ): Promise<Installed[]> {
+  const { tieBreaker = false } = options
+  if (tieBreaker && targets.length > 1)
+    throw new UsageError('A cluster has one tie-breaker. Specify one host.')
   const bundles = await bundlesFor(terminal, options)
   const { id } = await connection.client.call('cluster.get', { query: {} })
   const mode = joinMode(id, (job) => job(connection.client))
   return withHosts(terminal, targets, options, async (hosts) => {
     const [members, added] = [await nodeAddresses(connection.client), addressesOf(hosts)]
-    const wanted = { platforms: [...bundles.keys()], cluster: id, nodes: [...members, ...added] }
+    const wanted = { platforms: [...bundles.keys()], cluster: id, nodes: [...members, ...added], tieBreaker }
     const checks = []
     for (const host of hosts) checks.push(...(await runPreflight(terminal, host, wanted, options)))
     requireChecksPassed(checks, options)
-    const joined = await joinEach(terminal, connection, hosts, mode, bundles)
+    const joined = await joinEach(terminal, connection, hosts, { mode, bundles, tieBreaker })
     const others = members.filter((address) => !added.includes(address)).map((address) => `USER@${address}`)
-    if (others.length)
+    if (others.length && !tieBreaker)
       terminal.err(
         `If the other nodes have a firewall, open it for distributed jobs with the new nodes:\n  submarine cluster host check --fix ${others.join(' ')}\n`,
       )
@@ -171,10 +177,9 @@ async function joinEach(
   terminal: Terminal,
   connection: Connection,
   hosts: readonly Host[],
-  mode: InstallMode,
-  bundles: Bundles,
+  installation: Installation,
 ): Promise<Installed[]> {
-  const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, { bundles, mode })))
+  const ended = await Promise.allSettled(hosts.map((host) => installAgent(terminal, host, installation)))
   // The saved login needs the new nodes' addresses to survive the loss of the first node.
   await refreshMembers(terminal, connection).catch(() => undefined)
   return ended.map((one) => {

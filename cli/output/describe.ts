@@ -17,6 +17,7 @@ import { localTime } from './time.ts'
 import { formatDatasetMount } from '../../contract/kinds/dataset.ts'
 import type { Replication } from '../../contract/cluster/data.ts'
 import { replicationText } from './replication.ts'
+import { formatAmount } from '../../contract/cluster/data.ts'
 
 /** Returns a warning about OOM kills that the experiment's own reason does not mention. */
 export function oomWarning({ tasks }: Experiment): string | undefined {
@@ -182,6 +183,9 @@ function cordonSuffix({ cordon, tasks }: Node): string {
   return tasks ? ', draining' : ', drained'
 }
 
+const roleText = ({ role, tie_breaker }: Pick<Node, 'role' | 'tie_breaker'>) =>
+  tie_breaker ? `${role}, tie-breaker` : role
+
 export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
   const columns: Column<Node>[] = [
     { title: 'NAME', cell: (n) => n.name },
@@ -190,7 +194,7 @@ export function nodeTable(terminal: Terminal, nodes: readonly Node[]): string {
       title: 'STATE',
       cell: (n) => terminal.paint(n.liveness === 'ready' ? 'green' : 'red', n.liveness) + cordonSuffix(n),
     },
-    { title: 'ROLE', cell: (n) => n.role },
+    { title: 'ROLE', cell: roleText },
     { title: 'ADDRESS', cell: (n) => plain(n.address) },
     { title: 'CPU', cell: (n) => `${n.allocated.cpu}/${n.allocatable?.cpu ?? '-'}` },
     {
@@ -238,7 +242,7 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
     ['name', n.name],
     ['id', n.id],
     ['address', plain(n.address)],
-    ['role', n.role],
+    ['role', roleText(n)],
     [
       'state',
       n.liveness +
@@ -248,7 +252,7 @@ export function nodeDetails(terminal: Terminal, n: Node, reservations: readonly 
           ? ''
           : ` (last heartbeat ${n.silent_ms < 1000 ? `${n.silent_ms} ms` : formatDuration(n.silent_ms / 1000)} ago)`),
     ],
-    ['schedulable', n.cordon ? plain(cordonText(n.cordon)) : 'yes'],
+    ['schedulable', n.cordon ? plain(cordonText(n.cordon)) : n.tie_breaker ? 'no' : 'yes'],
     ...reservations.map((one): [string, string] => ['reservation', reservationText(one)]),
     [
       'labels',
@@ -290,7 +294,7 @@ export function clusterDetails(terminal: Terminal, c: Cluster, replication: Repl
       { title: 'MEMBER', cell: (m) => String(m.member) },
       { title: 'NODE', cell: (m) => plain(m.name) },
       { title: 'ADDRESS', cell: (m) => plain(m.address) },
-      { title: 'ROLE', cell: (m) => m.role + (m.leader ? ' (leader)' : '') },
+      { title: 'ROLE', cell: (m) => roleText(m) + (m.leader ? ' (leader)' : '') },
       {
         title: 'REACHABLE',
         cell: (m) => (m.reachable === null ? 'unknown' : m.reachable ? 'yes' : terminal.paint('red', 'no')),
@@ -302,7 +306,14 @@ export function clusterDetails(terminal: Terminal, c: Cluster, replication: Repl
   const lost = replication?.unavailable_examples.map(
     ({ category, id }) => `unavailable: ${plain(id)} (${category})\n`,
   )
-  return `${head}\n${members}${warnings}${lost?.join('') ?? ''}`
+  const onlyCopies = c.members.flatMap(({ node, name, reachable }) => {
+    const only = replication?.nodes.find(({ id }) => id === node)?.only_replica
+    return only?.items && reachable !== false && c.members.length > 1
+      ? `Only ${name} has a reachable replica of ${formatAmount(only)}.`
+      : []
+  })
+  const costs = [...(c.failure_costs ?? []), ...onlyCopies].map((cost) => `${plain(cost)}\n`).join('')
+  return `${head}\n${members}${costs && `\n${costs}`}${warnings}${lost?.join('') ?? ''}`
 }
 
 /** Formats an event as one line. The reason is appended unless the message already contains it. */

@@ -26,6 +26,10 @@ export function agentVerbs(program: Command, tool: Tool): void {
     .description('Start the agent\n\nThe first start with a new data directory requires --create or --join.')
     .option('--create', 'Create a cluster with this host as its first node')
     .option('--join <token>', 'Join a cluster with a join token from `submarine cluster token`')
+    .option(
+      '--tie-breaker',
+      'Join as a node that only votes: it needs no Docker, runs no tasks and stores no files',
+    )
     .action((options: StartOptions) => start(tool, options))
   agent
     .command('set-peer')
@@ -126,6 +130,8 @@ async function start(tool: Tool, options: StartOptions): Promise<void> {
 
 export function readStartOptions(options: StartOptions, cwd: string): AgentOptions {
   if (options.create && options.join) throw new UsageError('--create and --join cannot be used together.')
+  if (options.create && options.tieBreaker)
+    throw new UsageError('A tie-breaker cannot create a cluster. Use --join.')
   if (options.clusterName && !options.create) throw new UsageError('--cluster-name requires --create.')
   if (options.dockerSocket && !options.docker)
     throw new UsageError('--docker-socket and --no-docker cannot be used together.')

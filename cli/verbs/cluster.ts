@@ -178,7 +178,7 @@ function caText({ ca_sha256, former_sha256, waiting }: Authority): string {
 }
 
 const twoNodesWarning =
-  'Two nodes remain, and only one is a voter. The cluster is unavailable if that node fails (see `submarine cluster status`). Add a third node to tolerate 1 node failure.\n'
+  'Two nodes remain, and only one is a voter. The cluster is unavailable if that node fails (see `submarine cluster status`). To tolerate 1 node failure, add a third node or a tie-breaker.\n'
 
 /** A voter's disk holds the keys that decrypt secrets and sign certificates. */
 const rotateKeysAdvice = (name: string) =>

@@ -33,16 +33,22 @@ export function hostVerbs(cluster: Command, tool: Tool): void {
     .action((targets: string[], options: HostOptions) => create(tool, targets, options))
   installOptions(
     verb(cluster, 'join <hosts...>', 'Add hosts to the cluster by installing the agent over SSH'),
-  ).action((targets: string[], options: HostOptions) =>
-    connected(tool, options, async (connection) => {
-      const nodes = await (await load()).joinAll(tool.terminal, connection, targets, options)
-      print(tool.terminal, options.output, { items: nodes }, () => nodeLines(nodes))
-    }),
   )
+    .option(
+      '--tie-breaker',
+      'Add a small machine that only votes, so that two servers tolerate the failure of either',
+    )
+    .action((targets: string[], options: HostOptions) =>
+      connected(tool, options, async (connection) => {
+        const nodes = await (await load()).joinAll(tool.terminal, connection, targets, options)
+        print(tool.terminal, options.output, { items: nodes }, () => nodeLines(nodes))
+      }),
+    )
   const host = cluster.command('host').description('Check and clean up hosts over SSH')
   sshOptions(withOutput(host.command('check <hosts...>')))
     .description('Check that hosts meet the requirements for a node, and suggest fixes')
     .option(...fixOption)
+    .option('--tie-breaker', 'Check only the requirements for a tie-breaker')
     .action((targets: string[], options: HostOptions) => checkHosts(tool, targets, options))
   sshOptions(host.command('clean <hosts...>'))
     .description('Uninstall the agent from hosts, and delete its settings, data and firewall rules')

@@ -40,6 +40,24 @@ export function nodeOperationVerbs(node: Command, tool: Tool): void {
   cordonVerbs(node, tool)
   drainVerbs(node, tool)
   nameVerbs(node, tool)
+  verb(
+    node,
+    'promote <name>',
+    'Move the role of the only voter to this node\n\nIn a cluster of two nodes, run this before you reboot the voter. The role stays on the new node.',
+  ).action((name: string, options: CommonOptions) =>
+    connected(tool, options, async ({ client }) => {
+      const done = await client.call('nodes.promote', { params: { node: name } })
+      const { members, voters } = await client.call('cluster.get', {})
+      print(
+        tool.terminal,
+        options.output,
+        done,
+        () => `${plain(done.name)} is ${voters > 1 ? `one of ${voters} voters` : 'the only voter'}\n`,
+      )
+      const other = members.find((member) => member.node !== done.id && !member.tie_breaker)
+      if (voters === 1 && other) await checkDataSafety(tool.terminal, client, other.node, 'power off')
+    }),
+  )
   verb(node, 'confirm-down <name>', 'Mark an unreachable node as down and retry or fail its tasks')
     .addHelpText(
       'after',

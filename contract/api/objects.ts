@@ -3,7 +3,7 @@ import { Explanation } from '../workload/scheduling.ts'
 import { z } from 'zod'
 import { entryFields } from '../trees/entry.ts'
 import { type KindName, kindNames, kinds, type ResourceOf } from '../kinds/index.ts'
-import { Allocated, Liveness, Node, RuntimeName, Usage } from '../cluster/nodes.ts'
+import { Allocated, Liveness, Node, RuntimeName, Usage, TieBreaker } from '../cluster/nodes.ts'
 import { Resources } from '../grammar/resources.ts'
 import { Sharing } from './sharing.ts'
 import { roles } from './permission.ts'
@@ -53,6 +53,7 @@ export const Member = z
     name: z.string(),
     address: z.string(),
     role: z.enum(['voter', 'learner', 'joining']),
+    tie_breaker: TieBreaker,
     leader: z.boolean(),
     reachable: z
       .boolean()
@@ -74,6 +75,11 @@ export const Cluster = z
     voters: z.int(),
     may_fail: z.int().describe('Number of voter failures that the cluster can tolerate.'),
     members: z.array(Member),
+    failure_costs: z
+      .array(z.string())
+      .optional()
+      .describe('The effects of the failure of each reachable node. Empty while there is no leader.'),
+    failure_cost_texts: Texts,
     warnings: z.array(z.string()),
     warning_texts: Texts,
     copy_age: z
@@ -101,6 +107,7 @@ export const JoinRequest = z
     request: z.string().max(16384).describe('PKCS#10 certificate request, PEM.'),
     name: Name,
     address: line(255),
+    tie_breaker: TieBreaker,
   })
   .meta({ id: 'JoinRequest' })
 export const JoinReply = z

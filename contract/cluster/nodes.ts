@@ -192,6 +192,11 @@ export const Allocated = z
   .object({ cpu: z.number().min(0), memory: z.int().min(0), gpu: z.int().min(0), disk: z.int().min(0) })
   .meta({ id: 'Allocated' })
 
+export const TieBreaker = z
+  .literal(true)
+  .optional()
+  .describe('Set if the node only votes. It runs no tasks and stores no files or runs.')
+
 export const Node = z
   .object({
     id: z.string(),
@@ -199,6 +204,7 @@ export const Node = z
     member: z.int(),
     address: z.string(),
     role: z.enum(['voter', 'learner', 'joining']),
+    tie_breaker: TieBreaker,
     liveness: Liveness,
     silent_ms: z.int().nullable().describe('Milliseconds since the leader last heard from the node.'),
     unreachable_since: Time.nullable().describe('Null while the node is reachable.'),

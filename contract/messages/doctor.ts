@@ -228,6 +228,7 @@ export const doctor = templates({
     '请查看节点上 `docker info` 的警告，并在内核中启用这些 cgroup 控制器。',
   ],
 
+  'doctor.tie_breaker': ['The node is a tie-breaker, and runs no tasks.', '该节点是仲裁节点，不运行任务。'],
   'doctor.no_gpus': ['The node has no GPUs.', '该节点没有 GPU。'],
   'doctor.without_gpus': ['A task without GPUs', '未申请 GPU 的任务'],
   'doctor.gpu': [

@@ -6,6 +6,10 @@ type OfVersion = Args<'who' | 'name', 'version'>
 
 /** Events and reasons that concern the model registry. */
 export const models = templates({
+  'audit.promoted': [
+    ({ name }: Args<'name'>) => `Promoted ${name} to voter`,
+    ({ name }) => `将 ${name} 提升为投票成员`,
+  ],
   'audit.run_deleted': [({ id }: Args<'id'>) => `Deleted run ${id}`, ({ id }) => `删除了运行 ${id}`],
   'model.version_added': [
     ({ who, name, version }: OfVersion) => `${who} registered version ${version} of model ${name}.`,

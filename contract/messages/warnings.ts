@@ -18,9 +18,9 @@ export const warnings = templates({
   ],
   'members.no_spare': [
     ({ nodes, need, voters }: Nodes & Majority) =>
-      `${verb(nodes, 'is', 'are')} unreachable. If another voter fails, no changes are possible until ${need} of the ${voters} voters are running.`,
+      `${verb(nodes, 'is', 'are')} unreachable. If another voter fails, no changes are possible until ${need} of the ${voters} voters are running. Start ${nodes.length > 1 ? 'them' : 'it'} before you stop another voter.`,
     ({ nodes, need, voters }) =>
-      `${nodes.join('、')} 不可达。如果再有投票节点故障，在 ${voters} 个投票节点中有 ${need} 个恢复运行之前，将无法进行任何更改。`,
+      `${nodes.join('、')} 不可达。如果再有投票节点故障，在 ${voters} 个投票节点中有 ${need} 个恢复运行之前，将无法进行任何更改。请先恢复，再停止其他投票节点。`,
   ],
   'warning.certificate': [
     ({ date }: Args<'date'>) =>
@@ -29,14 +29,47 @@ export const warnings = templates({
   ],
   'warning.one_node': [
     ({ name }: Args<'name'>) =>
-      `${name} is the only node. The cluster tolerates no node failure, and all data has only one copy. Add two more nodes.`,
-    ({ name }) => `${name} 是唯一的节点。集群无法容忍节点故障，所有数据只有一份。请再添加两个节点。`,
+      `${name} is the only node. The cluster tolerates no node failure, and all data has only one copy. Add a second server, and a third one or a tie-breaker.`,
+    ({ name }) =>
+      `${name} 是唯一的节点。集群无法容忍节点故障，所有数据只有一份。请添加第二台服务器，再添加第三台或一个仲裁节点。`,
   ],
   'members.one_voter': [
     ({ name, nodes }: Args<'name'> & Nodes) =>
-      `${name} is the only voter. If it fails, running tasks continue, but no changes are possible. ${verb(nodes, 'has', 'have')} a full replica of the state, from which the cluster can be recovered. With three voters, the cluster tolerates 1 node failure.`,
+      `${name} is the only voter. Before you reboot it, run \`submarine node promote ${nodes[0]}\`. If it is lost, recover the cluster from ${nodes[0]}. To tolerate its failure, add any small machine with \`submarine cluster join --tie-breaker HOST\`.`,
     ({ name, nodes }) =>
-      `${name} 是唯一的投票节点。如果它发生故障，运行中的任务会继续，但无法进行任何更改。${nodes.join('、')} 有完整的状态副本，可用于恢复集群。有三个投票节点时，集群可容忍 1 个节点故障。`,
+      `${name} 是唯一的投票节点。重启它之前，请运行 \`submarine node promote ${nodes[0]}\`。如果它永久丢失，可从 ${nodes[0]} 恢复集群。如需容忍它的故障，请用 \`submarine cluster join --tie-breaker HOST\` 添加任意一台小型机器。`,
+  ],
+  'failure.cost': [
+    ({ nodes, effects }: Nodes & { effects: readonly string[] }) =>
+      `If ${nodes.length > 1 ? 'one of ' : ''}${nodes.join(', ')} fails: ${effects.join(' ')}`,
+    ({ nodes, effects }) =>
+      `如果 ${nodes.join('、')} ${nodes.length > 1 ? '之一' : ''}发生故障：${effects.join('')}`,
+  ],
+  'failure.last_server': [
+    'All work stops. Files and runs that no other node has are lost if its disk is lost.',
+    '所有工作都会停止。如果它的磁盘损坏，其他节点没有的文件和运行将丢失。',
+  ],
+  'failure.own_tasks': ['Its tasks stop, and wait for it to return.', '它的任务会停止，并等待它恢复。'],
+  'failure.no_voter': [
+    'Tasks on other nodes keep running and logging, but nothing can be started or changed until it returns.',
+    '其他节点上的任务会继续运行并记录数据，但在它恢复之前，无法启动或更改任何内容。',
+  ],
+  'failure.no_majority': [
+    'Nothing can be started or changed until a voter returns. Elsewhere, tasks with a lease (sessions, jobs with retries) are paused, and other tasks keep running and logging.',
+    '在有投票节点恢复之前，无法启动或更改任何内容。其他节点上带租约的任务（会话、可重试的作业）会暂停，其余任务继续运行并记录数据。',
+  ],
+  'failure.nothing': ['Nothing stops.', '不会有任何工作停止。'],
+  'failure.tasks_wait': [
+    'Its tasks stop, and wait for it to return or for `submarine node confirm-down`. Everything else continues.',
+    '它的任务会停止，并等待它恢复或等待 `submarine node confirm-down`。其余一切照常。',
+  ],
+  'failure.tasks_move': [
+    'Its tasks with a lease (sessions, jobs with retries) restart on other nodes. Its other tasks wait for it to return or for `submarine node confirm-down`. Everything else continues.',
+    '它上面带租约的任务（会话、可重试的作业）会在其他节点上重启。它的其他任务会等待它恢复或等待 `submarine node confirm-down`。其余一切照常。',
+  ],
+  'failure.one_replica': [
+    'New files and runs have one replica until it returns.',
+    '在它恢复之前，新的文件和运行只有一个副本。',
   ],
   'members.ca_rotation': [
     ({ nodes }: Nodes) =>

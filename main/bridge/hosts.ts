@@ -67,6 +67,8 @@ export const HostView = z.strictObject({
   ]),
   /** The cluster that the host joins or has created, even if another one is selected now. Null until then. */
   cluster: JoinedCluster.nullable(),
+  /** Whether the host joins as a node that only votes. */
+  tieBreaker: z.boolean().optional(),
   question: HostQuestion.nullable(),
   failure: HostFailure.nullable(),
   checks: z.array(HostCheck),
@@ -111,6 +113,7 @@ export const hostChannels = {
       /** Path of a private key; without it the SSH agent and the usual files are tried. */
       identity: z.string().max(1000).optional(),
       password: secret.optional(),
+      tieBreaker: z.boolean().optional(),
     }),
     out: nothing,
   },

@@ -54,6 +54,8 @@ export interface CheckOptions {
   readonly platforms?: readonly string[]
   /** The IP addresses of the cluster's present and future nodes. They may include this host's. */
   readonly nodes?: readonly string[]
+  /** Whether the host will only vote. It then needs no Docker, no GPUs and few resources. */
+  readonly tieBreaker?: boolean
 }
 
 /** `address` is the IP address at which the host was reached. */

@@ -33,7 +33,7 @@ export const firewall: Probe = {
       printf 'kind=firewalld\\nzone=%s\\n' "$(firewall-cmd --get-default-zone)"
       for option in '' --permanent; do echo '${separator}'; firewall-cmd $option --list-all-zones; done
     fi`,
-  evaluate: (output, { address = '0.0.0.0', nodes = [] }) => {
+  evaluate: (output, { address = '0.0.0.0', nodes = [], tieBreaker }) => {
     const [facts = '', current = '', permanent = ''] = output.split(`${separator}\n`)
     // Each of the host's own addresses is a fact, whose value is its interface.
     const fact = factsOf(facts)
@@ -43,8 +43,8 @@ export const firewall: Probe = {
       (node) => isIP(node) && node !== address && !fact(node) && !isLoopback(node),
     )
     const wanted = [
-      ...userPorts.map((ports) => ({ ports })),
-      ...others.map((node) => ({ ports: portRanges.betweenNodes, node })),
+      ...(tieBreaker ? [portRanges.agent] : userPorts).map((ports) => ({ ports })),
+      ...(tieBreaker ? [] : others).map((node) => ({ ports: portRanges.betweenNodes, node })),
     ]
     const lan = { address, device: fact(address) || undefined }
     const { closed, ...fix } =

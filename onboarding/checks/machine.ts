@@ -77,11 +77,13 @@ export const cpu: Probe = {
 
 export const memory: Probe = {
   script: `awk '$1 == "MemTotal:" { print "total=" $2 * 1024 }' /proc/meminfo`,
-  evaluate: (output) => {
+  evaluate: (output, { tieBreaker }) => {
     const total = Number(factsOf(output)('total'))
     const what = verbatim(size(total))
     if (total < gib / 2) return { state: 'failed', what, why: message('memory.insufficient') }
-    return total < 3 * gib ? { state: 'warn', what, why: message('memory.low') } : { state: 'ok', what }
+    return total < 3 * gib && !tieBreaker
+      ? { state: 'warn', what, why: message('memory.low') }
+      : { state: 'ok', what }
   },
 }
 
@@ -90,7 +92,7 @@ export const disk: Probe = {
   script: `for dir in /var/lib /usr/lib /var/tmp; do
       df -Pk $dir | awk -v dir=$dir 'NR == 2 { print dir "=" $4 * 1024 " " $6 }'
     done`,
-  evaluate: (output) => {
+  evaluate: (output, { tieBreaker }) => {
     const fact = factsOf(output)
     const needs = { '/var/lib': 2 * gib, '/usr/lib': gib / 2, '/var/tmp': gib / 2 }
     const free = (directory: string) => Number(fact(directory).split(' ')[0])
@@ -104,7 +106,7 @@ export const disk: Probe = {
           why: message('disk.insufficient', { size: size(needed) }),
           command: `du -xh --max-depth=3 '${fact(directory).split(' ')[1] ?? '/'}' | sort -h | tail -n 20`,
         }
-    return free('/var/lib') < 20 * gib
+    return free('/var/lib') < 20 * gib && !tieBreaker
       ? { state: 'warn', what, why: message('disk.low') }
       : { state: 'ok', what }
   },

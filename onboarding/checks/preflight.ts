@@ -32,7 +32,8 @@ const probes: Readonly<Record<Exclude<CheckId, 'sudo'>, Probe>> = {
   toolkit,
   agent,
 }
-const probed = (Object.keys(checkTitles) as CheckId[]).filter((id) => id !== 'sudo')
+const all = (Object.keys(checkTitles) as CheckId[]).filter((id) => id !== 'sudo')
+const forTasks: readonly CheckId[] = ['cpu', 'storage', 'docker', 'gpu', 'toolkit']
 
 /**
  * Runs all checks, and passes each result to `show` as soon as it is known, in the order of `checkTitles`. All checks share
@@ -43,6 +44,7 @@ export async function preflight(
   wanted: CheckOptions = {},
   show: (check: Check) => void = () => undefined,
 ): Promise<Check[]> {
+  const probed = all.filter((id) => !wanted.tieBreaker || !forTasks.includes(id))
   const checks: Check[] = []
   const add = (id: CheckId, finding: Finding) => {
     const found = asCheck(id, finding)

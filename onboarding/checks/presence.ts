@@ -20,6 +20,7 @@ export const service: Probe = {
 /** Prints the identity of the installed agent, if any. It uses sed because the host may have no JSON parser. */
 export const identityScript = `
     data=/var/lib/submarine
+    grep -qs '"tie_breaker"' $data/identity.json && echo tie_breaker=yes
     for name in cluster cluster_name node name; do
       sed -n "s/^ *\\"$name\\": \\"\\(.*\\)\\",*$/$name=\\1/p" $data/identity.json 2>/dev/null
     done

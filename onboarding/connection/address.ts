@@ -48,8 +48,10 @@ export function isHostPort(text: string): boolean {
   return match[1] === undefined || net.isIPv6(match[1])
 }
 
-/** Returns the origins of all cluster members, for failover. */
+/** Returns the origins of all cluster members but a tie-breaker, for failover. */
 export async function memberOrigins(client: Client): Promise<string[]> {
   const cluster = await client.call('cluster.get', { query: { consistency: 'local' } })
-  return cluster.members.filter((m) => m.address).map((m) => originOf(`https://${m.address}`))
+  return cluster.members
+    .filter((m) => m.address && !m.tie_breaker)
+    .map((m) => originOf(`https://${m.address}`))
 }

@@ -120,6 +120,7 @@ async function configure({
   name,
   advertise,
   options = '',
+  tieBreaker,
   setDetail: tell,
 }: StepContext): Promise<boolean> {
   const state = factsOf((await host.run(stateScript)).out)
@@ -129,7 +130,9 @@ async function configure({
   }
   const own = [`--advertise ${advertise}`, name === undefined ? '' : `--name ${name}`, options]
   const firstStart =
-    mode.kind === 'create' ? `--create --cluster-name ${mode.clusterName}` : `--join ${await mode.token()}`
+    mode.kind === 'create'
+      ? `--create --cluster-name ${mode.clusterName}`
+      : `--join ${await mode.token()}${tieBreaker ? ' --tie-breaker' : ''}`
   const password = mode.kind === 'create' ? { password: state('password') || newPassword() } : {}
   const script = settingsScript({ firstStart, options: own.filter(Boolean).join(' '), ...password })
   await asRoot(host, 'settings', script)

@@ -6,6 +6,8 @@ import type { Progress, InstallMode } from './step.ts'
 export interface Installation {
   readonly bundles: Bundles
   readonly mode: InstallMode
+  /** Whether the host joins as a node that only votes. */
+  readonly tieBreaker?: boolean
   /** The node's name. Default: the host name. */
   readonly name?: string
   /** The `host:port` at which other nodes reach this one. Default: the host's address in the SSH connection, port 7460. */

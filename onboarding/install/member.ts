@@ -22,6 +22,7 @@ export interface NodeOnHost {
   readonly cluster: { readonly id: string; readonly name: string }
   readonly node: string
   readonly name: string
+  readonly tieBreaker?: true
   /** Whether the installation was interrupted. `install` completes it. */
   readonly unfinished: boolean
 }
@@ -31,7 +32,13 @@ export async function nodeOn(host: Host): Promise<NodeOnHost | undefined> {
   const fact = factsOf((await host.run(identityScript)).out)
   if (!fact('cluster')) return undefined
   const cluster = { id: fact('cluster'), name: fact('cluster_name') }
-  return { cluster, node: fact('node'), name: fact('name'), unfinished: fact('unfinished') !== '' }
+  return {
+    cluster,
+    node: fact('node'),
+    name: fact('name'),
+    unfinished: fact('unfinished') !== '',
+    ...(fact('tie_breaker') !== '' && { tieBreaker: true }),
+  }
 }
 
 /** Returns the mode that joins hosts to the cluster with this ID. `withClient` runs a job as an admin of that cluster. */

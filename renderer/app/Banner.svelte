@@ -12,7 +12,9 @@
   const others = $derived(
     // Member addresses are HTTPS ports, so link to other agents' consoles only from an HTTPS page.
     location.protocol === 'https:'
-      ? (cluster.info?.members ?? []).filter((member) => member.address !== location.host)
+      ? (cluster.info?.members ?? []).filter(
+          (member) => member.address !== location.host && !member.tie_breaker,
+        )
       : [],
   )
   const since = (at: number | undefined) =>

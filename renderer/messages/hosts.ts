@@ -137,6 +137,12 @@ export const t = texts({
   openConsole: ['Open console', '打开控制台'],
   toNodes: ['View nodes', '查看节点'],
 
+  addAs: ['Add as', '添加为'],
+  server: ['server', '服务器'],
+  tieBreakerWhy: [
+    'A tie-breaker is a small machine that only votes, so that two servers tolerate the failure of either. It needs no Docker, runs no tasks and stores no files.',
+    '仲裁节点是一台只参与投票的小型机器，使两台服务器可以容忍其中任意一台故障。它不需要 Docker，不运行任务，也不存储文件。',
+  ],
   fromTerminal: ['Install over SSH', '通过 SSH 安装'],
   fromTerminalWhy: [
     'A browser cannot use SSH, so use the CLI or the desktop app. This command checks each host, installs the agent and joins the host to the cluster:',

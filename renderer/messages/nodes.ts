@@ -122,6 +122,10 @@ export const t = texts({
   cordon: ['Cordon', '停止调度'],
   uncordon: ['Uncordon', '恢复调度'],
   drain: ['Drain', '排空'],
+  promote: ['Promote to voter', '提升为投票成员'],
+  promoted: [(node: string) => `${node} is now the only voter`, (node) => `${node} 现在是唯一的投票成员`],
+  notPromoted: [(node: string) => `Failed to promote ${node}`, (node) => `无法提升 ${node}`],
+  failureCosts: ['If a node fails', '节点故障的影响'],
   confirmDown: ['Confirm down', '确认宕机'],
   nodeCordoned: [(node: string) => `Cordoned ${node}`, (node) => `已停止向 ${node} 调度`],
   notCordoned: [(node: string) => `Failed to cordon ${node}`, (node) => `无法停止向 ${node} 调度`],
@@ -277,6 +281,7 @@ export const gpuWords = texts({
 })
 
 export const roles = texts({
+  tieBreaker: ['tie-breaker', '仲裁节点'],
   voter: ['voter', '投票成员'],
   learner: ['learner', '学习成员'],
   joining: ['joining', '加入中'],

@@ -6,7 +6,8 @@ import { texts } from './language.ts'
  * priority 优先级 · preempt 抢占 · fair share 公平份额 · time limit 时限 · image 镜像 · registry 镜像仓库 · pull 拉取 ·
  * replica 副本 · secret 机密 · token 令牌 · revoke 撤销 · rotate 轮换 · user 用户 · team 团队 · role 角色 · artifact 产物 ·
  * metric 指标 · log 日志 · event 事件 · notebook Notebook · environment 环境 · template 模板 · model 模型 ·
- * endpoint 服务端点 · agent Agent · leader Leader · voter 投票成员 · learner 学习成员 · cordon 停止调度 · drain 排空 ·
+ * endpoint 服务端点 · agent Agent · leader Leader · voter 投票成员 · learner 学习成员 · tie-breaker 仲裁节点
+ * cordon 停止调度 · drain 排空 ·
  * GPU memory 显存 · certificate 证书 · dataset 数据集 · storage (a server) 外部存储
  */
 export const words = texts({

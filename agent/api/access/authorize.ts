@@ -21,6 +21,7 @@ import { sharingOf } from '../../state/visibility.ts'
 import { withArchived } from '../workloads/archive.ts'
 import { type Consistency, awaitConsistency } from '../context.ts'
 import { userOf } from './actors.ts'
+import { serversOf } from '../../state/servers.ts'
 
 /** Throws unless the actor may perform the action. Every service method starts with this check. */
 export function authorize(actor: Actor, action: Action, target: AccessTarget = {}): void {
@@ -256,5 +257,5 @@ export function taskOf(state: State, experiment: WorkloadRow, ref: string): Task
 
 /** Returns the nodes that may store a task's files: the node that ran it, then known replicas, then all others. */
 export function nodesToAsk(state: State, task: Pick<TaskRow, 'node'>, holders: readonly string[]): string[] {
-  return [...new Set([...(task.node ? [task.node] : []), ...holders, ...state.nodes.keys()])]
+  return [...new Set([...(task.node ? [task.node] : []), ...holders, ...serversOf(state).keys()])]
 }

@@ -26,6 +26,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { warningsOf } from './warnings.ts'
 import type { Replication } from '../../../contract/cluster/data.ts'
 import { bearerTokenOf } from '../access/actors.ts'
+import { failureCosts } from './failure-costs.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
 
@@ -161,6 +162,7 @@ function clusterView(
     name: row.name,
     address: row.address,
     role: roleOf(cluster, row.member),
+    ...(row.tie_breaker && { tie_breaker: row.tie_breaker }),
     leader: row.id === leader,
     reachable:
       row.id === leader ||
@@ -168,6 +170,8 @@ function clusterView(
         cluster.peers.liveness().get(row.id)?.answers ??
         null),
   }))
+  members.sort((a, b) => a.member - b.member)
+  const costs = leader === null ? [] : failureCosts(members)
   const unreachable = members.filter(
     ({ member, reachable }) => voters.includes(member) && reachable === false,
   ).length
@@ -182,7 +186,9 @@ function clusterView(
     voters: voters.length,
     // This counts failures in addition to the voters that are already unreachable.
     may_fail: Math.max(0, Math.floor((voters.length - 1) / 2) - unreachable),
-    members: members.toSorted((a, b) => a.member - b.member),
+    members,
+    failure_costs: costs.map((text) => render(text)),
+    failure_cost_texts: costs,
     ...warningsView(warningsOf(cluster, permits(actor, 'node:admin'))),
     copy_age: copyAge(cluster),
   }

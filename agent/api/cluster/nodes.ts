@@ -19,17 +19,22 @@ import type { NodeRow, State } from '../../state/state.ts'
 import { authorize } from '../access/authorize.ts'
 import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../context.ts'
 import { type Page, pageOf, type PageQuery } from '../paging.ts'
+import type { createAudit } from './audit.ts'
 import { checkQuorumWithout } from './quorum.ts'
 import { nodeSeenBy } from '../access/redact.ts'
 import { livenessOf, nodeView } from '../views.ts'
 import { formatAmount } from '../../../contract/cluster/data.ts'
 import { tried } from '../../state/apply.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 
 const loadPath = '/load/'
 const logPath = '/agent-log/'
 const mostBytes = 8 * 1024 * 1024
 
-export function createNodes({ cluster, tracking, replication, load, agentLog, now = Date.now }: ServiceDeps) {
+export function createNodes(
+  { cluster, tracking, replication, load, agentLog, promote, now = Date.now }: ServiceDeps,
+  audit: Pick<ReturnType<typeof createAudit>, 'note'>,
+) {
   cluster.peers.serve(loadPath, async (_from, request, response) => {
     const span = LoadSpan.parse(request.url?.slice(loadPath.length))
     response.setHeader('content-type', 'application/json')
@@ -140,6 +145,16 @@ export function createNodes({ cluster, tracking, replication, load, agentLog, no
         const { reason, grace_seconds = null } = request
         return [{ type: 'node.reboot_notice', node: id, reason, deadline: deadline(request), grace_seconds }]
       }),
+    /** Moves the role of the only voter to the node. */
+    async promote(actor: Actor, ref: string): Promise<Node> {
+      authorize(actor, 'node:admin')
+      await cluster.barrier()
+      const node = nodeFor(cluster.state(), ref)
+      await promote(node)
+      const text = message('audit.promoted', { name: node.name })
+      await audit.note(actor, { action: 'node.promote', object: { kind: 'node', id: node.id }, text })
+      return nodeView(cluster, cluster.state(), node)
+    },
     /** Marks an unreachable node as down, on an admin's assurance. */
     confirmDown: (actor: Actor, ref: string) =>
       operate(actor, ref, ({ id, name }) => {

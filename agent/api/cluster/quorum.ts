@@ -12,7 +12,7 @@ export function checkQuorumWithout(cluster: Cluster, id: string): void {
   const answers = (row: NodeRow) => ['ready', 'suspect'].includes(livenessOf(cluster, row.id).liveness)
   const others = rows.filter((row) => row !== leaving && voters.includes(row.member))
   if (voters.length === 1) {
-    if (rows.some((row) => learners.includes(row.member) && answers(row))) return
+    if (rows.some((row) => learners.includes(row.member) && !row.tie_breaker && answers(row))) return
     throw new ProblemError(
       'conflict',
       `Node ${leaving.name} is the only voter, and no other node is reachable.`,

@@ -52,7 +52,7 @@ function aboutSize(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   const { voters } = cluster.status()
   const only = nodes.find((node) => voters.includes(node.member))
   if (voters.length !== 1 || !only) return []
-  const others = nodes.filter((node) => node !== only)
+  const others = nodes.filter((node) => node !== only && !node.tie_breaker)
   if (!others.length) return [message('warning.one_node', { name: only.name })]
   return [message('members.one_voter', { name: only.name, nodes: names(others) })]
 }

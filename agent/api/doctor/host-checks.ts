@@ -39,6 +39,7 @@ export function checkHost(tell: Tell, state: State, node: NodeRow, facts: HostFa
     tell(node, 'disk', disk.free < disk.floor ? failed(text, message('doctor.fix.disk')) : passed(text))
   }
   tell(node, 'certificate', judgeCertificate(facts.certificate, hostOf(node), Date.now()))
+  if (node.tie_breaker) return tell(node, 'container', skipped(message('doctor.tie_breaker')))
   tell(node, 'mount', ...judgeMounts(state, facts))
   const docker = judgeDocker(facts)
   tell(node, 'docker', docker)

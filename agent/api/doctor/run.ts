@@ -162,11 +162,14 @@ export class DoctorRun {
     return [
       { purpose: 'api', port: parseAddress(node.address)?.port ?? 0 },
       ...(node.gateway_port ? [{ purpose: 'gateway', port: node.gateway_port } as const] : []),
-      ...(facts?.ports ?? []).filter(({ purpose }) => purpose !== 'sessions' || !session_url),
+      ...(node.tie_breaker ? [] : (facts?.ports ?? [])).filter(
+        ({ purpose }) => purpose !== 'sessions' || !session_url,
+      ),
     ]
   }
 
   async #checkJobs({ node, facts }: Inspected, obstacle: Message | undefined): Promise<Working[]> {
+    if (node.tie_breaker) return []
     const faults = deviceFaults(this.#cluster.state(), node)
     for (const text of faults) this.#tell(node, 'gpu', failed(text, fixOf(text)))
     if (node.inventory && !node.inventory.gpus.length && !faults.length)

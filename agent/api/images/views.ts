@@ -4,6 +4,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { bytesOf, hexOf, idsOf, keepersOf } from '../../state/images.ts'
 import type { EngineImage, ImageRow, NodeRow, State } from '../../state/state.ts'
 import { replicaCount } from '../../state/replication.ts'
+import { serversOf } from '../../state/servers.ts'
 
 type OnNode = Image['nodes'][number]
 
@@ -86,7 +87,7 @@ function nodesOf(
   has: (node: NodeRow, images: readonly EngineImage[]) => Pick<OnNode, 'engine' | 'layers'>,
 ): OnNode[] {
   const live = cluster.peers.liveness()
-  return [...state.nodes.values()]
+  return [...serversOf(state).values()]
     .toSorted((a, b) => a.member - b.member)
     .map((node) => {
       const pull = live.get(node.id)?.usage?.pulls?.find(({ image }) => names.includes(image))

@@ -137,6 +137,7 @@ export class World {
         peers: [],
       }),
       rotateKey: async () => undefined,
+      promote: async () => undefined,
       authority: new CaRotation({
         cluster: agent,
         keys: new KeyRing(

@@ -8,6 +8,7 @@ import { hostAccount } from '../../node/mounts/host-account.ts'
 import { authorize } from '../access/authorize.ts'
 import { NodeQuestion } from '../cluster/node-question.ts'
 import type { ServiceDeps } from '../context.ts'
+import { serversOf } from '../../state/servers.ts'
 
 /** What a node has answered: null if it has no such account, and undefined if it did not answer. */
 type Answer = readonly [node: string, account: HostIdentity | null | undefined]
@@ -18,7 +19,7 @@ export function hostAccountLookup({ cluster }: Pick<ServiceDeps, 'cluster'>) {
   return async (actor: Actor, name: string): Promise<HostAccount> => {
     authorize(actor, 'user:admin')
     if (!Name.safeParse(name).success) throw new ProblemError('not_found', 'No user can have this name.')
-    const answers = [...cluster.state().nodes.values()].map(async (node): Promise<Answer> => [
+    const answers = [...serversOf(cluster.state()).values()].map(async (node): Promise<Answer> => [
       node.name,
       node.unreachable_since ? undefined : await question.ask(node.id, name, 10_000),
     ])

@@ -13,6 +13,7 @@ import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { userOf } from '../access/actors.ts'
 import type { ServiceDeps } from '../context.ts'
 import { checkRunnable } from './compute.ts'
+import { serversOf } from '../../state/servers.ts'
 
 const kinds = ['cpu', 'memory'] as const
 type Kind = (typeof kinds)[number]
@@ -54,7 +55,7 @@ export async function withDefaultResources(
 /** Returns the nodes that meet a role's constraints and have its GPUs, whether or not those are free. */
 export function suitableNodes(state: State, spec: WorkloadSpec, role: RoleSpec): NodeRow[] {
   const constraints = [...(spec.constraints ?? []), ...queueOf(state, spec.queue ?? defaultQueue).constraints]
-  return [...state.nodes.values()]
+  return [...serversOf(state).values()]
     .map(atItsBest)
     .filter(
       (node) =>

@@ -10,13 +10,15 @@ export async function joinCluster(options: {
   token: string
   name: string
   address: string
+  tieBreaker?: boolean | undefined
 }): Promise<void> {
   const { data, token, name, address } = options
   // Check this before the single-use token is spent.
   await checkUnused(data)
   await makeData(data)
   const { key, request } = await createKeyAndRequest()
-  const reply = await requestJoin(token, { name, address, request })
+  const role = options.tieBreaker ? ({ tie_breaker: true } as const) : {}
+  const reply = await requestJoin(token, { name, address, request, ...role })
   const { cluster, member, node } = reply
   await initFolder(data, {
     identity: {
@@ -25,6 +27,7 @@ export async function joinCluster(options: {
       member,
       node,
       name,
+      ...role,
       created_at: new Date().toISOString(),
     },
     credentials: { ca: bundle(reply.ca, reply.former_ca ?? ''), cert: reply.certificate, key },

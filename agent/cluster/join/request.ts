@@ -22,6 +22,7 @@ export interface Joiner {
   readonly address: string
   /** The PKCS#10 certificate request, in PEM format. */
   readonly request: string
+  readonly tie_breaker?: true
 }
 
 export interface JoinOptions {

@@ -10,6 +10,7 @@ import type { PathResult } from '../../node/mounts/walker.ts'
 import { SharedVolume } from '../../node/volumes/shared-volume.ts'
 import { whyUnavailable } from '../../state/host-paths.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { serversOf } from '../../state/servers.ts'
 
 const Trial = z.object({
   directory: z.string().regex(/\/\.check-\w+$/),
@@ -49,7 +50,7 @@ export class StorageCheck {
       await check(self, true)
       // Agents of version 0.2 cannot be asked.
       const others = supportsLevel(state, 2)
-        ? [...state.nodes.values()].filter((node) => node.id !== self && !node.unreachable_since)
+        ? [...serversOf(state).values()].filter((node) => node.id !== self && !node.unreachable_since)
         : []
       await Promise.all(others.map(({ id }) => check(id, false)))
     } finally {

@@ -71,8 +71,10 @@ export class NodeReporter {
       const broken = sameBoot ? brokenDevices(inventory.gpus, known.inventory?.gpus ?? [], answered) : []
       for (const eviction of evictionsFor(cluster.state(), cluster.self.node, broken))
         await this.#propose(eviction)
+      // The state records no resources and no gateway for a tie-breaker.
+      const recorded = known?.tie_breaker ? { ...now, ...known, allocatable: resources } : known
       const same =
-        known?.inventory && known.allocatable && isSame({ ...known, inventory: known.inventory }, now)
+        known?.inventory && recorded?.allocatable && isSame({ ...recorded, inventory: known.inventory }, now)
       if (!same || givenUp(known, cluster.state())) {
         await this.#propose({ type: 'node.report', node: cluster.self.node, ...now })
         log.info({ gpus: gpus.length, ...resources }, 'reported node inventory')

@@ -6,6 +6,7 @@ import { writeBaseline } from '../task/baseline.ts'
 import type { RunnerContext } from '../task/context.ts'
 import { fetchCode } from '../task/prepare.ts'
 import { beganAt } from '../task/stopper.ts'
+import { serversOf } from '../../state/servers.ts'
 
 /** The helper has the rest of a longer log. */
 const maxCopiedBytes = 64 * 1024 ** 2
@@ -44,7 +45,7 @@ async function copyStream(
 ) {
   const key = { task: task.id, attempt: task.attempt, kind }
   if (await streams.size(key)) return
-  const nodes = [...cluster.state().nodes.values()]
+  const nodes = [...serversOf(cluster.state()).values()]
     .filter((one) => !one.unreachable_since)
     .map(({ id }) => id)
   const records: object[] = []

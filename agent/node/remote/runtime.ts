@@ -19,6 +19,7 @@ import { readLog } from './log.ts'
 import { Start } from './start.ts'
 import type { RemoteTask } from './task.ts'
 import { isDiskLow } from '../task/restore.ts'
+import { serversOf } from '../../state/servers.ts'
 
 interface RemoteOptions extends EnginesOptions {
   readonly folders: Pick<AttemptFolders, 'of'>
@@ -71,7 +72,7 @@ export class RemoteRuntime implements Runtime {
     const urls = computeOf(cluster.state(), task.cluster)?.spec.agent_urls
     const agents = urls?.length
       ? urls
-      : [...cluster.state().nodes.values()].map((one) => `https://${one.address}`)
+      : [...serversOf(cluster.state()).values()].map((one) => `https://${one.address}`)
     const head = `connection: upgrade\r\nupgrade: submarine-helper\r\nagents: ${agents.join(' ')}`
     // HTTP/2 takes over the socket's handle, so the write must be complete.
     await new Promise((done) => socket.write(`HTTP/1.1 101 Switching Protocols\r\n${head}\r\n\r\n`, done))

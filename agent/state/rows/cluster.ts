@@ -70,6 +70,8 @@ export interface NodeRow extends Versioned {
   /** HOST:PORT under which the other agents reach it. */
   readonly address: string
   readonly gateway_port?: number
+  /** Set if the node only votes. It runs no tasks, and stores only the replicated state. */
+  readonly tie_breaker?: true
   readonly joined_at: string
   readonly inventory: Inventory | null
   /** Detected minus the reserve, or the explicit share. */

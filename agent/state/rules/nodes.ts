@@ -30,7 +30,7 @@ export function createJoinToken(
 
 export function joinNode(
   tx: Transaction,
-  { token_sha256, name, address }: CommandOf<'node.join'>,
+  { token_sha256, name, address, tie_breaker }: CommandOf<'node.join'>,
 ): Results['node.join'] {
   const token = tx.get('joinTokens', token_sha256)
   if (!token || token.expires_at <= tx.at)
@@ -45,11 +45,16 @@ export function joinNode(
     throw new ProblemError('already_exists', `A node named ${name} already exists.`, {
       hint: `If this is the same host without its old data, remove the old node first: \`submarine node remove ${name}\`. Otherwise, start the agent with another --name.`,
     })
+  const other = tie_breaker && tx.state.nodes.find((node) => !!node.tie_breaker)
+  if (other)
+    throw new ProblemError('conflict', `The cluster already has a tie-breaker, ${other.name}.`, {
+      hint: `To replace it, run \`submarine node remove ${other.name}\` first.`,
+    })
   tx.delete('joinTokens', token_sha256)
-  return addNode(tx, name, address)
+  return addNode(tx, name, address, tie_breaker)
 }
 
-function addNode(tx: Transaction, name: string, address: string): Results['node.join'] {
+function addNode(tx: Transaction, name: string, address: string, tie_breaker?: true): Results['node.join'] {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
   // Skip IDs that another node uses as its name.
   const isTaken = (id: string) => id !== name && tx.state.nodes.some((node) => node.name === id)
@@ -62,6 +67,7 @@ function addNode(tx: Transaction, name: string, address: string): Results['node.
     name,
     member,
     address,
+    ...(tie_breaker && { tie_breaker }),
     joined_at: tx.at,
     inventory: null,
     allocatable: null,
@@ -89,6 +95,7 @@ export function reportNode(
 ): void {
   const before = tx.getOrThrow('nodes', node, 'node')
   const row = boot_id === undefined ? before : newBoot(tx, before, boot_id)
+  if (row.tie_breaker) return tx.put('nodes', node, { ...row, address, inventory })
   const { owned, refused } = ownedOf(tx, node, gpus)
   tx.put('nodes', node, {
     ...row,

@@ -12,12 +12,14 @@ import { waiveLeases } from './leases.ts'
 import { loseAllOn } from './loss.ts'
 import { reservationsOf } from './reserved.ts'
 import { replaceVolumeNodes, volumeNeeding } from './volume-use.ts'
+import { serversOf } from '../servers.ts'
 
 /** Removes a node permanently. The leader then removes its member from the Raft group. */
 export function removeNode(tx: Transaction, { node: id, force }: CommandOf<'node.remove'>): void {
   const node = tx.getOrThrow('nodes', id, 'node')
-  if (tx.state.nodes.size === 1)
-    throw new ProblemError('conflict', `${node.name} is the only node of the cluster.`, {
+  const others = tx.state.nodes.size > 1 ? ' that stores data' : ''
+  if (!node.tie_breaker && serversOf(tx.state).size === 1)
+    throw new ProblemError('conflict', `${node.name} is the only node of the cluster${others}.`, {
       hint: 'Add another node first. To delete the cluster, stop the agent and delete its data directory.',
     })
   const running = [...tx.state.tasks.values()].filter(

@@ -17,6 +17,7 @@ import { withOutputs } from './outputs.ts'
 import { failGang, taskEvent } from './status.ts'
 import { supportsLevel } from './upgrade.ts'
 import { beginWriting } from './volume-use.ts'
+import { serversOf } from '../servers.ts'
 
 /** Applies a node's report about an attempt. States only move forward, so duplicate and late reports have no effect. */
 export function report(tx: Transaction, command: TaskReport): void {
@@ -76,7 +77,7 @@ function checkCurrent(task: TaskRow, command: TaskReport): void {
 /** The last sync stays until the final outputs have a second replica. */
 function withFinalOutputs(tx: Transaction, task: TaskRow, { artifacts }: TaskReport): TaskRow {
   if (!artifacts || task.started_at === null) return { ...task, artifacts: artifacts ?? task.artifacts }
-  return withOutputs(task, artifacts, artifacts.holders.length < 2 && tx.state.nodes.size > 1)
+  return withOutputs(task, artifacts, artifacts.holders.length < 2 && serversOf(tx.state).size > 1)
 }
 
 /** Records a problem that does not stop the task. */

@@ -17,6 +17,7 @@ const Identity = z.object({
   member: z.int().positive(),
   node: z.string().min(1),
   name: z.string().min(1),
+  tie_breaker: z.literal(true).optional(),
   created_at: z.string(),
   /** This host's identities before cluster recoveries. Its containers may still be labelled with them. */
   formerly: z.array(z.object({ cluster: z.string(), node: z.string() })).optional(),

@@ -5,6 +5,7 @@ import type { StoredItem } from '../../state/replicated-content.ts'
 import { teamStorageOf } from '../../state/rules/storage.ts'
 import type { TrackingStore } from '../../tracking/store.ts'
 import { inventory } from './inventory.ts'
+import { serversOf } from '../../state/servers.ts'
 
 export interface DataSources {
   readonly cluster: Cluster
@@ -39,7 +40,7 @@ export async function diskUsage(sources: DataSources, includes: (item: Item) => 
 
 async function* itemsOf({ cluster, tracking }: DataSources): AsyncGenerator<Item> {
   for await (const item of inventory({ cluster, tracking })) if (!item.isFallback) yield item
-  const holders = [...cluster.state().nodes.keys()]
+  const holders = [...serversOf(cluster.state()).keys()]
   for (const { project, ...size } of tracking.isUsed ? await tracking.read('sizesByProject') : [])
     yield {
       category: 'runs',

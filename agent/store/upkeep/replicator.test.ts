@@ -179,9 +179,9 @@ test('refuses to remove a node while the only other copy of its data is unreacha
   const ready = { liveness: 'ready', silent_ms: 0, usage: null } as const
   vi.spyOn(world.cluster.peers, 'liveness').mockReturnValue(new Map([a, b, c].map((node) => [node, ready])))
   world.agents[2]!.peers.unreachable = true
-  await expect(createNodes(world.deps()).remove(admin, b, { force: false })).rejects.toThrow(
-    'No other reachable node has 1 item (1 B) stored on host-2.',
-  )
+  await expect(
+    createNodes(world.deps(), { note: async () => undefined }).remove(admin, b, { force: false }),
+  ).rejects.toThrow('No other reachable node has 1 item (1 B) stored on host-2.')
 })
 
 test('a corrupt copy of a file does not count as a replica until it is repaired', async () => {

@@ -15,6 +15,7 @@ import type { TrackingStore } from '../../tracking/store.ts'
 import { inventory, needsReplicas } from './inventory.ts'
 import { ranked } from '../peer-io.ts'
 import type { Scrubber } from './scrubber.ts'
+import { serversOf } from '../../state/servers.ts'
 
 export interface ReplicatorOptions {
   readonly cluster: Cluster
@@ -126,7 +127,7 @@ export class Replicator {
       if (liveness !== 'ready') return 'away'
       return power_off ? 'leaving' : usage?.disk_low ? 'full' : 'ready'
     }
-    return new Map(cluster.state().nodes.map(conditionOf))
+    return new Map(serversOf(cluster.state()).map(conditionOf))
   }
 
   async #plan(nodes: Conditions): Promise<Repair[]> {

@@ -16,12 +16,12 @@ export function hostHandlers(hosts: Hosts): HandlersOf<'hosts'> {
   return {
     'hosts.watch': ({ after }) => hosts.list.watch(after),
     'hosts.begin': async ({ mode }) => done(hosts.begin(mode)),
-    'hosts.add': async ({ targets, identity, password }) => {
+    'hosts.add': async ({ targets, identity, password, tieBreaker }) => {
       const login = {
         ...(identity ? { identity: path.resolve(os.homedir(), expandHome(identity)) } : {}),
         ...(password ? { password } : {}),
       }
-      for (const target of targets) hosts.add({ target, ...login })
+      for (const target of targets) hosts.add({ target, ...login }, { tieBreaker })
       return {}
     },
     'hosts.answer': async (answer) => done(hosts.answer(answer)),

@@ -9,12 +9,16 @@ const batchMs = 60
 const maxLines = 300
 
 /** The choices for a host that are saved across restarts of the app. */
-export type HostChoices = Partial<Pick<HostView, 'cluster' | 'ignored'>>
+export type HostChoices = Partial<Pick<HostView, 'cluster' | 'ignored' | 'tieBreaker'>>
 
-export const newHost = (target: string, { cluster = null, ignored = [] }: HostChoices = {}): HostView => ({
+export const newHost = (
+  target: string,
+  { cluster = null, ignored = [], tieBreaker }: HostChoices = {},
+): HostView => ({
   target,
   cluster,
   ignored,
+  ...(tieBreaker && { tieBreaker }),
   phase: 'connecting',
   question: null,
   failure: null,

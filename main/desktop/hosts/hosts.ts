@@ -52,8 +52,8 @@ export class Hosts {
     if (!before) return
     this.#clusterName = before.clusterName
     this.list.set({ mode: before.mode, founder: before.founder ?? null })
-    for (const { cluster = null, ignored = [], ...login } of before.logins)
-      this.add(login, { cluster, ignored })
+    for (const { cluster = null, ignored = [], tieBreaker, ...login } of before.logins)
+      this.add(login, { cluster, ignored, tieBreaker })
     for (const { target } of before.logins) this.#chosen.add(target)
   }
 
@@ -182,7 +182,16 @@ export class Hosts {
       ? await this.#ports.membership.ask(cluster, onboarding.nodeAddresses).catch(() => [])
       : []
     const listed = this.list.view.hosts.flatMap((host) => this.#logins.host(host.target)?.address ?? [])
-    return { platforms, nodes: [...members, ...listed], ...(cluster === undefined ? {} : { cluster }) }
+    return {
+      platforms,
+      nodes: [...members, ...listed],
+      ...this.#role(target),
+      ...(cluster === undefined ? {} : { cluster }),
+    }
+  }
+
+  #role(target: string): { tieBreaker?: true } {
+    return this.list.host(target)?.tieBreaker ? { tieBreaker: true } : {}
   }
 
   /** Cancels a host's installation, so that another host can create the cluster. */
@@ -236,10 +245,10 @@ export class Hosts {
       const bundles = await this.#ports.bundles()
       const installed = await this.#engine.install(
         host,
-        { bundles, mode: this.#mode(target) },
+        { bundles, mode: this.#mode(target), ...this.#role(target) },
         showProgress(this.list, target),
       )
-      await this.#ports.membership.saveAddress(installed)
+      if (!this.#role(target).tieBreaker) await this.#ports.membership.saveAddress(installed)
       this.list.change(target, { phase: 'done', node: installed.name })
       this.#chosen.delete(target)
       this.#logins.forget(target)
@@ -284,7 +293,12 @@ export class Hosts {
   #save(): void {
     const logins = this.list.view.hosts
       .filter(({ target }) => this.#chosen.has(target))
-      .map(({ target, cluster, ignored }) => ({ ...this.#logins.withoutSecrets(target), cluster, ignored }))
+      .map(({ target, cluster, ignored }) => ({
+        ...this.#logins.withoutSecrets(target),
+        cluster,
+        ignored,
+        ...this.#role(target),
+      }))
     const mode = this.#password ? 'create' : this.list.view.mode
     const { founder } = this.list.view
     this.#ports.unfinished.write(

@@ -15,6 +15,7 @@ const PendingInstall = z.strictObject({
         target: z.string(),
         identity: z.string().optional(),
         cluster: JoinedCluster.nullable().optional(),
+        tieBreaker: z.boolean().optional(),
         ignored: z.array(z.string()).optional(),
       }),
     )

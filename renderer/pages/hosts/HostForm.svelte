@@ -8,8 +8,10 @@
   import ProblemView from '../../ui/ProblemView.svelte'
   import TextField from '../../ui/TextField.svelte'
   import { addressesIn } from './hosts.ts'
+  import RoleChoice from './RoleChoice.svelte'
 
-  const { first }: { first: boolean } = $props()
+  const { first, joins }: { first: boolean; joins: boolean } = $props()
+  let tieBreaker = $state(false)
   let typed = $state('')
   let way = $state<'agent' | 'file' | 'password'>('agent')
   let identity = $state('~/.ssh/id_ed25519')
@@ -32,7 +34,7 @@
     // Do not retain the password in the page.
     password = ''
     try {
-      await askDesktop('hosts.add', { targets: found.targets, ...login })
+      await askDesktop('hosts.add', { targets: found.targets, ...login, ...(tieBreaker && { tieBreaker }) })
       typed = ''
       problem = undefined
     } catch (error) {
@@ -42,6 +44,7 @@
 </script>
 
 <form onsubmit={connect}>
+  {#if joins}<RoleChoice bind:tieBreaker />{/if}
   <TextField
     label={t.addresses}
     hint={t.addressesHint.replaceAll('`', '')}

@@ -8,16 +8,20 @@
   import RichText from '../../ui/RichText.svelte'
   import Time from '../../ui/Time.svelte'
   import CodeBlock from '../../ui/CodeBlock.svelte'
+  import RoleChoice from './RoleChoice.svelte'
 
   const { api } = getConsole()
+  let tieBreaker = $state(false)
+  const role = $derived(tieBreaker ? ' --tie-breaker' : '')
   // Create the join token only on request, so that viewing the page leaves no unused token.
   const fresh = new Reading(() => api.call('joinTokens.create', {}))
 </script>
 
 <div class="ways">
+  <RoleChoice bind:tieBreaker />
   <Card title={t.fromTerminal}>
     <p>{t.fromTerminalWhy}</p>
-    <CodeBlock code="submarine cluster join lab@10.0.0.5 lab@10.0.0.6" />
+    <CodeBlock code="submarine cluster join{role} lab@10.0.0.5{tieBreaker ? '' : ' lab@10.0.0.6'}" />
   </Card>
   <Card title={t.manual}>
     {#if fresh.problem}<ProblemView problem={fresh.problem} />{/if}
@@ -28,7 +32,7 @@
       <CodeBlock
         code={[
           'apt install ./submarine-agent_*.deb',
-          `echo 'SUBMARINE_FIRST_START="--join ${token}"' >> /etc/submarine/agent.env`,
+          `echo 'SUBMARINE_FIRST_START="--join ${token}${role}"' >> /etc/submarine/agent.env`,
           'systemctl enable --now submarine',
         ].join('\n')}
       />

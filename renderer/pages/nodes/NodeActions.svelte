@@ -1,6 +1,7 @@
 <script lang="ts">
   import Ban from '@lucide/svelte/icons/ban'
   import CirclePlay from '@lucide/svelte/icons/circle-play'
+  import Crown from '@lucide/svelte/icons/crown'
   import LogOut from '@lucide/svelte/icons/log-out'
   import Pencil from '@lucide/svelte/icons/pencil'
   import PowerOff from '@lucide/svelte/icons/power-off'
@@ -16,7 +17,7 @@
   import RemoveNode from './RemoveNode.svelte'
 
   const { node }: { node: Node } = $props()
-  const { api, notices } = getConsole()
+  const { api, cluster, notices } = getConsole()
   let changing = $state(false)
   let draining = $state(false)
   let confirming = $state(false)
@@ -36,6 +37,8 @@
     )
   const uncordon = () =>
     act(t.nodeUncordoned(node.name), t.notUncordoned(node.name), () => api.call('nodes.uncordon', { params }))
+  const promote = () =>
+    act(t.promoted(node.name), t.notPromoted(node.name), () => api.call('nodes.promote', { params }))
   const confirmDown = () =>
     act(t.released(node.name), t.notConfirmed(node.name), () => api.call('nodes.confirm_down', { params }))
 </script>
@@ -48,6 +51,9 @@
 {/if}
 {#if !node.cordon?.drain}
   <Button icon={LogOut} onclick={() => (draining = true)}>{t.drain}</Button>
+{/if}
+{#if cluster.info?.voters === 1 && node.role === 'learner' && !node.tie_breaker}
+  <Button icon={Crown} {busy} onclick={() => void promote()}>{t.promote}</Button>
 {/if}
 {#if node.liveness === 'unreachable' && node.tasks}
   <Button kind="danger" icon={PowerOff} onclick={() => (confirming = true)}>{t.confirmDown}</Button>

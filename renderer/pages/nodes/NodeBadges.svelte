@@ -23,6 +23,7 @@
         >{t.leader}</Badge
       >{/if}
   {/if}
+  {#if node.tie_breaker}<Badge>{roles.tieBreaker}</Badge>{/if}
   {#if withoutIsolation(node)}
     <Badge tone="warn" icon={ShieldOff} title={t.noIsolationWhy}>{t.noIsolation}</Badge>
   {/if}

@@ -7,6 +7,7 @@
   import { href } from '../../app/routes.ts'
   import { pages } from '../../messages/app.ts'
   import { t as hosts } from '../../messages/hosts.ts'
+  import { localized, paired } from '../../messages/localized.ts'
   import { t } from '../../messages/nodes.ts'
   import { words } from '../../messages/words.ts'
   import Button from '../../ui/Button.svelte'
@@ -16,6 +17,7 @@
   import Loading from '../../ui/Loading.svelte'
   import Meter from '../../ui/Meter.svelte'
   import PageHead from '../../ui/PageHead.svelte'
+  import RichText from '../../ui/RichText.svelte'
   import Status from '../../ui/Status.svelte'
   import Table from '../../ui/Table.svelte'
   import type { Column } from '../../ui/table.ts'
@@ -24,6 +26,7 @@
   import { cpuLevel, diskLevel, type Level, memoryLevel } from './nodes.ts'
 
   const { cluster, login } = getConsole()
+  const costs = $derived(paired(cluster.info?.failure_costs, cluster.info?.failure_cost_texts).map(localized))
 
   const columns: Column<Node>[] = [
     { key: 'name', title: words.name, text: (node) => node.name, by: (node) => node.name, link: true },
@@ -81,6 +84,11 @@
   {/if}
 </Card>
 <p class="legend">{t.legend}</p>
+{#if login.isAdmin && costs.length}
+  <Card title={t.failureCosts}>
+    {#each costs as cost (cost)}<p><RichText text={cost} /></p>{/each}
+  </Card>
+{/if}
 
 <style>
   /* Rows are taller, to fit a meter with its values above it. */
@@ -101,7 +109,7 @@
     gap: 0.5rem;
   }
   .legend {
-    margin-top: 0.75rem;
+    margin-block: 0.75rem;
     font-size: var(--size-s);
     color: var(--text-3);
   }

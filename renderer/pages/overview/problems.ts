@@ -36,7 +36,7 @@ export function clusterProblems(
     if (node.liveness === 'unreachable') add('bad', `${node.id}-silent`, t.unreachable(node.name), t.open, at)
     if (node.liveness === 'suspect') add('warn', `${node.id}-silent`, t.notResponding(node.name), t.open, at)
     if (node.usage?.disk_low) add('bad', `${node.id}-disk`, t.diskLow(node.name), t.open, at)
-    if (node.inventory?.runtimes.length === 0)
+    if (node.inventory?.runtimes.length === 0 && !node.tie_breaker)
       add('warn', `${node.id}-runtime`, t.noRuntime(node.name), t.open, at)
   }
   for (const warning of paired(info?.warnings, info?.warning_texts)) {

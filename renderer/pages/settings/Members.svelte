@@ -25,6 +25,7 @@
 {#snippet name(member: Member)}{member.name}{/snippet}
 {#snippet role(member: Member)}
   {roles[member.role]}
+  {#if member.tie_breaker}<Badge>{roles.tieBreaker}</Badge>{/if}
   {#if member.leader}<Badge tone="accent">{t.leader}</Badge>{/if}
 {/snippet}
 {#snippet address(member: Member)}<code>{member.address}</code>{/snippet}

@@ -58,7 +58,7 @@ describe("attack: indirect reads of another user's data", () => {
     )
     const place = { task, attempt: 1, node: 'node-1', runtime: 'docker', gpus: ['GPU-1'] } as const
     world.log.propose({ type: 'workload.place', id: 'secret-plan', placements: [place] }, { kind: 'system' })
-    const nodes = createNodes(world.deps())
+    const nodes = createNodes(world.deps(), { note: async () => undefined })
     const held = async (actor: Actor) =>
       (await nodes.get(actor, 'node-1', { consistency: 'strong' })).gpus_held.map((each) => each.task)
     expect(await held(ana)).toEqual([task])

@@ -47,6 +47,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'nodes.uncordon': '401 401 403 403 403 403 403 +   403 403',
   'nodes.drain': '401 401 403 403 403 403 403 +   403 403',
   'nodes.reboot_notice': '401 401 403 403 403 403 403 +   403 403',
+  'nodes.promote':      '401 401 403 403 403 403 403 +   403 403',
   'nodes.confirm_down': '401 401 403 403 403 403 403 +   403 403',
   'experiments.create': '401 401 403 +   +   +   +   +   403 403',
   'experiments.list': '401 401 +   +   +   +   +   +   403 +',

@@ -1,0 +1,7 @@
+import { memoize } from './memoize.ts'
+import type { State } from './state.ts'
+
+const withoutTieBreaker = memoize((nodes: State['nodes']) => nodes.filter((node) => !node.tie_breaker))
+
+/** Returns the nodes that run tasks and store data: all but a tie-breaker. See docs/decisions/0060-tie-breaker.md. */
+export const serversOf = ({ nodes }: Pick<State, 'nodes'>): State['nodes'] => withoutTieBreaker(nodes)
