@@ -65,6 +65,8 @@ export async function compose(
     const monitor = openMonitor(context, wire, core, blobStores, host, meter)
     const api = await openApi(context, stores, wire, core, blobStores, host, monitor, meter)
     const begun = await start(context, stores, wire, core, blobStores, host, monitor, api)
+    // This runs first at a stop, because the requests in progress need the connections to the tasks.
+    started.add(api.gateway, (it) => it.close())
     const outdated = watchReplicas(context, stores, core)
     return {
       folder,

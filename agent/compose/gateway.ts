@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { every } from '../time/every.ts'
 import { Gateway, type GatewayDeps } from '../gateway/gateway.ts'
 import { GatewayListener } from '../gateway/listener.ts'
@@ -10,6 +11,9 @@ import { siteCertificate } from '../pki/site-certificate.ts'
 import { portTaken } from '../net/port-check.ts'
 import type { AgentContext } from './context.ts'
 import type { Wire } from './peers.ts'
+import { PortHolder } from '../gateway/port-holder.ts'
+import { isSystemdService } from '../daemon/host-shutdown.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
 
 /** Creates the gateway. `listen` opens its ports. */
 export function openGateway(
@@ -37,13 +41,12 @@ export function openGateway(
   gate.selectCertificate = site.select
   gate.renewed = () => listener.reload(tls())
   const listen = async (ports: AgentPorts) => {
-    // Requests in flight may finish before the API's port closes.
-    started.add(listener, (it) => it.close())
+    const holder = await openPortHolder(context, deps.cluster)
     const failed = (option: string) => (error: unknown) => {
       throw portTaken(error, option)
     }
     await ports
-      .open(address.gatewayPort, () => listener.listen(address.host, address.gatewayPort, tls()))
+      .open(address.gatewayPort, () => listener.listen(address.host, address.gatewayPort, tls(), holder))
       .catch(failed('--gateway-port'))
     address.gatewayPort ||= listener.ports.tls
     const forSessions = () =>
@@ -56,9 +59,28 @@ export function openGateway(
       deps.cluster.onApplied(({ changed }) => changed.has('workloads') && forSessions()),
       (stop) => stop(),
     )
-    if (options.httpLoopback === undefined) return
     const plain = options.httpLoopback && options.gatewayPort !== 0 ? options.httpLoopback + 1 : 0
-    await ports.open(plain, () => listener.listenLoopback(plain)).catch(failed('--http-loopback'))
+    if (options.httpLoopback !== undefined)
+      await ports.open(plain, () => listener.listenLoopback(plain)).catch(failed('--http-loopback'))
+    forSessions()
+    holder?.closeUnused()
   }
   return { listener, listen }
+}
+
+/** Takes over the previous agent's ports. Returns undefined if no service would restart this agent. */
+async function openPortHolder({ folder, started, log }: AgentContext, cluster: GatewayDeps['cluster']) {
+  const service = process.env['SUBMARINE_SUPERVISOR'] ?? ((await isSystemdService()) ? 'systemd' : undefined)
+  if (!service) return undefined
+  const holder = new PortHolder({ path: join(folder.folders.node, 'ports.sock'), service, log })
+  await started.add(holder, (it) => it.release()).inherit()
+  const enable = () => supportsLevel(cluster.state(), 2) && holder.enable()
+  enable()
+  started.add(
+    cluster.onApplied(
+      ({ changed, restored }) => (restored || changed.has('nodes') || changed.has('upgrade')) && enable(),
+    ),
+    (stop) => stop(),
+  )
+  return holder
 }

@@ -29,6 +29,10 @@ const needed = [
   'remote-fs.target',
 ]
 
+/** Whether this agent runs as `submarine.service`. */
+export const isSystemdService = async (): Promise<boolean> =>
+  /\/system\.slice\/submarine\.service$/m.test(await readFile('/proc/self/cgroup', 'utf8').catch(String))
+
 /** Whether systemd is rebooting or powering off the host. Never throws. */
 export async function isHostStopping(): Promise<boolean> {
   // The command fails in every state but "running", and on hosts without systemd.
@@ -43,10 +47,7 @@ export async function isHostStopping(): Promise<boolean> {
  * network file systems are mounted. Does nothing unless the agent runs as `submarine.service`. Never throws.
  */
 export async function holdUpShutdown(log: Log<'warn'>): Promise<void> {
-  if (
-    !/\/system\.slice\/submarine\.service$/m.test(await readFile('/proc/self/cgroup', 'utf8').catch(String))
-  )
-    return
+  if (!(await isSystemdService())) return
   const properties = [
     'Description=Submarine tasks (grace period at shutdown)',
     'Type=oneshot',

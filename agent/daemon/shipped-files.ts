@@ -6,6 +6,7 @@ const here = (file: string): string => fileURLToPath(new URL(file, import.meta.u
 export const shippedFiles = {
   console: here('../../renderer/dist'),
   watchdog: here('../node/lease/watchdog.ts'),
+  portHolder: here('../gateway/port-holder-process.ts'),
   copier: here('../node/docker/copier.ts'),
   shim: here('../node/process/shim.ts'),
   pathWalker: here('../node/mounts/walker.ts'),

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
 import { Problem, ProblemError } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -27,7 +28,7 @@ export interface ConnectorOptions {
   readonly cluster: Pick<Cluster, 'self' | 'state' | 'peers'>
   readonly self: Self
   readonly addresses: Pick<AddressBook, 'of'>
-  readonly ports: Pick<TaskPorts, 'connect'>
+  readonly ports: Pick<TaskPorts, 'connect' | 'has'>
   /** The interval at which nodes with open tunnels are pinged, in ms. */
   readonly pingMs?: number
   /** Tunnels to and from all nodes together. */
@@ -35,6 +36,8 @@ export interface ConnectorOptions {
 }
 
 const connectMs = 2000
+/** How long after its start an agent may still be adopting its tasks. */
+const adoptionMs = 30_000
 const pingPath = '/tunnels/ping'
 const maxMissedPings = 4
 
@@ -43,6 +46,7 @@ export class Connector {
   readonly #options: ConnectorOptions
   readonly #nodes = new Map<string, { tunnels: Set<Tunnel>; missedPings: number }>()
   readonly #stopPings: () => void
+  readonly #adoptedBy = performance.now() + adoptionMs
   #count = 0
 
   constructor(options: ConnectorOptions) {
@@ -52,10 +56,10 @@ export class Connector {
   }
 
   readonly connect: Connect = async ({ task, attempt, port }, signal) => {
-    const { cluster, ports } = this.#options
+    const { cluster } = this.#options
     const row = cluster.state().tasks.get(task)
     if (row?.attempt !== attempt || row.node === null) throw notRunning(task)
-    if (row.node === cluster.self.node) return ports.connect(task, attempt, port, signal)
+    if (row.node === cluster.self.node) return this.#connectHere({ task, attempt, port }, signal)
     this.#checkLimit()
     try {
       return await this.#open(row.node, { task, attempt, port }, signal)
@@ -74,7 +78,7 @@ export class Connector {
     try {
       const { task, attempt, port } = JSON.parse(await tunnel.opening()) as TaskPort
       this.#checkLimit(1)
-      const local = await this.#options.ports.connect(task, attempt, port)
+      const local = await this.#connectHere({ task, attempt, port })
       tunnel.write('null')
       splice(tunnel, local)
     } catch (error) {
@@ -86,6 +90,24 @@ export class Connector {
   close(): void {
     this.#stopPings()
     for (const { tunnels } of this.#nodes.values()) for (const tunnel of tunnels) tunnel.destroy()
+  }
+
+  async #connectHere({ task, attempt, port }: TaskPort, signal?: AbortSignal) {
+    const { cluster, ports } = this.#options
+    const awaitsAdoption = () => {
+      const row = cluster.state().tasks.get(task)
+      return (
+        row?.state === 'Running' &&
+        row.attempt === attempt &&
+        row.node === cluster.self.node &&
+        !ports.has(task, attempt)
+      )
+    }
+    while (performance.now() < this.#adoptedBy && awaitsAdoption()) {
+      await delay(50)
+      signal?.throwIfAborted()
+    }
+    return ports.connect(task, attempt, port, signal)
   }
 
   async #open(node: string, target: TaskPort, signal = new AbortController().signal): Promise<Tunnel> {

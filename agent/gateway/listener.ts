@@ -10,12 +10,18 @@ import { formatJsonValues } from '../../contract/grammar/spelling.ts'
 import type { Gateway } from './gateway.ts'
 import { isWebSocket } from './headers.ts'
 import { isPortForward, type PortForwards } from './port-forward.ts'
+import type { PortHolder } from './port-holder.ts'
 import type { SessionGateway } from './sessions/gateway.ts'
 import { portOf } from './sessions/origins.ts'
 
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 }
 /** `requestTimeout` limits only how long a request takes to arrive. */
 const timeouts = { headersTimeout: 20_000, requestTimeout: 300_000, keepAliveTimeout: 75_000 }
+
+/** The connections that can wait during a restart. The kernel may allow fewer. */
+const backlog = 4096
+/** A busy client reuses its connection within this time. It is then told to reconnect, instead of being cut off. */
+const lingerMs = 1000
 
 export const isUpgrade = (request: IncomingMessage): boolean => isWebSocket(request) || isPortForward(request)
 
@@ -33,6 +39,10 @@ export class GatewayListener {
   readonly #fromApi = new WeakSet<Duplex>()
   /** The session origins of connections from `submarine port-forward`. */
   readonly #forwarded = new WeakMap<Duplex, number>()
+  /** The requests that a planned stop waits for. */
+  readonly #inProgress = new Set<ServerResponse>()
+  #lastEndedAt = -Infinity
+  #holder: PortHolder | undefined
   #tls: { host: string; context: SecureContextOptions } | undefined
   #isClosing = false
 
@@ -52,7 +62,13 @@ export class GatewayListener {
     )
   }
 
-  async listen(host: string, port: number, context: SecureContextOptions): Promise<void> {
+  async listen(
+    host: string,
+    port: number,
+    context: SecureContextOptions,
+    holder?: PortHolder,
+  ): Promise<void> {
+    this.#holder = holder
     this.#tls = { host, context }
     this.ports.tls = await this.#listen(port, this.#tls)
   }
@@ -136,10 +152,17 @@ export class GatewayListener {
   }
 
   /** Stops listening, and gives the requests in flight `graceMs` to finish. */
-  async close(graceMs = 5000): Promise<void> {
+  async close(graceMs = 20_000): Promise<void> {
     this.#isClosing = true
-    for (const server of [...this.#servers, this.#http]) server.close()
-    await Promise.race([this.#gateway.close(), delay(graceMs, undefined, { ref: false })])
+    await this.#holder?.flush()
+    for (const server of this.#servers) server.close()
+    for (const response of this.#inProgress) response.shouldKeepAlive = false
+    const began = performance.now()
+    const mayBeReused = () =>
+      this.#sockets.size > 0 && performance.now() < Math.max(began, this.#lastEndedAt) + lingerMs
+    while ((this.#inProgress.size || mayBeReused()) && performance.now() < began + graceMs) await delay(20)
+    await Promise.race([this.#gateway.close(), delay(Math.min(graceMs, 100))])
+    this.#http.close()
     this.#http.closeAllConnections()
     for (const sockets of this.#sockets.values()) for (const socket of sockets) socket.destroy()
   }
@@ -157,8 +180,11 @@ export class GatewayListener {
       ? createTls(options, accept).on('tlsClientError', (_, socket) => socket.destroy())
       : createTcp(socketOptions, accept)
     server.on('connection', (socket) => this.#track(socket))
-    await once(server.listen(port, tls?.host ?? '127.0.0.1'), 'listening')
+    const host = tls?.host ?? '127.0.0.1'
+    const name = `${tls ? 'https' : 'http'}://${host}:${port}`
+    await once(server.listen(this.#holder?.take(name) ?? { port, host }, backlog), 'listening')
     this.#servers.push(server)
+    this.#holder?.hold(name, server)
     // Node enforces `timeouts` from this event on. The HTTP server itself never listens.
     this.#http.emit('listening')
     // A failed accept, as when file descriptors run out, must not crash the agent.
@@ -188,6 +214,14 @@ export class GatewayListener {
     const { socket } = request
     if (socket.destroyed) return
     if (this.#isClosing) response.shouldKeepAlive = false
+    // The API's port stays open, so its requests could otherwise keep the stop waiting.
+    if (response.socket && !(this.#isClosing && this.#fromApi.has(socket))) {
+      this.#inProgress.add(response)
+      response.once('close', () => {
+        this.#inProgress.delete(response)
+        this.#lastEndedAt = performance.now()
+      })
+    }
     if (response.socket) return this.#handle(request, response)
     if (this.#pipelining.has(socket)) return void socket.destroy()
     this.#pipelining.add(socket)

@@ -379,15 +379,15 @@ describe('limits', () => {
   })
 })
 
-it('lets active responses finish at gateway shutdown, and returns 503 for queued requests', async () => {
+it('lets active responses finish at gateway shutdown, and returns 503 for requests that are still queued', async () => {
   rig.endpoint('ana/idle')
   const { upstream, reader } = await stream()
   const held = rig.fetch('/endpoints/ana/idle')
   await expect.poll(() => rig.demand.inFlight, soon).toBe(2)
-  const closed = rig.listener.close(60_000)
-  expect((await held).status).toBe(503)
+  const closed = rig.listener.close(1500)
   upstream.end('last')
   expect([(await reader.read()).value, (await reader.read()).done]).toEqual(['last', true])
+  expect((await held).status).toBe(503)
   await closed
 })
 

@@ -122,6 +122,7 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const cli = await bundle('submarine', 'cli/index.ts', outDir, version, { codeSplitting: true })
   const shim = await bundle('shim', 'agent/node/process/shim.ts', outDir, version)
   const watchdog = await bundle('watchdog', 'agent/node/lease/watchdog.ts', outDir, version)
+  const holder = await bundle('port-holder', 'agent/gateway/port-holder-process.ts', outDir, version)
   const walker = await bundle('path-walker', 'agent/node/mounts/walker.ts', outDir, version)
   const share = await bundle('share-child', 'agent/store/shares/child.ts', outDir, version)
   const tracking = await bundle('tracking-worker', 'agent/tracking/sqlite/worker.ts', outDir, version)
@@ -138,10 +139,19 @@ export async function bundleCode(outDir: string, version: string): Promise<Set<s
   const submitters = [await bundle('submitter-host', 'agent/submitters/child.ts', outDir, version)]
   for (const name of ['submitters/k8s', 'submitters/yarn'])
     submitters.push(await bundle('index', `agent/${name}/index.ts`, path.join(outDir, name), version))
-  return [shim, watchdog, walker, share, copier, tracking, yaml, digest, sandbox, ...submitters].reduce(
-    (all, one) => all.union(one),
-    cli,
-  )
+  return [
+    shim,
+    watchdog,
+    holder,
+    walker,
+    share,
+    copier,
+    tracking,
+    yaml,
+    digest,
+    sandbox,
+    ...submitters,
+  ].reduce((all, one) => all.union(one), cli)
 }
 
 /** Bundles the CLI that agents serve to users into one file, submarine.mjs. */

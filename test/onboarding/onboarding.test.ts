@@ -261,7 +261,9 @@ describe('a cluster from bare hosts', { ...needs.bareHosts, timeout: 600_000 }, 
       /gpu-1 .*ready/.test((await runCli(['node', 'list'], { env: own, cwd: directory })).stdout),
     )
     await host.run('dpkg --remove submarine-agent')
-    expect(await host.run('systemctl is-active submarine; pgrep -f lib/[s]ubmarine; true')).toBe('inactive\n')
+    await expect
+      .poll(() => host.run('systemctl is-active submarine; pgrep -f lib/[s]ubmarine; true'))
+      .toBe('inactive\n')
     expect(await host.run('dpkg --purge submarine-agent')).toContain('/var/lib/submarine was NOT deleted')
     expect(await host.run('ls -d /etc/submarine /var/lib/submarine 2>/dev/null || true')).toBe(
       '/var/lib/submarine\n',

@@ -24,6 +24,10 @@ export class TaskPorts {
     })
   }
 
+  has(task: string, attempt: number): boolean {
+    return this.#attempts.has(attemptKey(task, attempt))
+  }
+
   /** Ends the attempts that hold a TCP port of the host, because the agent needs it. */
   async evictFrom(port: number): Promise<void> {
     const found = await Promise.allSettled(
