@@ -16,6 +16,7 @@ import { authorize, hasUploaded } from './access/authorize.ts'
 import { type ServiceDeps, spacePatienceMs } from './context.ts'
 import { UserSlots } from './access/user-slots.ts'
 import { serversOf } from '../state/servers.ts'
+import { livenessOf } from './views.ts'
 
 export interface Upload {
   readonly sha256?: string | undefined
@@ -170,7 +171,7 @@ export async function copiedTogether(
 
 const isAlone = (cluster: ServiceDeps['cluster']): boolean =>
   serversOf(cluster.state()).every(
-    ({ id, unreachable_since }) => id === cluster.self.node || !!unreachable_since,
+    ({ id }) => id === cluster.self.node || livenessOf(cluster, id).liveness === 'unreachable',
   )
 
 async function replicated(
@@ -191,7 +192,7 @@ async function replicated(
         cause,
       })
     })
-  if (holders.length < 2 && !alone.signal.aborted)
+  if (holders.length < 2 && !alone.signal.aborted && !isAlone(cluster))
     throw new ProblemError('node_unreachable', 'Could not replicate the upload to a second node.')
   return holders
 }

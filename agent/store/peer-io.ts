@@ -32,6 +32,10 @@ export function living(group: Pick<Group, 'peers'>, nodes: readonly string[]): r
   return alive.length > 0 ? alive : nodes
 }
 
+/** Whether all other nodes are unreachable. Waiting for a second replica is then pointless, and repair adds it later. */
+export const isAlone = (group: Group): boolean =>
+  othersOf(group).every((node) => group.peers.liveness().get(node)?.liveness === 'unreachable')
+
 /** Returns the candidate nodes for a second replica of `key`, best first. */
 export function placesFor(group: Group, key: string): readonly string[] {
   return living(group, ranked(key, othersOf(group)))

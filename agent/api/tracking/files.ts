@@ -18,6 +18,7 @@ import type { Download } from '../tree-files.ts'
 import { spooledSender } from './caller.ts'
 import type { RunQueries } from './queries.ts'
 import type { RunService } from './runs.ts'
+import { serversOf } from '../../state/servers.ts'
 
 interface Incoming {
   readonly owner: string
@@ -191,7 +192,11 @@ async function copiedIfPossible(deps: ServiceDeps, sha256: string, bytes: number
   const isPossible = () =>
     !tracking.spool.isStalled &&
     [...cluster.peers.liveness()].some(
-      ([node, { liveness, usage }]) => node !== cluster.self.node && liveness === 'ready' && !usage?.disk_low,
+      ([node, { liveness, usage }]) =>
+        node !== cluster.self.node &&
+        serversOf(cluster.state()).has(node) &&
+        liveness === 'ready' &&
+        !usage?.disk_low,
     )
   if (!isPossible()) return [cluster.self.node]
   const givenUp = new AbortController()

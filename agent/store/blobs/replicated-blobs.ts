@@ -19,6 +19,7 @@ import {
   placesFor,
   send,
   streamOf,
+  isAlone,
 } from '../peer-io.ts'
 import { isStorageHolder } from '../../state/output-storage.ts'
 import type { OutputStorage } from '../output-storage.ts'
@@ -111,7 +112,7 @@ export class ReplicatedBlobs implements Blobs {
       const node = await (here > smallFile ? give() : this.#inTurn(give))
       if (node) return [this.#group.self, node]
       const wait = retryDelay(retries, { first: this.#retryMs, longest: 5000 })
-      if (!(await pause(wait, until))) return [this.#group.self]
+      if (isAlone(this.#group) || !(await pause(wait, until))) return [this.#group.self]
     }
   }
 

@@ -3,7 +3,17 @@ import { z } from 'zod'
 import { retryDelay } from '../../../contract/api/retry-delay.ts'
 import { failedWith, ProblemError } from '../../../contract/index.ts'
 import { Lane } from '../disk.ts'
-import { discard, type Group, othersOf, pause, placesFor, readJson, send, unlessAborted } from '../peer-io.ts'
+import {
+  discard,
+  type Group,
+  othersOf,
+  pause,
+  placesFor,
+  readJson,
+  send,
+  unlessAborted,
+  isAlone,
+} from '../peer-io.ts'
 import type { Placed, Sealed, StreamFile } from './stream-file.ts'
 
 /** Replication delays and timeouts, in ms. Tests shorten them. */
@@ -263,7 +273,7 @@ export class StreamWriter {
         if (await unlessAborted(work, until)) return { ...sealed, holders: [this.#group.self, node] }
       }
       const wait = retryDelay(retries, { first: this.#timing.retryMs, longest: 5000 })
-      if (!(await pause(wait, until))) return alone
+      if (isAlone(this.#group) || !(await pause(wait, until))) return alone
     }
   }
 
