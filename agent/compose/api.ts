@@ -29,6 +29,7 @@ import { releaseKey } from './upgrade.ts'
 import type { Wire } from './peers.ts'
 import { Sandboxes } from '../api/data/sandboxes.ts'
 import { referToServers } from '../http/tie-breaker.ts'
+import { serverAddresses } from '../state/servers.ts'
 
 /** Creates the agent's Prometheus monitor. */
 export function openMonitor(
@@ -163,7 +164,7 @@ export async function openApi(
     consoleFolder: shippedFiles.console,
     demoFile,
     answered: monitor.answered,
-    ...(folder.identity.tie_breaker && { onRequest: referToServers(cluster) }),
+    ...(folder.identity.tie_breaker && { onRequest: referToServers(() => serverAddresses(cluster.state())) }),
   })
   started.add(api, (it) => it.close())
   http.handle(api.handler)
