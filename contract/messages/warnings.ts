@@ -51,8 +51,8 @@ export const warnings = templates({
   ],
   'failure.own_tasks': ['Its tasks stop, and wait for it to return.', '它的任务会停止，并等待它恢复。'],
   'failure.no_voter': [
-    'Tasks on other nodes keep running and logging, but nothing can be started or changed until it returns.',
-    '其他节点上的任务会继续运行并记录数据，但在它恢复之前，无法启动或更改任何内容。',
+    'Tasks on other nodes keep running and logging, unless their spec sets a lease. Nothing can be started or changed until it returns.',
+    '其他节点上的任务会继续运行并记录数据（规格中设置了租约的除外）。在它恢复之前，无法启动或更改任何内容。',
   ],
   'failure.no_majority': [
     'Nothing can be started or changed until a voter returns. Elsewhere, tasks with a lease (sessions, jobs with retries) are paused, and other tasks keep running and logging.',
@@ -60,12 +60,12 @@ export const warnings = templates({
   ],
   'failure.nothing': ['Nothing stops.', '不会有任何工作停止。'],
   'failure.tasks_wait': [
-    'Its tasks stop, and wait for it to return or for `submarine node confirm-down`. Everything else continues.',
-    '它的任务会停止，并等待它恢复或等待 `submarine node confirm-down`。其余一切照常。',
+    'Its endpoint replicas restart on another node. Its jobs and sessions wait for it to return or for `submarine node confirm-down`. Everything else continues.',
+    '它的服务端点副本会在其他节点上重启。它的作业和会话会等待它恢复或等待 `submarine node confirm-down`。其余一切照常。',
   ],
   'failure.tasks_move': [
-    'Its tasks with a lease (sessions, jobs with retries) restart on other nodes. Its other tasks wait for it to return or for `submarine node confirm-down`. Everything else continues.',
-    '它上面带租约的任务（会话、可重试的作业）会在其他节点上重启。它的其他任务会等待它恢复或等待 `submarine node confirm-down`。其余一切照常。',
+    'Its tasks with a lease (sessions, jobs with retries) and its endpoint replicas restart on other nodes. Its other tasks wait for it to return or for `submarine node confirm-down`. Everything else continues.',
+    '它上面带租约的任务（会话、可重试的作业）和服务端点副本会在其他节点上重启。它的其他任务会等待它恢复或等待 `submarine node confirm-down`。其余一切照常。',
   ],
   'failure.one_replica': [
     'New files and runs have one replica until it returns.',

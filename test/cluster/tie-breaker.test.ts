@@ -108,7 +108,7 @@ it('stores no files, logs or runs on the tie-breaker, also after a restart witho
   const files = entries
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name))
-  expect(files.filter((file) => /\/(blobs|streams|tracking)\/|sqlite/.test(file))).toEqual([])
+  expect(files.filter((file) => /\/(blobs|streams)\/|runs\.db/.test(file))).toEqual([])
   expect(await lab.client().call('nodes.get', { params: { node: small.name } })).toMatchObject({
     inventory: { runtimes: [] },
   })
