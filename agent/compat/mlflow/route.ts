@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import { type Action, type Actor, failedWith, fieldErrors, ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
@@ -47,9 +48,23 @@ export function route<Shape extends z.ZodRawShape>(
       const input = parse(schema, fields)
       // Logging is frequent, and waits for the newest state only if it does not find its run.
       if (access !== 'project:log') await awaitNewest(request.deps, caller)
-      return handle(input, { ...request, caller })
+      try {
+        return await handle(input, { ...request, caller })
+      } catch (error) {
+        if (caller.job && failedWith(error, 'no_leader')) await awaitLeader(cluster)
+        throw error
+      }
     },
   }
+}
+
+/**
+ * Delays the refusal of a request that needs a leader, such as registering a model. The client's retries then last for
+ * about 25 minutes, so that a job survives a reboot of the only voter. Clients wait 120 s for a response.
+ */
+async function awaitLeader(cluster: ServiceDeps['cluster']): Promise<void> {
+  for (let seconds = 0; seconds < 100 && cluster.status().leader === null; seconds++)
+    await delay(1000, undefined, { ref: false })
 }
 
 /** Throws ProblemError `invalid_request`. */

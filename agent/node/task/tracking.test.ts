@@ -10,6 +10,7 @@ test('sets the MLflow variables and the SDK path for a task', () => {
     MLFLOW_TRACKING_URI: `${api}/mlflow`,
     MLFLOW_TRACKING_TOKEN: 'task-1',
     MLFLOW_TRACKING_SERVER_CERT_PATH: '/ca.pem',
+    MLFLOW_HTTP_REQUEST_MAX_RETRIES: '9',
     MLFLOW_DISABLE_TELEMETRY: 'true',
     GIT_PYTHON_REFRESH: 'quiet',
     PYTHONPATH: '/sdk',

@@ -21,6 +21,8 @@ function mlflowVariables(given: Variables): Variables {
     MLFLOW_TRACKING_URI: `${api}/mlflow`,
     MLFLOW_TRACKING_TOKEN: token,
     ...(ca && { MLFLOW_TRACKING_SERVER_CERT_PATH: ca }),
+    // The client then waits eight minutes for a stopped agent instead of four. Some versions allow no more.
+    MLFLOW_HTTP_REQUEST_MAX_RETRIES: '9',
     MLFLOW_DISABLE_TELEMETRY: 'true',
     // Otherwise MLflow prints 50 lines of warnings in an image without git.
     GIT_PYTHON_REFRESH: 'quiet',
