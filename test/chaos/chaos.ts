@@ -148,6 +148,8 @@ async function injectFaults(
     }
     await between(hold)
     for (const fault of active) await fault.undo()
+    // Almost every fault takes the leader from one or two agents, so the clients get their turn between faults.
+    if (fleet.agents.length < 3) await fleet.leader()
     await between(rest)
   } while ((seconds === undefined ? bag.length : !isOver()) || isIncomplete())
   return counts

@@ -66,6 +66,9 @@ async function runFaults() {
       console.log(`Report saved in ${await keep(fleet, report, values.out)}\nTo reproduce: ${repeat}`)
       process.exitCode = 1
     }
+  } catch (error) {
+    console.log(`Logs saved in ${await keep(fleet, undefined, values.out)}`)
+    throw error
   } finally {
     await fleet.stop()
     await fleet.removeFolder()

@@ -5,13 +5,14 @@ import type { ChaosReport } from './chaos.ts'
 import type { Fleet } from './fleet.ts'
 
 /** Saves the client history, the agent logs and the report for debugging, and returns their directory. */
-export async function keep(fleet: Fleet, report: ChaosReport, into?: string): Promise<string> {
+export async function keep(fleet: Fleet, report: ChaosReport | undefined, into?: string): Promise<string> {
   const dir = into ?? (await mkdtemp(join(tmpdir(), 'submarine-chaos-kept-')))
   await mkdir(dir, { recursive: true })
+  for (const { name, logFile } of fleet.agents) await copyFile(logFile, join(dir, `${name}.log`))
+  if (!report) return dir
   const history = report.history.map((operation) => `${JSON.stringify(operation)}\n`).join('')
   await writeFile(join(dir, 'history.jsonl'), history)
   await writeFile(join(dir, 'report.txt'), describeReport(report))
-  for (const { name, logFile } of fleet.agents) await copyFile(logFile, join(dir, `${name}.log`))
   return dir
 }
 
