@@ -66,7 +66,10 @@ export async function sessions(fleet: Fleet): Promise<Activity> {
             body: JSON.stringify({ type: 'notebook', content }),
           })
           // The page shows this notice if only the session's node has the notebook.
-          if (await lab(agent, 'submarine/notices')) throw new Error('saved only on one node')
+          const { notices } = JSON.parse(await lab(agent, 'submarine/status')) as {
+            notices: { sync?: string }
+          }
+          if (notices.sync) throw new Error('saved only on one node')
           saved.push({ notebook, title })
         })
       await send('session stop', (client) => client.call('experiments.stop', { params: { experiment: id } }))
