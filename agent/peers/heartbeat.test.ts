@@ -196,6 +196,20 @@ test('node health is unknown without a leader, and resets to ready after an elec
   expect(world.seenBy('c')).toEqual({ a: 'unreachable', b: 'ready', c: 'ready' })
 })
 
+test('without a leader, a node still shows its own usage and that of the nodes that reach it', async () => {
+  let load = 1
+  const world = new World(() => usageOf(load))
+  await world.seconds(2)
+  world.leader = null
+  world.down.add('a')
+  load = 2
+  const loads = async () => {
+    await world.second()
+    return [...(world.tables.get('b')?.values() ?? [])].map(({ usage }) => usage?.load1)
+  }
+  await expect.poll(loads, { interval: 1 }).toEqual([1, 2, 2])
+})
+
 test('shows the health of all nodes as unknown 4 s after the leader stops responding', async () => {
   const world = new World()
   await world.seconds(2)

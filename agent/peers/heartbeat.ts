@@ -215,7 +215,12 @@ export class Heartbeat {
     const now = this.#options.clock()
     if (restarting) this.#restarting.set(from, now + judgement.restartGraceMs)
     else this.#restarting.delete(from)
-    if (this.#options.leader() !== this.#options.self) throw new ProblemError('no_leader')
+    if (this.#options.leader() !== this.#options.self) {
+      // Without a leader, probes are the only news of another node's usage and warnings.
+      const row = this.#table.get(from)
+      if (row) this.#table = new Map(this.#table).set(from, { ...row, usage })
+      throw new ProblemError('no_leader')
+    }
     this.#ledger ??= new Ledger(this.#table)
     this.#ledger.heard(from, now, usage)
     const table = this.#ledger.table(this.#options.nodes(), now, this.#restarting)
@@ -251,7 +256,7 @@ export class Heartbeat {
     const { self, nodes } = this.#options
     const row = (node: string): NodeLiveness => {
       const answers = node === self || this.#around.answered(node)
-      const usage = this.#table.get(node)?.usage ?? null
+      const usage = node === self ? this.#usage : (this.#table.get(node)?.usage ?? null)
       return { liveness: 'unknown', silent_ms: null, usage, ...(answers === undefined ? {} : { answers }) }
     }
     this.#table = new Map(nodes().map((node) => [node, row(node)]))

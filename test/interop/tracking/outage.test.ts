@@ -47,7 +47,7 @@ describe('MLflow in a task without a leader', { ...installed, timeout: 900_000 }
 
     const query = { consistency: 'local' } as const
     const { warnings } = await lab.client(survivor).call('cluster.get', { query })
-    expect(warnings.join()).toMatch(/Spooled writes: \d+/)
+    expect(warnings).toContainEqual(expect.stringMatching(/^host-2.*Spooled writes: \d+/))
     const headers = {
       authorization: `Bearer ${lab.token}`,
       'submarine-allow-stale': '1',
