@@ -35,6 +35,7 @@ export const createHandlers = (services: Services, gateway: GatewayListener): Ha
     services.workspace,
     services.tensorBoards,
     services.eventFiles,
+    services.conflictRestores,
   ),
   ...notificationHandlers(services.notifications),
   ...storageHandlers(services.storageLogins, services.outputLocation),

@@ -16,6 +16,7 @@ import { sweepDriver } from '../kinds/flow/sweep.ts'
 import { HubImports } from '../kinds/model/hub/imports.ts'
 import { ModelService } from '../kinds/model/service.ts'
 import { EventFileService } from '../kinds/notebook/event-files.ts'
+import { ConflictRestores } from '../kinds/notebook/restore.ts'
 import { NotebookService } from '../kinds/notebook/service.ts'
 import { SessionService } from '../kinds/notebook/sessions.ts'
 import { TensorBoardService } from '../kinds/notebook/tensorboard.ts'
@@ -45,6 +46,7 @@ export function createServices(given: ServiceDeps) {
   }
   const byKind: Partial<Record<KindName, unknown>> = specialized
   const models = new ModelService(deps, runFiles)
+  const sessions = new SessionService(deps, audit)
   const hubImports = new HubImports(deps, blobs)
   return {
     ...core,
@@ -65,7 +67,8 @@ export function createServices(given: ServiceDeps) {
     hubImports,
     mlflow: { deps, runs, runQueries, runFiles, models },
     notebooks: specialized.notebook,
-    sessions: new SessionService(deps, audit),
+    sessions,
+    conflictRestores: new ConflictRestores(deps, sessions, core.shells),
     tensorBoards: new TensorBoardService(deps),
     eventFiles: new EventFileService(deps),
     workspace: createWorkspace(deps, blobs),

@@ -299,6 +299,10 @@ describe('API routes', () => {
       })
       return
     }
+    if (id === 'sessions.restore') {
+      expect((await problemOf(response)).message).toContain('no conflict copy')
+      return
+    }
     if (id === 'nodes.remove') {
       // No node sends heartbeats here, so the removal would leave no quorum.
       expect(await problemOf(response)).toMatchObject({
@@ -336,7 +340,7 @@ describe('API routes', () => {
       // On runs, a task acts for its owner.
       if (id in runRoutes) return expect(own).toBe(id === 'runs.purge' ? 'forbidden' : 'ok')
       // This task is not a session, and cannot see one.
-      if (route.path.includes('{session}')) return expect(own).toBe('not_found')
+      if (route.path.includes('{session}') && action !== 'volume:edit') return expect(own).toBe('not_found')
       if (action === 'workspace:sync' || id === 'sweeps.sample' || id === 'experiments.retry')
         return expect(own).toBe('forbidden')
       // A running task has no stored outputs yet, so the request is allowed but finds nothing.

@@ -13,6 +13,7 @@ import { plain } from '../output/table.ts'
 import { type CommonOptions, connected, type Tool, verb } from '../tool.ts'
 import { repeated } from '../verbs/options.ts'
 import { nameFrom, run, type RunOptions, runOptions } from '../verbs/run.ts'
+import { conflictNotes } from '../verbs/session-conflicts.ts'
 import { sessionVerbs } from '../verbs/session.ts'
 import type { KindCommand } from './kind-command.ts'
 import { downloadTo } from './tree-files.ts'
@@ -29,6 +30,12 @@ export const notebookCommand: KindCommand<'notebook'> = {
     { title: 'SIZE', cell: ({ bytes }) => formatBytes(bytes) },
   ],
   omitted: ['USED BY'],
+  // A token may be limited to notebooks.
+  listFooter: (client) =>
+    client.call('sessions.list', {}).then(
+      ({ items }) => conflictNotes(items),
+      () => '',
+    ),
   addVerbs(group, tool, show) {
     sessionVerbs(group.commandsGroup('Session commands:'), tool)
     group.commandsGroup('Notebook commands:')

@@ -26,6 +26,7 @@ import { orInterrupt, requestStop } from './follow.ts'
 import { durationOption, sharedWith } from './options.ts'
 import { modelOption, volumeOption } from './schema-options.ts'
 import { findExperiment } from './resolve.ts'
+import { conflictNotes, restoreConflicts } from './session-conflicts.ts'
 import { queueOptions, schedulingOf, type SchedulingOptions } from './scheduling-options.ts'
 import { type ShareOptions, sharingChange, sharingText } from './share.ts'
 import { taskFieldsOf, type TaskOptions, taskOptions } from './task-options.ts'
@@ -34,6 +35,7 @@ import { codeOptions, dataFieldsOf, type DataOptions, dataOptions, download } fr
 export interface OpenOptions extends CommonOptions {
   browser: boolean
   notebook?: string
+  restore?: boolean
 }
 
 interface StartOptions extends OpenOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
@@ -85,11 +87,13 @@ export function sessionVerbs(group: Command, tool: Tool): void {
     open(terminal, connection, session, options),
   )
     .option('--notebook <name>', 'Add one of your notebooks to the session, and show it')
+    .option('--restore', 'First restore the files that a lost node had not synced; newer files are retained')
     .option('--no-browser', 'Only print the link')
   readVerb(group, 'sessions', 'List sessions').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const all = await client.call('sessions.list', { query: consistencyOf(options) })
       print(terminal, options.output, all, () => table(columns, all.items))
+      terminal.err(conflictNotes(all.items))
     }),
   )
   sessionVerb(
@@ -245,6 +249,8 @@ async function open(
       exitCode.failure,
       `error: Session ${session.name} (${session.id}) failed. ${plain(session.reason?.message ?? '')}`,
     )
+  if (options.restore) await restoreConflicts(terminal, client, session)
+  else terminal.err(conflictNotes([session]))
   const { url, needs_forward } = await client.call('sessions.open', {
     params,
     body: { notebook: options.notebook },

@@ -78,10 +78,41 @@ export const Session = z
     environment: z.string().nullable().describe('Its environment, or else its image.'),
     resources: Resources,
     defaulted: Defaulted.optional(),
+    conflicts: z
+      .array(
+        z.object({
+          volume: Name,
+          id: z.int(),
+          node: z.string(),
+          saved: z.boolean().describe('false until the node has returned.'),
+        }),
+      )
+      .optional()
+      .describe('The conflict copies of its volumes: files that a lost node had not synced.'),
     created_at: Time,
     stops_at: Time.nullable().describe('Set while the session is about to be stopped for being idle.'),
   })
   .meta({ id: 'Session' })
 export type Session = z.output<typeof Session>
+
+export const RestoreProgress = z
+  .object({
+    volume: Name,
+    conflict: z.int(),
+    bytes: z.int().describe('Bytes sent to the session so far.'),
+    result: z
+      .object({
+        restored: z.int().describe('Number of files that were missing or older.'),
+        set_aside: z.int().describe('Number of older versions that were put in `directory`.'),
+        directory: z.string(),
+        warning: Reason.nullable().describe(
+          'Set if the conflict copy lacks files, which are then only on its node.',
+        ),
+      })
+      .optional()
+      .describe('Set in the last event of each conflict copy.'),
+  })
+  .meta({ id: 'RestoreProgress' })
+export type RestoreProgress = z.output<typeof RestoreProgress>
 
 export const isActive = ({ state }: Session): boolean => ['pending', 'starting', 'ready'].includes(state)

@@ -7,6 +7,29 @@ export const t = texts({
     'Every notebook that you save in JupyterLab appears here, with its history.',
     '您在 JupyterLab 中保存的每个笔记本都会显示在这里，并保留历史版本。',
   ],
+  conflictSaved: [
+    (name: string, node: string) =>
+      `Session ${name} may lack files that were saved on ${node}. You can restore them without losing newer files.`,
+    (name, node) => `会话 ${name} 可能缺少在 ${node} 上保存的文件。您可以恢复这些文件，较新的文件不会丢失。`,
+  ],
+  conflictAwaited: [
+    (name: string, node: string) =>
+      `Session ${name} lacks any files that ${node} had not synced when it was lost. You can restore them when that node returns.`,
+    (name, node) => `会话 ${name} 缺少 ${node} 失联前尚未同步的文件。该节点恢复后，您可以恢复这些文件。`,
+  ],
+  showConflict: [
+    (volume: string, id: number) => `Show conflict copy ${id} of volume ${volume}`,
+    (volume, id) => `查看存储卷 ${volume} 的冲突副本 ${id}`,
+  ],
+  restoreFiles: ['Restore files', '恢复文件'],
+  restoringFiles: [(size: string) => `Restoring: ${size}`, (size) => `正在恢复：${size}`],
+  restoredFiles: [
+    (restored: number, aside: number, directory: string) =>
+      `Files restored: ${restored}. ${aside ? `Older versions are in ${directory}. ` : ''}Delete the conflict copy when you have checked your files.`,
+    (restored, aside, directory) =>
+      `已恢复 ${restored} 个文件。${aside ? `较旧的版本位于 ${directory}。` : ''}检查文件后，请删除冲突副本。`,
+  ],
+  filesNotRestored: ['Could not restore the files', '无法恢复文件'],
   deleteEffect: [
     'All versions are deleted. The file in your home volume or session stays.',
     '将删除所有版本。主目录存储卷或会话中的文件会保留。',

@@ -158,7 +158,7 @@ class Workspace:
         stamp = stamp_of(file)
         if stamp is None:
             if stored and not base:
-                self._download(path, stamp)
+                self._download(path, stamp, stored)
             elif stored and self.missing_since.setdefault(path, time.time()) + self.missing_seconds <= time.time():
                 self.move(path, None)
             return
@@ -172,14 +172,14 @@ class Workspace:
         if not stored or local != stored["content"]:
             is_older = stored and stamp / 1e9 < datetime.fromisoformat(stored["updated_at"]).timestamp()
             if local == base or (not base and is_older):
-                return self._download(path, stamp)
+                return self._download(path, stamp, stored)
             # The file may be half written.
             if stamp_of(file) != stamp or not content.rstrip().endswith(b"}"):
                 return
             call("PUT", "notebook", content, path=path)
         self.synced[path] = (local, stamp)
 
-    def _download(self, path, stamp):
+    def _download(self, path, stamp, stored):
         content = call("GET", "notebook", path=path)
         file = self.root / path
         checkpoints = file.parent / ".ipynb_checkpoints"
@@ -189,6 +189,9 @@ class Workspace:
             print(f"Replacing {path} with its newer stored version. The old file is in {checkpoints}.", flush=True)
         draft = checkpoints / os.environ["SUBMARINE_TASK"]
         draft.write_bytes(content)
+        if path not in self.synced:
+            # After a move, the file must not look newer than a later save in the conflict copy.
+            os.utime(draft, (datetime.fromisoformat(stored["updated_at"]).timestamp(),) * 2)
         written = stamp_of(draft)
         # A write during the download wins. The stored version stays in the history.
         if stamp_of(file) != stamp:

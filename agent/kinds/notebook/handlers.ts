@@ -1,5 +1,6 @@
 import { attachment, type Handlers, inert } from '../../api/handlers.ts'
 import type { EventFileService } from './event-files.ts'
+import type { ConflictRestores } from './restore.ts'
 import type { NotebookService } from './service.ts'
 import type { SessionService } from './sessions.ts'
 import type { TensorBoardService } from './tensorboard.ts'
@@ -11,6 +12,7 @@ export const notebookHandlers = (
   workspace: ReturnType<typeof createWorkspace>,
   tensorBoards: TensorBoardService,
   eventFiles: EventFileService,
+  restores: ConflictRestores,
 ) =>
   ({
     'notebooks.content': async ({ actor, params }) =>
@@ -18,6 +20,10 @@ export const notebookHandlers = (
     'sessions.list': ({ actor, query }) => sessions.list(actor, query.consistency),
     'sessions.create': ({ actor, body }) => sessions.create(actor, body),
     'sessions.get': ({ actor, params, query }) => sessions.get(actor, params.session, query.consistency),
+    'sessions.restore': ({ actor, params, signal }) => ({
+      events: restores.restore(actor, params.session, signal),
+      waitForFirst: true,
+    }),
     'tensorboards.create': ({ actor, body }) => tensorBoards.create(actor, body),
     'workspace.event_files': ({ actor }) => eventFiles.list(actor),
     'workspace.event_file': async ({ actor, query }) => {

@@ -12,7 +12,7 @@ import { awaitConsistency, type Consistency, type ServiceDeps } from '../../api/
 import { findResource } from '../../api/resources.ts'
 import { newId } from '../../api/workloads/submit.ts'
 import { sessionSpec } from './session-spec.ts'
-import { notebooksIn, type SessionRow, sessionsOf } from './state.ts'
+import { conflictsOf, notebooksIn, type SessionRow, sessionsOf } from './state.ts'
 
 /** A private session opens only for its owner, also if the actor is an admin. */
 export const mayOpen = (actor: Actor, row: SessionRow): boolean =>
@@ -43,12 +43,25 @@ export class SessionService {
   async list(actor: Actor, consistency: Consistency): Promise<{ items: Session[] }> {
     const rows = await this.#visible(actor, consistency)
     const shown = rows.slice(0, rows.filter(({ state }) => !isFinal(state)).length + 20)
-    return { items: shown.map((row) => sessionView(this.#deps.cluster.state(), row)) }
+    return { items: shown.map((row) => this.#view(actor, row)) }
   }
 
   async get(actor: Actor, ref: string, consistency: Consistency): Promise<Session> {
     const row = await this.#find(actor, ref, consistency)
-    return sessionView(this.#deps.cluster.state(), row)
+    return this.#view(actor, row)
+  }
+
+  /** Only the owner can restore conflict copies, so only the owner is told of them. */
+  #view(actor: Actor, row: SessionRow): Session {
+    const state = this.#deps.cluster.state()
+    const copies = row.owner === userOf(actor) && !isFinal(row.state) ? conflictsOf(state, row) : []
+    const conflicts = copies.map(({ use, generation, node_name, tree }) => ({
+      volume: use.name,
+      id: generation,
+      node: node_name,
+      saved: tree !== null,
+    }))
+    return { ...sessionView(state, row), ...(conflicts.length > 0 && { conflicts }) }
   }
 
   /** Authorizes a visit. Returns the session, and the path of the page to show first. */

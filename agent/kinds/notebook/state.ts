@@ -3,6 +3,7 @@ import type { SpecOf } from '../../../contract/kinds/index.ts'
 import type { KindTable } from '../../state/kind-table.ts'
 import { resourceRefs, resourceTarget, workloadRefs } from '../../state/references.ts'
 import type { ResourceRow, SessionOf, State, WorkloadRow } from '../../state/state.ts'
+import { volumesOf } from '../../state/volumes.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 
 export const notebookTable: KindTable<'notebook'> = {
@@ -59,3 +60,9 @@ export function notebooksIn(state: State, { owner, session }: SessionRow): Map<s
   )
   return new Map(here.map((row) => [row.status.path ?? '', row]))
 }
+
+/** Returns the conflict copies of the volumes that a session can write to, each with its mount. */
+export const conflictsOf = (state: State, row: SessionRow) =>
+  volumesOf(state, row).flatMap((use) =>
+    use.read_only ? [] : use.row.status.conflicts.map((copy) => ({ ...copy, use })),
+  )

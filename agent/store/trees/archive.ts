@@ -2,6 +2,7 @@ import type { TreeEntry } from '../../../contract/trees/entry.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
 import { tarEnd, tarHeader, tarPadding } from '../../../contract/trees/tar-writer.ts'
 import type { Range } from '../blobs/local-blobs.ts'
+import { Cursor } from './manifest.ts'
 import type { TreeView } from './view.ts'
 
 const types = { file: 'File', directory: 'Directory', symlink: 'SymbolicLink', deleted: 'File' } as const
@@ -48,4 +49,26 @@ export async function* tarOf(
     at += sizeOf(piece)
     if (at > range.end) return
   }
+}
+
+/** Yields a tar file with the entries of `view` that `other` lacks, or has with a different content. */
+export async function* tarOfChanges(view: TreeView, other: TreeView | null): AsyncGenerator<Buffer> {
+  const known = await Cursor.open(other ? entriesOf(other) : undefined)
+  try {
+    for await (const entry of entriesOf(view)) {
+      while (known.isBefore(entry.path)) await known.take(known.head?.path ?? '')
+      const { type, sha256, target } = (await known.take(entry.path)) ?? {}
+      if (type === entry.type && sha256 === entry.sha256 && target === entry.target) continue
+      yield headersOf(entry, entry.path)
+      if (entry.bytes) yield* view.content.read(entry)
+      yield tarPadding(entry.bytes)
+    }
+    yield tarEnd
+  } finally {
+    await known.close()
+  }
+}
+
+async function* entriesOf(view: TreeView): AsyncGenerator<TreeEntry> {
+  for await (const { entry } of view.list('')) yield entry
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { Name } from '../../grammar/text.ts'
 import { WorkspaceFile, WorkspacePath } from '../../kinds/notebook.ts'
-import { Session, SessionInput } from '../../notebooks/session.ts'
+import { RestoreProgress, Session, SessionInput } from '../../notebooks/session.ts'
 import { EventFile, EventFileQuery, TensorBoardInput } from '../../tracking/tensorboard.ts'
 import { consistency, type Route } from '../route.ts'
 
@@ -18,6 +18,7 @@ export const notebookRoutes = {
   'sessions.create': { method: 'POST', path: '/sessions', summary: 'Start a JupyterLab session', access: 'experiment:create', body: SessionInput, status: 201, reply: Session, problems: ['invalid_spec', 'never_fits', 'conflict', 'storage_quota_exceeded', 'outcome_unknown'] },
   'sessions.get': { method: 'GET', path: '/sessions/{session}', summary: 'Get a session by ID, NAME or OWNER/NAME', access: 'experiment:read', query, status: 200, reply: Session, problems: ['not_found'] },
   'sessions.open': { method: 'POST', path: '/sessions/{session}/links', summary: 'Create a link that opens a session in a browser; it works once, within five minutes', access: 'experiment:exec', body: Opening, status: 201, reply: z.object({ url: z.string(), needs_forward: z.boolean().describe('Whether the client uses a tunnel or proxy that does not lead to the port of the link.') }), problems: ['not_found', 'conflict', 'node_unreachable', 'outcome_unknown'] },
+  'sessions.restore': { method: 'POST', path: '/sessions/{session}/restores', summary: 'Merge the conflict copies of a running session into its volumes; of two versions of a file, the older one is set aside', access: 'volume:edit', status: 200, reply: RestoreProgress, stream: 'events', problems: ['not_found', 'conflict', 'node_unreachable'] },
   'tensorboards.create': { method: 'POST', path: '/tensorboards', summary: 'Start a TensorBoard session for experiments, or return the one that you have for them; a fourth one replaces your oldest', access: 'experiment:create', body: TensorBoardInput, status: 200, reply: Session, problems: ['not_found', 'invalid_spec', 'never_fits', 'conflict', 'storage_quota_exceeded', 'outcome_unknown'] },
   'workspace.event_files': { method: 'GET', path: '/workspace/event-files', summary: 'List the event files for the calling TensorBoard session', access: 'workspace:sync', status: 200, reply: z.object({ items: z.array(EventFile) }), problems: [] },
   'workspace.event_file': { method: 'GET', path: '/workspace/event-file', summary: 'Download an event file for the calling TensorBoard session', access: 'workspace:sync', query: EventFileQuery, status: 200, stream: 'bytes', problems: ['not_found', 'node_unreachable'] },

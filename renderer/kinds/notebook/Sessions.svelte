@@ -18,6 +18,7 @@
   import Table from '../../ui/Table.svelte'
   import { sentence } from '../../ui/sentence.ts'
   import State from '../endpoint/State.svelte'
+  import Conflicts from './Conflicts.svelte'
   import { openSession } from './open.ts'
   import SessionDialog from './SessionDialog.svelte'
 
@@ -81,6 +82,7 @@
   {/if}
 {/snippet}
 
+{#each all.filter((one) => one.conflicts) as session (session.id)}<Conflicts {session} />{/each}
 <div style:margin-bottom="var(--gap)">
   <Card title={t.sessions} flush={rows.length > 0}>
     {#snippet aside()}
