@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { loadBaseImage } from '../../agent/api/images/base-image.ts'
 import { findNode } from '../../cli/node24.js'
-import { type Agent, Lab, password } from '../cluster/lab.ts'
+import { type Agent, eventually, Lab, password } from '../cluster/lab.ts'
 import { cliEntry } from '../setup/cli-entry.ts'
 import { needs } from '../setup/needs.ts'
 import { type Engine, startEngine } from './engine.ts'
@@ -43,7 +43,9 @@ describe('the surviving node of two', needs.engine, () => {
     await lab.until(id, ({ state }) => state === 'Running')
     await logIn()
     taskToken = (await cli(['exec', 'train', '--', 'sh', '-c', 'echo $SUBMARINE_TOKEN'])).stdout.trim()
-    await expect.poll(async () => (await cli(['experiment', 'files', 'train'])).stdout).toContain('loss.txt')
+    await eventually('the output is synced', async () =>
+      (await cli(['experiment', 'files', 'train'])).stdout.includes('loss.txt'),
+    )
     // Like a host that is off, a stopped process refuses no connection.
     voter.process?.kill('SIGSTOP')
   })
