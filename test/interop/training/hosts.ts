@@ -34,6 +34,8 @@ export interface HostsOptions {
   readonly share?: readonly [cpu: string, memory: string]
   /** Gives the engines, and so their containers on the host network, a host name that resolves to 127.0.1.1. */
   readonly loopbackNames?: boolean
+  /** The host that joins as a tie-breaker. Its agent is not told of its engine. */
+  readonly tieBreaker?: string | undefined
 }
 
 /** The address itself serves as the name. An /etc/hosts per host needs a mount namespace, which would hide the agent's mounts. */
@@ -156,12 +158,15 @@ export class Hosts {
     const [cpu, memory] = options.share ?? ['2', '2Gi']
     const PATH = [bin, process.env['PATH']].join(':')
     const env = { ...process.env, ...more, PATH, SUBMARINE_ADMIN_PASSWORD: password }
+    const forTasks = [
+      ...['--share-cpu', cpu, '--share-memory', memory, '--docker-socket', engine.socket],
+      ...(options.withoutDefaultImage ? [] : ['--default-image', baseImageTag]),
+    ]
     const start = (...first: string[]) => {
       const [program = '', ...args] = host.command([
         ...[findNode(), cliEntry, 'agent', 'start', '--name', name, '--data', data],
-        ...['--bind', '0.0.0.0:7460', '--advertise', address, '--share-cpu', cpu, '--share-memory', memory],
-        ...['--docker-socket', engine.socket, ...first],
-        ...(options.withoutDefaultImage ? [] : ['--default-image', baseImageTag]),
+        ...['--bind', '0.0.0.0:7460', '--advertise', address, ...first],
+        ...(options.tieBreaker === name ? ['--tie-breaker'] : forTasks),
       ])
       const log = openSync(path.join(root, 'agent.log'), 'a')
       const agent = spawn(program, args, { env, stdio: ['ignore', log, log] })
