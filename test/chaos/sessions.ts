@@ -72,7 +72,10 @@ export async function sessions(fleet: Fleet): Promise<Activity> {
           if (notices.sync) throw new Error('saved only on one node')
           saved.push({ notebook, title })
         })
-      await send('session stop', (client) => client.call('experiments.stop', { params: { experiment: id } }))
+      // A request that got no answer may have stopped the session.
+      await whileActive('session stop', (client) =>
+        client.call('experiments.stop', { params: { experiment: id } }),
+      )
       stopped.push(id)
       ;({ id } = await send('session start', (client) => start(client, number + 1)))
     },
