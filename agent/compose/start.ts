@@ -105,7 +105,7 @@ export async function start(
       live: host.liveEventFiles,
       log: (task, points, part, params) => services.runs.logForTask(task, points, part, params, true),
       rewind: (...args) => services.runs.rewindForTask(...args),
-      flush: (signal) => tracking.spool.flush(signal),
+      flush: (task, signal) => tracking.spool.flush(task, signal),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),
     },
     imageBuilder: images

@@ -98,7 +98,7 @@ export class TaskRunner {
         if (this.#attempt.record.phase === 'ended') await this.#collect(signal)
         const { report } = this.#attempt.record
         // A sweep or a pipeline reads the task's runs as soon as it has ended.
-        if (report) await this.#context.tracking?.flush?.(signal)
+        if (report) await this.#context.tracking?.flush?.(report.task, signal)
         if (report) await this.#context.reports.send(report, signal)
         return await this.#cleanUp()
       } catch (error) {

@@ -12,9 +12,9 @@ const verb = (nodes: readonly string[], one: string, many: string) =>
 export const warnings = templates({
   'members.no_leader': [
     ({ need, voters }: Majority) =>
-      `The cluster has no leader. No changes are possible until ${voters > 1 ? `${need} of the ${voters} voters can reach each other` : 'its only voter is reachable'}. Running tasks continue.`,
+      `The cluster has no leader. No changes are possible until ${voters > 1 ? `${need} of the ${voters} voters can reach each other` : 'its only voter is reachable'}. Running tasks continue${voters > 1 ? ', but those with a lease are paused when it expires' : ''}.`,
     ({ need, voters }) =>
-      `集群没有 Leader。在${voters > 1 ? ` ${voters} 个投票节点中有 ${need} 个互相连通` : '唯一的投票节点恢复连通'}之前，无法进行任何更改。运行中的任务不受影响。`,
+      `集群没有 Leader。在${voters > 1 ? ` ${voters} 个投票节点中有 ${need} 个互相连通` : '唯一的投票节点恢复连通'}之前，无法进行任何更改。运行中的任务继续运行${voters > 1 ? '，但带租约的任务会在租约到期时暂停' : ''}。`,
   ],
   'members.no_spare': [
     ({ nodes, need, voters }: Nodes & Majority) =>

@@ -103,7 +103,9 @@ export function createNodes(
       await cluster.barrier()
       const { id, name } = nodeFor(cluster.state(), ref)
       checkQuorumWithout(cluster, id)
-      if (!force && (await tracking.dependsOn(id)))
+      const warnings = livenessOf(cluster, id).usage?.warning_texts ?? []
+      const isSpooling = warnings.some(({ key }) => key === 'warning.runs_spooled')
+      if (!force && (isSpooling || (await tracking.dependsOn(id))))
         throw new ProblemError('conflict', `${name} holds the only copy of some runs.`, {
           hint: 'While its agent is running, they are copied to another node. Use --force to discard them.',
         })

@@ -168,13 +168,14 @@ export class RunService {
 
   async change(caller: Caller, ref: string, change: RunChange): Promise<void> {
     const { id } = await this.find(caller, ref, 'write')
+    const text = message('audit.run_deleted', { id })
+    const audit = () =>
+      this.#audit.note(caller.user, { action: 'run.delete', object: { kind: 'run', id }, text })
+    // Without a leader, the spool takes a deletion even if its audit record is refused.
+    const isSpooled = spooledSender(this.#deps, caller)
+    if (change.deleted && isSpooled) await audit()
     await this.write(caller, { type: 'edit', id, change })
-    if (change.deleted)
-      await this.#audit.note(caller.user, {
-        action: 'run.delete',
-        object: { kind: 'run', id },
-        text: message('audit.run_deleted', { id }),
-      })
+    if (change.deleted && !isSpooled) await audit()
   }
 
   /** Stores up to 1,000 points and some fields, all or nothing. Throws ProblemError `conflict` for a changed parameter. */

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { passesByItself, ProblemError } from '../../../contract/index.ts'
@@ -10,7 +10,8 @@ import type { Cluster } from '../cluster.ts'
 
 type Proposer = Pick<Cluster, 'self' | 'status' | 'propose'>
 
-const mostRecords = 20_000
+/** The limit is per actor, so that no user can lock the others out. */
+const mostRecords = 5000
 const batchSize = 100
 /** How long a user waits for a leader that may just have failed, in ms. */
 const patienceMs = 3000
@@ -50,11 +51,16 @@ export class AuditBacklog {
     } catch (error) {
       if (!passesByItself(error)) throw error
     }
-    if (this.#files.length >= mostRecords)
-      throw new ProblemError('limit_exceeded', `${mostRecords} audit records are waiting for a leader.`, {
-        hint: 'Restore the cluster first. `submarine cluster status` shows the missing nodes.',
-      })
-    const name = `${Date.parse(note.at)}-${randomUUID()}.json`
+    const suffix = `-${hash('sha256', note.actor).slice(0, 16)}.json`
+    if (this.#files.filter((name) => name.endsWith(suffix)).length >= mostRecords)
+      throw new ProblemError(
+        'limit_exceeded',
+        `${mostRecords} of your audit records are waiting for a leader.`,
+        {
+          hint: 'Restore the cluster first. `submarine cluster status` shows the missing nodes.',
+        },
+      )
+    const name = `${Date.parse(note.at)}-${randomUUID()}${suffix}`
     await writeWhole(join(this.#directory, name), JSON.stringify(note))
     this.#files.push(name)
   }

@@ -68,6 +68,9 @@ const update = (context: Context, id: number, change: (row: ProjectRow) => SpecO
 
 async function setTags(context: Context, id: number, tags: Record<string, string>): Promise<void> {
   const row = await editable(context, id)
+  // Scripts set the same tags at every start.
+  const isSet = Object.entries(tags).every(([key, value]) => row.spec.tags?.[key] === value)
+  if (isSet && context.deps.tracking.spool.isStalled) return
   const change = ({ spec }: ProjectRow) => ({ tags: { ...spec.tags, ...tags } })
   parse(projectKind.input, change(row))
   const commit = () => update(context, id, change).then(() => row)

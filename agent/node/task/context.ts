@@ -42,8 +42,8 @@ export interface TaskTracking {
     params?: Record<string, string>,
   ) => Promise<unknown>
   readonly rewind: (task: TaskRow, rewind: Rewind, part?: string) => Promise<unknown>
-  /** Resolves when the cluster has everything that this node's tasks have logged so far. */
-  readonly flush?: (signal: AbortSignal) => Promise<void>
+  /** Resolves when the cluster has everything that a task has logged on this node. */
+  readonly flush?: (task: string, signal: AbortSignal) => Promise<void>
   readonly startTensorBoard: (workload: WorkloadRow) => Promise<void>
 }
 

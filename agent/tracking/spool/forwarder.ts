@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import { type ProblemBody, ProblemError } from '../../../contract/index.ts'
+import { failedWith, passesByItself, type ProblemBody, ProblemError } from '../../../contract/index.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { system } from '../../state/commands.ts'
 import { forwardedBy } from '../../state/rules/tracking.ts'
@@ -23,6 +23,9 @@ const collectMs = 50
 const retryMs = 200
 /** A batch normally takes milliseconds. After this long, clients stop waiting for the cluster. */
 export const stallMs = 1000
+
+/** `conflict` means that an earlier proposal has arrived after all. */
+const isTemporary = (error: unknown) => passesByItself(error) || failedWith(error, 'conflict')
 
 /** Sends a backlog to the leader, once and in order. The state records how far each node has come. */
 export class Forwarder {
@@ -55,14 +58,15 @@ export class Forwarder {
     if (!this.#options.backlog.isEmpty) this.#timer ??= setTimeout(() => this.#start(), collectMs).unref()
   }
 
-  /** Resolves to true when an entry has been forwarded, or to false when forwarding stalls. */
-  async reach(sequence: number): Promise<boolean> {
-    while (!this.has(sequence)) {
+  /** Waits until an entry has been forwarded, forwarding stalls, or `ms` have passed. */
+  async reach(sequence: number, ms = Infinity): Promise<'reached' | 'stalled' | 'behind'> {
+    for (const deadline = performance.now() + ms; !this.has(sequence);) {
       this.#start()
-      if (this.isStalled() || this.#stopped.signal.aborted) return false
+      if (this.isStalled() || this.#stopped.signal.aborted) return 'stalled'
+      if (performance.now() > deadline) return 'behind'
       await Promise.race([this.#progress.promise, pause(retryMs)])
     }
-    return true
+    return 'reached'
   }
 
   /** Returns at once, because a proposal can take seconds. The next agent continues from the state. */
@@ -92,7 +96,7 @@ export class Forwarder {
         if (hasLeader) await this.#forwardBatch()
         else await pause(retryMs, signal)
       } catch (err) {
-        const isExpected = err instanceof ProblemError || signal.aborted
+        const isExpected = isTemporary(err) || signal.aborted
         if (!isExpected) log.warn({ err }, 'failed to forward spooled run data; retrying')
         await pause(isExpected ? retryMs : 5000, signal)
       }
@@ -124,9 +128,18 @@ export class Forwarder {
     const writes = merged.map(({ write }) => write)
     const spool = { node: cluster.self.node, after, through: entries.at(-1)?.sequence ?? after }
     const bytes = Buffer.byteLength(JSON.stringify(writes))
-    const { index } = await cluster.propose({ type: 'tracking.append', writes, bytes, spool }, system)
-    await replica.caughtUp()
-    replica.outcomesOf(index)?.forEach((problem, at) => onOutcome(merged[at] as Merged, problem))
+    try {
+      const { index } = await cluster.propose({ type: 'tracking.append', writes, bytes, spool }, system)
+      await replica.caughtUp()
+      replica.outcomesOf(index)?.forEach((problem, at) => onOutcome(merged[at] as Merged, problem))
+    } catch (error) {
+      if (!(error instanceof ProblemError) || isTemporary(error)) throw error
+      // An entry that the cluster can never take must not hold up the others. Halving the batch finds it.
+      if (entries.length > 1) return this.#propose(entries.slice(0, entries.length >> 1), after)
+      this.#options.log.error({ err: error }, 'the cluster has refused a spooled write; skipping it')
+      await cluster.propose({ type: 'tracking.append', writes: [], bytes: 0, spool }, system)
+      onOutcome(merged[0] as Merged, error.toProblem())
+    }
   }
 
   #announce(): void {

@@ -18,6 +18,7 @@ import { DiskDatabase } from '../database.ts'
 import { TrackingStore } from '../store.ts'
 import { Backlog } from './backlog.ts'
 import { LevelSpoolFile } from './file.ts'
+import { Forwarder } from './forwarder.ts'
 
 const ana: UserActor = { kind: 'user', name: 'ana', role: 'member' }
 let world: World
@@ -63,7 +64,7 @@ afterEach(async () => {
 const loseLeader = () => world.log.setLeader(null)
 async function recover(): Promise<void> {
   world.log.setLeader('node-1')
-  await here.store.spool.flush(new AbortController().signal)
+  await here.store.spool.flush(task.task, new AbortController().signal)
 }
 const point = (step: number, key = 'loss') => ({ metrics: [{ key, step, value: step / 2, time: step }] })
 const logSteps = async (id: string, from: number, to: number) => {
@@ -232,6 +233,54 @@ it("refuses writes when a user's share of the spool is full, and loses none", as
   const bytes = vi.spyOn(here.backlog, 'bytes').mockReturnValue(limits.spoolBytes)
   await expect(logSteps(id, 3, 4)).rejects.toMatchObject({ code: 'busy' })
   expect(bytes).toHaveBeenCalledWith('ana')
+  await recover()
+  expect(await stepsOf(other, ana, id)).toEqual(range(3))
+})
+
+it('refuses a write that is too large for the Raft log', async () => {
+  const { id } = await here.api.runs.create(task, {})
+  const fields = [['dataset', 'large', 'x'.repeat(4 << 20)]] as const
+  const write = here.api.runs.append(here.api.runs.writer(task), id, [], fields)
+  await expect(write).rejects.toMatchObject({ code: 'too_large' })
+})
+
+it('skips an entry that the cluster never takes, and forwards the others', async () => {
+  const refusals = vi.spyOn(here.store.spool, 'onRefusal')
+  const { id } = await here.api.runs.create(task, {})
+  loseLeader()
+  await logSteps(id, 0, 3)
+  await here.api.runs.log(task, id, { tags: { poison: 'yes' } })
+  await logSteps(id, 3, 6)
+  vi.spyOn(world.cluster, 'propose').mockImplementation(async (command, actor) => {
+    if (JSON.stringify(command).includes('poison')) throw new ProblemError('too_large')
+    return world.log.propose(command, actor) as never
+  })
+  await recover()
+  expect(await stepsOf(other, ana, id)).toEqual(range(6))
+  expect(refusals).toHaveBeenCalledOnce()
+})
+
+it('never applies a write that it has refused', async () => {
+  const { id } = await here.api.runs.create(task, {})
+  await other.runs.edit(ana, id, { deleted: true })
+  loseLeader()
+  await expect(here.api.runs.log(task, id, { tags: { late: 'yes' } })).rejects.toThrow('is deleted')
+  expect(here.backlog.bytes('ana')).toBe(0)
+  await restartAgent(async () => {
+    world.log.setLeader('node-2')
+    await other.runs.edit(ana, id, { deleted: false })
+  })
+  await recover()
+  expect((await other.runs.get(ana, id)).tags).not.toHaveProperty('late')
+})
+
+it('acknowledges points, and ends other tasks, while a long backlog is forwarded', async () => {
+  loseLeader()
+  const { id } = await here.api.runs.create(task, {})
+  // Forwarding makes no progress, but does not count as stalled either.
+  vi.spyOn(Forwarder.prototype, 'isStalled').mockReturnValue(false)
+  await logSteps(id, 0, 3)
+  await here.store.spool.flush('another-task', new AbortController().signal)
   await recover()
   expect(await stepsOf(other, ana, id)).toEqual(range(3))
 })

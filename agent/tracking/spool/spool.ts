@@ -10,12 +10,24 @@ import { pause } from '../../store/peer-io.ts'
 import { errorOf, type RunDatabase } from '../database.ts'
 import type { Replica } from '../replica.ts'
 import type { Read } from '../sqlite/operations.ts'
-import type { Backlog } from './backlog.ts'
+import type { Backlog, Topic } from './backlog.ts'
 import { isFewPoints, merge, type Merged } from './batches.ts'
 import { Forwarder } from './forwarder.ts'
 
 /** A task that has ended holds its resources for at most this long while a leader refuses its writes. */
 const flushMs = 60_000
+/** A client waits at most this long for the result of its write. */
+const resultMs = 2000
+/** The writes to projects are applied again after each change of the state, so a user can have only this many. */
+const mostProjectWrites = 250
+
+/** Returns the writes that a query depends on, or undefined if it can depend on all. */
+function topicOf([name, [first, second]]: Read): Topic | undefined {
+  if (name === 'header') return `header:${String(first)}`
+  if (name === 'results') return `task:${String(second)}`
+  const isOfRun = ['run', 'largeRun', 'file', 'files', 'children', 'history'].includes(name)
+  return isOfRun ? `run:${String(first)}` : undefined
+}
 
 /**
  * Stores the writes of this node's tasks on its own disk, so that logging works without a leader. It checks no
@@ -31,14 +43,14 @@ export class Spool {
   readonly #forwarder: Forwarder
   /** The entries whose clients are waiting, with the problem that each has met so far. */
   readonly #awaited = new Map<number, ProblemBody | null>()
-  /** The entries that the preview has refused. Their clients know, although the entries are still forwarded. */
-  readonly #refused = new Set<number>()
+  /** The rows of runs that only the spool has. Each write looks up its run, and must not wait behind a long backlog. */
+  readonly #headers = new Map<Topic, { sequence: number; result: unknown }>()
   /** The runs whose last write was refused. Their next write waits for its result. */
   readonly #refusing = new Set<string>()
   readonly #previewInTurn = pLimit(1)
   /** The newest entry in the database's preview, as of the last call. */
   #previewed = 0
-  #projects: { base: State; key: string; state: State } | undefined
+  #projects: { base: State; state: State; through: number } | undefined
 
   constructor(cluster: Cluster, db: RunDatabase, replica: Replica, backlog: Backlog, log: Logger) {
     this.#cluster = cluster
@@ -47,7 +59,7 @@ export class Spool {
     this.#backlog = backlog
     this.#forwarder = new Forwarder({
       ...{ cluster, replica, backlog, log },
-      isAwaited: (sequence) => this.#hasClient(sequence),
+      isAwaited: (sequence) => this.#awaited.has(sequence),
       onOutcome: (write, problem) => this.#noteOutcome(write, problem),
     })
   }
@@ -62,57 +74,57 @@ export class Spool {
   }
 
   /**
-   * Resolves when a write is durable on this node. Unless it is only a few points, it also waits for the write's result,
-   * from the cluster if that responds. Throws the write's ProblemError, or `busy` if the user's share is full.
+   * Resolves when a write is durable on this node. Unless it is only a few points, it also waits briefly for the write's
+   * result. Throws the write's ProblemError, `too_large`, or `busy` if the user's share is full.
    */
   async write(user: string, write: TrackingWrite): Promise<void> {
-    if (this.#backlog.bytes(user) >= limits.spoolBytes)
-      throw new ProblemError(
-        'busy',
-        `This node cannot reach the cluster, and already holds ${formatBytes(limits.spoolBytes)} of run data for ${user}.`,
-        { hint: 'Logging continues when the cluster has a leader again. See `submarine cluster status`.' },
-      )
+    this.#checkShare(user, write)
+    if (this.isEmpty) this.#headers.clear()
     const floor = forwardedBy(this.#cluster.state(), this.#cluster.self.node)
-    const { sequence, saved } = this.#backlog.append(user, write, floor)
+    const { entry, saved } = this.#backlog.append(user, write, floor)
     if (isFewPoints(write) && !this.#refusing.has(write.id)) return saved.then(() => this.#forwarder.soon())
+    const { sequence } = entry
     this.#awaited.set(sequence, null)
     try {
       await saved
-      // The write is stored in any case. If it cannot be checked now, a refusal goes to the task's log.
-      if (!(await this.#forwarder.reach(sequence))) await this.#preview(sequence).catch(() => undefined)
+      // Behind a long backlog, or if the preview fails, the write stays unchecked. A refusal then goes to the task's log.
+      if ((await this.#forwarder.reach(sequence, resultMs)) === 'stalled')
+        await this.#preview(sequence).catch(() => undefined)
       const problem = this.#awaited.get(sequence)
-      if (problem) throw errorOf(problem)
+      if (!problem) return
+      if (!this.#forwarder.has(sequence)) await this.#backlog.remove([entry])
+      throw errorOf(problem)
     } finally {
-      if (this.#awaited.get(sequence) && !this.#forwarder.has(sequence)) this.#refused.add(sequence)
       this.#awaited.delete(sequence)
     }
   }
 
   /** Runs a query that includes the spooled writes. Returns undefined if the plain database has them by now. */
   async read(read: Read): Promise<{ result: unknown } | undefined> {
-    // Each write looks up its run, which no metric point changes.
-    const sequence = read[0] === 'header' ? this.#backlog.lastChange : this.#backlog.last
-    return (await this.#forwarder.reach(sequence)) ? undefined : this.#preview(sequence, read)
+    const topic = topicOf(read)
+    const sequence = topic ? this.#backlog.newest(topic) : this.#backlog.last
+    const known = topic && this.#headers.get(topic)
+    if (known?.sequence === sequence) return known
+    if ((await this.#forwarder.reach(sequence)) === 'reached') return undefined
+    const reply = await this.#preview(sequence, read)
+    if (reply && topic && read[0] === 'header') this.#headers.set(topic, { ...reply, sequence })
+    return reply
   }
 
   /** Returns the cluster's state with the projects that exist only in the spool so far. */
   state(): State {
-    const [base, { projects }] = [this.#cluster.state(), this.#backlog]
-    if (!projects.size) return base
-    const key = String([...projects.keys()])
-    if (this.#projects?.base !== base || this.#projects.key !== key)
-      this.#projects = {
-        base,
-        key,
-        state: withProjects(base, [...projects.values()], new Date().toISOString()),
-      }
-    return this.#projects.state
+    const [base, entries] = [this.#cluster.state(), this.#backlog.projects]
+    if (!entries.size) return base
+    const { state, through } = this.#projects?.base === base ? this.#projects : { state: base, through: 0 }
+    const added = entries.values().flatMap(({ sequence, write }) => (sequence > through ? [write] : []))
+    const newState = withProjects(state, [...added], new Date().toISOString())
+    this.#projects = { base, state: newState, through: this.#backlog.last }
+    return newState
   }
 
-  /** Resolves when the current writes have been forwarded, which can take as long as an outage. Rejects on abort. */
-  async flush(signal: AbortSignal): Promise<void> {
-    const { last } = this.#backlog
-    while (!(await this.#forwarder.reach(last))) {
+  /** Resolves when a task's writes have been forwarded, which can take as long as an outage. Rejects on abort. */
+  async flush(task: string, signal: AbortSignal): Promise<void> {
+    while ((await this.#forwarder.reach(this.#backlog.newest(`task:${task}`))) !== 'reached') {
       if (this.#cluster.status().leader !== null && this.#forwarder.isStalled(flushMs)) return
       if (!(await pause(200, signal))) signal.throwIfAborted()
     }
@@ -135,6 +147,22 @@ export class Spool {
     this.#forwarder.stop()
   }
 
+  #checkShare(user: string, { type }: TrackingWrite): void {
+    const projects = type === 'project' ? [...this.#backlog.projects.values()] : []
+    const hasManyProjects = projects.filter((one) => one.user === user).length >= mostProjectWrites
+    if (!hasManyProjects && this.#backlog.bytes(user) < limits.spoolBytes) return
+    const held = hasManyProjects
+      ? `${mostProjectWrites} changes of projects`
+      : `${formatBytes(limits.spoolBytes)} of run data`
+    throw new ProblemError(
+      'busy',
+      `This node cannot reach the cluster, and already holds ${held} for ${user}.`,
+      {
+        hint: 'Logging continues when the cluster has a leader again. See `submarine cluster status`.',
+      },
+    )
+  }
+
   /** Applies the entries up to `sequence` to the database's preview, and runs a query there. */
   #preview(sequence: number, read?: Read): Promise<{ result: unknown } | undefined> {
     return this.#previewInTurn(async () => {
@@ -144,7 +172,7 @@ export class Spool {
         if (forwarded >= sequence) return undefined
         const after = this.#previewed
         const entries = after < sequence ? await this.#backlog.after(Math.max(after, forwarded)) : []
-        const merged = merge(entries, (one) => this.#hasClient(one))
+        const merged = merge(entries, (one) => this.#awaited.has(one))
         const through = entries.at(-1)?.sequence ?? Math.max(after, sequence)
         const step = { after, through, writes: merged.map(({ write }) => write), time: Date.now() }
         const reply = await this.#db.call('preview', step, through >= sequence ? read : undefined)
@@ -153,10 +181,6 @@ export class Spool {
         if (reply.outcomes && through >= sequence) return { result: reply.result }
       }
     })
-  }
-
-  #hasClient(sequence: number): boolean {
-    return this.#awaited.has(sequence) || this.#refused.has(sequence)
   }
 
   #tellClient({ sequence, write }: Merged, problem: ProblemBody | null): void {
@@ -168,8 +192,7 @@ export class Spool {
 
   #noteOutcome(merged: Merged, problem: ProblemBody | null): void {
     const { sequence, write } = merged
-    if (problem && write.sender && !this.#hasClient(sequence)) this.onRefusal(write.sender, problem)
-    this.#refused.delete(sequence)
+    if (problem && write.sender && !this.#awaited.has(sequence)) this.onRefusal(write.sender, problem)
     this.#tellClient(merged, problem)
   }
 }
