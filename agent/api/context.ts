@@ -19,6 +19,7 @@ import type { NodeRow, TaskRow } from '../state/state.ts'
 import type { Family } from '../monitoring/family.ts'
 import type { Blobs, Space, Streams } from '../store/store.ts'
 import type { Backups } from '../recovery/backups.ts'
+import type { TaskReport } from '../state/commands.ts'
 import type { TrackingStore } from '../tracking/store.ts'
 import type { openBaseImage } from './images/base-image.ts'
 import type { RunIn } from './shells/sessions.ts'
@@ -99,6 +100,8 @@ export interface ServiceDeps {
   readonly recordAudit?: (note: AuditNote) => Promise<void>
   /** Returns how long this node has been without a leader, in ms, across restarts. */
   readonly isolatedMs?: () => number
+  /** The ends and pauses of this node's tasks that the state lacks, by task ID. */
+  readonly unsentReports?: ReadonlyMap<string, TaskReport>
   /** Returns the load history of this node. */
   readonly load: (span: LoadSpan) => NodeLoad
   /** Returns the recent log lines of this agent. */

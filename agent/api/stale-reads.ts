@@ -2,6 +2,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { failedWith } from '../../contract/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { apply } from '../state/apply.ts'
+import type { TaskReport } from '../state/commands.ts'
+import type { State } from '../state/state.ts'
 
 interface Permission {
   readonly onStale: () => void
@@ -22,8 +25,28 @@ export async function allowStale<T>(onStale: () => void, handle: () => T): Promi
   }
 }
 
+/** Without a leader, the state includes this node's own reports, so that a job that has ended shows its result and files. */
+function withUnsentReports(cluster: Cluster, unsent: ReadonlyMap<string, TaskReport>): () => State {
+  let last: { inputs: unknown[]; state: State } | undefined
+  return () => {
+    const state = cluster.state()
+    if (!unsent.size || cluster.status().leader !== null) return state
+    const inputs = [state, ...unsent.values()]
+    if (last?.inputs.length !== inputs.length || last.inputs.some((one, at) => one !== inputs[at])) {
+      const command = { type: 'task.reports', reports: [...unsent.values()] } as const
+      const actor = { kind: 'node', node: cluster.self.node } as const
+      const entry = { v: 1, at: new Date().toISOString(), actor, command } as const
+      last = { inputs, state: apply(state, cluster.status().applied, entry).state }
+    }
+    return last.state
+  }
+}
+
 /** Returns the cluster as the services see it. Only their barriers follow `allowStale`, never those of the node. */
-export function withStaleReads(cluster: Cluster): Cluster {
+export function withStaleReads(
+  cluster: Cluster,
+  unsent: ReadonlyMap<string, TaskReport> = new Map(),
+): Cluster {
   async function barrier(): Promise<void> {
     const permission = current.getStore()
     if (!permission || permission.isOver) return cluster.barrier()
@@ -39,7 +62,7 @@ export function withStaleReads(cluster: Cluster): Cluster {
     barrier,
     self: cluster.self,
     peers: cluster.peers,
-    state: () => cluster.state(),
+    state: withUnsentReports(cluster, unsent),
     archive: () => cluster.archive(),
     propose: (...args) => cluster.propose(...args),
     staleMs: () => cluster.staleMs(),

@@ -171,8 +171,9 @@ export function livenessOf(
   node: string,
   state: Pick<State, 'nodes'> = cluster.state(),
 ): { liveness: Liveness; silent_ms: number | null; usage: Usage | null } {
-  const { liveness, silent_ms, usage } = cluster.peers.liveness().get(node) ?? unknownLiveness
-  const lost = (state.nodes.get(node)?.unreachable_since ?? null) !== null
+  const { liveness, silent_ms, usage, answers } = cluster.peers.liveness().get(node) ?? unknownLiveness
+  // Without a leader, this agent probes the others itself.
+  const lost = answers === false || (state.nodes.get(node)?.unreachable_since ?? null) !== null
   return { liveness: lost ? 'unreachable' : liveness, silent_ms, usage }
 }
 

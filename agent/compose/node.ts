@@ -32,7 +32,7 @@ import { AttemptFolders } from '../node/task/folders.ts'
 import type { Runtime } from '../node/runtime.ts'
 import { LiveEventFiles } from '../node/tfevents/live.ts'
 import { serveSyncRequests } from '../node/sync-requests.ts'
-import type { SyncRequests, TaskUses } from '../node/task/context.ts'
+import type { SyncRequests, TaskUses, UnsentReports } from '../node/task/context.ts'
 import type { AgentOptions } from '../daemon/options.ts'
 import { agentVersion, stateLevel } from '../daemon/version.ts'
 import { every } from '../time/every.ts'
@@ -68,6 +68,7 @@ export async function openHost(
     )
   const runtimes: Runtime[] = []
   const uses: TaskUses = new Map()
+  const unsentReports: UnsentReports = new Map()
   const syncRequests: SyncRequests = new Map()
   const owner = { cluster: folder.identity.cluster, node: cluster.self.node }
   const report = () => void reporter.check()
@@ -225,6 +226,7 @@ export async function openHost(
     renewals,
     confirm,
     uses,
+    unsentReports,
     syncRequests,
     liveEventFiles: new LiveEventFiles(cluster),
     syncNow: serveSyncRequests(cluster, syncRequests),

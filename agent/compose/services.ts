@@ -32,7 +32,7 @@ export type Services = ReturnType<typeof createServices>
 
 /** Creates the core services, and those of every feature. */
 export function createServices(given: ServiceDeps) {
-  const deps = { ...given, cluster: withStaleReads(given.cluster) }
+  const deps = { ...given, cluster: withStaleReads(given.cluster, given.unsentReports) }
   const core = createCoreServices(deps)
   const { audit, blobs, experiments, runs, runQueries, runFiles } = core
   const specialized = {

@@ -15,7 +15,8 @@ export async function runIn(
 ): Promise<Execution> {
   const container = await findContainer(runtimes, where)
   if (container?.found.isPaused) throw taskPaused(where.task)
-  if (container?.runtime.exec) return container.runtime.exec(container.found, request)
+  if (container?.runtime.exec && !container.found.exit)
+    return container.runtime.exec(container.found, request)
   throw new ProblemError('conflict', 'The task has no running container on this node.')
 }
 

@@ -96,10 +96,7 @@ export class TaskRunner {
       try {
         if (!this.ending) await this.#live(signal)
         if (this.#attempt.record.phase === 'ended') await this.#collect(signal)
-        const { report } = this.#attempt.record
-        // A sweep or a pipeline reads the task's runs as soon as it has ended.
-        if (report) await this.#context.tracking?.flush?.(report.task, signal)
-        if (report) await this.#context.reports.send(report, signal)
+        await this.#reportEnd(signal)
         return await this.#cleanUp()
       } catch (error) {
         if (signal.aborted) return
@@ -107,6 +104,20 @@ export class TaskRunner {
         this.#log.error({ err: error }, 'error while running an attempt; retrying')
         await delay(this.#context.timing.retry, undefined, { signal }).catch(() => undefined)
       }
+  }
+
+  async #reportEnd(signal: AbortSignal): Promise<void> {
+    const { tracking, reports, unsentReports } = this.#context
+    const { report } = this.#attempt.record
+    if (!report) return
+    unsentReports?.set(report.task, report)
+    try {
+      // A sweep or a pipeline reads the task's runs as soon as it has ended.
+      await tracking?.flush?.(report.task, signal)
+      await reports.send(report, signal)
+    } finally {
+      unsentReports?.delete(report.task)
+    }
   }
 
   /** Starts or resumes the attempt, and watches it until it ends. */

@@ -58,6 +58,16 @@ export const kernels = templates({
       `${node} is unreachable. The session moves to another node after about two minutes.`,
     ({ node }) => `${node} 无法访问。会话将在约两分钟后迁移到其他节点。`,
   ],
+  'session.node_awaited': [
+    ({ node }: Args<'node'>) =>
+      `${node} is unreachable. The session waits for it to return, or for an admin to run \`submarine node confirm-down ${node}\`.`,
+    ({ node }) =>
+      `${node} 无法访问。会话会等待它恢复，或等待管理员运行 \`submarine node confirm-down ${node}\`。`,
+  ],
+  'task.paused': [
+    'Paused, because its node has no contact with a leader.',
+    '已暂停，因为它所在的节点与 Leader 失去了联系。',
+  ],
   'end.session_idle': ['The session was idle.', '会话处于空闲状态。'],
   'audit.session_link': [
     ({ name }: Args<'name'>) => `Opened session ${name}`,

@@ -67,6 +67,11 @@ export const warnings = templates({
     'Its tasks with a lease (sessions, jobs with retries) and its endpoint replicas restart on other nodes. Its other tasks wait for it to return or for `submarine node confirm-down`. Everything else continues.',
     '它上面带租约的任务（会话、可重试的作业）和服务端点副本会在其他节点上重启。它的其他任务会等待它恢复或等待 `submarine node confirm-down`。其余一切照常。',
   ],
+  'failure.waived': [
+    ({ count }: Args<never, 'count'>) =>
+      `Tasks that were started before the third node joined have no lease, and wait too. It has ${count}.`,
+    ({ count }) => `在第三个节点加入之前启动的任务没有租约，也会等待。该节点上有 ${count} 个这样的任务。`,
+  ],
   'failure.one_replica': [
     'New files and runs have one replica until it returns.',
     '在它恢复之前，新的文件和运行只有一个副本。',

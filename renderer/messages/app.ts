@@ -39,7 +39,7 @@ export const t = texts({
     (voters: number | undefined) =>
       `**The cluster has no leader.** Running experiments continue${voters === 1 ? '' : ' or pause'}, but nothing can be started or changed until ${voters === 1 ? 'the voter' : `a majority of the ${voters} voters`} is reachable. This page shows the agent’s local data, which may be stale`,
     (voters) =>
-      `**集群没有 Leader。** 运行中的实验${voters === 1 ? '不受影响' : '会继续运行或暂停'}，但在 ${voters} 个投票成员的多数恢复之前，无法启动或修改任何内容。当前显示此 Agent 的本地数据，可能已过时`,
+      `**集群没有 Leader。** 运行中的实验${voters === 1 ? '不受影响' : '会继续运行或暂停'}，但在${voters === 1 ? '唯一的投票成员' : ` ${voters} 个投票成员的多数`}恢复之前，无法启动或修改任何内容。当前显示此 Agent 的本地数据，可能已过时`,
   ],
   unavailable: [
     '**The cluster is unavailable.** Running experiments continue, but nothing can be started or changed. If this persists, contact a cluster admin. This page may be stale',

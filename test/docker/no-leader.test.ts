@@ -41,6 +41,13 @@ describe('the surviving node of two', needs.engine, () => {
       constraints: ['node=host-2'],
     })
     await lab.until(id, ({ state }) => state === 'Running')
+    const short = await lab.submit({
+      name: 'short',
+      command: 'until [ -e /tmp/end ]; do sleep 0.2; done; sleep 1; echo 42 > $SUBMARINE_OUTPUT/result.txt',
+      resources: 'cpu=0.5, memory=64Mi',
+      constraints: ['node=host-2'],
+    })
+    await lab.until(short.id, ({ state }) => state === 'Running')
     await logIn()
     taskToken = (await cli(['exec', 'train', '--', 'sh', '-c', 'echo $SUBMARINE_TOKEN'])).stdout.trim()
     await eventually('the output is synced', async () =>
@@ -87,11 +94,19 @@ describe('the surviving node of two', needs.engine, () => {
       })
   })
 
+  it('shows the result and the files of a job that ends during the outage', async () => {
+    await cli(['exec', 'short', '--', 'touch', '/tmp/end'])
+    const state = async () => (await cli(['experiment', 'get', 'short'])).stdout
+    await expect.poll(state, { timeout: 60_000 }).toContain('Succeeded')
+    expect(await cli(['cp', 'short:/output/result.txt', 'result.txt'])).toMatchObject({ code: 0 })
+    expect(await readFile(path.join(root, 'result.txt'), 'utf8')).toBe('42\n')
+  })
+
   it('warns in the Python SDK', async () => {
     const PYTHONPATH = path.join(import.meta.dirname, '../../sdk/python')
     const script = 'import submarine; print(len(submarine.Client().experiments.list()))'
     const run = promisify(execFile)('python3', ['-B', '-c', script], { env: { ...env(), PYTHONPATH } })
-    expect(await run).toEqual({ stdout: '1\n', stderr: stale })
+    expect(await run).toEqual({ stdout: '2\n', stderr: stale })
   })
 
   it('names the missing node and the ways out when it refuses a write or a login', async () => {
@@ -121,7 +136,7 @@ describe('the surviving node of two', needs.engine, () => {
       return new Set(items.filter(({ action }) => action === 'experiment.exec').map(({ request }) => request))
         .size
     }
-    await expect.poll(shells).toBe(4)
+    await expect.poll(shells).toBe(5)
     expect((await cli(['ps'])).stderr).toBe('')
   })
 })

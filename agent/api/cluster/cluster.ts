@@ -26,6 +26,7 @@ import type { Message } from '../../../contract/messages/catalog.ts'
 import { warningsOf } from './warnings.ts'
 import type { Replication } from '../../../contract/cluster/data.ts'
 import { bearerTokenOf } from '../access/actors.ts'
+import { occupantsOf } from '../../state/rules/allocations.ts'
 import { failureCosts } from './failure-costs.ts'
 
 const joinTokenMs = 24 * 3600 * 1000
@@ -171,7 +172,11 @@ function clusterView(
         null),
   }))
   members.sort((a, b) => a.member - b.member)
-  const costs = leader === null ? [] : failureCosts(members)
+  const waived = (name: string) =>
+    occupantsOf(cluster.state(), members.find((one) => one.name === name)?.node ?? '').filter(
+      ({ lease_waived }) => lease_waived,
+    ).length
+  const costs = leader === null ? [] : failureCosts(members, waived)
   const unreachable = members.filter(
     ({ member, reachable }) => voters.includes(member) && reachable === false,
   ).length

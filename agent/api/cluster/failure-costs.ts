@@ -4,8 +4,11 @@ import { message } from '../../../contract/messages/cluster.ts'
 
 type Member = Pick<ClusterView['members'][number], 'name' | 'role' | 'reachable' | 'tie_breaker'>
 
-/** Describes the effects of the failure of each reachable node. Nodes with the same effects share a message. */
-export function failureCosts(members: readonly Member[]): Message[] {
+/**
+ * Describes the effects of the failure of each reachable node. Nodes with the same effects share a message. `waived` returns
+ * the number of a node's tasks that have no lease because they were started in a smaller cluster.
+ */
+export function failureCosts(members: readonly Member[], waived = (_name: string) => 0): Message[] {
   const up = members.filter(({ reachable }) => reachable !== false)
   const isVoter = ({ role }: Member) => role === 'voter'
   const voters = members.filter(isVoter).length
@@ -19,6 +22,9 @@ export function failureCosts(members: readonly Member[]): Message[] {
     if (member.tie_breaker) return [message('failure.nothing')]
     return [
       message(voters < 3 ? 'failure.tasks_wait' : 'failure.tasks_move'),
+      ...(voters >= 3 && waived(member.name)
+        ? [message('failure.waived', { count: waived(member.name) })]
+        : []),
       ...(servers === 2 ? [message('failure.one_replica')] : []),
     ]
   }

@@ -54,6 +54,8 @@ function aboutSize(cluster: Cluster, nodes: readonly NodeRow[]): Message[] {
   if (voters.length !== 1 || !only) return []
   const others = nodes.filter((node) => node !== only && !node.tie_breaker)
   if (!others.length) return [message('warning.one_node', { name: only.name })]
+  // The advice cannot be followed while a node is down.
+  if (nodes.some(({ id }) => livenessOf(cluster, id).liveness === 'unreachable')) return []
   return [message('members.one_voter', { name: only.name, nodes: names(others) })]
 }
 

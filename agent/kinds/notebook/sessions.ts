@@ -132,7 +132,12 @@ export function sessionView({ tasks, nodes }: State, row: SessionRow): Session {
   const reason = session.was_idle
     ? { code: 'idle', text: message('end.session_idle') }
     : isLost
-      ? { code: 'node_unreachable', text: message('session.node_lost', { node: node.name }) }
+      ? {
+          code: 'node_unreachable',
+          text: message(task.lease_waived ? 'session.node_awaited' : 'session.node_lost', {
+            node: node.name,
+          }),
+        }
       : task.reason
   return {
     ...{ id, name, owner, state, resources, defaulted, created_at },

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../state/secret-access.ts'
+import type { TaskReport } from '../../state/commands.ts'
 import type { Rewind } from '../../state/rows/tracking.ts'
 import type { TaskRow, WorkloadRow } from '../../state/state.ts'
 import type { Blobs, Space, Streams } from '../../store/store.ts'
@@ -27,6 +28,9 @@ export interface TaskUse {
 
 /** The newest use of each task that runs here, by its id. */
 export type TaskUses = Map<string, TaskUse>
+
+/** What has happened to this node's tasks that the cluster does not know yet: an end or a pause, by task ID. */
+export type UnsentReports = Map<string, TaskReport>
 
 /** Each running task's way to ask for a sync of its outputs. It resolves when that sync has ended. */
 export type SyncRequests = Map<string, () => Promise<void>>
@@ -72,6 +76,7 @@ export interface NodeServices {
   /** Returns a decrypted secret of a task on this node, in base64. */
   readonly secretFor?: ((request: TaskSecret) => Promise<string>) | undefined
   readonly uses?: TaskUses | undefined
+  readonly unsentReports?: UnsentReports | undefined
   /** Returns the last values of a task's metrics. Never rejects. */
   readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined
   /** Returns a GPU's latest measurement. */

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { formatDuration, ProblemError } from '../../../contract/index.ts'
+import { message } from '../../../contract/messages/cluster.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { sinceBoot } from '../lease/deadlines.ts'
 import type { AttemptPorts } from '../ports/task-ports.ts'
@@ -56,7 +57,11 @@ export class LeasePause {
     })
     await saved
     if (isNew) await this.#note(pausedNote)
-    await this.#until(signal, () => this.#resume(sinceBoot() - pausedAt, signal))
+    const reason = { code: 'paused', text: message('task.paused') }
+    context.unsentReports?.set(attempt.task.id, { ...attempt.report('Running'), reason })
+    await this.#until(signal, () => this.#resume(sinceBoot() - pausedAt, signal)).finally(() =>
+      context.unsentReports?.delete(attempt.task.id),
+    )
     const ms = sinceBoot() - pausedAt
     this.#ports.resume()
     await attempt.remember({ pausedAt: undefined, pausedMs: (attempt.record.pausedMs ?? 0) + ms })

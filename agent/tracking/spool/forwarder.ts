@@ -25,7 +25,7 @@ const retryMs = 200
 export const stallMs = 1000
 
 /** `conflict` means that an earlier proposal has arrived after all. */
-const isTemporary = (error: unknown) => passesByItself(error) || failedWith(error, 'conflict')
+const isTemporary = (error: unknown): boolean => passesByItself(error) || failedWith(error, 'conflict')
 
 /** Sends a backlog to the leader, once and in order. The state records how far each node has come. */
 export class Forwarder {

@@ -7,6 +7,7 @@
   import { t } from '../../messages/overview.ts'
   import Card from '../../ui/Card.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
+  import RichText from '../../ui/RichText.svelte'
   import { clusterProblems } from './problems.ts'
 
   const { api, cluster, login } = getConsole()
@@ -33,7 +34,7 @@
         {@const Icon = icons[tone]}
         <li>
           <span class={tone}><Icon size={15} /></span>
-          <span class="text">{text}</span>
+          <span class="text"><RichText {text} /></span>
           <a href={at} aria-label="{verb}: {text}">{verb}</a>
         </li>
       {/each}

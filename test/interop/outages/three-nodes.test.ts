@@ -12,9 +12,11 @@ describe('three nodes', requirements, () => {
     for (const node of names) all.push(await Work.start(site, node))
     const onEach = (step: (work: Work) => Promise<unknown>) => Promise.all(all.map(step))
 
+    // A session is paused after 15 s, so its page must be open already.
+    const labs = new Map(await Promise.all(all.map(async (work) => [work, await work.lab()] as const)))
     const reconnect = await site.cutOff(...names)
     await site.outlastLeases(async () => {
-      await onEach((work) => work.saveNotebook())
+      await onEach((work) => work.saveNotebook(labs.get(work)))
       await onEach((work) => work.logSecondRun())
     })
     await onEach((work) => work.crashAgent())
@@ -28,6 +30,7 @@ describe('three nodes', requirements, () => {
         })
       expect((await work.attempt('exec', 'job', '--', 'true')).stderr).toContain('is paused')
       expect((await work.attempt('logs', 'job')).stderr).toContain('Paused: this node has had no contact')
+      expect(await work.cli('experiment', 'get', 'job')).toContain('Paused, because')
       await work.expectAnswer()
       await work.expectUsable(...names.filter((name) => name !== work.node))
     })

@@ -130,8 +130,8 @@ export class Work {
     expect(refused.stderr).toMatch(/hint: .*submarine /)
   }
 
-  async saveNotebook(): Promise<void> {
-    expect(await (await this.lab()).save('notes', 'saved in the outage')).toBe(201)
+  async saveNotebook(lab?: Lab): Promise<void> {
+    expect(await (lab ?? (await this.lab())).save('notes', 'saved in the outage')).toBe(201)
   }
 
   /** Ends the loop, and expects the cluster to have everything from the outage exactly once. */
