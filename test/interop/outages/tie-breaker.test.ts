@@ -12,7 +12,7 @@ describe('two nodes and a tie-breaker', requirements, () => {
     await site.turnOff('gpu-1')
     await site.outlastLeases(() => work.logSecondRun())
     await work.expectRunning()
-    expect(await work.cli('run', '--cpu', '0.5', '--memory', '128Mi', '--', 'echo', 'new')).toBe('new\n')
+    expect(await work.cli('run', '--cpu', '0.2', '--memory', '128Mi', '--', 'echo', 'new')).toBe('new\n')
     await work.saveNotebook()
     // The tie-breaker alone is no majority, so the restarted agent has no leader at first.
     await work.crashAgent()
