@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process'
 import { chmod, copyFile, mkdir, mkdtemp, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises'
-import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -99,7 +98,9 @@ describe('start-agent', () => {
     await onTrial('2.0.0')
     await start()
     const pid = Number(await readFile(path.join(data, 'pid'), 'utf8'))
-    await expect.poll(() => existsSync(`/proc/${pid}`)).toBe(false)
+    // The orphan stays a zombie until the machine's init process reaps it.
+    const status = () => readFile(`/proc/${pid}/status`, 'utf8').catch(() => 'State: Z')
+    await expect.poll(status).toMatch(/State:\s+Z/)
   })
 
   it('rolls back an upgrade when the new agent does not sync with the cluster in time', async () => {

@@ -21,7 +21,11 @@
   <RoleChoice bind:tieBreaker />
   <Card title={t.fromTerminal}>
     <p>{t.fromTerminalWhy}</p>
-    <CodeBlock code="submarine cluster join{role} lab@10.0.0.5{tieBreaker ? '' : ' lab@10.0.0.6'}" />
+    <CodeBlock
+      code={tieBreaker
+        ? 'submarine cluster join --tie-breaker lab@10.0.0.5'
+        : 'submarine cluster join lab@10.0.0.5 lab@10.0.0.6'}
+    />
   </Card>
   <Card title={t.manual}>
     {#if fresh.problem}<ProblemView problem={fresh.problem} />{/if}
