@@ -32,7 +32,8 @@ describe('three nodes', requirements, () => {
       expect((await work.attempt('logs', 'job')).stderr).toContain('Paused: this node has had no contact')
       expect(await work.cli('experiment', 'get', 'job')).toContain('Paused, because')
       await work.expectAnswer()
-      await work.expectUsable(...names.filter((name) => name !== work.node))
+      // The CLI tries all nodes, and each misses the other two.
+      await work.expectUsable(/gpu-\d, gpu-\d are unreachable/)
     })
 
     await reconnect()

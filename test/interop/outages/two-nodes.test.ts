@@ -18,7 +18,7 @@ describe('two nodes', requirements, () => {
     await work.saveNotebook()
     await work.crashAgent()
     await work.expectRunning()
-    if (role === 'voter') await work.expectUsable(off)
+    if (role === 'voter') await work.expectUsable(/gpu-1 is unreachable/)
 
     await site.turnOn(off)
     await site.recovered()

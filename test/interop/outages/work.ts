@@ -116,8 +116,8 @@ export class Work {
     await this.expectLogging()
   }
 
-  /** Expects reads and saves to work without a leader, and a write to be refused with the names of the `missing` nodes. */
-  async expectUsable(...missing: string[]): Promise<void> {
+  /** Expects reads and saves to work without a leader, and a write to be refused with a message that matches `missing`. */
+  async expectUsable(missing: RegExp): Promise<void> {
     const list = await this.attempt('ps')
     expect(list.stdout).toMatch(/job .*Running/)
     expect(list.stderr).toContain('may be stale')
@@ -126,7 +126,7 @@ export class Work {
     expect(await this.#read('exec')).toBe('inside\n')
     const refused = await this.attempt('experiment', 'stop', 'job')
     expect(refused.code).toBe(6)
-    for (const node of missing) expect(refused.stderr).toContain(node)
+    expect(refused.stderr).toMatch(missing)
     expect(refused.stderr).toMatch(/hint: .*submarine /)
   }
 
