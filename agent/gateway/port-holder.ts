@@ -20,7 +20,7 @@ const script = 'read -r _; exec "$@"'
 export interface PortHolderOptions {
   /** The Unix socket at which a holder hands the ports to the next agent. Only this user may be able to reach it. */
   readonly path: string
-  /** What restarts this agent: `systemd`, or the PID of the supervisor script. */
+  /** The program that restarts this agent: `systemd`, or the PID of the supervisor script. */
   readonly service: string
   readonly log: Log<'warn'>
 }

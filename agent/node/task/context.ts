@@ -29,7 +29,7 @@ export interface TaskUse {
 /** The newest use of each task that runs here, by its id. */
 export type TaskUses = Map<string, TaskUse>
 
-/** What has happened to this node's tasks that the cluster does not know yet: an end or a pause, by task ID. */
+/** The ends and pauses of this node's tasks that the cluster does not know of yet, by task ID. */
 export type UnsentReports = Map<string, TaskReport>
 
 /** Each running task's way to ask for a sync of its outputs. It resolves when that sync has ended. */
