@@ -1,6 +1,6 @@
 // A digest proves only a whole file. A checksum per block lets a reader verify any range. See docs/decisions/0039-damaged-data.md.
 import { createHash } from 'node:crypto'
-import { open, readFile, writeFile } from 'node:fs/promises'
+import { constants, open, readFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { ProblemError } from '../../../contract/index.ts'
 import { hasCode, readBlocks } from '../disk.ts'
@@ -69,7 +69,7 @@ export class BlockSums {
 
   /** Sums can be computed again, so they need no fsync, and a full disk must not fail a read. */
   async save(file: string): Promise<this> {
-    if (this.isWorthSaving) await writeFile(file, this.encoded, { mode: 0o600 }).catch(() => undefined)
+    if (this.isWorthSaving) await overwrite(file, this.encoded).catch(() => undefined)
     return this
   }
 
@@ -85,6 +85,13 @@ export class BlockSums {
     }
     throw new Damaged(`File ${this.sha256}`)
   }
+}
+
+/** Does not empty the file first. A reader that found no sums could not use the intact blocks of a corrupt file. */
+async function overwrite(file: string, content: Buffer): Promise<void> {
+  await using handle = await open(file, constants.O_WRONLY | constants.O_CREAT, 0o600)
+  await handle.writeFile(content)
+  await handle.truncate(content.length)
 }
 
 const sealOf = (sha256: string, encoded: Buffer) => crc32(encoded.subarray(4), crc32(sha256))
