@@ -1,5 +1,6 @@
 import { recordFailedTasks } from './tracking/failed-tasks.ts'
 import { RunFiles } from './tracking/files.ts'
+import { RunMediaService } from './tracking/media.ts'
 import { RunQueries } from './tracking/queries.ts'
 import { RunService } from './tracking/runs.ts'
 import { createArtifacts } from './workloads/artifacts.ts'
@@ -91,6 +92,7 @@ export function createCoreServices(deps: ServiceDeps) {
     runs,
     runQueries,
     runFiles,
+    runMedia: new RunMediaService(runs, runQueries, runFiles),
     artifacts: createArtifacts(deps),
     monitoring: createMonitoring(deps),
     blobs,

@@ -17,7 +17,7 @@ import { attachment, type FileReply, type Handlers, inert } from '../api/handler
 export function coreHandlers(services: CoreServices) {
   const { account, cluster, nodes, experiments, events, logs, metrics, watch, monitoring } = services
   const { images, registries, artifacts, blobs, backups, shells, upgrade } = services
-  const { runs, runQueries, runFiles, queues, usage, storage } = services
+  const { runs, runQueries, runFiles, runMedia, queues, usage, storage } = services
   // Password checks share a few slots, and no single address may take them all.
   const passwordChecks = new UserSlots(4, 'logins in progress from one address', 64)
   return {
@@ -160,6 +160,8 @@ export function coreHandlers(services: CoreServices) {
     'runs.counts': ({ actor }) => runQueries.counts(actor),
     'runs.search': ({ actor, body }) => runQueries.search(actor, body),
     'runs.series': ({ actor, body }) => runQueries.series(actor, body),
+    'runs.mediaKeys': ({ actor, body }) => runMedia.keys(actor, body.runs),
+    'runs.media': ({ actor, body }) => runMedia.entries(actor, body),
     'runs.create': ({ actor, body, idempotencyKey }) => runs.create(actor, body, idempotencyKey),
     'runs.get': ({ actor, params }) => runs.get(actor, params.run),
     'runs.edit': ({ actor, params, body }) => runs.edit(actor, params.run, body),

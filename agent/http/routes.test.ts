@@ -46,7 +46,8 @@ beforeAll(async () => {
     await served.services.models.register(admin, 'example', { from })
   for (const use of ['read', 'purged'] as const) runs[use] = (await served.services.runs.create(admin, {})).id
   await served.services.runFiles.upload(admin, runs.read, 'a.txt', Readable.from([Buffer.from('a')]))
-  bodies['runs.series'] = { runs: [runs.read], key: 'loss' }
+  bodies['runs.series'] = bodies['runs.media'] = { runs: [runs.read], key: 'a.txt' }
+  bodies['runs.mediaKeys'] = { runs: [runs.read] }
   world.addTeam('vision')
   world.addTeam('old')
   world.apiToken('admin', { id: 'tok-1' })

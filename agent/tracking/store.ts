@@ -23,7 +23,7 @@ interface Queued extends PromiseWithResolvers<void> {
 /** These queries include the spooled writes. The others serve the leader's chores, which act only on committed data. */
 const seesSpool = new Set<Operation>([
   ...(['header', 'run', 'largeRun', 'search', 'keys', 'counts', 'file', 'files', 'children'] as const),
-  ...(['history', 'series', 'workloadSeries', 'results', 'nestedRuns'] as const),
+  ...(['history', 'series', 'workloadSeries', 'results', 'nestedRuns', 'mediaKeys', 'media'] as const),
 ])
 
 /** The cluster's runs, metric points and run files. It checks no permissions. */

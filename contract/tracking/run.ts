@@ -158,6 +158,9 @@ export const SeriesRequest = z
       .describe(
         "The axis of `from`, `to` and the order. `elapsed` is milliseconds since the series' first point.",
       ),
+    x_key: Key.optional().describe(
+      'Another metric as the x axis. Only the steps at which it is finite are returned, in the order of steps. `from` and `to` are then its values, and `x` is ignored.',
+    ),
     from: z.number().optional(),
     to: z.number().optional(),
     max_points: z
@@ -176,7 +179,9 @@ export const RunSeries = z
     key: z.string(),
     count: z.int().describe('Points in the whole series.'),
     start_time: Millis.describe('The time of its first point, in milliseconds since 1970.'),
-    points: z.array(z.tuple([z.int(), MetricValue, Millis])).describe('[step, value, time]'),
+    points: z
+      .array(z.tuple([z.int(), MetricValue, Millis, z.number().optional()]))
+      .describe('[step, value, time], and with `x_key` also its value.'),
   })
   .meta({ id: 'RunSeries' })
 export type RunSeries = z.output<typeof RunSeries>

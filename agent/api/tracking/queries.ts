@@ -86,15 +86,18 @@ export class RunQueries {
     }
   }
 
-  async series(actor: Actor, { runs, key, ...window }: SeriesRequest): Promise<{ series: RunSeries[] }> {
+  async series(
+    actor: Actor,
+    { runs, key, x_key, ...window }: SeriesRequest,
+  ): Promise<{ series: RunSeries[] }> {
     const caller = await this.#runs.reader(actor)
     const ids = await Promise.all(runs.map(async (ref) => (await this.#runs.find(caller, ref, 'read')).id))
     const max_points = Math.min(window.max_points, Math.floor(limits.metricPoints / ids.length))
-    const found = await this.read(caller.user, 'series', ids, key, { ...window, max_points })
+    const found = await this.read(caller.user, 'series', ids, key, { ...window, max_points }, x_key)
     return {
       series: found.map((one) => ({
         ...one,
-        points: one.points.map(([step, value, time]) => [step, jsonValue(value), time]),
+        points: one.points.map(([step, value, ...rest]) => [step, jsonValue(value), ...rest]),
       })),
     }
   }

@@ -1,12 +1,14 @@
 import { hash, randomUUID } from 'node:crypto'
 import { type Actor, isFinal, limits, permits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
+import type { MediaEntry } from '../../../contract/tracking/media.ts'
 import type { Run, RunData, RunInput, RunPatch } from '../../../contract/tracking/run.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
 import type { Rewind } from '../../state/rows/tracking.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { Field, NewRun, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
+import { encodeMedia } from '../../tracking/media.ts'
 import { encodePoints, type Point } from '../../tracking/points.ts'
 import type { RunHeader, StoredRun } from '../../tracking/sqlite/runs.ts'
 import { authorize, mayKnowResource, ownTarget } from '../access/authorize.ts'
@@ -193,6 +195,22 @@ export class RunService {
         [key, encodePoints(some.map(({ step, value, time }): Point => [step, Number(value), time]))] as const,
     )
     await this.write(caller, { type: 'log', id, fields, series, ...(replaces && { replaces }) })
+  }
+
+  /**
+   * Stores any number of entries, which must be valid for `MediaEntry`. Their files belong below `media/`, where they
+   * are not listed a second time. Throws ProblemError `conflict` while a node runs version 0.2.
+   */
+  async appendMedia(caller: Caller, ref: string, entries: readonly MediaEntry[], replaces = false) {
+    if (!entries.length) return
+    const { id } = await this.find(caller, ref, 'write')
+    if (!supportsLevel(this.#deps.cluster.state(), 2))
+      throw new ProblemError('conflict', 'Logging media needs version 0.3 on all nodes.', {
+        hint: 'Try again when the upgrade has finished.',
+      })
+    this.#deps.space.check(0.5)
+    for (const some of encodeMedia(entries))
+      await this.write(caller, { type: 'media', id, entries: some, ...(replaces && { replaces }) })
   }
 
   /** Returns a run with its fields and the summaries of its metrics. */

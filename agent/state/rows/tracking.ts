@@ -1,4 +1,5 @@
 import type { StoredReason } from '../../../contract/index.ts'
+import type { Media } from '../../../contract/tracking/media.ts'
 import type { RunJob } from '../../../contract/tracking/run.ts'
 import type { Versioned } from './versioned.ts'
 
@@ -42,7 +43,16 @@ export interface RunChange {
   readonly deleted?: boolean | undefined
 }
 
-/** Deletes the points of these metrics from `step` on, except those logged after `time`. */
+/** `content` is the result of `packMedia`, in base64. */
+export type EncodedMedia = readonly [
+  key: string,
+  step: number,
+  time: number,
+  type: Media['type'],
+  content: string,
+]
+
+/** Deletes the points and media of these keys from `step` on, except those logged after `time`. */
 export interface Rewind {
   readonly keys: readonly string[]
   readonly step: number
@@ -72,6 +82,8 @@ export type TrackingWrite = (
     }
   /** Needs state level 2. */
   | ({ type: 'rewind'; id: string } & Rewind)
+  /** Needs state level 2. `replaces` works as for `log`. */
+  | { type: 'media'; id: string; entries: readonly EncodedMedia[]; replaces?: true }
   | { type: 'put_file'; id: string; file: StoredFile }
   | { type: 'delete_files'; id: string; path: string }
   | { type: 'copied'; sha256: string; holders: readonly string[] }

@@ -36,6 +36,9 @@ const schema = `
     run INT REFERENCES runs ON DELETE CASCADE, path TEXT, sha256 TEXT, bytes INT, holders TEXT,
     PRIMARY KEY (run, path)) WITHOUT ROWID;
   CREATE INDEX IF NOT EXISTS files_by_digest ON files (sha256);
+  CREATE TABLE IF NOT EXISTS media (
+    n INTEGER PRIMARY KEY, run INT REFERENCES runs ON DELETE CASCADE, key TEXT, step INT, time INT, type TEXT,
+    content BLOB, UNIQUE (run, key, step));
   COMMIT;`
 
 interface Prepared {

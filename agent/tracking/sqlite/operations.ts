@@ -1,8 +1,11 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
+import type { MediaRequest } from '../../../contract/tracking/media.ts'
 import type { Point } from '../points.ts'
 import { intact, verifiedRows, verifyAll } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
+import { sampleJoined } from './joined-series.ts'
+import { mediaKeys, mediaOf } from './media.ts'
 import { discardPreview, extendPreview, type PreviewStep } from './preview.ts'
 import { nestedRuns, objective, results, workloadSeries } from './results.ts'
 import { expirableHistories, sizesByProject } from './retention.ts'
@@ -23,6 +26,9 @@ const byId =
     if (needs) requireComplete(db, run, needs)
     return operation(db, run, ...args)
   }
+
+/** The stored size of the media in one reply. */
+const mediaReplyBytes = 4 << 20
 
 const applied = (db: Connection) => verifiedRows<{ applied: number }>(db, 'progress', 0)[0]?.applied ?? 0
 
@@ -72,12 +78,21 @@ const operations = {
     return series ? pageOfPoints(db, series, limit, after) : []
   }, 'metrics'),
 
-  series: (db: Connection, runs: readonly string[], key: string, window: Window) =>
+  series: (db: Connection, runs: readonly string[], key: string, window: Window, xKey?: string) =>
     runs.flatMap((run) => {
       const row = byId(seriesOf, 'metrics')(db, run, key)
-      return row
-        ? [{ run, key, count: row.count, start_time: row.min_time, points: sample(db, row, window) }]
-        : []
+      if (!row) return []
+      const axis = xKey && seriesOf(db, row.run, xKey)
+      const points = axis ? sampleJoined(db, row, axis, window) : xKey ? [] : sample(db, row, window)
+      return [{ run, key, count: row.count, start_time: row.min_time, points }]
+    }),
+
+  mediaKeys: (db: Connection, runs: readonly string[]) =>
+    mediaKeys(db, new Map(runs.map((id) => [id, headerOf(db, id)?.n ?? 0]))),
+  media: (db: Connection, runs: readonly string[], query: Omit<MediaRequest, 'runs'>) =>
+    runs.flatMap((run) => {
+      const found = byId(mediaOf, 'media')(db, run, query, mediaReplyBytes / runs.length)
+      return found ? [{ run, ...found }] : []
     }),
 
   workloadSeries,

@@ -34,9 +34,9 @@ export function headerOf(db: Connection, id: string): RunHeader | undefined {
   return row && ({ ...row, job: parse(row.job), reason: parse(row.reason) } as RunHeader)
 }
 
-export type LostPart = 'status' | 'parameters or tags' | 'metrics' | 'files'
+export type LostPart = 'status' | 'parameters or tags' | 'metrics' | 'files' | 'media'
 
-/** Throws ProblemError `data_damaged` if the run with this row number has lost some of its metrics or files. */
+/** Throws ProblemError `data_damaged` if the run with this row number has lost some of its metrics, files or media. */
 export function requireComplete(db: Connection, run: number, part: LostPart): void {
   const [id] = db.column<string>(
     "SELECT id FROM fields JOIN runs ON n = run WHERE run = ? AND fields.kind = 'tag' AND key = ? AND instr(value, ?)",

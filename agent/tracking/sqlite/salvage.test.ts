@@ -23,6 +23,7 @@ const contentOf = (db: Connection, id: string) =>
     perform(db, 'run', [id]),
     perform(db, 'history', [id, 'loss', 1000]),
     perform(db, 'files', [id, '', 9]),
+    perform(db, 'media', [[id], { key: 'note', max_entries: 1 }]),
   ])
 
 function withFile<T>(work: (db: Connection) => T): T {
@@ -48,7 +49,7 @@ function salvaged(): string[] {
   verifyAll(db)
   for (const [at, id] of ids.entries()) if (!lost.includes(id)) expect(contentOf(db, id)).toBe(expected[at])
   expect(perform(db, 'applied', [])).toBe(9)
-  expect(apply(db, writesOfRun(99))).toEqual([[null, null, null]])
+  expect(apply(db, writesOfRun(99))).toEqual([[null, null, null, null]])
   db.close()
   return lost
 }
@@ -110,6 +111,7 @@ it.each([
   ["a parameter's name", "UPDATE fields SET key = 'ratd' WHERE run = 1 AND key = 'rate'", 1],
   ["a file's size", 'UPDATE files SET bytes = 6 WHERE run = 1', 1],
   ["a chunk's range", 'UPDATE chunks SET max_step = 1 WHERE n = 1', 1],
+  ['a media entry', 'UPDATE media SET time = 3 WHERE run = 1', 1],
   ['a latest value', 'UPDATE series SET last = -last WHERE run = 1', 0],
 ])('detects corruption of %s in the tracking database and recovers the other data', (_, sql, lost) => {
   changeDirectly(sql)

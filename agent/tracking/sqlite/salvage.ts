@@ -3,6 +3,7 @@ import type { TrackingBatchRow } from '../../state/rows/tracking.ts'
 import { pointBytes, unpackPoints } from '../points.ts'
 import { partNames, parts, sqlOf } from './checksums.ts'
 import type { Connection } from './connection.ts'
+import { mediaBytes } from './media.ts'
 import { type FoundRecord, recordsIn } from './pages.ts'
 import type { LostPart } from './runs.ts'
 import { appendPoints } from './series.ts'
@@ -31,7 +32,7 @@ export function salvage(
   for (const record of recordsIn(file)) {
     const [table, { rowid = null, values }] = [tableOf(record), record]
     // An INTEGER PRIMARY KEY is stored as the rowid.
-    if (table === 'runs' || table === 'series' || table === 'chunks') values[0] = rowid
+    if (['runs', 'series', 'chunks', 'media'].includes(table ?? '')) values[0] = rowid
     if (table) db.run(`INSERT OR IGNORE INTO ${table} VALUES (${values.map(() => '?').join()})`, ...values)
   }
   if (!db.get('SELECT 1 FROM expected WHERE part = 0 AND sum')) deleteChangedRows(db)
@@ -58,6 +59,7 @@ const shapes = Object.entries({
   runs: /^row -ttn.{16}$/,
   series: /^row -nt.{9}$/,
   chunks: /^row -n{5}bb$/,
+  media: /^row -ntnntb$/,
   fields: /^key ntt.t$/,
   expected: /^key nn.n$/,
   run_ids: /^key tn$/,
@@ -117,7 +119,7 @@ function deleteOrphans(db: Connection): string[] {
     FROM (SELECT run AS n FROM fields UNION SELECT run FROM files UNION SELECT run FROM series UNION SELECT run FROM lost)
       LEFT JOIN run_ids USING (n)
     WHERE n NOT IN (SELECT n FROM runs) GROUP BY n`)
-  for (const table of ['fields', 'files', 'series'])
+  for (const table of ['fields', 'files', 'series', 'media'])
     db.exec(`DELETE FROM ${table} WHERE run NOT IN (SELECT n FROM runs)`)
   db.exec('DELETE FROM chunks WHERE series NOT IN (SELECT n FROM series)')
   return missing
@@ -131,14 +133,24 @@ function tagIncompleteRuns(db: Connection): void {
     (name) => `'${name}', ${name}`,
   )
   const fieldBytes = `${sizeOf(`json_object(${header.join()}) || job`)} + ${total('fields', sizeOf('key || value'))} + ${total('series', sizeOf('key'))}`
-  const dataBytes = `${total('series', `count * ${pointBytes}`)} + ${total('files', sizeOf('path'))}`
+  const dataBytes = `${total('series', `count * ${pointBytes}`)} + ${total('files', sizeOf('path'))} + ${total('media', mediaBytes)}`
   const count = `(SELECT total(length(points)) / ${pointBytes} FROM chunks WHERE series = series.n)`
+  // The name and status may have changed since the run was charged for them.
+  const lacksFields = `field_bytes > ${fieldBytes} + ${rowBytes / 2}`
   const losses: [LostPart, string][] = [
     ['metrics', `run FROM series WHERE count != ${count}`],
-    ['metrics', `n FROM runs WHERE files = ${total('files', '1')} AND data_bytes > ${dataBytes}`],
+    [
+      'media',
+      `parent FROM expected WHERE part = ${parts.media.id} AND parent IN (SELECT n FROM runs) AND item NOT IN (SELECT n FROM media)`,
+    ],
+    // Lost media explains missing bytes, unless the name of a metric can be missing too.
+    [
+      'metrics',
+      `n FROM runs WHERE files = ${total('files', '1')} AND data_bytes > ${dataBytes}
+      AND (${lacksFields} OR n NOT IN (SELECT run FROM lost WHERE what = 'media'))`,
+    ],
     ['files', `n FROM runs WHERE files > ${total('files', '1')}`],
-    // The name and status may have changed since the run was charged for them.
-    ['parameters or tags', `n FROM runs WHERE field_bytes > ${fieldBytes} + ${rowBytes / 2}`],
+    ['parameters or tags', `n FROM runs WHERE ${lacksFields}`],
   ]
   for (const [what, runs] of losses) db.run(`INSERT OR IGNORE INTO lost (what, run) SELECT ?, ${runs}`, what)
   db.exec(`

@@ -8,6 +8,7 @@ import type { Field, TrackingBatchRow, TrackingWrite } from '../../state/rows/tr
 import { decodePoints, pointBytes } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { fileOf, filesIn } from './files.ts'
+import { deleteMedia, hasMedia, putMedia } from './media.ts'
 import { expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
 import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
@@ -66,6 +67,10 @@ function isLate(db: Connection, { sender, ...write }: TrackingWrite): boolean {
 function additionsOf(db: Connection, write: TrackingWrite): TrackingWrite | undefined {
   if (write.type === 'put_file')
     return fileOf(db, existing(db, write.id).n, write.file.path) ? undefined : write
+  if (write.type === 'media' && !write.replaces) {
+    const { n } = existing(db, write.id)
+    return { ...write, entries: write.entries.filter((entry) => !hasMedia(db, n, entry)) }
+  }
   if (write.type !== 'log' || write.replaces) return undefined
   const fields = write.fields.filter(([kind, key]) => fieldOf(db, write.id, kind, key) === undefined)
   return { ...write, fields }
@@ -125,7 +130,14 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
       const { removed, isGone } = rewindSeries(db, run.n, key, step, time)
       if (removed)
         charge(db, run, { data_bytes: -removed * pointBytes, field_bytes: isGone ? -sizeOf(key) : 0 })
+      const bytes = deleteMedia(db, run.n, 'key = ? AND step >= ? AND time <= ?', key, step, time)
+      if (bytes) charge(db, run, { data_bytes: -bytes })
     }
+  },
+
+  media(db, { id, entries, replaces }) {
+    const run = active(db, id)
+    charge(db, run, { data_bytes: entries.reduce((sum, one) => sum + putMedia(db, run.n, one, replaces), 0) })
   },
 
   put_file(db, { id, file: { path, sha256, bytes, holders } }) {

@@ -128,6 +128,8 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'datasets.preview': () => ({ query: { path: 'a.csv' } }),
   'datasets.download': () => ({ query: { path: 'a.csv' } }),
   'runs.search': () => ({ body: {} }),
+  'runs.mediaKeys': () => ({ body: { runs: [privateRun] } }),
+  'runs.media': () => ({ body: { runs: [privateRun], key: 'samples' } }),
   'runs.series': () => ({ body: { runs: [privateRun], key: 'loss' } }),
   'runs.create': () => ({ body: { project: 'ana/example' } }),
   'runs.edit': () => ({ body: { name: 'renamed' } }),

@@ -311,6 +311,8 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'projects.keys': '401 401 404 404 404 +   404 +   403 +',
   'runs.counts': '401 401 +   +   +   +   +   +   403 +',
   'runs.search': '401 401 +   +   +   +   +   +   403 +',
+  'runs.mediaKeys': '401 401 404 404 404 +   404 +   403 +',
+  'runs.media': '401 401 404 404 404 +   404 +   403 +',
   'runs.series': '401 401 404 404 404 +   404 +   403 +',
   'runs.create': '401 401 403 404 404 +   404 +   403 +',
   'runs.get': '401 401 404 404 404 +   404 +   403 +',

@@ -1,0 +1,76 @@
+// MLflow and our SDK log media as plain files. Their entries are derived on each read, so they also exist for the runs
+// of older versions, and vanish with their files.
+import { parseJson } from '../../../contract/grammar/json.ts'
+import type { MediaEntry, MediaFile } from '../../../contract/tracking/media.ts'
+import type { Connection } from './connection.ts'
+
+/** A text has the type `file` here, because the database does not have its content. */
+type FileEntry = MediaEntry & { media: { files: MediaFile[] } }
+
+const types = [
+  ['image', /\.(png|jpe?g|gif|webp|avif|bmp|svg)$/i],
+  ['audio', /\.(wav|mp3|flac|ogg|oga|opus|m4a|aac)$/i],
+  ['video', /\.(mp4|m4v|webm|mov|ogv)$/i],
+  ['html', /\.html?$/i],
+  ['file', /\.(txt|md)$/i],
+] as const
+
+/** MLflow's thumbnails, table cells and estimator diagram, and the texts that come with code, models and tokenizers. */
+const ignored =
+  /[%+]compressed\.webp$|^table_images\/|(^|\/)(estimator\.html|(requirements[^/]*|constraints|vocab|merges|LICENSE)\.txt|README\.md)$/
+
+/** MLflow 2 separates the parts with `%` and writes `/` as `#`. MLflow 3 uses `+` and `~`. */
+const mlflowImage = /^images\/(.+)[%+]step[%+](-?\d{1,15})[%+]timestamp[%+](\d{1,15})/
+const sdkImage = /^images\/(.+)\/(-?\d{1,15})\.\w+$/
+const numbered = /(?<=(?<![a-z])(?:step|epoch|iter|iteration)[-_=]?)\d{1,15}(?!\d)/i
+
+function placeOf(path: string): Omit<MediaEntry, 'media'> {
+  const [, key, step, time = 0] = mlflowImage.exec(path.replaceAll(/[#~]/g, '/')) ?? sdkImage.exec(path) ?? []
+  if (key) return { key, step: Number(step), time: Number(time) }
+  return { key: path.replace(numbered, '*'), step: Number(numbered.exec(path)?.[0] ?? 0), time: 0 }
+}
+
+/** Returns the paths that `mlflow.log_table` has noted in a tag. */
+function tablesOf(db: Connection, run: number): Set<unknown> {
+  const [tag = ''] = db.column<string>(
+    "SELECT value FROM fields WHERE run = ? AND kind = 'tag' AND key = 'mlflow.loggedArtifacts'",
+    run,
+  )
+  const all = [parseJson(tag)].flat() as ({ path?: unknown; type?: unknown } | undefined)[]
+  return new Set(all.flatMap((one) => (one?.type === 'table' ? [one.path] : [])))
+}
+
+/** Returns the paths that can belong to a key, or to any key. The files of stored entries are below `media/`. */
+function pathsOf(db: Connection, run: number, key?: string): string[] {
+  const [plain = '', image = ''] = [key?.split('*')[0], key?.split('/')[0]]
+  const paths = [plain, `images/${image}`].flatMap((prefix) =>
+    db.column<string>(
+      `SELECT path FROM files WHERE run = ?1 AND path >= ?2 AND path < ?2 || char(1114111)
+         AND NOT (path GLOB 'media/*' AND EXISTS (SELECT 1 FROM media WHERE run = ?1)) ORDER BY path`,
+      ...[run, prefix],
+    ),
+  )
+  return [...new Set(paths)]
+}
+
+/** Returns the entries of each key in the order of their steps. With `only`, other keys can be incomplete. */
+export function mediaInFiles(db: Connection, run: number, only?: string): Map<string, FileEntry[]> {
+  const tables = tablesOf(db, run)
+  const entries = new Map<string, FileEntry>()
+  for (const path of pathsOf(db, run, only)) {
+    const isTable = tables.has(path) && path.endsWith('.json')
+    const type = isTable ? 'table' : types.find(([, pattern]) => pattern.test(path))?.[0]
+    if (!type || ignored.test(path)) continue
+    const place = placeOf(path)
+    if (place.key.length > 250) continue
+    const id = `${place.step} ${place.key}`
+    const entry = entries.get(id) ?? { ...place, media: { type, files: [] as MediaFile[] } }
+    entries.set(id, entry)
+    // `log_image` without a step logs all images at step 0. The newest ones are shown.
+    if (entry.media.files.push({ path }) > 128) entry.media.files.shift()
+  }
+  return Map.groupBy(
+    [...entries.values()].sort((a, b) => a.step - b.step),
+    ({ key }) => key,
+  )
+}

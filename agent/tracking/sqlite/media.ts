@@ -1,0 +1,107 @@
+// Media is stored with one row for each key and step. See docs/decisions/0065-media.md.
+import type { Media, MediaEntry, MediaKey, MediaRequest, RunMedia } from '../../../contract/tracking/media.ts'
+import type { EncodedMedia } from '../../state/rows/tracking.ts'
+import { unpackMedia } from '../media.ts'
+import { intact } from './checksums.ts'
+import type { Connection } from './connection.ts'
+import { mediaInFiles } from './media-files.ts'
+
+/** SQL for the bytes that an entry is charged with, including its row, index entry and checksum. */
+export const mediaBytes = '60 + 2 * octet_length(key) + length(content)'
+
+const keysPerType = 2000
+const mostSteps = 1000
+
+/** Deletes the entries of a run that meet a condition. Returns their bytes. */
+export const deleteMedia = (db: Connection, run: number, where: string, ...values: (string | number)[]) =>
+  db
+    .column<number>(`DELETE FROM media WHERE run = ? AND ${where} RETURNING ${mediaBytes}`, run, ...values)
+    .reduce((sum, bytes) => sum + bytes, 0)
+
+/** Stores an entry, and returns the bytes added. With `replaces`, the key's older entries at later steps are deleted. */
+export function putMedia(db: Connection, run: number, entry: EncodedMedia, replaces = false): number {
+  const [key, step, time, type, content] = entry
+  const removed =
+    deleteMedia(db, run, 'key = ? AND step = ?', key, step) +
+    (replaces ? deleteMedia(db, run, 'key = ? AND step > ? AND time <= ?', key, step, time) : 0)
+  const [added = 0] = db.column<number>(
+    `INSERT INTO media VALUES (NULL, ?, ?, ?, ?, ?, ?) RETURNING ${mediaBytes}`,
+    ...[run, key, step, time, type, Buffer.from(content, 'base64')],
+  )
+  return added - removed
+}
+
+export const hasMedia = (db: Connection, run: number, [key, step]: EncodedMedia): boolean =>
+  !!db.get('SELECT 1 FROM media WHERE run = ? AND key = ? AND step = ?', run, key, step)
+
+/** Returns the keys of a run with the type of their last entry. It seeks from key to key, and skips their other entries. */
+const storedKeys = (db: Connection, run: number) =>
+  db.all<{ key: string; type: Media['type'] }>(
+    `WITH RECURSIVE keys(name) AS (
+       SELECT min(key) FROM media WHERE run = ?1 UNION ALL
+       SELECT (SELECT min(key) FROM media WHERE run = ?1 AND key > name) FROM keys WHERE name NOT NULL LIMIT 10000)
+     SELECT name AS key, (SELECT type FROM media WHERE run = ?1 AND key = name ORDER BY step DESC LIMIT 1) AS type
+     FROM keys WHERE name NOT NULL`,
+    run,
+  )
+
+/** Returns the media keys of some runs, which are given by their IDs and row numbers. */
+export function mediaKeys(db: Connection, runs: ReadonlyMap<string, number>): MediaKey[] {
+  const byType = new Map<string, Map<string, MediaKey>>()
+  for (const [id, run] of runs) {
+    db.checkTime()
+    const inFiles = Array.from(mediaInFiles(db, run), ([key, [first]]) => ({
+      key,
+      type: first?.media.type === 'file' ? undefined : first?.media.type,
+    }))
+    for (const { key, type = 'text' } of [...storedKeys(db, run), ...inFiles]) {
+      const keys = byType.get(type) ?? new Map<string, MediaKey>()
+      byType.set(type, keys)
+      if (!keys.has(key) && keys.size < keysPerType) keys.set(key, { key, type, runs: [] })
+      if (keys.get(key)?.runs.at(-1) !== id) keys.get(key)?.runs.push(id)
+    }
+  }
+  return [...byType.values()].flatMap((keys) => [...keys.values()]).sort((a, b) => (a.key < b.key ? -1 : 1))
+}
+
+/** Returns up to `count` evenly spaced items. They include the last one, and if possible the first. */
+function spread<T>(all: readonly T[], count: number): T[] {
+  if (all.length <= count) return [...all]
+  if (count < 2) return all.slice(-1)
+  return Array.from({ length: count }, (_, at) => all[Math.round((at * (all.length - 1)) / (count - 1))] as T)
+}
+
+/** Returns a run's entries of one key, or undefined if it has none. They are thinned until they take about `bytes`. */
+export function mediaOf(
+  db: Connection,
+  run: number,
+  { key, step = Infinity, max_entries }: Omit<MediaRequest, 'runs'>,
+  bytes: number,
+): Omit<RunMedia, 'run'> | undefined {
+  db.checkTime()
+  const stored = db.column<number>('SELECT step FROM media WHERE run = ? AND key = ? ORDER BY step', run, key)
+  const inFiles = stored.length ? [] : (mediaInFiles(db, run, key).get(key) ?? [])
+  const steps = stored.length ? stored : inFiles.map((entry) => entry.step)
+  if (!steps.length) return undefined
+  const reached = steps.filter((one) => one <= step)
+  const entries = stored.length
+    ? storedEntries(db, run, key, spread(reached, max_entries), bytes)
+    : spread(inFiles.slice(0, reached.length), max_entries)
+  return { steps: spread(steps, mostSteps), entries }
+}
+
+function storedEntries(db: Connection, run: number, key: string, steps: number[], bytes: number) {
+  const rows = 'FROM media WHERE run = ? AND key = ? AND step IN (SELECT value FROM json_each(?))'
+  const [largest] = db.column<number>(`SELECT max(length(content)) ${rows}`, run, key, JSON.stringify(steps))
+  return db
+    .all<{ step: number; time: number; type: Media['type']; content: Uint8Array }>(
+      `SELECT step, time, type, content ${rows} AND ${intact.media} ORDER BY step`,
+      ...[run, key, JSON.stringify(spread(steps, Math.floor(bytes / (largest || 1))))],
+    )
+    .map(({ step, time, type, content }): MediaEntry => ({
+      key,
+      step,
+      time,
+      media: unpackMedia(type, content),
+    }))
+}
