@@ -32,6 +32,7 @@ const quick = new Set<Operation>([
   'results',
   'usage',
   'hasRuns',
+  'taskRuns',
   'awaitedTasks',
 ])
 

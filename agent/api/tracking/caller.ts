@@ -1,5 +1,6 @@
 import { type Action, type Actor, permits, ProblemError, type UserActor } from '../../../contract/index.ts'
 import { resourceTarget } from '../../state/references.ts'
+import type { RunLogger } from '../../state/rows/tracking.ts'
 import { hasHadGuests } from '../../state/rules/sharing.ts'
 import type { ResourceRow, Sender, State, TaskRow, WorkloadRow } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
@@ -17,6 +18,8 @@ export interface Caller {
    * workload's runs, and the projects and models of its team.
    */
   readonly isConfined: boolean
+  /** The library that sends the request. The default is our own SDK. */
+  readonly logger?: RunLogger | undefined
 }
 
 const taskScopes = [

@@ -1,13 +1,12 @@
-import { hash, randomUUID } from 'node:crypto'
 import { type Actor, isFinal, limits, permits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { MediaEntry } from '../../../contract/tracking/media.ts'
 import type { Run, RunData, RunInput, RunPatch } from '../../../contract/tracking/run.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
-import type { Rewind } from '../../state/rows/tracking.ts'
+import type { Rewind, RunLogger } from '../../state/rows/tracking.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
-import type { Field, NewRun, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
+import type { Field, RunChange, TaskRow, TrackingWrite } from '../../state/state.ts'
 import { encodeMedia } from '../../tracking/media.ts'
 import { encodePoints, type Point } from '../../tracking/points.ts'
 import type { RunHeader, StoredRun } from '../../tracking/sqlite/runs.ts'
@@ -17,18 +16,15 @@ import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
 import { awaitNewest, type Caller, callerOf, reaches, spooledSender } from './caller.ts'
 import { ensureProject } from './projects.ts'
-import { jobOf, runNameOf, runView } from './views.ts'
+import { idFrom, type RunStart, RunStarter } from './starter.ts'
+import { runView } from './views.ts'
 
 /** `time` is in milliseconds since 1970. */
 export type LoggedPoint = NonNullable<RunData['metrics']>[number]
-type RunStart = {
-  readonly [K in 'id' | 'kind' | 'name' | 'status' | 'start_time' | 'source_run']?: NewRun[K] | undefined
-}
 
 /** Reading a run with more bytes of fields than this would delay the writes of all users. */
 const largeRunBytes = 128 * 1024
 
-const idFrom = (...parts: string[]) => hash('sha256', JSON.stringify(parts)).slice(0, 32)
 const notFound = (id: string) =>
   new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`, {
     hint: "Use the run's ID, not its name. See `submarine runs list`.",
@@ -51,12 +47,14 @@ export class RunService {
   readonly #deps: ServiceDeps
   readonly #audit: AuditService
   readonly #now: () => number
+  readonly #starter: RunStarter
   readonly #largeReads = new UserSlots(1, 'large runs being read on one agent', limits.waitingRequestsPerUser)
 
   constructor(deps: ServiceDeps, audit: AuditService) {
     this.#deps = deps
     this.#audit = audit
     this.#now = deps.now ?? Date.now
+    this.#starter = new RunStarter(deps, (caller, write) => this.write(caller, write))
   }
 
   /** Returns a caller who may read runs, after waiting for every acknowledged write. */
@@ -67,12 +65,12 @@ export class RunService {
   }
 
   /** Returns a caller who may log runs. */
-  writer(actor: Actor): Caller {
-    return callerOf(this.#deps.cluster.state(), actor, 'project:log')
+  writer(actor: Actor, logger?: RunLogger): Caller {
+    return { ...callerOf(this.#deps.cluster.state(), actor, 'project:log'), logger }
   }
 
   async create(actor: Actor, { project, tags, ...start }: RunInput, idempotencyKey?: string): Promise<Run> {
-    const caller = this.writer(actor)
+    const caller = this.writer(actor, 'sdk')
     const id = idempotencyKey && idFrom('key', caller.user.name, caller.job?.task.id ?? '', idempotencyKey)
     const row = await ensureProject(this.#deps, caller, project)
     return this.#view(caller, await this.start(caller, row, { ...start, id }, fieldsOf('tag', tags)))
@@ -112,7 +110,7 @@ export class RunService {
 
   /**
    * Logs any number of points to a task's own run, or to its further run named `part`. The run is created if needed.
-   * With `replaces`, a step that does not rise rolls its metric back.
+   * With `replaces`, they come from event files, and a step that does not rise rolls its metric back.
    */
   async logForTask(
     task: TaskRow,
@@ -121,8 +119,8 @@ export class RunService {
     params?: RunData['params'],
     replaces = false,
   ): Promise<void> {
-    const caller = this.writer(actorOf(task))
-    const id = await this.#ownRun(caller, part)
+    const caller = this.writer(actorOf(task), replaces ? 'tensorboard' : 'sdk')
+    const id = await this.#ownRun(caller, part, replaces ? points[0]?.time : undefined)
     if (params) await this.append(caller, id, [], fieldsOf('param', params))
     for (let at = 0; at < points.length; at += 1000)
       await this.append(caller, id, points.slice(at, at + 1000), [], replaces && this.#canRollBack())
@@ -131,41 +129,24 @@ export class RunService {
   /** Rolls back metrics that `logForTask` has stored. */
   async rewindForTask(task: TaskRow, rewind: Rewind, part = ''): Promise<void> {
     if (!this.#canRollBack()) return
-    const caller = this.writer(actorOf(task))
-    const { id } = await this.find(caller, await this.#ownRun(caller, part), 'write')
+    const caller = this.writer(actorOf(task), 'tensorboard')
+    const { id } = await this.find(caller, await this.#ownRun(caller, part, rewind.time), 'write')
     await this.write(caller, { type: 'rewind', id, ...rewind })
   }
 
-  /** Creates a run or a logged model, and returns its ID. */
+  /**
+   * Creates a run or a logged model, and returns its ID. With a `logger`, a task joins the run that its other loggers
+   * use, if there is one. `start.id` then becomes an alias of that run, which every method accepts. Later calls must
+   * have that logger in their `Caller`.
+   */
   async start(
     caller: Caller,
     project: ProjectRow,
     start: RunStart,
     fields: readonly Field[] = [],
   ): Promise<string> {
-    const { user, job } = caller
-    const { kind = 'run', status = 'RUNNING', start_time = this.#now(), source_run = null } = start
-    authorize(user, 'project:log', resourceTarget(project))
-    if (project.spec.archived)
-      throw new ProblemError('conflict', `Project ${project.id} is archived.`, {
-        hint: `Restore it with \`submarine project set ${project.id} --no-archived\`.`,
-      })
-    if (source_run) await this.find(caller, source_run, 'write')
-    const id = start.id ?? (kind === 'model' ? 'm-' : '') + idFrom(randomUUID())
-    const name = start.name || (job ? runNameOf(job) : `${kind}-${id.slice(-6)}`)
-    const run = {
-      id,
-      kind,
-      project: project.status.number,
-      owner: user.name,
-      name,
-      status,
-      start_time,
-      source_run,
-    }
-    this.#deps.space.check(0.5)
-    await this.write(caller, { type: 'create', run: { ...run, job: job ? jobOf(job) : null }, fields })
-    return id
+    const source_run = start.source_run && (await this.find(caller, start.source_run, 'write')).id
+    return this.#starter.start(caller, project, { ...start, source_run }, fields)
   }
 
   async change(caller: Caller, ref: string, change: RunChange): Promise<void> {
@@ -180,7 +161,11 @@ export class RunService {
     if (change.deleted && !isSpooled) await audit()
   }
 
-  /** Stores up to 1,000 points and some fields, all or nothing. Throws ProblemError `conflict` for a changed parameter. */
+  /**
+   * Stores up to 1,000 points and some fields, all or nothing. Throws ProblemError `conflict` for a changed `param`.
+   * To set a parameter that may change, use a field of the kind `config` (state level 2), which null removes. If
+   * another logger of the run uses a key too, one of them is stored as LOGGER/KEY: see `SharedKeys`.
+   */
   async append(
     caller: Caller,
     ref: string,
@@ -241,11 +226,12 @@ export class RunService {
    * Stores an authorized write. That of a task on this node goes to the spool. Any other is committed, and is refused if
    * the caller's attempt has been replaced by then.
    */
-  write(caller: Caller, write: TrackingWrite): Promise<void> {
-    const { user, job } = caller
+  write(caller: Caller, given: TrackingWrite): Promise<void> {
+    const { user, job, logger = job && 'sdk' } = caller
+    const write = { logger, ...given }
     const spooled = spooledSender(this.#deps, caller)
     if (spooled) return this.#deps.tracking.spool.write(user.name, { ...write, sender: spooled })
-    const isLateRun = job && write.type === 'create' && isFinal(job.task.state)
+    const isLateRun = job && ['create', 'join'].includes(write.type) && isFinal(job.task.state)
     const sender = job && !isLateRun ? { task: job.task.id, attempt: job.task.attempt } : undefined
     return this.#deps.tracking.write({ ...write, sender })
   }
@@ -255,7 +241,9 @@ export class RunService {
   }
 
   async #visible(caller: Caller, id: string) {
-    const run = await this.#deps.tracking.read('header', id)
+    const found = await this.#deps.tracking.read('header', id)
+    // The spool knows the changes of a run only by its own ID, not by an alias.
+    const run = found && found.id !== id ? await this.#deps.tracking.read('header', found.id) : found
     const project = run && projectByNumber(this.#deps.tracking.state(), run.project)
     if (!project || !mayKnowResource(caller.user, project)) return undefined
     return reaches(caller, project) || run.job?.experiment === caller.job?.workload.id
@@ -263,15 +251,9 @@ export class RunService {
       : undefined
   }
 
-  /** The ID derives from the task, so all of its processes and attempts continue the same run. */
-  async #ownRun(caller: Caller, part: string): Promise<string> {
-    const { job } = caller
-    if (!job) throw notFound('self')
-    const id = idFrom('task', job.task.id, part)
-    if (await this.#deps.tracking.read('header', id)) return id
-    const name = [runNameOf(job), part.slice(-300)].filter(Boolean).join('/')
-    const start_time = job.task.started_at ? Date.parse(job.task.started_at) : undefined
-    return this.start(caller, await ensureProject(this.#deps, caller), { id, name, start_time })
+  #ownRun(caller: Caller, part: string, time?: number): Promise<string> {
+    if (!caller.job) throw notFound('self')
+    return this.#starter.ownRun({ ...caller, job: caller.job }, part, time)
   }
 
   async #view(caller: Caller, id: string): Promise<Run> {

@@ -44,7 +44,7 @@ export function route<Shape extends z.ZodRawShape>(
     schema,
     async handle(fields, request) {
       const { cluster } = request.deps
-      const caller = callerOf(cluster.state(), request.actor, access)
+      const caller = { ...callerOf(cluster.state(), request.actor, access), logger: 'mlflow' } as const
       const input = parse(schema, fields)
       // Logging is frequent, and waits for the newest state only if it does not find its run.
       if (access !== 'project:log') await awaitNewest(request.deps, caller)

@@ -19,12 +19,30 @@ export interface NewRun {
   readonly source_run: string | null
 }
 
+/** The libraries that log to runs. If two use the same key in one run, the earlier one in this list gets it. */
+export const loggers = ['mlflow', 'sdk', 'wandb', 'tensorboard'] as const
+export type RunLogger = (typeof loggers)[number]
+
+/** What a run of a task records about one of its loggers. */
+export interface LoggerEntry {
+  readonly attempt: number
+  /** When the logger started. */
+  readonly time: number
+  /** Set if this logger created the run. */
+  readonly created?: true
+  /** The status that the logger has reported. A logger that does not start runs has a `part` instead. */
+  readonly status?: string
+  /** The directory of its event files, or "" for the task's own run. */
+  readonly part?: string
+}
+
 /**
- * A named text of a run. null removes it. A `param` cannot be changed. A `dataset` is JSON with at least `name`, `digest`
+ * A named text of a run. null removes it. A `param` cannot be changed. A `config` (state level 2) is stored as a `param`,
+ * and replaces its value. A `dataset` is JSON with at least `name`, `digest`
  * and `context`. The key of an `input` or `output` is the ID of a logged model.
  */
 export type Field = readonly [
-  kind: 'param' | 'tag' | 'dataset' | 'input' | 'output' | 'attribute',
+  kind: 'param' | 'config' | 'tag' | 'dataset' | 'input' | 'output' | 'attribute',
   key: string,
   value: string | null,
 ]
@@ -41,6 +59,8 @@ export interface RunChange {
   readonly status?: string | undefined
   readonly end_time?: number | undefined
   readonly deleted?: boolean | undefined
+  /** The number of the project to move the run to. Needs state level 2. */
+  readonly project?: number | undefined
 }
 
 /** `content` is the result of `packMedia`, in base64. */
@@ -69,6 +89,16 @@ export interface Sender {
 export type TrackingWrite = (
   | { type: 'create'; run: NewRun; fields: readonly Field[] }
   | { type: 'edit'; id: string; change: RunChange }
+  /** Adds a logger to a run, and makes `alias` another ID of the run. Needs state level 2. */
+  | {
+      type: 'join'
+      id: string
+      alias: string
+      logger: RunLogger
+      entry: LoggerEntry
+      change: RunChange
+      fields: readonly Field[]
+    }
   /**
    * `series` has the points of each key, as `encodePoints` returns them. With `replaces` (state level 2), a step that does
    * not rise rolls its series back, as in TensorBoard.
@@ -100,7 +130,7 @@ export type TrackingWrite = (
     }
   /** Replaces a write of an attempt that is no longer running. */
   | { type: 'stale' }
-) & { sender?: Sender | undefined }
+) & { sender?: Sender | undefined; logger?: RunLogger | undefined }
 
 /** Writes that not every run database has saved yet. The key is the index of their log entry. */
 export interface TrackingBatchRow extends Versioned {

@@ -45,12 +45,15 @@ function fenced(tx: Transaction, { sender, ...write }: TrackingWrite): TrackingW
   return task?.attempt === sender.attempt && holdsResources(task.state) ? write : { type: 'stale' }
 }
 
-/** Applies a write to a project, or gives a new run the number that its project has now. */
+/** Applies a write to a project, or gives a new or moved run the number that its project has now. */
 function inProject(tx: Transaction, write: TrackingWrite): TrackingWrite {
   if (write.type === 'project') putProject(tx, write)
-  if (write.type !== 'create') return write
-  const project = projectByNumber(tx.state, write.run.project)?.status.number ?? write.run.project
-  return { ...write, run: { ...write.run, project } }
+  const current = (number: number) => projectByNumber(tx.state, number)?.status.number ?? number
+  if ('change' in write && write.change.project)
+    return { ...write, change: { ...write.change, project: current(write.change.project) } }
+  return write.type === 'create'
+    ? { ...write, run: { ...write.run, project: current(write.run.project) } }
+    : write
 }
 
 type ProjectWrite = Extract<TrackingWrite, { type: 'project' }>

@@ -22,7 +22,8 @@ function entryOf(sequence: number, user: string, write: TrackingWrite, text: str
 function topicsOf(write: TrackingWrite): Topic[] {
   const runs = write.type === 'create' ? [write.run.id, write.run.source_run] : ['id' in write && write.id]
   const topics = runs.flatMap((id): Topic[] => (id ? [`run:${id}`] : []))
-  if (write.type === 'create' || write.type === 'edit') topics.push(`header:${runs[0]}`)
+  if (['create', 'edit', 'join'].includes(write.type)) topics.push(`header:${runs[0]}`)
+  if (write.type === 'join') topics.push(`header:${write.alias}`)
   return write.sender ? [...topics, `task:${write.sender.task}`] : topics
 }
 

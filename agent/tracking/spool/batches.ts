@@ -26,7 +26,7 @@ export const isFewPoints = (write: TrackingWrite): write is Log =>
   write.type === 'log' && !write.fields.length && !write.replaces && pointsIn(write) <= fewPoints
 
 /**
- * Joins the small writes of each run and attempt, so that a long outage is forwarded in seconds. No point moves past
+ * Joins the small writes of each run, logger and attempt, so that a long outage is forwarded in seconds. No point moves past
  * another kind of write, or past an entry that `isAwaited`, whose client gets its own result.
  */
 export function merge(entries: readonly Entry[], isAwaited: (sequence: number) => boolean): Merged[] {
@@ -44,7 +44,7 @@ export function merge(entries: readonly Entry[], isAwaited: (sequence: number) =
       merged.push(one)
       continue
     }
-    const key = `${write.id} ${write.sender?.task} ${write.sender?.attempt}`
+    const key = `${write.id} ${write.logger} ${write.sender?.task} ${write.sender?.attempt}`
     const group = open.get(key) ?? { series: new Map<string, string>(), points: 0, into: one }
     if (!open.has(key)) merged.push(one)
     open.set(key, group)

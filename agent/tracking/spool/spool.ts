@@ -24,7 +24,7 @@ const mostProjectWrites = 250
 /** Returns the writes that a query depends on, or undefined if it can depend on all. */
 function topicOf([name, [first, second]]: Read): Topic | undefined {
   if (name === 'header') return `header:${String(first)}`
-  if (name === 'results') return `task:${String(second)}`
+  if (name === 'results' || name === 'taskRuns') return `task:${String(second)}`
   const isOfRun = ['run', 'largeRun', 'file', 'files', 'children', 'history'].includes(name)
   return isOfRun ? `run:${String(first)}` : undefined
 }

@@ -4,6 +4,7 @@ import type { Point } from '../points.ts'
 import { intact, verifiedRows, verifyAll } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
+import { taskRuns } from './loggers.ts'
 import { sampleJoined } from './joined-series.ts'
 import { mediaKeys, mediaOf } from './media.ts'
 import { discardPreview, extendPreview, type PreviewStep } from './preview.ts'
@@ -99,6 +100,7 @@ const operations = {
   results,
   objective,
   nestedRuns,
+  taskRuns,
 
   keys(db: Connection, project: number) {
     const keysIn = (table: string, order: string) =>

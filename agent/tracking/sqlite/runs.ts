@@ -13,6 +13,8 @@ export interface RunHeader extends NewRun {
   readonly end_time: number | null
   readonly deleted_at: number | null
   readonly reason: StoredReason | null
+  /** 1 until the run's task has ended. */
+  readonly awaits_task: number | null
   readonly field_bytes: number
   readonly data_bytes: number
   readonly file_bytes: number
@@ -28,8 +30,12 @@ export interface StoredRun extends RunHeader {
 
 const selectHeader = `SELECT * FROM runs WHERE id = ? AND ${intact.runs}`
 
+/** Looks up a run by its ID or by an alias, which is a row of the kind `alias` whose `source_run` is the run. */
 export function headerOf(db: Connection, id: string): RunHeader | undefined {
-  const row = db.get<{ job: string; reason: string }>(selectHeader, id)
+  const select = (one: string) =>
+    db.get<Record<'kind' | 'source_run' | 'job' | 'reason', string>>(selectHeader, one)
+  const found = select(id)
+  const row = found?.kind === 'alias' ? select(found.source_run) : found
   const parse = (json: string) => JSON.parse(json) as unknown
   return row && ({ ...row, job: parse(row.job), reason: parse(row.reason) } as RunHeader)
 }
@@ -75,8 +81,8 @@ export function runOf(db: Connection, id: string, keys?: readonly string[]): Sto
     models: db
       .all<{ id: string; name: string }>(
         `SELECT id, name FROM runs INDEXED BY runs_by_source
-         WHERE source_run = ? AND project = ? AND deleted_at ISNULL AND ${intact.runs} ORDER BY n DESC LIMIT 100`,
-        ...[id, header.project],
+         WHERE source_run = ? AND kind = 'model' AND project = ? AND deleted_at ISNULL AND ${intact.runs} ORDER BY n DESC LIMIT 100`,
+        ...[header.id, header.project],
       )
       .reverse(),
   }

@@ -122,6 +122,7 @@ function deleteOrphans(db: Connection): string[] {
   for (const table of ['fields', 'files', 'series', 'media'])
     db.exec(`DELETE FROM ${table} WHERE run NOT IN (SELECT n FROM runs)`)
   db.exec('DELETE FROM chunks WHERE series NOT IN (SELECT n FROM series)')
+  db.exec("DELETE FROM runs WHERE kind = 'alias' AND coalesce(source_run, '') NOT IN (SELECT id FROM runs)")
   return missing
 }
 

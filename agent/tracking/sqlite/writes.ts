@@ -4,10 +4,12 @@ import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
 import { expiredTag } from '../../../contract/tracking/run.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
-import type { Field, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
+import type { Field, RunLogger, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
 import type { Connection } from './connection.ts'
 import { fileOf, filesIn } from './files.ts'
+import { jointStatus, loggerField, loggersOf, SharedKeys } from './loggers.ts'
+import { formerProjectKey, moveRun } from './moves.ts'
 import { deleteMedia, hasMedia, putMedia } from './media.ts'
 import { expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
@@ -57,8 +59,7 @@ function isLate(db: Connection, { sender, ...write }: TrackingWrite): boolean {
   const key = `attempt:${sender.task}`
   const newest = Number(fieldOf(db, write.id, 'attribute', key) ?? 1)
   if (sender.attempt > newest) {
-    const run = existing(db, write.id)
-    charge(db, run, { field_bytes: setFields(db, run, [['attribute', key, String(sender.attempt)]]) })
+    store(db, existing(db, write.id), [['attribute', key, String(sender.attempt)]])
   }
   return sender.attempt < newest
 }
@@ -79,8 +80,10 @@ function additionsOf(db: Connection, write: TrackingWrite): TrackingWrite | unde
 const fieldOf = (db: Connection, id: string, kind: Field[0], key: string): string | undefined =>
   db.column<string>(
     'SELECT value FROM fields JOIN runs ON n = run WHERE id = ? AND fields.kind = ? AND key = ?',
-    ...[id, kind, key],
+    ...[id, storedKind(kind), key],
   )[0]
+
+const storedKind = (kind: Field[0]) => (kind === 'config' ? 'param' : kind)
 
 /** Other errors repeat on every node and every retry. See https://sqlite.org/rescode.html. */
 function isLocalFailure(error: unknown): boolean {
@@ -103,17 +106,40 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     charge(db, header, { field_bytes: sizeOf(JSON.stringify(run)) + setFields(db, header, all) })
   },
 
-  edit(db, { id, change: { name, status, end_time, deleted } }, time) {
+  join(db, { id, alias, logger, entry, change: { name, project }, fields }, time) {
+    if (headerOf(db, alias)) return
+    const run = active(db, id)
+    db.run(
+      "INSERT INTO runs (id, kind, project, owner, source_run) VALUES (?, 'alias', ?, ?, ?)",
+      ...[alias, run.project, run.owner, id],
+    )
+    // A later attempt continues the entry of an earlier one.
+    const before = loggersOf(db, run.n)[logger]
+    store(db, run, [loggerField(logger, { ...entry, ...before, attempt: entry.attempt })])
+    rules.log(db, { type: 'log', id, logger, fields, series: [] }, time)
+    rules.edit(db, { type: 'edit', id, logger, change: { name, status: entry.status } }, time)
+    if (entry.status) db.run('UPDATE runs SET end_time = NULL WHERE n = ?', run.n)
+    if (project) move(db, run, project, run.n)
+  },
+
+  edit(db, { id, logger, change }, time) {
+    const { name, deleted, project } = change
     const run = deleted === undefined ? active(db, id) : existing(db, id)
+    const status = change.status && reportStatus(db, run, change.status, logger)
+    const end_time = status === 'RUNNING' && change.status !== status ? undefined : change.end_time
+    if (project) move(db, run, project, 0)
     db.run(
       'UPDATE runs SET status = ?, end_time = ?, deleted_at = ? WHERE n = ?',
       ...[status ?? run.status, end_time ?? run.end_time, deleted ? time : null, run.n],
     )
-    if (name) charge(db, run, { field_bytes: setFields(db, run, [['tag', nameTag, name]]) })
+    if (name) store(db, run, [['tag', nameTag, name]])
   },
 
-  log(db, { id, fields, series, replaces }) {
+  log(db, { id, logger, replaces, ...given }) {
     const run = active(db, id)
+    const shared = sharedKeys(db, run, logger)
+    const fields = shared ? given.fields.flatMap((field) => shared.field(field)) : given.fields
+    const series = given.series.map(([key, points]) => [shared?.metric(key) ?? key, points] as const)
     const sizes = { field_bytes: setFields(db, run, fields), data_bytes: 0 }
     // An event file that is read again repeats its rollbacks, so the points after them must be stored again too.
     for (const [key, points] of !replaces && isRetry(db, id, series) ? [] : series) {
@@ -124,12 +150,14 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     charge(db, run, sizes)
   },
 
-  rewind(db, { id, keys, step, time }) {
+  rewind(db, { id, logger, keys, step, time }) {
     const run = active(db, id)
+    const shared = sharedKeys(db, run, logger)
     for (const key of keys) {
-      const { removed, isGone } = rewindSeries(db, run.n, key, step, time)
+      const metric = shared?.metric(key) ?? key
+      const { removed, isGone } = rewindSeries(db, run.n, metric, step, time)
       if (removed)
-        charge(db, run, { data_bytes: -removed * pointBytes, field_bytes: isGone ? -sizeOf(key) : 0 })
+        charge(db, run, { data_bytes: -removed * pointBytes, field_bytes: isGone ? -sizeOf(metric) : 0 })
       const bytes = deleteMedia(db, run.n, 'key = ? AND step >= ? AND time <= ?', key, step, time)
       if (bytes) charge(db, run, { data_bytes: -bytes })
     }
@@ -210,6 +238,32 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
   },
 }
 
+/** Returns undefined unless the run has this logger and another one. */
+function sharedKeys(db: Connection, run: RunHeader, logger: RunLogger | undefined): SharedKeys | undefined {
+  if (!logger) return undefined
+  const entries = loggersOf(db, run.n)
+  if (!entries[logger] || Object.keys(entries).length < 2) return undefined
+  return new SharedKeys(db, run.n, logger, (fields, bytes) => store(db, run, fields, bytes))
+}
+
+/** Records the status of one logger, and returns that of the run. Once its task has ended, no other logger goes on. */
+function reportStatus(db: Connection, run: RunHeader, status: string, logger?: RunLogger): string {
+  const entries = loggersOf(db, run.n)
+  const entry = logger && entries[logger]
+  if (!entry?.status || !run.awaits_task) return status
+  store(db, run, [loggerField(logger!, { ...entry, status })])
+  return jointStatus({ ...entries, [logger!]: { ...entry, status } }) ?? status
+}
+
+function move(db: Connection, run: RunHeader, project: number, after: number): void {
+  if (project === run.project) return
+  for (const id of moveRun(db, run, project, after))
+    store(db, existing(db, id), [['attribute', formerProjectKey(run.project), '']])
+}
+
+const store = (db: Connection, run: RunHeader, fields: readonly Field[], bytes = 0) =>
+  charge(db, run, { field_bytes: setFields(db, run, fields) + bytes })
+
 /** Recognizes points that were sent before, even if their chunks are too many for `appendPoints` to compare. */
 function isRetry(db: Connection, id: string, series: Of<'log'>['series']): boolean {
   if (!series.length) return false
@@ -239,7 +293,7 @@ function setFields(db: Connection, { n, kind: runKind }: RunHeader, fields: read
   for (const [kind, key, value] of fields) {
     const [before] = db.column<string>(
       'DELETE FROM fields WHERE run = ? AND kind = ? AND key = ? RETURNING value',
-      ...[n, kind, key],
+      ...[n, storedKind(kind), key],
     )
     // The error omits the stored value, because a token that may log cannot always read.
     if (kind === 'param' && before !== undefined && before !== value?.toWellFormed())
@@ -252,7 +306,7 @@ function setFields(db: Connection, { n, kind: runKind }: RunHeader, fields: read
     db.run(
       'INSERT INTO fields VALUES (?, ?, ?, ?, ?)',
       n,
-      kind,
+      storedKind(kind),
       key,
       value.trim() ? Number(value) : null,
       value,

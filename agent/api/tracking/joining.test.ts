@@ -1,0 +1,178 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { Actor, UserActor } from '../../../contract/index.ts'
+import { parentTag, RunSearch } from '../../../contract/tracking/run.ts'
+import { createServices, type Services } from '../../compose/services.ts'
+import type { RunLogger } from '../../state/rows/tracking.ts'
+import type { Field, TaskRow } from '../../state/state.ts'
+import type { TaskRun } from '../../tracking/sqlite/loggers.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
+import { World } from '../testing/world.ts'
+import { runToJoin } from './joining.ts'
+import { ensureProject } from './projects.ts'
+import { idFrom } from './starter.ts'
+
+const ana: UserActor = { kind: 'user', name: 'ana', role: 'member' }
+let world: World
+let api: Services
+let store: TrackingStore
+let task: Extract<Actor, { kind: 'task' }>
+let started = 0
+beforeEach(async () => {
+  world = await World.create(1)
+  world.report('node-1', { state_level: 2 })
+  world.addUser('ana')
+  task = { kind: 'task', task: world.submit('job', { owner: 'ana' })[0] ?? '', workload: 'job', attempt: 1 }
+  world.run('job')
+  const deps = world.deps()
+  store = deps.tracking
+  api = createServices(deps)
+})
+afterEach(async () => {
+  await api.close()
+  await world.close()
+})
+
+const row = () => ({ ...world.log.state.tasks.get(task.task), attempt: task.attempt }) as TaskRow
+const point = (key: string, value: number, step = 0, time = ++world.now) => ({ key, value, step, time })
+const events = (key: string, value: number, part = '', time?: number) =>
+  api.runs.logForTask(row(), [point(key, value, 0, time)], part, undefined, true)
+const own = (key: string, value: number) => api.runs.log(task, 'self', { metrics: [point(key, value)] })
+
+/** Starts a run as a client does, which goes on using the ID that it has chosen. */
+async function start(logger: RunLogger, options: { project?: string; name?: string; parent?: string } = {}) {
+  const [caller, id] = [api.runs.writer(task, logger), idFrom(String(started++))]
+  const project = await ensureProject(api.mlflow.deps, caller, options.project)
+  const fields: Field[] = options.parent ? [['tag', parentTag, options.parent]] : []
+  const run = await api.runs.start(
+    caller,
+    project,
+    { id, name: options.name, start_time: ++world.now },
+    fields,
+  )
+  return {
+    run,
+    log: (key: string, value: number, step = 0) => api.runs.append(caller, id, [point(key, value, step)]),
+    set: (...fields: Field[]) => api.runs.append(caller, id, [], fields),
+    end: (status = 'FINISHED') => api.runs.change(caller, id, { status, end_time: ++world.now }),
+    get: () => api.runs.get(task, id),
+  }
+}
+
+const all = async () => (await api.runQueries.search(task, RunSearch.parse({}))).items
+/** Returns the last values of each run as "KEY=VALUE …". */
+const summaries = async () =>
+  (await all())
+    .map(({ metrics }) => Object.entries(metrics).map(([key, { last }]) => `${key}=${last}`))
+    .map((values) => values.sort().join(' '))
+    .sort()
+
+describe.for(['with', 'without'])('the loggers of a task, %s a leader,', (mode) => {
+  beforeEach(() => void (mode === 'without' && world.log.setLeader(null)))
+  const steps = {
+    m: async () => (await start('mlflow')).log('loss', 1),
+    s: () => own('loss', 2),
+    w: async () => (await start('wandb', { project: 'named', name: 'first' })).log('loss', 3),
+    t: () => events('loss', 4),
+  }
+
+  it.for(['mswt', 'twsm', 'wtms', 'smtw'])('share one run if they start in the order %s', async (order) => {
+    for (const step of order) await steps[step as keyof typeof steps]()
+    const expected = ['loss=1 sdk/loss=2 tensorboard/loss=4 wandb/loss=3']
+    expect(await summaries()).toEqual(expected)
+    world.log.setLeader('node-1')
+    await store.spool.flush(task.task, new AbortController().signal)
+    expect(await summaries()).toEqual(expected)
+    expect(await all()).toMatchObject([{ project: 'ana/named', name: 'first', models: [] }])
+  })
+
+  it('keep their run going until the last one ends, and fail it if one fails', async () => {
+    const [first, second] = await Promise.all([start('mlflow'), start('wandb')])
+    await first.end('FAILED')
+    expect(await second.get()).toMatchObject({ status: 'RUNNING', end_time: null })
+    await second.end()
+    expect(await second.get()).toMatchObject({ status: 'FAILED', end_time: world.now })
+  })
+})
+
+it.for(['together', 'in turn'])('gives each fold one run if its loggers run %s', async (mode) => {
+  const times = []
+  for (const fold of [1, 2, 3]) {
+    const mlflow = await start('mlflow')
+    await mlflow.log('m', fold)
+    times.push(++world.now)
+    if (mode === 'in turn') await mlflow.end()
+    const wandb = await start('wandb')
+    await wandb.log('w', fold)
+    await Promise.all([mlflow.end(), wandb.end()])
+  }
+  for (const at of [1, 0, 2]) await events('t', at + 1, `fold-${at}`, times[at])
+  expect(await summaries()).toEqual(['m=1 t=1 w=1', 'm=2 t=2 w=2', 'm=3 t=3 w=3'])
+})
+
+it("adds other loggers to a nested run, and the task's own values to its parent", async () => {
+  const parent = await start('mlflow')
+  await (await start('mlflow', { parent: parent.run })).log('child', 1)
+  await (await start('wandb')).log('w', 1)
+  await own('own', 1)
+  expect(await summaries()).toEqual(['child=1 w=1', 'own=1'])
+})
+
+it('joins one of several parallel runs only by its name', async () => {
+  for (const name of ['a', 'b', 'c']) await (await start('wandb', { name })).log(name, 1)
+  await (await start('mlflow', { name: 'b' })).log('named', 1)
+  await (await start('mlflow')).log('unnamed', 1)
+  expect(await summaries()).toEqual(['a=1', 'b=1 named=1', 'c=1', 'unnamed=1'])
+})
+
+it('stores a parameter of two loggers once, unless their values differ', async () => {
+  const [wandb, mlflow] = [await start('wandb'), await start('mlflow')]
+  await wandb.set(['config', 'amp', 'true'], ['config', 'lr', '0.1'], ['config', 'size', '1'])
+  await mlflow.set(['param', 'amp', 'True'], ['param', 'lr', '0.2'], ['param', 'eps', '1e-08'])
+  await wandb.set(['config', 'eps', '1e-8'], ['config', 'size', '2'], ['config', 'amp', 'true'])
+  expect((await mlflow.get()).params).toEqual({
+    amp: 'True',
+    eps: '1e-08',
+    lr: '0.2',
+    'wandb/lr': '0.1',
+    size: '2',
+  })
+  await expect(mlflow.set(['param', 'lr', '0.3'])).rejects.toMatchObject({ code: 'conflict' })
+})
+
+it("stores a logged model with its run after another logger has named the run's project", async () => {
+  const mlflow = await start('mlflow')
+  await start('wandb', { project: 'named' })
+  const caller = api.runs.writer(task, 'mlflow')
+  const model = { kind: 'model', name: 'net', source_run: mlflow.run } as const
+  await api.runs.start(caller, await ensureProject(api.mlflow.deps, caller), model)
+  expect(await mlflow.get()).toMatchObject({ project: 'ana/named', models: [{ name: 'net' }] })
+})
+
+it('frees the aliases of a run that is deleted permanently', async () => {
+  const { run } = await start('mlflow')
+  await own('before', 1)
+  await store.spool.flush(task.task, new AbortController().signal)
+  await api.runs.purge(ana, run)
+  expect(await store.read('usage')).toEqual([])
+  await own('after', 1)
+  expect(await summaries()).toEqual(['after=1'])
+})
+
+it('joins a run of a session only if it is open and has just started', () => {
+  const loggers = { wandb: { attempt: 1, time: 0 } }
+  const run: TaskRun = {
+    id: 'a',
+    name: '',
+    project: 1,
+    status: 'RUNNING',
+    end_time: null,
+    parent: null,
+    loggers,
+  }
+  const joins = (one: TaskRun, time: number, logger: RunLogger = 'mlflow', more = {}) =>
+    !!runToJoin([one], { logger, entry: { attempt: 1, time, ...more }, isSession: true })
+  expect(joins(run, 60_000)).toBe(true)
+  expect(joins(run, 3600_000)).toBe(false)
+  expect(joins({ ...run, status: 'FINISHED', end_time: 1 }, 60_000)).toBe(false)
+  expect(joins(run, 60_000, 'sdk', { part: '' })).toBe(false)
+})

@@ -1,0 +1,40 @@
+// Decides which of a task's runs another logger joins. See docs/decisions/0064-one-run-per-job.md.
+import type { LoggerEntry, RunLogger } from '../../state/rows/tracking.ts'
+import type { TaskRun } from '../../tracking/sqlite/loggers.ts'
+
+/** A logger that needs a run. */
+export interface Newcomer {
+  readonly logger: RunLogger
+  readonly entry: LoggerEntry
+  readonly name?: string | undefined
+  readonly isSession: boolean
+}
+
+/** A session lives for days and has many kernels, so its loggers belong together only if they start together. */
+const sessionWindowMs = 10 * 60_000
+
+const startOf = ({ loggers }: TaskRun) => Math.min(...Object.values(loggers).map(({ time }) => time))
+
+/** Returns the run to join. If several are equally likely, such as those of parallel trials, it returns none. */
+export function runToJoin(runs: readonly TaskRun[], newcomer: Newcomer): TaskRun | undefined {
+  const { logger, entry, name, isSession } = newcomer
+  // The task's own run gets whatever the SDK logs until the task ends.
+  const isOwnRun = ({ part }: LoggerEntry, of: string) => of === 'sdk' && part !== undefined
+  if (isSession && isOwnRun(entry, logger)) return undefined
+  const candidates = runs.filter(
+    (run) =>
+      !run.loggers[logger] &&
+      Object.values(run.loggers).some(({ attempt }) => attempt === entry.attempt) &&
+      !(isOwnRun(entry, logger) && runs.some(({ id }) => id === run.parent)) &&
+      !(isSession && Math.abs(entry.time - startOf(run)) > sessionWindowMs) &&
+      !(isSession && run.loggers.sdk && isOwnRun(run.loggers.sdk, 'sdk')),
+  )
+  // Event files are read late, so runs can have started and ended since their first value.
+  const earlier = candidates.filter((run) => startOf(run) <= entry.time)
+  const open = earlier.filter(({ status, end_time }) => status === 'RUNNING' || entry.time <= (end_time ?? 0))
+  const innermost = open.filter(({ id }) => !open.some(({ parent }) => parent === id))
+  const likely = innermost.length || isSession ? innermost : earlier
+  if (!likely.length) return candidates.find((run) => startOf(run) > entry.time)
+  const named = likely.length > 1 ? likely.filter((run) => run.name === name) : likely
+  return named.length === 1 ? named[0] : undefined
+}
