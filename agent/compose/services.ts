@@ -13,6 +13,7 @@ import { flowController } from '../kinds/flow/controller.ts'
 import { PipelineDriver } from '../kinds/flow/pipeline.ts'
 import { FlowService } from '../kinds/flow/service.ts'
 import { sweepDriver } from '../kinds/flow/sweep.ts'
+import { Alerts } from '../compat/wandb/alerts.ts'
 import { HubImports } from '../kinds/model/hub/imports.ts'
 import { ModelService } from '../kinds/model/service.ts'
 import { EventFileService } from '../kinds/notebook/event-files.ts'
@@ -66,6 +67,7 @@ export function createServices(given: ServiceDeps) {
     models,
     hubImports,
     mlflow: { deps, runs, runQueries, runFiles, models },
+    wandb: { deps, runs, runQueries, runFiles, alerts: new Alerts() },
     notebooks: specialized.notebook,
     sessions,
     conflictRestores: new ConflictRestores(deps, sessions, core.shells),

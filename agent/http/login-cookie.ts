@@ -24,6 +24,12 @@ export function credentialOf(request: WithHeaders): Credential | undefined {
   return token ? { token: token.slice(0, 300), from: 'cookie' } : undefined
 }
 
+/** Some clients support only Basic authentication. Their password is a token, and the user name is ignored. */
+export function basicPasswordOf({ authorization = '' }: WithHeaders['headers']): string | undefined {
+  const basic = /^basic +(\S+)$/i.exec(authorization)?.[1]
+  return basic && String(Buffer.from(basic, 'base64')).replace(/^[^:]*:/, '')
+}
+
 /**
  * Cookies ignore ports, so a session's page can add one of the same name with a longer path or a domain. The header does
  * not say which is ours, so neither is accepted.

@@ -1,4 +1,4 @@
-import type { FastifyInstance, FastifyRequest, RouteOptions } from 'fastify'
+import type { FastifyInstance, RouteOptions } from 'fastify'
 import { limits, type Route } from '../../contract/index.ts'
 import { attachment } from '../api/handlers.ts'
 import type { CoreServices } from '../api/index.ts'
@@ -8,7 +8,7 @@ import { downloadRoute } from '../compat/mlflow/artifacts.ts'
 import { mlflowRoutes, mlflowVersion } from '../compat/mlflow/index.ts'
 import type { MlflowRoute, MlflowServices } from '../compat/mlflow/route.ts'
 import { sendFile } from './files.ts'
-import { credentialOf } from './login-cookie.ts'
+import { basicPasswordOf, credentialOf } from './login-cookie.ts'
 import { type MountOptions, streamBodies } from './mount.ts'
 
 const serverInfo = {
@@ -36,7 +36,8 @@ export async function mountMlflow(
 ): Promise<void> {
   app.addHook('onRequest', async (request, reply) => {
     reply.header('cache-control', 'no-store')
-    useBasicAsBearer(request)
+    const password = basicPasswordOf(request.headers)
+    if (password !== undefined) request.headers.authorization = `Bearer ${password}`
   })
   app.addHook('onRequest', admit)
   app.get('/health', async () => 'OK')
@@ -51,15 +52,6 @@ export async function mountMlflow(
     for (const url of ['/api/*', '/ajax-api/*', '/v1/*'])
       unparsed.all(url, (_, reply) => reply.status(404).send(noRoute))
   })
-}
-
-/** Some clients support only Basic authentication. Their password is a token, and the user name is ignored. */
-function useBasicAsBearer({ headers }: FastifyRequest): void {
-  const basic = /^basic +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
-  if (basic)
-    headers.authorization = `Bearer ${Buffer.from(basic, 'base64')
-      .toString()
-      .replace(/^[^:]*:/, '')}`
 }
 
 function fastifyRoute(

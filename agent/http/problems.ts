@@ -3,6 +3,7 @@ import { formatBytes, limits, ProblemError } from '../../contract/index.ts'
 import { RateLimited } from '../api/access/back-off.ts'
 import { mlflowError } from '../compat/mlflow/errors.ts'
 import { errorEnvelope } from '../compat/submarine/route.ts'
+import { wandbError } from '../compat/wandb/errors.ts'
 import { securityHeaders } from '../../contract/api/csp.ts'
 
 /** Converts any thrown value to a ProblemError. Errors that are neither ours nor Fastify's become `internal`. */
@@ -36,8 +37,8 @@ export function sendProblem(error: unknown, request: FastifyRequest, reply: Fast
   if (problem.status === 401) reply.header('www-authenticate', 'Bearer')
   if (problem instanceof RateLimited) reply.header('retry-after', problem.retryAfter)
   reply.headers({ ...securityHeaders, 'cache-control': 'no-store', 'x-request-id': request.id })
-  if (request.url.startsWith('/mlflow/')) {
-    const { status, body } = mlflowError(problem)
+  if (/^\/(mlflow|wandb)\//.test(request.url)) {
+    const { status, body } = (request.url.startsWith('/wandb/') ? wandbError : mlflowError)(problem)
     return void reply.status(status).type('application/json').send(body)
   }
   if (/^\/api\/(v1|auth|metric|param)\//.test(request.url))

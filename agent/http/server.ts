@@ -20,7 +20,7 @@ import { carriesProgramValues, withJsonSpelling } from '../../contract/grammar/s
 import { limits } from '../../contract/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
 import { awaitTurn, runInTurn } from '../daemon/event-loop.ts'
-import { checkJsonSize, mostValuesFor } from '../net/untrusted-json.ts'
+import { checkJsonSize, mostValuesFor, quoteNonFinite } from '../net/untrusted-json.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
@@ -32,6 +32,7 @@ import { limitBodies, usualBodyMs } from './pace.ts'
 import { sendProblem, toProblem } from './problems.ts'
 import { type ConsoleDeps, serveConsole } from './static.ts'
 import { mountSubmarine } from './submarine.ts'
+import { mountWandb } from './wandb.ts'
 import { isForGateway, relayToGateway } from './gateway-path.ts'
 
 export interface HttpDeps extends ConsoleDeps {
@@ -87,6 +88,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   const options = { handlers, heartbeatMs, admit }
   await app.register(async (api) => mount(api, services, options), { prefix: '/api/v2' })
   await app.register(async (api) => mountMlflow(api, services, admit), { prefix: '/mlflow' })
+  await app.register(async (api) => mountWandb(api, services, admit), { prefix: '/wandb' })
   await app.register(async (api) => mountSubmarine(api, services, options), { prefix: '/api' })
   serveMetrics(app, deps.services)
   await serveConsole(app, deps)
@@ -175,15 +177,9 @@ function readBodies(app: FastifyInstance, services: CoreServices): void {
       if (body === '') return undefined
       await awaitTurn(senderOf(services, request))
       checkJsonSize(body, mostValuesFor(request.routeOptions.config.route?.access))
-      const json = /NaN|Infinity/.test(body) ? quoteNonFinite(body) : body
+      const json = quoteNonFinite(body)
       const value = await parse(request, json)
       return carriesProgramValues(request.routeOptions.url) ? withJsonSpelling(value, json) : value
     },
   )
 }
-
-/** Quotes the bare NaN and Infinity that Python's json module writes, so that they parse as a MetricValue. */
-const quoteNonFinite = (json: string) =>
-  json.replace(/"(?:[^"\\]|\\.)*"?|-?\b(?:NaN|Infinity)\b/gs, (part) =>
-    part.startsWith('"') ? part : `"${part}"`,
-  )

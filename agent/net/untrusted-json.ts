@@ -39,4 +39,12 @@ export function parseUntrustedJson(json: string, mostValues?: number): unknown {
   return JSON.parse(json)
 }
 
+/** Quotes the bare NaN and Infinity that Python's json module writes, so that they parse as a MetricValue. */
+export const quoteNonFinite = (json: string): string =>
+  /NaN|Infinity/.test(json)
+    ? json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?|-?\b(?:NaN|Infinity)\b/gs, (part) =>
+        part.startsWith('"') ? part : `"${part}"`,
+      )
+    : json
+
 const tooLarge = (limit: string) => new ProblemError('too_large', `A document can have at most ${limit}.`)

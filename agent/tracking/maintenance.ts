@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import { isFinal } from '../../contract/index.ts'
+import { crashedTag, heartbeatAttribute } from '../../contract/tracking/run.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { type Chore, startChore } from '../cluster/leader-chore.ts'
 import { system } from '../state/commands.ts'
@@ -11,6 +12,7 @@ import type { TrackingStore } from './store.ts'
 import { serversOf } from '../state/servers.ts'
 
 const retainedMs = 30 * 24 * 3600_000
+const silenceMs = 5 * 60_000
 const trimBytes = 256 * 1024
 
 /** Starts the leader's background work on runs. */
@@ -26,6 +28,7 @@ export function startMaintenance(cluster: Cluster, store: TrackingStore, log: Lo
     repeat(1000, endRuns),
     repeat(5000, publishUsage),
     repeat(30_000, purgeRuns),
+    repeat(60_000, endCrashedRuns),
   ]
 }
 
@@ -68,6 +71,19 @@ export async function endRuns(cluster: Cluster, store: TrackingStore): Promise<v
     await store.write({ type: 'task_ended', task, status, reason: row?.reason ?? null, time })
   }
   await Promise.all((await store.read('awaitedTasks')).map(end))
+}
+
+/** Fails the runs whose heartbeats ended five minutes before `now` (ms). A client that comes back continues its run. */
+export async function endCrashedRuns(_: Cluster, store: TrackingStore, now = Date.now()): Promise<void> {
+  for (const { id, seen } of await store.read('silentRuns', now - silenceMs)) {
+    await store.write({ type: 'edit', id, change: { status: 'FAILED', end_time: seen } })
+    const fields = [
+      ['attribute', heartbeatAttribute, null],
+      ['tag', crashedTag, 'true'],
+    ] as const
+    // The run may have no room for the tag.
+    await store.write({ type: 'log', id, fields, series: [] }).catch(() => undefined)
+  }
 }
 
 /** Copies each user's usage to the state, where it counts against their storage quota. */

@@ -86,6 +86,11 @@ export const events = templates({
     ({ who }: Args<'who'>) => `${who} changed the notification settings`,
     ({ who }) => `${who} 更改了通知设置`,
   ],
+  'notification.alert': [
+    ({ run, severity, title, text }: Args<'run' | 'severity' | 'title' | 'text'>) =>
+      `${title} (${severity}, run ${run}): ${text}`,
+    ({ run, severity, title, text }) => `${title}（${severity}，运行 ${run}）：${text}`,
+  ],
   'notification.test': [
     ({ id }: Args<'id'>) => `Test message of the notification ${id}`,
     ({ id }) => `通知 ${id} 的测试消息`,

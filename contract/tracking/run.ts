@@ -197,3 +197,9 @@ export const pinnedTag = 'submarine.pinned'
 export const expiredTag = 'submarine.metric_history_expired'
 /** Lists the parts of a run that were lost to disk damage. Reading those parts fails until the tag is deleted. */
 export const damagedTag = 'submarine.damaged'
+/** Describes the data that a run has skipped, one warning per line. */
+export const warningTag = 'submarine.warning'
+/** Marks a run whose client stopped without finishing it. */
+export const crashedTag = 'submarine.crashed'
+/** The time, in milliseconds since 1970, at which a client that sends heartbeats was last seen. It is removed at the end. */
+export const heartbeatAttribute = 'heartbeat'

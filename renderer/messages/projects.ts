@@ -15,9 +15,6 @@ export const t = texts({
   lastRun: ['Last run', '最近运行'],
   archived: ['Archived', '已归档'],
   archive: ['Archived (accepts no new runs)', '已归档（不接受新的运行）'],
-  notFound: [
-    (number: string) => `MLflow experiment ${number} not found.`,
-    (number) => `MLflow 实验 ${number} 不存在。`,
-  ],
+  notFound: [(name: string) => `Project ${name} not found.`, (name) => `项目 ${name} 不存在。`],
   notFoundHint: ['The project was deleted, or is not shared with you.', '该项目已被删除，或未与你共享。'],
 })

@@ -10,6 +10,7 @@ import type { EndpointService } from '../../kinds/endpoint/service.ts'
 import type { ModelService } from '../../kinds/model/service.ts'
 import type { SessionService } from '../../kinds/notebook/sessions.ts'
 import { type MlflowServices, parse } from '../mlflow/route.ts'
+import type { WandbServices } from '../wandb/context.ts'
 
 /** The services that Apache Submarine's requests are translated to. */
 export interface SubmarineServices extends CoreServices {
@@ -18,6 +19,7 @@ export interface SubmarineServices extends CoreServices {
   readonly models: ModelService
   readonly sessions: SessionService
   readonly mlflow: MlflowServices
+  readonly wandb: WandbServices
 }
 
 export interface Context {

@@ -3,10 +3,10 @@ import type { Media } from '../../../contract/tracking/media.ts'
 import type { RunJob } from '../../../contract/tracking/run.ts'
 import type { Versioned } from './versioned.ts'
 
-/** A run, or one of MLflow's logged models, which also has parameters, tags, metrics and files. */
+/** A run, or a logged model or a version of a wandb artifact, which also have parameters, tags, metrics and files. */
 export interface NewRun {
   readonly id: string
-  readonly kind: 'run' | 'model'
+  readonly kind: 'run' | 'model' | 'artifact'
   /** The project's number. */
   readonly project: number
   readonly owner: string
@@ -15,7 +15,7 @@ export interface NewRun {
   /** Milliseconds since 1970, like all times of runs. */
   readonly start_time: number
   readonly job: RunJob | null
-  /** The run that logged a model. */
+  /** The run that logged a model or an artifact. */
   readonly source_run: string | null
 }
 

@@ -2,7 +2,7 @@ import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { type NotificationEvent, notificationLimits } from '../../../contract/kinds/notification.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
 import { resourceKey, resourceRefs } from '../references.ts'
-import type { NotificationStatus } from '../rows/notifications.ts'
+import type { Notice, NotificationStatus } from '../rows/notifications.ts'
 import type { ResourceRow, State } from '../state.ts'
 import type { Transaction } from '../transaction.ts'
 
@@ -41,13 +41,15 @@ export function notify(tx: Transaction, id: string, what: string, text: Message)
     text,
     experiment: { id, name, owner, state },
   }
-  for (const row of notificationsOf(tx.state, owner)) {
-    if (!row.spec.events.some((one) => one === event || (hasEnded && one === 'end'))) continue
-    const { queue, dropped } = statusOf(row)
-    update(
-      tx,
-      row,
-      queue.length < notificationLimits.pending ? { queue: [...queue, notice] } : { dropped: dropped + 1 },
-    )
-  }
+  for (const row of notificationsOf(tx.state, owner))
+    if (row.spec.events.some((one) => one === event || (hasEnded && one === 'end'))) enqueue(tx, row, notice)
+}
+
+export function enqueue(tx: Transaction, row: ResourceRow, notice: Notice): void {
+  const { queue, dropped } = statusOf(row)
+  update(
+    tx,
+    row,
+    queue.length < notificationLimits.pending ? { queue: [...queue, notice] } : { dropped: dropped + 1 },
+  )
 }

@@ -1,4 +1,5 @@
 import { ProblemError } from '../../../contract/api/problem.ts'
+import { heartbeatAttribute } from '../../../contract/tracking/run.ts'
 import type { MediaRequest } from '../../../contract/tracking/media.ts'
 import type { Point } from '../points.ts'
 import { intact, verifiedRows, verifyAll } from './checksums.ts'
@@ -138,6 +139,13 @@ const operations = {
     !!db.get('SELECT 1 FROM runs WHERE workload = ? AND task = ? LIMIT 1', workload, task),
   awaitedTasks: (db: Connection) =>
     db.column<string>(`SELECT DISTINCT task FROM runs WHERE awaits_task AND ${intact.runs}`),
+  /** Returns some of the running runs whose last heartbeat was before a time, and the time of that heartbeat. */
+  silentRuns: (db: Connection, time: number) =>
+    db.all<{ id: string; seen: number }>(
+      `SELECT id, number AS seen FROM runs CROSS JOIN fields ON run = n AND fields.kind = 'attribute' AND key = ?
+       WHERE status = 'RUNNING' AND deleted_at ISNULL AND number < ? LIMIT 100`,
+      ...[heartbeatAttribute, time],
+    ),
   projects: (db: Connection) => db.column<number>('SELECT DISTINCT project FROM runs'),
   /** Returns some of the runs that were deleted before a time, or whose project is one of these. */
   expired: (db: Connection, time: number, projects: readonly number[]) =>

@@ -4,7 +4,7 @@ import type { Connection } from './connection.ts'
 import { runOf } from './runs.ts'
 
 export interface Search {
-  readonly kind: 'run' | 'model'
+  readonly kind: 'run' | 'model' | 'artifact'
   /** Project numbers. */
   readonly projects: readonly number[]
   /** Further projects, of which only the runs of one workload are searched. */

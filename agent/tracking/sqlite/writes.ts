@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
-import { expiredTag } from '../../../contract/tracking/run.ts'
+import { heartbeatAttribute, expiredTag } from '../../../contract/tracking/run.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
 import type { Field, RunLogger, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
@@ -201,6 +201,13 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
 
   /** MLflow's exit handler reports FINISHED even after an exception, so a task's failure also overrides its last run. */
   task_ended(db, { task, status, reason, time }) {
+    // A client with heartbeats that has not finished its run was killed, for example in an earlier attempt.
+    if (status === 'FINISHED')
+      db.run(
+        `UPDATE runs SET status = 'FAILED', end_time = max(start_time, ?3) WHERE awaits_task AND task = ?1 AND status = 'RUNNING'
+           AND EXISTS (SELECT 1 FROM fields WHERE run = n AND kind = 'attribute' AND key = ?2)`,
+        ...[task, heartbeatAttribute, time],
+      )
     db.run(
       `UPDATE runs SET reason = ?2, end_time = coalesce(end_time, max(start_time, ?3)),
          status = iif(status IN ('FAILED', 'KILLED'), status, ?4)

@@ -13,7 +13,7 @@
   import { kindTitles } from '../index.ts'
   import ResourcePage from '../ResourcePage.svelte'
   import { icon } from './icon.ts'
-  import MlflowRedirect from './MlflowRedirect.svelte'
+  import LinkRedirect from './LinkRedirect.svelte'
   import ProjectDialog from './ProjectDialog.svelte'
 
   const { api, login, router } = getConsole()
@@ -42,9 +42,8 @@
   live
   command="submarine run --project digits -- python train.py"
 >
-  {#snippet children(projects)}{#if router.query('number')}<MlflowRedirect
+  {#snippet children(projects)}{#if router.query('number') || router.query('title')}<LinkRedirect
         {projects}
-        number={router.query('number')}
       />{/if}{/snippet}
   {#snippet form(project, close)}<ProjectDialog {project} {close} />{/snippet}
   {#snippet detail(project, buttons)}

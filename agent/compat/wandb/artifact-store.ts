@@ -1,0 +1,124 @@
+// A version of an artifact is a row of kind `artifact` with its manifest. Its files are where users look for them: those
+// of a model in a logged model, and others in a directory of the run that logged them.
+import { hash } from 'node:crypto'
+import { buffer } from 'node:stream/consumers'
+import { ProblemError } from '../../../contract/index.ts'
+import { parseUntrustedJson } from '../../net/untrusted-json.ts'
+import type { ProjectRow } from '../../state/projects.ts'
+import type { Condition } from '../../tracking/filter.ts'
+import type { StoredRun } from '../../tracking/sqlite/runs.ts'
+import { type Context, fieldOf, type Place } from './context.ts'
+
+export const manifestName = 'wandb_manifest.json'
+const manifestBytes = 16 * 1024 ** 2
+
+/** What the attribute `wandb.artifact` holds. */
+export interface Description extends Place {
+  readonly type: string
+  readonly version: number
+  readonly digest: string
+  readonly description: string | null
+  /** JSON. */
+  readonly metadata: string | null
+  readonly aliases: readonly string[]
+  readonly tags: readonly string[]
+  /** The row that has the files, and the text that their paths start with. */
+  readonly files: { readonly run: string; readonly prefix: string }
+}
+
+export interface Artifact extends Description {
+  readonly row: StoredRun
+}
+
+export interface ManifestEntry {
+  readonly name: string
+  /** MD5 in base64. */
+  readonly digest: string
+  readonly size: number
+  /** Whether the file is elsewhere, such as in a bucket. The client fetches it by itself. */
+  readonly isReference: boolean
+  /** The version that the file was uploaded to, as the client knows its ID. */
+  readonly uploadedTo: string | undefined
+}
+
+/** The client refers to an artifact by a random ID of its own before the server has heard of it. */
+export const artifactIdOf = (user: string, clientId: string): string =>
+  `a-${hash('sha256', JSON.stringify([user, clientId])).slice(0, 32)}`
+
+/** The client logs each table as an artifact too, with the media of its cells. */
+export const tableDirectory = (user: string, clientId: string): string =>
+  `media/table/${artifactIdOf(user, clientId)}`
+
+/** Clients convert an artifact's ID from base64 to hex and back. */
+export const encodeId = (id: string): string => btoa(id)
+export const decodeId = (id: string): string => Buffer.from(id.slice(0, 100), 'base64').toString('latin1')
+
+const notFound = (what: string) => new ProblemError('not_found', `Artifact ${what.slice(0, 200)} not found.`)
+
+const artifactOf = (row: StoredRun): Artifact => ({
+  ...(JSON.parse(fieldOf(row, 'attribute', 'wandb.artifact') ?? '{}') as Description),
+  row,
+})
+
+/** Throws ProblemError `not_found`, or `forbidden` if the caller wants to write and may not. */
+export async function loadArtifact({ runs, caller }: Context, encodedId: string, access: 'read' | 'write') {
+  const id = decodeId(encodedId)
+  if (!id.startsWith('a-')) throw notFound(encodedId)
+  await runs.find(caller, id, access)
+  return artifactOf(await runs.load(caller, id))
+}
+
+/** Returns the newest version of an artifact that meets the conditions. */
+export async function newestVersion(
+  context: Context,
+  project: ProjectRow,
+  name: string,
+  filter: Condition[],
+) {
+  const { runs } = await context.runQueries.searchIn(context.caller, [project], {
+    kind: 'artifact',
+    view: 'active',
+    filter: [{ kind: 'attribute', key: 'name', operator: '=', value: name }, ...filter],
+    order: [{ kind: 'param', key: 'version', descending: true }],
+    numericParams: true,
+    limit: 1,
+  })
+  return runs[0] && artifactOf(runs[0])
+}
+
+/** Looks up NAME:ALIAS or NAME:vN among the complete versions. An alias means the newest version that was given it. */
+export async function findArtifact(context: Context, project: ProjectRow, ref: string) {
+  const [name = '', alias = 'latest'] = ref.split(':')
+  const version = /^v(\d+)$/.exec(alias)?.[1]
+  const filter: Condition[] = [{ kind: 'attribute', key: 'status', operator: '=', value: 'READY' }]
+  if (version) filter.push({ kind: 'param', key: 'version', operator: '=', value: version })
+  else if (alias !== 'latest')
+    filter.push({ kind: 'tag', key: `alias.${alias}`, operator: '=', value: 'true' })
+  return newestVersion(context, project, name, filter)
+}
+
+/** Returns the entries of an artifact's manifest. Throws ProblemError `not_found`, `too_large` or `invalid_request`. */
+export async function readManifest({ deps }: Context, { row }: Artifact): Promise<ManifestEntry[]> {
+  const file = await deps.tracking.read('file', row.id, manifestName)
+  if (!file) throw notFound(row.name)
+  if (file.bytes > manifestBytes)
+    throw new ProblemError('too_large', `Artifact ${row.name} has too many files.`, {
+      hint: 'Pack them into an archive, or use `submarine dataset`.',
+    })
+  const text = String(await buffer((await deps.blobs.open(file.sha256, file.holders)).body))
+  try {
+    const { contents } = parseUntrustedJson(text, 500_000) as {
+      contents: Record<string, Record<string, unknown>>
+    }
+    return Object.entries(contents).map(([name, { digest, size, ref, birthArtifactID }]) => ({
+      name,
+      digest: String(digest),
+      size: Number(size) || 0,
+      isReference: !!ref,
+      uploadedTo: typeof birthArtifactID === 'string' ? birthArtifactID : undefined,
+    }))
+  } catch (cause) {
+    if (cause instanceof ProblemError) throw cause
+    throw new ProblemError('invalid_request', `The manifest of artifact ${row.name} is malformed.`, { cause })
+  }
+}

@@ -1,0 +1,193 @@
+// The part of wandb's GraphQL schema that its clients use for logging. Inputs are scalars that the resolvers validate, so
+// a newer client can add fields to them.
+import { z } from 'zod'
+import { parse } from '../mlflow/route.ts'
+import { artifactIdOf, encodeId } from './artifact-store.ts'
+import {
+  commitArtifact,
+  createArtifact,
+  createFiles,
+  createManifest,
+  useArtifact,
+} from './artifact-uploads.ts'
+import { artifactById, artifactByName } from './artifact-views.ts'
+import { type Context, placeOf, runIdOf } from './context.ts'
+import { projectView, resumeStatus, upsertRun } from './runs.ts'
+
+const scalars = `JSON JSONString Duration AlertSeverity ArtifactManifestType ArtifactStorageLayout
+  CreateArtifactFilesInput CreateArtifactFileSpecInput CreateArtifactInput`
+
+export const typeDefinitions = `
+  ${scalars.replaceAll(/\w+/g, 'scalar $&')}
+  input UseArtifactInput {
+    entityName: String, projectName: String, runName: String, artifactID: ID, usedAs: String
+    artifactEntityName: String, artifactProjectName: String
+  }
+  type Query {
+    viewer: User
+    serverInfo: ServerInfo
+    entity(name: String): Entity
+    project(name: String, entityName: String): Project
+    model(name: String, entityName: String): Project
+    artifact(id: ID!): Artifact
+    clientIDMapping(clientID: ID!): ClientIDMapping
+  }
+  type Mutation {
+    upsertBucket(input: JSON): UpsertBucketPayload
+    createRunFiles(input: JSON): CreateRunFilesPayload
+    markRunFilesUploaded(input: JSON): Success
+    notifyScriptableRunAlert(input: JSON): Success
+    createArtifact(input: JSON): CreateArtifactPayload
+    createArtifactManifest(input: JSON): CreateArtifactManifestPayload
+    createArtifactFiles(input: JSON): CreateArtifactFilesPayload
+    commitArtifact(input: JSON): CreateArtifactPayload
+    useArtifact(input: JSON): CreateArtifactPayload
+  }
+  type Success { success: Boolean }
+  type User {
+    id: ID, name: String, username: String, email: String, entity: String, admin: Boolean, flags: JSONString
+    deletedAt: String, teams: Teams, apiKeys: ApiKeys
+  }
+  type Teams { edges: [TeamEdge] }
+  type TeamEdge { node: Entity }
+  type ApiKeys { edges: [ApiKeyEdge] }
+  type ApiKeyEdge { node: ApiKey }
+  type ApiKey { id: ID, name: String, description: String }
+  type Entity { id: ID, name: String, organization: Organization, xxhashDigestsEnabled: Boolean }
+  type Organization { name: String, coreWeaveOrganizationId: String, orgEntity: Named }
+  type Named { name: String }
+  type ServerInfo { features: [ServerFeature], cliVersionInfo: JSON }
+  type ServerFeature { name: String, isEnabled: Boolean }
+  type ServerSettings { _: Boolean }
+  type Project {
+    id: ID, internalId: ID, name: String, entityName: String, entity: Entity, acceptsSummaryDelta: Boolean
+    bucket(name: String!, missingOk: Boolean): Bucket
+    run(name: String!): Run
+    artifact(name: String!): Artifact
+    artifactType(name: String): ArtifactType
+    artifactCollection(name: String!): ArtifactCollection
+    artifactCollectionMembership(name: String!): ArtifactCollectionMembership
+  }
+  type Run { stopped: Boolean }
+  type Bucket {
+    id: ID, name: String, displayName: String, description: String, notes: String, sweepName: String, tags: [String]
+    config: JSONString, summaryMetrics: JSONString, wandbConfig(keys: [String]): JSONString, project: Project
+    historyLineCount: Int, eventsLineCount: Int, logLineCount: Int, historyTail: JSONString, eventsTail: JSONString
+  }
+  type UpsertBucketPayload { bucket: Bucket, inserted: Boolean }
+  type CreateRunFilesPayload { runID: ID, uploadHeaders: [String], files: [File] }
+  type File {
+    id: ID, name: String, directUrl: String, storagePath: String, uploadUrl: String, uploadHeaders: [String]
+    uploadMultipartUrls: Multipart, artifact: Identified
+  }
+  type Identified { id: ID }
+  type Multipart { uploadID: String, uploadUrlParts: [UploadPart] }
+  type UploadPart { partNumber: Int, uploadUrl: String }
+  type Files { edges: [FileEdge], pageInfo: PageInfo }
+  type FileEdge { node: File }
+  type PageInfo { endCursor: String, hasNextPage: Boolean }
+  type ClientIDMapping { serverID: ID }
+  type CreateArtifactPayload { artifact: Artifact }
+  type CreateArtifactManifestPayload { artifactManifest: ArtifactManifest }
+  type CreateArtifactFilesPayload { files: Files }
+  type ArtifactManifest { id: ID, file: File }
+  type ArtifactType { name: String, artifactCollection(name: String): ArtifactCollection }
+  type ArtifactAlias { id: ID, alias: String, artifactCollection: ArtifactCollection }
+  type Tag { id: ID, name: String }
+  interface ArtifactCollection {
+    id: ID, name: String, project: Project, artifactMembership(aliasName: String!): ArtifactCollectionMembership
+  }
+  type ArtifactSequence implements ArtifactCollection {
+    id: ID, name: String, project: Project, artifactMembership(aliasName: String!): ArtifactCollectionMembership
+    digestAlgorithm: String, latestArtifact: Identified
+  }
+  type ArtifactCollectionMembership {
+    id: ID, versionIndex: Int, createdAt: String, aliases: [ArtifactAlias], artifactCollection: ArtifactCollection
+    artifact: Artifact, files(after: String, first: Int): Files
+  }
+  type Artifact {
+    id: ID, artifactSequence: ArtifactSequence, versionIndex: Int, artifactType: ArtifactType, description: String
+    metadata: JSONString, ttlDurationSeconds: Int, ttlIsInherited: Boolean, tags: [Tag], historyStep: Int, state: String
+    size: Float, digest: String, digestAlgorithm: String, commitHash: String, fileCount: Int, createdAt: String
+    updatedAt: String, aliases: [ArtifactAlias], currentManifest: ArtifactManifest
+    files(after: String, first: Int): Files
+  }`
+
+const RunFiles = z.object({
+  entityName: z.string(),
+  projectName: z.string(),
+  runName: z.string(),
+  files: z.array(z.string().max(5000)).max(10_000),
+})
+
+type Input = { input: unknown }
+type Named = { name: string }
+
+function project(
+  { name, entityName }: { name?: string | null; entityName?: string | null },
+  context: Context,
+) {
+  const own = placeOf(context.caller, entityName, name)
+  // Artifacts can also be read from a project that another user has shared.
+  const artifact = (ref: string) => artifactByName(context, { ...own, entity: entityName || own.entity }, ref)
+  return {
+    ...projectView(own),
+    acceptsSummaryDelta: false,
+    bucket: (run: Named) => resumeStatus(own, run.name, context),
+    run: { stopped: false },
+    artifact: (ref: Named) => artifact(ref.name),
+    artifactCollectionMembership: (ref: Named) => artifact(ref.name),
+    artifactCollection: (collection: Named) => ({
+      __typename: 'ArtifactSequence',
+      artifactMembership: ({ aliasName }: { aliasName: string }) =>
+        artifact(`${collection.name}:${aliasName}`),
+    }),
+  }
+}
+
+/** The resolvers of the fields of `Query` and `Mutation`. They are called with the arguments and the context. */
+export const rootValue = {
+  viewer(_: unknown, { caller: { user } }: Context) {
+    const edges = Object.keys(user.teams ?? {}).map((name) => ({ node: { name } }))
+    const { name } = user
+    return {
+      id: name,
+      name,
+      username: name,
+      entity: name,
+      admin: false,
+      flags: '{}',
+      teams: { edges },
+      apiKeys: { edges: [] },
+    }
+  },
+  // Older clients leave out the file names of image lists unless the server names a recent version.
+  serverInfo: { features: [], cliVersionInfo: { max_cli_version: '0.19.1' } },
+  entity: ({ name }: Named) => ({ id: name, name, xxhashDigestsEnabled: false }),
+  project,
+  model: project,
+  artifact: artifactById,
+  clientIDMapping: ({ clientID }: { clientID: string }, { caller }: Context) => ({
+    serverID: encodeId(artifactIdOf(caller.user.name, clientID)),
+  }),
+
+  upsertBucket: upsertRun,
+  async createRunFiles({ input }: Input, { runs, caller, links }: Context) {
+    const { entityName, projectName, runName, files } = parse(RunFiles, input)
+    const { id } = await runs.find(
+      caller,
+      runIdOf(placeOf(caller, entityName, projectName), runName),
+      'write',
+    )
+    const { upload, uploadHeaders } = links
+    return { runID: id, uploadHeaders, files: files.map((name) => ({ name, uploadUrl: upload(id, name) })) }
+  },
+  markRunFilesUploaded: { success: true },
+  notifyScriptableRunAlert: ({ input }: Input, context: Context) =>
+    context.alerts.raise(input, context).then(() => ({ success: true })),
+  createArtifact,
+  createArtifactManifest: createManifest,
+  createArtifactFiles: createFiles,
+  commitArtifact,
+  useArtifact,
+}

@@ -1,0 +1,179 @@
+import { addAbortSignal } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { type Action, ArtifactPath, limits, ProblemError, type Route } from '../../contract/index.ts'
+import { tokenOf } from '../../contract/tracking/wandb.ts'
+import { UserSlots } from '../api/access/user-slots.ts'
+import { limited } from '../api/blobs.ts'
+import { attachment } from '../api/handlers.ts'
+import type { CoreServices } from '../api/index.ts'
+import { callerOf } from '../api/tracking/caller.ts'
+import { withOrigin } from '../cluster/audit/origin.ts'
+import { parse } from '../compat/mlflow/route.ts'
+import { artifactFile } from '../compat/wandb/artifact-views.ts'
+import { type Context, runIdOf, unsupported, type WandbServices } from '../compat/wandb/context.ts'
+import { receiveLines } from '../compat/wandb/file-stream.ts'
+import { Tickets } from '../compat/wandb/tickets.ts'
+import { Warnings } from '../compat/wandb/warnings.ts'
+import { awaitTurn } from '../daemon/event-loop.ts'
+import { checkJsonSize } from '../net/untrusted-json.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
+import { sendFile } from './files.ts'
+import { entryOf } from './guard.ts'
+import { basicPasswordOf, credentialOf } from './login-cookie.ts'
+import { type MountOptions, streamBodies } from './mount.ts'
+
+type Services = CoreServices & { wandb: WandbServices }
+type Params = Record<'entity' | 'project' | 'run' | 'ticket' | '*', string>
+type Handler = (
+  context: Context,
+  params: Params,
+  request: FastifyRequest,
+  reply: FastifyReply,
+) => Promise<unknown>
+
+/** The client sends up to 10 MiB of lines at once, and escapes their quotes. */
+const linesBytes = 20 * 1024 ** 2
+const linesMs = 150_000
+
+/** Serves the API of the wandb client, and leads the links that it prints to the console. */
+export async function mountWandb(
+  app: FastifyInstance,
+  services: Services,
+  admit: MountOptions['admit'],
+): Promise<void> {
+  const tickets = new Tickets()
+  const senders = new UserSlots(4, 'wandb requests in progress on one agent', limits.waitingRequestsPerUser)
+  app.addHook('onRequest', async ({ headers, params }, reply) => {
+    reply.header('cache-control', 'no-store')
+    const { ticket } = params as Partial<Params>
+    const key = ticket ? tickets.open(ticket).token : basicPasswordOf(headers)
+    if (key !== undefined) headers.authorization = `Bearer ${tokenOf(key)}`
+    // Responses repeat the token, which must stay hidden from scripts if it is the console's cookie.
+    delete headers.cookie
+  })
+  app.addHook('onRequest', admit)
+  const add = (
+    to: FastifyInstance,
+    method: Route['method'],
+    url: string,
+    access: Action,
+    handle: Handler,
+  ) => {
+    const transfer =
+      method === 'GET' ? { stream: 'bytes' as const } : to !== app && { upload: 'bytes' as const }
+    to.route({
+      ...{ method, url, bodyLimit: 2 * limits.bodyBytes },
+      config: { route: { path: `/wandb${url}`, access, ...transfer } },
+      async handler(request, reply) {
+        const context = await contextOf(services, tickets, request, access)
+        const origin = { address: request.ip, request: request.id }
+        const answer = await withOrigin(origin, () =>
+          handle(context, request.params as Params, request, reply),
+        )
+        return method === 'GET' ? answer : (answer ?? {})
+      },
+    })
+  }
+  // Most clusters never get such a request, so they do not load the GraphQL library.
+  add(app, 'POST', '/graphql', 'project:log', async (context, _, { body }) =>
+    (await import('../compat/wandb/graphql.ts')).answerQuery(body, context),
+  )
+  add(
+    app,
+    'GET',
+    '/downloads/:ticket',
+    'project:read',
+    async ({ runFiles, actor }, { ticket }, request, reply) => {
+      const { run, path } = tickets.open(ticket)
+      return sendFile(request, reply, attachment(await runFiles.download(actor, run, path)))
+    },
+  )
+  add(app, 'GET', '/artifactsV2/*', 'project:read', async (context, params, request, reply) =>
+    sendFile(request, reply, attachment(await artifactFile(context, params['*']))),
+  )
+  await app.register(async (unparsed) => {
+    streamBodies(unparsed)
+    add(unparsed, 'PUT', '/uploads/:run/*', 'project:log', upload)
+    add(
+      unparsed,
+      'POST',
+      '/files/:entity/:project/:run/file_stream',
+      'project:log',
+      (context, params, request) =>
+        senders.run(context.caller.user, async () =>
+          receiveLines(context, runIdOf(params, params.run), await readLines(request)),
+        ),
+    )
+    unparsed.post('/*', () => Promise.reject(unsupported('this wandb call', 'It stores runs and artifacts.')))
+  })
+  redirectLinks(app)
+}
+
+/** The redirects reveal nothing, so they need no login. The console asks for one. */
+function redirectLinks(app: FastifyInstance): void {
+  for (const url of ['/:entity/:project/runs/:run', '/:entity/:project/runs/:run/*'])
+    app.get<{ Params: Params }>(url, ({ params }, reply) =>
+      reply.redirect(`/runs/${runIdOf(params, params.run)}`),
+    )
+  app.get<{ Params: Params }>('/:entity/:project', ({ params: { entity, project } }, reply) =>
+    reply.redirect(`/projects?${new URLSearchParams({ entity, title: project }).toString()}`),
+  )
+  app.get('/*', (_, reply) => reply.redirect('/projects'))
+}
+
+async function contextOf(
+  services: Services,
+  tickets: Tickets,
+  request: FastifyRequest,
+  access: Action,
+): Promise<Context> {
+  const base = `${entryOf(request, services).origin}/wandb`
+  const token = credentialOf(request)?.token ?? ''
+  // The token may have been revoked while the request waited for its turn.
+  const actor = (request.actor = await services.account.actorOf(token))
+  const state = services.wandb.deps.cluster.state()
+  const caller = { ...callerOf(state, actor, access), logger: 'wandb' as const }
+  if (!supportsLevel(state, 2))
+    throw unsupported('wandb while a node runs version 0.2', 'Ask an admin to finish the upgrade.')
+  const links: Context['links'] = {
+    uploadHeaders: [`Authorization:Bearer ${token}`],
+    upload: (run, path) => `${base}/uploads/${run}/${encodeURIComponent(path.toWellFormed())}`,
+    download: (run, path) => `${base}/downloads/${tickets.issue({ token, run, path })}`,
+  }
+  return { ...services.wandb, actor, caller, links }
+}
+
+async function upload(context: Context, { run, '*': path }: Params, { raw }: FastifyRequest): Promise<void> {
+  try {
+    await context.runFiles.upload(
+      context.actor,
+      run,
+      parse(ArtifactPath.max(1024), path.replaceAll('\\', '/')),
+      raw,
+    )
+  } catch (error) {
+    // The client only mentions a failed upload in its debug log.
+    const warnings = new Warnings()
+    warnings.addRefusal(`the file ${path}`, error)
+    const { id, source_run } = await context.runs.find(context.caller, run, 'write')
+    await warnings.save(context, source_run ?? id)
+    throw error
+  }
+}
+
+async function readLines({ raw }: FastifyRequest): Promise<unknown> {
+  const json = await text(addAbortSignal(AbortSignal.timeout(linesMs), limited(raw, linesBytes))).catch(
+    (error: Error) => {
+      throw error instanceof ProblemError ? error : new ProblemError('too_slow')
+    },
+  )
+  await awaitTurn()
+  checkJsonSize(json, 300_000)
+  await awaitTurn()
+  try {
+    return JSON.parse(json)
+  } catch {
+    throw new ProblemError('invalid_request', 'The body is not valid JSON.')
+  }
+}
