@@ -4,6 +4,7 @@ import { type Actor, limits, permits, ProblemError } from '../../contract/index.
 import type { Cluster } from '../cluster/cluster.ts'
 import { retentionOf } from '../state/rules/retention.ts'
 import { payersOf, storageOf, storageParts, storedBytesOf } from '../state/rules/storage.ts'
+import { supportsLevel } from '../state/rules/upgrade.ts'
 import { usersOfUploads } from '../state/rules/upload-release.ts'
 import type { State } from '../state/state.ts'
 import { teamsOf } from '../state/user-ids.ts'
@@ -69,6 +70,14 @@ export function createStorage(deps: ServiceDeps) {
     },
     async setRetention(actor: Actor, change: RetentionChange): Promise<Retention> {
       authorize(actor, 'policy:admin')
+      if (change.run_artifacts && !supportsLevel(cluster.state(), 2))
+        throw new ProblemError(
+          'conflict',
+          'Run artifacts cannot expire while a node runs an older version.',
+          {
+            hint: 'Upgrade all nodes first.',
+          },
+        )
       await cluster.propose({ type: 'retention.set', change }, actor)
       return retentionOf(cluster.state())
     },

@@ -24,7 +24,7 @@ interface Queued extends PromiseWithResolvers<void> {
 const seesSpool = new Set<Operation>([
   ...(['header', 'run', 'largeRun', 'search', 'keys', 'counts', 'file', 'files', 'children'] as const),
   ...(['history', 'series', 'workloadSeries', 'results', 'nestedRuns', 'mediaKeys', 'media'] as const),
-  'taskRuns',
+  ...(['taskRuns', 'projectsAfterMove'] as const),
 ])
 
 /** The cluster's runs, metric points and run files. It checks no permissions. */

@@ -19,7 +19,9 @@ type SetOptions = CommonOptions & { maxAge?: string; maxSize?: string; dryRun?: 
 
 export function retentionVerbs(storage: Command, tool: Tool): void {
   const { terminal } = tool
-  const group = storage.command('retention').description('Manage when logs, outputs and metrics expire')
+  const group = storage
+    .command('retention')
+    .description('Manage when logs, outputs, metrics and run artifacts expire')
   readVerb(group, 'get', 'Show the retention rules').action((options: CommonOptions) =>
     connected(tool, options, async ({ client }) => {
       const rules = await client.call('retention.get', { query: consistencyOf(options) })

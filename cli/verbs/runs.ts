@@ -65,7 +65,26 @@ export function runsVerbs(program: Command, tool: Tool): void {
       }
     }),
   )
+  addMove(runs, tool)
   describeArguments(runs, { run: 'ID of the run', runs: 'IDs of the runs', metric: 'Metric (default: all)' })
+}
+
+function addMove(runs: Command, tool: Tool): void {
+  verb(runs, 'move <runs...>', 'Move runs to another project, with their nested runs and logged models')
+    .requiredOption('--project <name>', 'Project, as NAME or OWNER/NAME; your own is created if needed')
+    .action((ids: string[], { project, ...options }: CommonOptions & { project: string }) =>
+      connected(tool, options, async ({ client }) => {
+        for (const run of ids) {
+          const moved = await client.call('runs.edit', { params: { run }, body: { project } })
+          printItem(
+            tool.terminal,
+            options.output,
+            moved,
+            () => `Moved run ${moved.id} to ${moved.project}.\n`,
+          )
+        }
+      }),
+    )
 }
 
 function addList(runs: Command, tool: Tool): void {

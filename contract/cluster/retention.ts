@@ -3,13 +3,17 @@ import { parseSize } from '../grammar/bytes.ts'
 import { Time } from '../grammar/text.ts'
 import { parsedBy, seconds } from '../workload/scheduling-input.ts'
 
-/** The data that can expire. Metrics are the resource usage of tasks and the metric history of runs. */
-export const retentionKinds = ['logs', 'outputs', 'metrics'] as const
+/** The data of experiments that can expire. Metrics are the resource usage of tasks and the metric history of runs. */
+export const workloadDataKinds = ['logs', 'outputs', 'metrics'] as const
+export type WorkloadDataKind = (typeof workloadDataKinds)[number]
+
+/** Run artifacts are the files and media of runs, and their logged models. */
+export const retentionKinds = [...workloadDataKinds, 'run_artifacts'] as const
 const RetentionKind = z.enum(retentionKinds)
 export type RetentionKind = z.infer<typeof RetentionKind>
 
 export const Expired = z
-  .partialRecord(RetentionKind, Time)
+  .partialRecord(z.enum(workloadDataKinds), Time)
   .describe('When a retention rule deleted each kind of data.')
 export type Expired = z.infer<typeof Expired>
 
@@ -32,7 +36,9 @@ const Rule = z.object({
   max_age: z.number().nullable().describe('Seconds.'),
   max_size: z.number().nullable().describe('Bytes.'),
 })
-export const Retention = z.object({ logs: Rule, outputs: Rule, metrics: Rule }).meta({ id: 'Retention' })
+export const Retention = z
+  .object({ logs: Rule, outputs: Rule, metrics: Rule, run_artifacts: Rule })
+  .meta({ id: 'Retention' })
 export type Retention = z.infer<typeof Retention>
 
 const Expiry = z.object({

@@ -11,6 +11,10 @@ export const models = templates({
     ({ name }) => `将 ${name} 提升为投票成员`,
   ],
   'audit.run_deleted': [({ id }: Args<'id'>) => `Deleted run ${id}`, ({ id }) => `删除了运行 ${id}`],
+  'audit.run_moved': [
+    ({ id, from, to }: Args<'id' | 'from' | 'to'>) => `Moved run ${id} from project ${from} to ${to}`,
+    ({ id, from, to }) => `将运行 ${id} 从项目 ${from} 移动到 ${to}`,
+  ],
   'model.version_added': [
     ({ who, name, version }: OfVersion) => `${who} registered version ${version} of model ${name}.`,
     ({ who, name, version }) => `${who} 注册了模型 ${name} 的版本 ${version}。`,

@@ -117,6 +117,11 @@ export const RunPatch = z
     status: z.enum(runStatuses),
     end_time: Millis,
     deleted: z.boolean(),
+    project: line(500)
+      .min(1)
+      .describe(
+        'Moves the run with its nested runs, logged models and artifacts to NAME or OWNER/NAME. Your own is created if needed.',
+      ),
   })
   .partial()
   .meta({ id: 'RunPatch' })
@@ -191,10 +196,14 @@ export const RunFile = z
   .meta({ id: 'RunFile' })
 export type RunFile = z.output<typeof RunFile>
 
+/** Starts the tags that name the x axis of a metric. A key follows, or a prefix and `*`. */
+export const xAxisTag = 'submarine.x_axis.'
 /** A run with this tag is exempt from the retention rules. */
 export const pinnedTag = 'submarine.pinned'
 /** The day on which a retention rule deleted the metric history of a run. */
 export const expiredTag = 'submarine.metric_history_expired'
+/** The day on which a retention rule deleted the files and media of a run, or of one of its logged models or artifacts. */
+export const filesExpiredTag = 'submarine.files_expired'
 /** Lists the parts of a run that were lost to disk damage. Reading those parts fails until the tag is deleted. */
 export const damagedTag = 'submarine.damaged'
 /** Describes the data that a run has skipped, one warning per line. */

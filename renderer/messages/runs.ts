@@ -39,6 +39,13 @@ export const t = texts({
   ],
   restore: ['Restore', '恢复'],
   deleteEffect: ['You can restore deleted runs for 30 days.', '已删除的运行可在 30 天内恢复。'],
+  move: ['Move', '移动'],
+  moveRuns: [(what: string) => `Move ${what}`, (what) => `移动 ${what}`],
+  destination: ['Destination project', '目标项目'],
+  moveHint: [
+    'A new name creates a project. Nested runs and logged models move too, and everyone who can read the project can read them.',
+    '输入新名称将创建项目。嵌套运行和已记录的模型会一并移动，能读取该项目的用户都能读取它们。',
+  ],
   restored: [(what: string) => `Restored ${what}`, (what) => `已恢复 ${what}`],
   notRestored: [(what: string) => `Could not restore ${what}`, (what) => `无法恢复 ${what}`],
 

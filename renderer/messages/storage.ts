@@ -58,7 +58,10 @@ export const t = texts({
   ],
   pin: ['Pin', '固定'],
   unpin: ['Unpin', '取消固定'],
-  pinned: ['Pinned: logs, outputs and metrics will not expire', '已固定：日志、输出和指标不会过期'],
+  pinned: [
+    'Pinned: logs, outputs, metrics and run artifacts will not expire',
+    '已固定：日志、输出、指标和运行产物不会过期',
+  ],
   unpinned: ['Unpinned: the retention rules apply again', '已取消固定：保留规则重新生效'],
   notPinned: ['Could not change the pin', '无法更改固定状态'],
   expired: [

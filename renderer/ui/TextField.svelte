@@ -5,7 +5,15 @@
 
   type Attributes = Pick<
     HTMLInputAttributes,
-    'type' | 'class' | 'inputmode' | 'autocomplete' | 'autofocus' | 'required' | 'disabled' | 'maxlength'
+    | 'type'
+    | 'list'
+    | 'class'
+    | 'inputmode'
+    | 'autocomplete'
+    | 'autofocus'
+    | 'required'
+    | 'disabled'
+    | 'maxlength'
   >
   /** A labeled input. With `rows` it is a text area, and with `options` (value and title) a drop-down list. */
   interface Props extends Omit<ComponentProps<typeof Field>, 'children'>, Attributes {

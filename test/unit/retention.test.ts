@@ -1,16 +1,19 @@
+import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { admin, GiB, World } from '../../agent/api/testing/world.ts'
+import { ensureProject } from '../../agent/api/tracking/projects.ts'
 import { createServices, type Services } from '../../agent/compose/services.ts'
 import { ControllerRunner } from '../../agent/controllers/runner.ts'
 import type { Command } from '../../agent/state/commands.ts'
 import { storageOf } from '../../agent/state/rules/storage.ts'
 import { type DataSources, publishTeamUsage } from '../../agent/store/upkeep/disk-usage.ts'
+import { blobsOfItem, inventory } from '../../agent/store/upkeep/inventory.ts'
 import { applyRetention } from '../../agent/store/upkeep/retention.ts'
 import { encodePoints } from '../../agent/tracking/points.ts'
 import type { RetentionChange } from '../../contract/cluster/retention.ts'
 import type { Actor } from '../../contract/index.ts'
-import { expiredTag, pinnedTag } from '../../contract/tracking/run.ts'
+import { expiredTag, filesExpiredTag, pinnedTag, type RunInput } from '../../contract/tracking/run.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member', teams: { vision: 'member' } }
 const day = 86_400
@@ -179,6 +182,70 @@ describe('retention', () => {
       fields: [{ key: expiredTag }],
       metrics: [['loss', { last: 499, min: 0 }]],
     })
+  })
+})
+
+describe('retention of run artifacts', () => {
+  const rule = { run_artifacts: week }
+  const upload = (id: string) =>
+    services.runFiles.upload(ana, id, 'model.onnx', Readable.from([Buffer.from(id)]))
+  const filesOf = (...ids: string[]) =>
+    Promise.all(ids.map(async (id) => (await sources.tracking.read('header', id))?.files))
+  async function logged(input: RunInput = {}, ends = true) {
+    const { id } = await services.runs.create(ana, input)
+    const caller = services.runs.writer(ana)
+    const project = await ensureProject(services.mlflow.deps, caller)
+    const model = await services.runs.start(caller, project, {
+      kind: 'model',
+      status: 'READY',
+      source_run: id,
+    })
+    await Promise.all([id, model].map(upload))
+    if (ends)
+      await services.runs.edit(ana, id, { status: 'FINISHED', end_time: input.start_time ?? world.now })
+    return [id, model] as const
+  }
+  beforeEach(() => ['node-1', 'node-2'].forEach((node) => world.report(node, { state_level: 2 })))
+
+  it('deletes files, media and logged models under their own rule, and frees the quota', async () => {
+    const [id, model] = await logged()
+    const media = { type: 'text', text: 'sample' } as const
+    await services.runs.appendMedia(services.runs.writer(ana), id, [{ key: 'a', step: 0, time: 0, media }])
+    const retained = [...(await logged({}, false)), ...(await logged({ tags: { [pinnedTag]: '1' } }))]
+    await after(9999)
+    await after(6, rule)
+    expect(await filesOf(id, model)).toEqual([1, 1])
+    world.now += 8 * day * 1000
+    const { items } = await services.storage.previewRetention(admin, rule)
+    expect(items).toMatchObject([id, model].map((id) => ({ id, kind: 'run_artifacts' })))
+    await after(0, rule)
+    expect(await filesOf(id, model, ...retained)).toEqual([0, 0, 1, 1, 1, 1])
+    const run = await sources.tracking.read('run', id, [filesExpiredTag])
+    expect(run).toMatchObject({ data_bytes: 0, file_bytes: 0, fields: [{ key: filesExpiredTag }] })
+    expect(await sources.tracking.read('blobs', '')).toHaveLength(4)
+    await expect(services.runFiles.download(ana, id, 'model.onnx')).rejects.toMatchObject({
+      code: 'data_expired',
+    })
+  })
+
+  it('retains the files of registered models', async () => {
+    const [id, model] = await logged()
+    await services.models.register(ana, 'file', { from: { run: id, path: 'model.onnx' } })
+    await services.models.register(ana, 'logged', { from: { run: model } })
+    await after(8, rule)
+    expect(await filesOf(id, model)).toEqual([0, 1])
+    const needed = []
+    for await (const item of inventory(sources))
+      needed.push(...(await Array.fromAsync(blobsOfItem(services.mlflow.deps.blobs, item))))
+    expect(needed).toContain(hash('sha256', id))
+  })
+
+  it('counts the age of an imported run from its last upload', async () => {
+    const [id] = await logged({ start_time: world.now - 100 * day * 1000 })
+    await after(6, rule)
+    expect(await filesOf(id)).toEqual([1])
+    await after(8, rule)
+    expect(await filesOf(id)).toEqual([0])
   })
 })
 

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { z } from 'zod'
 import { type Actor, limits, ProblemError, type TreeEntry } from '../../../contract/index.ts'
-import type { RunFile, RunJob } from '../../../contract/tracking/run.ts'
+import { filesExpiredTag, type RunFile, type RunJob } from '../../../contract/tracking/run.ts'
 import { comparePaths, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
 import type { VersionContent } from '../../state/models.ts'
 import { allProjects, projectByNumber } from '../../state/projects.ts'
@@ -10,6 +10,7 @@ import { trackingOf } from '../../state/rules/tracking.ts'
 import type { StoredFile } from '../../state/state.ts'
 import { waitForSpace } from '../../store/space.ts'
 import { every } from '../../time/every.ts'
+import { lateUploadKey } from '../../tracking/sqlite/retention.ts'
 import { UserSlots } from '../access/user-slots.ts'
 import { copied, copyMs, limited } from '../blobs.ts'
 import { type ServiceDeps, spacePatienceMs } from '../context.ts'
@@ -31,6 +32,7 @@ const lineageOf = ({ experiment, git, inputs }: RunJob) => ({
   datasets: inputs.flatMap((input) => /^dataset:\/\/(.+)/.exec(input)?.[1] ?? []),
 })
 
+const lateMs = 24 * 3600_000
 const Cursor = z.strictObject({ after: z.string() })
 
 /** The files of runs and logged models, which MLflow calls artifacts. Paths must be valid for `ArtifactPath`. */
@@ -79,7 +81,8 @@ export class RunFiles {
   async download(actor: Actor, ref: string, path: string): Promise<Download> {
     const { id } = await this.#runs.find(await this.#runs.reader(actor), ref, 'read')
     const file = await this.#deps.tracking.read('file', id, path)
-    if (!file) throw new ProblemError('not_found', `File ${path} not found in run ${id}.`)
+    if (!file)
+      throw (await this.#expiry(id)) ?? new ProblemError('not_found', `File ${path} not found in run ${id}.`)
     const { sha256, bytes, holders } = file
     const open: Download['open'] = async (range) => (await this.#deps.blobs.open(sha256, holders, range)).body
     return { name: nameOf(path), bytes, etag: sha256, open }
@@ -87,9 +90,9 @@ export class RunFiles {
 
   /** Resolves when the file is on two nodes, or for a task in an outage on one. It counts against the storage quota of the run's owner. */
   async upload(actor: Actor, ref: string, path: string, body: Readable): Promise<void> {
-    const { cluster, blobs, space, maxUpload = 64 * 1024 ** 3 } = this.#deps
+    const { cluster, blobs, space, now = Date.now, maxUpload = 64 * 1024 ** 3 } = this.#deps
     const caller = this.#runs.writer(actor)
-    const { id, owner, project } = await this.#runs.find(caller, ref, 'write')
+    const { id, owner, project, start_time, end_time } = await this.#runs.find(caller, ref, 'write')
     // A running job must not lose its results because of other users' data.
     if (actor.kind === 'user')
       checkTeamStorage(cluster.state(), projectByNumber(cluster.state(), project)?.team)
@@ -100,6 +103,8 @@ export class RunFiles {
       const { sha256, bytes } = await blobs.put(limited(body, maxUpload, await this.#quotaCheck(incoming)))
       const copy = spooledSender(this.#deps, caller) ? copiedIfPossible : copied
       const holders = await copy(this.#deps, sha256, bytes)
+      if (now() - (end_time ?? start_time) > lateMs)
+        await this.#runs.append(caller, id, [], [['attribute', lateUploadKey, String(now())]])
       await this.#runs.write(caller, { type: 'put_file', id, file: { path, sha256, bytes, holders } })
     }
     await this.#uploads.run(caller.user, store).finally(() => this.#incoming.delete(incoming))
@@ -146,9 +151,12 @@ export class RunFiles {
       ? [one]
       : await this.#queries.read(actor, 'files', run.id, path, limits.modelEntries + 1)
     if (!files.length)
-      throw new ProblemError('not_found', `No files found at ${run.id}/${path.slice(0, 200)}.`, {
-        hint: `Run \`submarine runs get ${run.id}\` to see its models, or \`submarine runs files ${run.id}\`.`,
-      })
+      throw (
+        (await this.#expiry(run.id)) ??
+        new ProblemError('not_found', `No files found at ${run.id}/${path.slice(0, 200)}.`, {
+          hint: `Run \`submarine runs get ${run.id}\` to see its models, or \`submarine runs files ${run.id}\`.`,
+        })
+      )
     const manifest = await blobs.put(Readable.from([manifestOf(files, one ? parentOf(path) : path)]))
     await copied(this.#deps, manifest.sha256, manifest.bytes)
     const common = [...cluster.state().nodes.keys()].filter((node) =>
@@ -167,6 +175,20 @@ export class RunFiles {
       },
       source: { kind: 'run', ...ids, name: run.name, path: path || null, ...(run.job && lineageOf(run.job)) },
     }
+  }
+
+  /** Returns the error for a missing file, if a retention rule has deleted the run's files. */
+  async #expiry(id: string): Promise<ProblemError | undefined> {
+    const run = await this.#deps.tracking.read('run', id, [filesExpiredTag])
+    const day = !run?.files && run?.fields[0]?.value
+    if (!day) return undefined
+    return new ProblemError(
+      'data_expired',
+      `The files of ${id} expired on ${day} under the cluster's retention rules.`,
+      {
+        hint: 'To retain files, pin their experiment or register them as a model before they expire.',
+      },
+    )
   }
 
   /** The usage in the state is a few seconds old, so the check adds what has been stored or received since. */

@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { Actor, UserActor } from '../../../contract/index.ts'
-import { parentTag, RunSearch } from '../../../contract/tracking/run.ts'
+import { message } from '../../../contract/messages/cluster.ts'
+import { parentTag, RunSearch, xAxisTag } from '../../../contract/tracking/run.ts'
+import { mlflowRoutes } from '../../compat/mlflow/index.ts'
+import type { Context } from '../../compat/mlflow/route.ts'
 import { createServices, type Services } from '../../compose/services.ts'
 import type { RunLogger } from '../../state/rows/tracking.ts'
 import type { Field, TaskRow } from '../../state/state.ts'
@@ -21,11 +24,16 @@ beforeEach(async () => {
   world = await World.create(1)
   world.report('node-1', { state_level: 2 })
   world.addUser('ana')
-  task = { kind: 'task', task: world.submit('job', { owner: 'ana' })[0] ?? '', workload: 'job', attempt: 1 }
-  world.run('job')
   const deps = world.deps()
   store = deps.tracking
   api = createServices(deps)
+  const job = await api.experiments.create(
+    ana,
+    { name: 'job', command: 'true', retries: { limit: 1, backoff: 0 } },
+    { dryRun: false },
+  )
+  world.run(job.id)
+  task = { kind: 'task', task: job.tasks[0]?.id ?? '', workload: job.id, attempt: 1 }
 })
 afterEach(async () => {
   await api.close()
@@ -146,6 +154,58 @@ it("stores a logged model with its run after another logger has named the run's 
   const model = { kind: 'model', name: 'net', source_run: mlflow.run } as const
   await api.runs.start(caller, await ensureProject(api.mlflow.deps, caller), model)
   expect(await mlflow.get()).toMatchObject({ project: 'ana/named', models: [{ name: 'net' }] })
+})
+
+it("finds a run in the experiment where MLflow's client started it", async () => {
+  const { run } = await start('mlflow')
+  await start('wandb', { project: 'named' })
+  await start('mlflow', { project: 'other' })
+  const context = { ...api.mlflow, actor: task } as Context
+  const found = await mlflowRoutes['POST mlflow/runs/search']?.handle({ experiment_ids: ['0'] }, context)
+  expect(found).toMatchObject({ runs: [{ info: { run_id: run } }] })
+})
+
+it("applies wandb's x axis only to its own metrics", async () => {
+  const [wandb, mlflow] = [await start('wandb'), await start('mlflow')]
+  await wandb.set(['tag', `${xAxisTag}*`, 'epoch'])
+  for (const key of ['epoch', 'loss']) await wandb.log(key, 1)
+  await mlflow.log('epoch', 1, 100)
+  const axes = Object.entries((await mlflow.get()).tags).filter(([key]) => key.startsWith(xAxisTag))
+  expect(axes).toEqual([
+    [`${xAxisTag}*`, 'wandb/epoch'],
+    [`${xAxisTag}epoch`, 'epoch'],
+  ])
+})
+
+it.for([
+  ['resumes its run', ['m=2 own=2 t=2']],
+  ['starts a new run', ['m=1 own=1 t=1', 'm=2 own=2 t=2']],
+] as const)("logs a retry's other values to its MLflow run if it %s", async ([mode, expected]) => {
+  const first = await start('mlflow')
+  await Promise.all([first.log('m', 1), own('own', 1), events('t', 1)])
+  await store.spool.flush(task.task, new AbortController().signal)
+  const failure = { reason: { code: 'exit_code', text: message('exit.none') }, state: 'Failed' } as const
+  const node = 'node-1'
+  world.log.propose(
+    { type: 'task.report', task: task.task, attempt: 1, node, ...failure },
+    { kind: 'node', node },
+  )
+  world.run(task.workload)
+  task = { ...task, attempt: 2 }
+  if (mode === 'starts a new run') await (await start('mlflow')).log('m', 2)
+  else await api.runs.append(api.runs.writer(task, 'mlflow'), first.run, [point('m', 2)])
+  await Promise.all([own('own', 2), events('t', 2)])
+  expect(await summaries()).toEqual(expected)
+})
+
+it("reopens a finished run if the task's event files go on", async () => {
+  const mlflow = await start('mlflow')
+  await mlflow.end()
+  await events('hp_metric', 1)
+  expect(await mlflow.get()).toMatchObject({ status: 'FINISHED' })
+  world.now += 120_000
+  await events('loss', 1)
+  expect(await mlflow.get()).toMatchObject({ status: 'RUNNING', end_time: null })
 })
 
 it('frees the aliases of a run that is deleted permanently', async () => {

@@ -70,7 +70,16 @@ export class RunQueries {
     const visible = projects.filter((row) => mayKnowResource(caller.user, row))
     const numbers = (isReached: boolean) =>
       visible.filter((row) => reaches(caller, row) === isReached).map(({ status }) => status.number)
-    const confined = caller.job && { projects: numbers(false), workload: caller.job.workload.id }
+    const { job } = caller
+    // MLflow's client looks for its run in the project where it started it.
+    const moved =
+      job && caller.logger === 'mlflow'
+        ? await this.read(caller.user, 'projectsAfterMove', job.workload.id, job.task.id, [
+            ...numbers(true),
+            ...numbers(false),
+          ])
+        : []
+    const confined = job && { projects: [...numbers(false), ...moved], workload: job.workload.id }
     const offset = readToken(Cursor, query.page_token)?.offset ?? 0
     const { runs, total } = await this.read(caller.user, 'search', {
       ...query,

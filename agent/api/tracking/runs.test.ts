@@ -185,6 +185,51 @@ it('retains a deleted run for 30 days', async () => {
   expect(await names({ deleted: true })).toBe('')
 })
 
+describe('moving a run', () => {
+  const share = (actor: Actor, name: string, user: string, level: 'read' | 'run' | 'write') =>
+    api
+      .resources('project')
+      .share(actor, name, { visibility: 'private', shares: [{ with: `user:${user}`, level }] })
+  beforeEach(() => world.log.state.nodes.keySeq().forEach((node) => world.report(node, { state_level: 2 })))
+
+  it('takes its nested runs and logged models along, while its task goes on logging', async () => {
+    const task = taskOf('exp-1')
+    const caller = api.runs.writer(task, 'mlflow')
+    const old = await ensureProject(api.mlflow.deps, caller, 'old')
+    const nest = (parent: string, name: string) =>
+      api.runs.start(caller, old, { name }, [['tag', parentTag, parent]])
+    const id = await api.runs.start(caller, old, { name: 'a' })
+    const inner = await nest(await nest(id, 'b'), 'c')
+    await api.runs.start(caller, old, { kind: 'model', name: 'net', source_run: inner })
+    await api.runs.start(caller, old, { name: 'x' })
+    expect(await api.runs.edit(ana, id, { project: 'new' })).toMatchObject({ project: 'ana/new' })
+    await nest(id, 'd')
+    await api.runs.log(task, id, { metrics: loss(1) })
+    expect(await names({ projects: ['new'], order_by: ['name'] })).toBe('abcd')
+    await api.resources('project').delete(ana, 'old')
+    await purgeRuns(world.cluster, store)
+    expect((await api.runs.get(ana, inner)).models).toMatchObject([{ name: 'net' }])
+    const { items } = await api.audit.list(admin, { action: 'run.move', page_size: 9 })
+    expect(items).toMatchObject([{ message: `Moved run ${id} from project ana/old to ana/new` }])
+  })
+
+  it('needs access to both projects, also for its owner', async () => {
+    const id = await logged('a')
+    await api.runs.create(bob, { project: 'own' })
+    const move = (actor: Actor) => api.runs.edit(actor, id, { project: 'bob/own' })
+    await refused(move(ana), 'not_found')
+    await share(bob, 'own', 'ana', 'read')
+    await refused(move(ana), 'forbidden')
+    await share(ana, 'vision', 'bob', 'write')
+    await expect(move(bob)).rejects.toThrow('its owner ana cannot log to bob/own')
+    await share(bob, 'own', 'ana', 'run')
+    await refused(move({ ...ana, scopes: ['project:log'] }), 'forbidden')
+    await share(ana, 'vision', 'bob', 'run')
+    await refused(move(bob), 'forbidden')
+    expect(await move(ana)).toMatchObject({ project: 'bob/own' })
+  })
+})
+
 describe('attacks by a member', () => {
   const shares = [{ with: 'user:bob', level: 'write' as const }]
   const share = () => api.resources('project').share(ana, 'vision', { visibility: 'private', shares })

@@ -15,6 +15,7 @@ import { UserSlots } from '../access/user-slots.ts'
 import type { AuditService } from '../cluster/audit.ts'
 import type { ServiceDeps } from '../context.ts'
 import { awaitNewest, type Caller, callerOf, reaches, spooledSender } from './caller.ts'
+import { prepareMove } from './moving.ts'
 import { ensureProject } from './projects.ts'
 import { idFrom, type RunStart, RunStarter } from './starter.ts'
 import { runView } from './views.ts'
@@ -80,11 +81,19 @@ export class RunService {
     return this.#view(await this.reader(actor), id)
   }
 
-  async edit(actor: Actor, id: string, patch: RunPatch): Promise<Run> {
+  async edit(actor: Actor, id: string, { project, ...patch }: RunPatch): Promise<Run> {
     const caller = this.writer(actor)
     const ends = patch.status && !['RUNNING', 'SCHEDULED'].includes(patch.status)
     if (id.startsWith('m-')) throw notFound(id)
-    await this.change(caller, id, { ...(ends && { end_time: this.#now() }), ...patch })
+    const move = project
+      ? await prepareMove(this.#deps, caller, await this.find(caller, id, 'write'), project)
+      : undefined
+    await this.change(caller, id, {
+      ...(ends && { end_time: this.#now() }),
+      ...patch,
+      project: move?.project,
+    })
+    if (move) await this.#audit.note(caller.user, move.note)
     return this.#view(caller, id)
   }
 

@@ -1,4 +1,4 @@
-import type { RetentionChange, RetentionKind } from '../../../contract/cluster/retention.ts'
+import type { RetentionChange, WorkloadDataKind } from '../../../contract/cluster/retention.ts'
 import type { ContainerPolicy } from '../../../contract/index.ts'
 import type { PathStatus } from '../rows/cluster.ts'
 
@@ -11,5 +11,5 @@ export type PolicyCommand =
   | { type: 'node.datasets'; node: string; datasets: readonly string[] }
   | { type: 'retention.set'; change: RetentionChange }
   /** `lineage` has the IDs of the workload's ancestors, which may be archived. */
-  | { type: 'workload.expire'; id: string; kind: RetentionKind; lineage: readonly string[] }
+  | { type: 'workload.expire'; id: string; kind: WorkloadDataKind; lineage: readonly string[] }
   | { type: 'teams.storage'; usage: readonly (readonly [team: string, bytes: number])[] }

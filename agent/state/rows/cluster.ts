@@ -32,7 +32,7 @@ export interface ClusterRow extends Versioned {
   readonly environment_settings?: EnvironmentSettings
   /** The owner of each origin, as `USER/` or `USER/SHARED-SESSION`. Entries are never removed or reordered. */
   readonly session_origins?: readonly string[]
-  readonly retention?: Retention
+  readonly retention?: Partial<Retention>
   /** As last measured by the leader. Empty unless a team has a storage quota. */
   readonly team_storage?: readonly (readonly [team: string, bytes: number])[]
   /** The directory, shared by all nodes, in which new volumes are stored. */

@@ -121,6 +121,8 @@ export type TrackingWrite = (
   | { type: 'purge'; id: string }
   /** Deletes the metric history of a run, unless the run is pinned or running. */
   | { type: 'expire'; id: string }
+  /** Like `expire`, for the files and media of a run, logged model or artifact. Needs state level 2. */
+  | { type: 'expire_files'; id: string }
   /** Adds tags to a project, or creates one that a task needed during an outage. Only a spool has this write. */
   | {
       type: 'project'

@@ -1,4 +1,9 @@
-import type { Retention, RetentionChange, RetentionKind } from '../../../contract/cluster/retention.ts'
+import type {
+  Retention,
+  RetentionChange,
+  RetentionKind,
+  WorkloadDataKind,
+} from '../../../contract/cluster/retention.ts'
 import { isFinal, ProblemError } from '../../../contract/index.ts'
 import type { CommandOf } from '../commands.ts'
 import { workloadRefs } from '../references.ts'
@@ -14,12 +19,20 @@ export function retentionOf(state: State, change: RetentionChange = {}): Retenti
     const { max_age = before?.max_age ?? null, max_size = before?.max_size ?? null } = change[kind] ?? {}
     return { max_age, max_size }
   }
-  return { logs: rule('logs'), outputs: rule('outputs'), metrics: rule('metrics') }
+  return {
+    logs: rule('logs'),
+    outputs: rule('outputs'),
+    metrics: rule('metrics'),
+    run_artifacts: rule('run_artifacts'),
+  }
 }
 
 export function setRetention(tx: Transaction, { change }: CommandOf<'retention.set'>): void {
   const cluster = tx.getOrThrow('cluster', theCluster, 'cluster')
-  tx.put('cluster', theCluster, { ...cluster, retention: retentionOf(tx.state, change) })
+  const { run_artifacts, ...rules } = retentionOf(tx.state, change)
+  // Version 0.2 must get the same row from the changes that it knows.
+  const hasRunRule = change.run_artifacts ?? cluster.retention?.run_artifacts
+  tx.put('cluster', theCluster, { ...cluster, retention: { ...rules, ...(hasRunRule && { run_artifacts }) } })
   tx.record('cluster.retention_set', { kind: 'cluster', id: cluster.id }, { who: tx.who })
 }
 
@@ -50,7 +63,7 @@ export const expiredOf = ({ tasks }: Pick<State, 'tasks'>, row: WorkloadRow) =>
   tasks.get(row.tasks[0] ?? '')?.expired
 
 /** Throws ProblemError `data_expired` if a retention rule has deleted this data. */
-export function checkNotExpired(state: State, row: WorkloadRow, kind: RetentionKind): void {
+export function checkNotExpired(state: State, row: WorkloadRow, kind: WorkloadDataKind): void {
   const day = expiredOf(state, row)?.[kind]?.slice(0, 10)
   if (day)
     throw new ProblemError(

@@ -1,10 +1,11 @@
-// Finds and deletes the logs, outputs and metrics that exceed the retention rules.
+// Finds and deletes the logs, outputs, metrics and run artifacts that exceed the retention rules.
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
-import { type Expiry, type Retention, retentionKinds } from '../../../contract/cluster/retention.ts'
+import { type Expiry, type Retention, workloadDataKinds } from '../../../contract/cluster/retention.ts'
 import { type Chore, startChore } from '../../cluster/leader-chore.ts'
 import { recall } from '../../cluster/recall.ts'
 import { system } from '../../state/commands.ts'
+import { allModels } from '../../state/models.ts'
 import { isOnStorage } from '../../state/output-storage.ts'
 import { workloadRefs } from '../../state/references.ts'
 import { itemsOfTask } from '../../state/replicated-content.ts'
@@ -22,6 +23,10 @@ type Summary = { id: string; name: string; parent: string | undefined; ended: nu
 
 const dayMs = 24 * 3600_000
 const categories = { logs: 'logs', outputs: 'outputs', metrics: 'usage' } as const
+const runQueries = [
+  ['metrics', 'expirableHistories'],
+  ['run_artifacts', 'expirableFiles'],
+] as const
 /** Keeps a pass short, so that its plan stays current. */
 const itemsPerPass = 1000
 
@@ -55,6 +60,7 @@ export async function applyRetention(sources: DataSources, now: number): Promise
 
 async function expire({ cluster, tracking }: DataSources, { source, id, kind, lineage }: Planned) {
   if (isProtected(cluster.state(), lineage, kind)) return
+  if (kind === 'run_artifacts') return tracking.write({ type: 'expire_files', id })
   if (source === 'run') return tracking.write({ type: 'expire', id })
   const wasArchived = !cluster.state().workloads.has(id)
   await recall(cluster, id)
@@ -67,7 +73,7 @@ async function expire({ cluster, tracking }: DataSources, { source, id, kind, li
 export async function planRetention(sources: DataSources, rules: Retention, now: number): Promise<Planned[]> {
   if (!Object.values(rules).some(({ max_age, max_size }) => max_age ?? max_size)) return []
   await sources.cluster.barrier()
-  const totals = { logs: 0, outputs: 0, metrics: 0 }
+  const totals = { logs: 0, outputs: 0, metrics: 0, run_artifacts: 0 }
   return (await unprotected(sources))
     .sort((a, b) => b.ended - a.ended)
     .filter(({ kind, bytes, ended }) => {
@@ -91,7 +97,13 @@ async function unprotected(sources: DataSources): Promise<Planned[]> {
   }
   const state = sources.cluster.state()
   const awaited = inputsOfFlows(state)
+  const registered = new Set(
+    allModels(state).flatMap(({ status }) =>
+      status.versions.map(({ source }) => source.kind === 'run' && source.logged_model),
+    ),
+  )
   return candidates.flatMap((item) => {
+    if (registered.has(item.id)) return []
     const family = familyOf(item.workload)
     const lineage = family.map(({ id }) => id)
     if (family.some((one) => one.isRetained) || isProtected(state, lineage, item.kind)) return []
@@ -112,21 +124,19 @@ async function* candidatesOf(
     const ended = Date.parse(finished_at ?? created_at)
     summaries.set(id, { id, name, parent, ended, isRetained: isRetained(workload) })
     const stored = tasks.flatMap((task) => [...itemsOfTask(task, workload)])
-    for (const kind of retentionKinds) {
+    for (const kind of workloadDataKinds) {
       const items = stored.filter(({ category, isFallback }) => category === categories[kind] && !isFallback)
       const bytes = items.reduce((sum, item) => sum + item.bytes, 0)
       if (bytes && !items.some(isOnStorage))
         yield { source: 'experiment', kind, id, name, owner, bytes, workload: id, ended }
     }
   }
-  for (
-    let after = 0, runs;
-    tracking.isUsed && (runs = await tracking.read('expirableHistories', after)).length;
-  )
-    for (const { n, ...run } of runs) {
-      after = n
-      yield { source: 'run', kind: 'metrics', ...run }
-    }
+  for (const [kind, query] of tracking.isUsed ? runQueries : [])
+    for (let after = 0, runs; (runs = await tracking.read(query, after)).length;)
+      for (const { n, ...run } of runs) {
+        after = n
+        yield { source: 'run', kind, ...run }
+      }
 }
 
 /** Returns the names and IDs in the inputs of active pipelines and sweeps, whose later steps are not workloads yet. */

@@ -1,13 +1,20 @@
 // A task's loggers share one run. Each has an attribute there. See docs/decisions/0064-one-run-per-job.md.
-import { parentTag } from '../../../contract/tracking/run.ts'
-import { type Field, type LoggerEntry, loggers, type RunLogger } from '../../state/rows/tracking.ts'
+import { parentTag, xAxisTag } from '../../../contract/tracking/run.ts'
+import {
+  type Field,
+  type LoggerEntry,
+  loggers,
+  type NewRun,
+  type RunLogger,
+} from '../../state/rows/tracking.ts'
 import type { Connection } from './connection.ts'
-import type { RunHeader } from './runs.ts'
 
+export type StoredField = { readonly kind: Field[0]; readonly key: string; readonly value: string }
 export type LoggerEntries = Partial<Record<RunLogger, LoggerEntry>>
 
 /** A run of a task, with what decides whether another logger joins it. */
-export interface TaskRun extends Pick<RunHeader, 'id' | 'name' | 'project' | 'status' | 'end_time'> {
+export interface TaskRun extends Pick<NewRun, 'id' | 'name' | 'project' | 'status'> {
+  readonly end_time: number | null
   readonly parent: string | null
   readonly loggers: LoggerEntries
 }
@@ -19,7 +26,7 @@ export const loggerField = (logger: RunLogger, entry: LoggerEntry): Field => [
 ]
 
 /** Returns the key of the attribute that names the logger of a metric or parameter. */
-export const writerKey = (kind: 'metric' | 'param', key: string) => `writer:${kind}:${key}`
+const writerKey = (kind: 'metric' | 'param', key: string) => `writer:${kind}:${key}`
 
 export function loggersOf(db: Connection, run: number): LoggerEntries {
   const rows = db.all<{ key: string; value: string }>(
@@ -46,6 +53,28 @@ export const jointStatus = (entries: LoggerEntries): string | undefined =>
   ['RUNNING', 'SCHEDULED', 'FAILED', 'KILLED', 'FINISHED'].find((status) =>
     Object.values(entries).some((entry) => entry.status === status),
   )
+
+/**
+ * Corrects the x axes that wandb has declared in a run's tags. They are joined by wandb's own steps, so they must name
+ * wandb's metric, and must not apply to the `metrics` of other loggers. A metric that is its own axis is shown by step.
+ */
+export function withOwnAxes(
+  db: Connection,
+  run: number,
+  fields: StoredField[],
+  metrics: readonly { key: string }[],
+) {
+  const isAxis = ({ kind, key }: StoredField) => kind === 'tag' && key.startsWith(xAxisTag)
+  if (!fields.some(isAxis) || Object.keys(loggersOf(db, run)).length < 2) return fields
+  const keys = new SharedKeys(db, run, 'wandb', () => undefined)
+  const others = new Map(metrics.flatMap(({ key }) => (keys.owns(key) ? [] : [[xAxisTag + key, key]])))
+  const declared = fields
+    .filter((one) => !isAxis(one) || !others.has(one.key))
+    .map((one) =>
+      isAxis(one) && !keys.owns(one.value) ? { ...one, value: prefixed('wandb', one.value) } : one,
+    )
+  return [...declared, ...Array.from(others, ([key, value]) => ({ kind: 'tag' as const, key, value }))]
+}
 
 /** Ignores the differences between Python's, JSON's and TensorBoard's way to write a value. */
 function spellingOf(value: string): string {
@@ -97,6 +126,10 @@ export class SharedKeys {
       this.#set([['attribute', writerKey('metric', moved), writer]], added)
     }
     return this.#claim('metric', key)
+  }
+
+  owns(metric: string): boolean {
+    return this.#writerOf('metric', metric) === this.#logger
   }
 
   /** Returns the fields to store in place of one of the logger's. */

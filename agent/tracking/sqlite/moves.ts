@@ -5,6 +5,20 @@ import type { RunHeader } from './runs.ts'
 /** Returns the key of the attribute that a run has for each project that its clients may believe it is in. */
 export const formerProjectKey = (project: number) => `project:${project}`
 
+/** Returns the projects that have runs of a task which its clients may believe to be in one of `former`. */
+export const projectsAfterMove = (
+  db: Connection,
+  workload: string,
+  task: string,
+  former: readonly number[],
+) =>
+  db.column<number>(
+    `SELECT DISTINCT project FROM runs CROSS JOIN fields ON run = n
+     WHERE workload = ? AND task = ? AND fields.kind = 'attribute' AND key > 'project:' AND key < 'project;'
+       AND key IN (SELECT value FROM json_each(?))`,
+    ...[workload, task, JSON.stringify(former.map(formerProjectKey))],
+  )
+
 /**
  * Moves a run to a project, with the nested runs, logged models, artifacts and aliases that have its owner and project.
  * Looks for nested runs only after the row number `after`. Returns the IDs of the moved runs.

@@ -8,9 +8,10 @@ import { blobsAfter, childrenOf, fileOf, filesIn } from './files.ts'
 import { taskRuns } from './loggers.ts'
 import { sampleJoined } from './joined-series.ts'
 import { mediaKeys, mediaOf } from './media.ts'
+import { projectsAfterMove } from './moves.ts'
 import { discardPreview, extendPreview, type PreviewStep } from './preview.ts'
 import { nestedRuns, objective, results, workloadSeries } from './results.ts'
-import { expirableHistories, sizesByProject } from './retention.ts'
+import { expirableFiles, expirableHistories, sizesByProject } from './retention.ts'
 import { headerOf, type LostPart, requireComplete, runOf } from './runs.ts'
 import { salvage } from './salvage.ts'
 import { search } from './search.ts'
@@ -102,6 +103,7 @@ const operations = {
   objective,
   nestedRuns,
   taskRuns,
+  projectsAfterMove,
 
   keys(db: Connection, project: number) {
     const keysIn = (table: string, order: string) =>
@@ -135,6 +137,7 @@ const operations = {
 
   sizesByProject,
   expirableHistories,
+  expirableFiles,
   hasRuns: (db: Connection, workload: string, task: string) =>
     !!db.get('SELECT 1 FROM runs WHERE workload = ? AND task = ? LIMIT 1', workload, task),
   awaitedTasks: (db: Connection) =>

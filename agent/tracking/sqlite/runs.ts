@@ -1,10 +1,11 @@
 import type { StoredReason } from '../../../contract/api/reason.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
 import { damagedTag, type MetricSummary } from '../../../contract/tracking/run.ts'
-import type { Field, NewRun } from '../../state/rows/tracking.ts'
+import type { NewRun } from '../../state/rows/tracking.ts'
 import { jsonValue } from '../points.ts'
 import { intact, verifiedRows } from './checksums.ts'
 import type { Connection } from './connection.ts'
+import { type StoredField, withOwnAxes } from './loggers.ts'
 import type { SeriesRow } from './series.ts'
 
 /** A row of the table `runs`. `n` is its row number, which can be reused after the run is purged. */
@@ -22,7 +23,7 @@ export interface RunHeader extends NewRun {
 }
 
 export interface StoredRun extends RunHeader {
-  readonly fields: readonly { readonly kind: Field[0]; readonly key: string; readonly value: string }[]
+  readonly fields: readonly StoredField[]
   readonly metrics: readonly (readonly [key: string, summary: MetricSummary])[]
   /** The models that this run logged, oldest first. */
   readonly models: readonly { readonly id: string; readonly name: string }[]
@@ -71,10 +72,12 @@ export function runOf(db: Connection, id: string, keys?: readonly string[]): Sto
         )
       : verifiedRows<Row>(db, table, header.n)
   const value = (stored: number | null) => jsonValue(stored ?? NaN)
+  const fields = rows<StoredField>('fields').map(({ kind, key, value }) => ({ kind, key, value }))
+  const series = rows<SeriesRow>('series')
   return {
     ...header,
-    fields: rows<StoredRun['fields'][number]>('fields').map(({ kind, key, value }) => ({ kind, key, value })),
-    metrics: rows<SeriesRow>('series').map(({ key, last, step, time, min, max, count }) => [
+    fields: withOwnAxes(db, header.n, fields, series),
+    metrics: series.map(({ key, last, step, time, min, max, count }) => [
       key,
       { last: value(last), step, time, min: value(min), max: value(max), count },
     ]),

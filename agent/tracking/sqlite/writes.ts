@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
-import { heartbeatAttribute, expiredTag } from '../../../contract/tracking/run.ts'
+import { expiredTag, filesExpiredTag, heartbeatAttribute } from '../../../contract/tracking/run.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
 import type { Field, RunLogger, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
@@ -11,7 +11,7 @@ import { fileOf, filesIn } from './files.ts'
 import { jointStatus, loggerField, loggersOf, SharedKeys } from './loggers.ts'
 import { formerProjectKey, moveRun } from './moves.ts'
 import { deleteMedia, hasMedia, putMedia } from './media.ts'
-import { expirableHistories } from './retention.ts'
+import { expirableFiles, expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
 import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
 
@@ -23,6 +23,7 @@ const nameTag = 'mlflow.runName'
 /** The approximate size in bytes of a row and its index entries, without its texts. */
 export const rowBytes = 200
 const sizeOf = (text: string) => rowBytes + Buffer.byteLength(text)
+const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10)
 const rememberedWrites = 500_000
 
 /** Applies batches. Returns the problem of each write, or null if it succeeded. Throws if the disk fails. */
@@ -141,6 +142,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const fields = shared ? given.fields.flatMap((field) => shared.field(field)) : given.fields
     const series = given.series.map(([key, points]) => [shared?.metric(key) ?? key, points] as const)
     const sizes = { field_bytes: setFields(db, run, fields), data_bytes: 0 }
+    if (shared && logger && series[0]) reopen(db, run, logger, series[0][1])
     // An event file that is read again repeats its rollbacks, so the points after them must be stored again too.
     for (const [key, points] of !replaces && isRetry(db, id, series) ? [] : series) {
       const { added, isNew } = (replaces ? replacePoints : appendPoints)(db, run.n, key, decodePoints(points))
@@ -233,8 +235,19 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const [history] = expirableHistories(db, run.n - 1, run.n)
     if (!history) return
     dropHistory(db, run.n)
-    const field_bytes = setFields(db, run, [['tag', expiredTag, new Date(time).toISOString().slice(0, 10)]])
+    const field_bytes = setFields(db, run, [['tag', expiredTag, dayOf(time)]])
     charge(db, run, { field_bytes, data_bytes: -history.bytes })
+  },
+
+  /** A model version has its own references to the blobs of its files. */
+  expire_files(db, { id }, time) {
+    const run = existing(db, id)
+    if (!expirableFiles(db, run.n - 1, run.n).length) return
+    const paths = db.column<string>('DELETE FROM files WHERE run = ? RETURNING path', run.n)
+    const bytes = paths.reduce((sum, path) => sum + sizeOf(path), deleteMedia(db, run.n, 'true'))
+    charge(db, run, { files: -run.files, file_bytes: -run.file_bytes, data_bytes: -bytes })
+    const source = headerOf(db, run.source_run ?? '')
+    for (const one of source ? [run, source] : [run]) store(db, one, [['tag', filesExpiredTag, dayOf(time)]])
   },
 
   /** Projects are in the state. */
@@ -260,6 +273,14 @@ function reportStatus(db: Connection, run: RunHeader, status: string, logger?: R
   if (!entry?.status || !run.awaits_task) return status
   store(db, run, [loggerField(logger!, { ...entry, status })])
   return jointStatus({ ...entries, [logger!]: { ...entry, status } }) ?? status
+}
+
+/** The SDK and event files cannot say that they go on. Their later points show it, unless they only follow the end. */
+function reopen(db: Connection, run: RunHeader, logger: RunLogger, points: string): void {
+  if (run.status !== 'FINISHED' || !run.awaits_task || run.job?.experiment.startsWith('ses-')) return
+  const isLater = decodePoints(points).some(([, , time]) => time > (run.end_time ?? Infinity) + 60_000)
+  if (isLater && !loggersOf(db, run.n)[logger]?.status)
+    db.run("UPDATE runs SET status = 'RUNNING', end_time = NULL WHERE n = ?", run.n)
 }
 
 function move(db: Connection, run: RunHeader, project: number, after: number): void {

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { RetentionKind } from '../../../contract/cluster/retention.ts'
+  import type { WorkloadDataKind } from '../../../contract/cluster/retention.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/experiments.ts'
@@ -65,7 +65,7 @@
     terminal: TerminalTab,
     spec: SpecTab,
   }
-  const shownData: Partial<Record<string, RetentionKind>> = { log: 'logs', artifacts: 'outputs' }
+  const shownData: Partial<Record<string, WorkloadDataKind>> = { log: 'logs', artifacts: 'outputs' }
   const data = $derived(shownData[current])
   const flowPanels = { ...panels, overview: FlowOverview, artifacts: FlowArtifacts }
   const Panel = $derived((experiment?.progress ? flowPanels : panels)[current])

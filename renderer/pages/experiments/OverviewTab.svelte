@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Experiment } from '../../../contract/api/objects.ts'
-  import { retentionKinds } from '../../../contract/cluster/retention.ts'
+  import { workloadDataKinds } from '../../../contract/cluster/retention.ts'
   import { isFinal } from '../../../contract/workload/states.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/experiments.ts'
@@ -40,7 +40,7 @@
 </script>
 
 <div class="stack">
-  {#each retentionKinds as kind (kind)}
+  {#each workloadDataKinds as kind (kind)}
     {#if expired[kind]}<p>{storage.expired(dataNames[kind], expired[kind])}</p>{/if}
   {/each}
   {#if experiment.spec.query && !expired.outputs}<QueryResult {experiment} />{/if}

@@ -5,6 +5,7 @@
   import { t } from '../../messages/runs.ts'
   import Button from '../../ui/Button.svelte'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
+  import MoveButton from './MoveButton.svelte'
   import TensorBoardButton from './TensorBoardButton.svelte'
 
   const { runs, changed }: { runs: readonly Run[]; changed: () => void } = $props()
@@ -25,7 +26,7 @@
 {#if experiments.length}<TensorBoardButton {experiments} />{/if}
 {#if login.may('runs.edit')}
   {#if runs[0]?.deleted}<Button onclick={() => void setDeleted(false)}>{t.restore}</Button>
-  {:else}<ConfirmButton
+  {:else}<MoveButton {runs} {what} moved={changed} /><ConfirmButton
       verb={t.delete(runs.length)}
       title={common.deleteOne(what)}
       effect={t.deleteEffect}

@@ -1,11 +1,13 @@
 <script lang="ts">
   import { urlOf } from '../../../contract/api/client.ts'
   import { routes } from '../../../contract/api/routes.ts'
+  import { filesExpiredTag } from '../../../contract/tracking/run.ts'
   import { getConsole } from '../../app/context.ts'
   import { href, projectHref } from '../../app/routes.ts'
   import { kindTitles } from '../../kinds/index.ts'
   import { t as models } from '../../messages/models.ts'
   import { t } from '../../messages/runs.ts'
+  import { dataNames, t as storage } from '../../messages/storage.ts'
   import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import Loading from '../../ui/Loading.svelte'
@@ -66,6 +68,9 @@
   >
     <div class="stack">
       {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
+      {#if run.tags[filesExpiredTag]}<p>
+          {storage.expired(dataNames.run_artifacts, run.tags[filesExpiredTag])}
+        </p>{/if}
       {#if tab.key === 'files'}<RunFiles {run} {live} />
       {:else}
         <RunSummary {run} />

@@ -242,6 +242,18 @@ describe('tracking in the console', needs.chromium, () => {
     await page.getByText('No matching runs').waitFor()
   })
 
+  it('moves the selected runs to a new project', async () => {
+    await createRun('drafts', 'keeper')
+    await visit.goto('/projects?project=admin/drafts')
+    await page.getByLabel('Select keeper').check()
+    await button('Move').click()
+    await page.getByLabel('Destination project').fill('final')
+    await button('Move', page.getByRole('dialog')).click()
+    await link('keeper').waitFor({ state: 'detached' })
+    await visit.goto('/projects?project=admin/final')
+    await link('keeper').waitFor()
+  })
+
   it('the page of a tracked run shows why its task failed', async () => {
     const command = `python -c 'import mlflow, os; mlflow.start_run(run_name="crash"); os._exit(3)'`
     await lab.ended((await lab.submit({ name: 'crash', command, resources: 'cpu=1, memory=1Gi' })).id)

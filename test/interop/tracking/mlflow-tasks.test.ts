@@ -65,6 +65,19 @@ describe(
       ])
     })
 
+    it('makes one run of MLflow, TensorBoard and the SDK, and one for each further fold', async () => {
+      await cli('run', '--name', 'folds', ...options, '--', `${trainers}/bin/python`, 'folds.py')
+      const runs = await runsOf('folds')
+      const fold = (last: number) => ({ loss: { last, count: 3 }, 'tensorboard/loss': { last, count: 3 } })
+      expect(runs).toMatchObject([
+        { name: 'fold-2', metrics: fold(2) },
+        { name: 'fold-1', metrics: fold(1) },
+        { name: 'search', params: { amp: 'True' }, metrics: { own: { last: 1 }, warmup: { last: 1 } } },
+      ])
+      await cli('runs', 'move', runs[2]?.id ?? '', '--project', 'best')
+      expect((await runsOf('folds')).map(({ project }) => project)).toEqual(Array(3).fill('admin/best'))
+    })
+
     it("the MLflow client in a job logs to that job's project, and the logged model can be served", async () => {
       await cli('run', '--name', 'train', '--project', 'flowers', ...options, '--', 'python', 'iris.py')
       expect(await runsOf('train')).toMatchObject([
