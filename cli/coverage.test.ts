@@ -19,7 +19,6 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'projects.keys': 'the column chooser uses it',
   'runs.counts': 'the project list uses it',
   'runs.series': 'charts use it',
-  'runs.mediaKeys': 'the media panels use it',
   'runs.media': 'the media panels use it',
   'runs.create': 'training code calls it',
   'runs.log': 'training code calls it',

@@ -92,7 +92,7 @@ export function createCoreServices(deps: ServiceDeps) {
     runs,
     runQueries,
     runFiles,
-    runMedia: new RunMediaService(runs, runQueries, runFiles),
+    runMedia: new RunMediaService(deps.tracking, runs, runQueries, runFiles),
     artifacts: createArtifacts(deps),
     monitoring: createMonitoring(deps),
     blobs,

@@ -104,6 +104,8 @@ export async function start(
     tracking: {
       live: host.liveEventFiles,
       log: (task, points, part, params) => services.runs.logForTask(task, points, part, params, true),
+      media: (...args) => services.runMedia.logForTask(...args),
+      warn: (...args) => services.runMedia.warnForTask(...args),
       rewind: (...args) => services.runs.rewindForTask(...args),
       flush: (task, signal) => tracking.spool.flush(task, signal),
       startTensorBoard: (workload) => services.tensorBoards.startWith(workload),

@@ -3,6 +3,7 @@ import { request as httpRequest } from 'node:http'
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Problem } from '../../contract/index.ts'
+import { admin } from '../api/testing/world.ts'
 import { disposition, sendFile } from './files.ts'
 import { fetch2, serve, type Served } from './testing/served.ts'
 
@@ -34,6 +35,25 @@ describe('downloads', () => {
     const file = { name: 'x', type: 'text/plain', attachment: true, open: async () => body }
     await sendFile({ headers: {} } as never, reply as never, file)
     expect(body.destroyed).toBe(true)
+  })
+
+  it.each([
+    ['a.html', 'application/octet-stream'],
+    ['a.js', 'application/octet-stream'],
+    ['a.svg', 'image/svg+xml'],
+    ['a.MP4', 'video/mp4'],
+  ])('serves the run file %s as a sandboxed attachment of the type %s', async (path, type) => {
+    const { id } = await served.services.runs.create(admin, {})
+    await served.services.runFiles.upload(admin, id, path, Readable.from([Buffer.from('<script>')]))
+    const response = await served.fetch(`/api/v2/runs/${id}/file?path=${path}`, {
+      headers: { ...bearer, range: 'bytes=1-6' },
+    })
+    expect([response.status, await response.text()]).toEqual([206, 'script'])
+    expect(Object.fromEntries(response.headers)).toMatchObject({
+      'content-type': type,
+      'content-disposition': expect.stringMatching(/^attachment/),
+      'content-security-policy': expect.stringMatching(/^sandbox; default-src 'none'/),
+    })
   })
 
   it('serves an artifact as an attachment that browsers do not execute', async () => {

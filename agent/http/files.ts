@@ -2,6 +2,7 @@ import type { Http2ServerResponse } from 'node:http2'
 import { Readable } from 'node:stream'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { parse as parseRange } from 'range-parser'
+import { attachmentCsp } from '../../contract/api/csp.ts'
 import type { ByteRange, FileReply } from '../api/handlers.ts'
 
 /** Sends a file, or the requested range of it. */
@@ -14,6 +15,7 @@ export async function sendFile(
   reply.headers({
     'accept-ranges': file.bytes === undefined ? 'none' : 'bytes',
     'content-disposition': file.attachment ? disposition(file.name) : 'inline',
+    ...(file.attachment && { 'content-security-policy': attachmentCsp }),
     ...(etag ? { etag, 'cache-control': 'private, no-cache' } : {}),
   })
   if (etag && matches(request.headers['if-none-match'], etag)) return reply.status(304).send()

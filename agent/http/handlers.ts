@@ -1,3 +1,4 @@
+import { mediaTypeOf } from '../../contract/tracking/media-types.ts'
 import { Readable } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
 import type { LogLine } from '../../contract/index.ts'
@@ -173,8 +174,11 @@ export function coreHandlers(services: CoreServices) {
       return { name: 'metrics.csv', type: 'text/csv', attachment: true, open }
     },
     'runs.files': ({ actor, params, query }) => runFiles.browse(actor, params.run, query),
-    'runs.download': async ({ actor, params, query }) =>
-      attachment(await runFiles.download(actor, params.run, query.path)),
+    'runs.download': async ({ actor, params, query }) => {
+      const file = attachment(await runFiles.download(actor, params.run, query.path))
+      // <img>, <audio> and <video> need the type, and run no scripts. A browser that opens the address only saves the file.
+      return { ...file, type: mediaTypeOf(file.name) ?? file.type }
+    },
     'runs.upload': ({ actor, params, query, request }) =>
       runFiles.upload(actor, params.run, query.path, request.raw),
 

@@ -150,7 +150,7 @@ describe('responses', () => {
   it('uses a minimal Content Security Policy for the console', () => {
     expect(csp).toBe(
       "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; connect-src 'self'; " +
-        "img-src 'self' data: blob:; font-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; " +
+        "img-src 'self' data: blob:; media-src 'self'; font-src 'self'; worker-src 'self'; base-uri 'none'; form-action 'none'; " +
         "frame-ancestors 'none'",
     )
   })

@@ -26,7 +26,7 @@ import { beganAt, graceOf, type StopOrder, stopWhenDue } from './task/stopper.ts
 import { keepSynced } from './task/sync.ts'
 import { unsavedNotes } from './task/unsaved.ts'
 import { keepUse } from './task/use.ts'
-import { ScalarCollector } from './tfevents/collector.ts'
+import { EventCollector } from './tfevents/collector.ts'
 import { publicAccessOf } from '../state/public-access.ts'
 
 const crashNote =
@@ -46,7 +46,7 @@ export class TaskRunner {
   /** Aborts when the task must end without waiting for its connections. */
   readonly #skipDrain = new AbortController()
   readonly #killed = new AbortController()
-  readonly #scalars: ScalarCollector | undefined
+  readonly #eventFiles: EventCollector | undefined
   #following: Promise<void> | undefined
   /** Resolves when the attempt has exited. */
   readonly #exited = Promise.withResolvers<void>()
@@ -57,7 +57,7 @@ export class TaskRunner {
     this.#context = { ...context, log: this.#log }
     const { kind, session } = taken.workload
     if (context.tracking && (kind === 'experiment' || (session && !session.tensorboard)))
-      this.#scalars = new ScalarCollector(this.#attempt, this.#context, context.tracking)
+      this.#eventFiles = new EventCollector(this.#attempt, this.#context, context.tracking)
   }
 
   /** Whether the attempt has ended and is being reported. A change of the cluster's state must not interrupt that. */
@@ -160,7 +160,7 @@ export class TaskRunner {
       side.push(noteOutages(attempt, this.#context, watching))
       side.push(renewTickets(attempt, this.#context, watching))
       if (attempt.savesOutputs) side.push(keepSynced(attempt, this.#context, watching))
-      if (this.#scalars) side.push(this.#scalars.follow(watching))
+      if (this.#eventFiles) side.push(this.#eventFiles.follow(watching))
       side.push(keepUse(attempt, found, this.#context, watching))
       // This report is sent in the background, so that it does not delay the final one.
       if (attempt.task.state !== 'Running') side.push(reports.send(attempt.runningReport(found), watching))
@@ -235,7 +235,7 @@ export class TaskRunner {
       return {}
     })
     const pending = attempt.record.startedAt
-      ? this.#scalars?.finish(AbortSignal.any([signal, this.#killed.signal]))
+      ? this.#eventFiles?.finish(AbortSignal.any([signal, this.#killed.signal]))
       : undefined
     const finished = await finish(attempt, this.#context, { isUrgent, notes, pending }, signal)
     await attempt.save({ phase: 'collected', report: attempt.finalReport(finished, cause) })

@@ -2,6 +2,12 @@ import type { Media, MediaEntry } from '../../contract/tracking/media.ts'
 import type { EncodedMedia } from '../state/rows/tracking.ts'
 import { batchBytes } from './spool/batches.ts'
 
+/** Like `Media`, but with the content of its files. */
+export type InlineMedia =
+  | Exclude<Media, { files: unknown }>
+  | { type: 'image' | 'audio' | 'file'; files: { bytes: Buffer; extension: string; caption?: string }[] }
+export type InlineEntry = Omit<MediaEntry, 'media'> & { readonly media: InlineMedia }
+
 /**
  * Returns the stored form of media: JSON, or for a histogram its edges and counts as little-endian floats. They take four
  * bytes each if that loses nothing, and otherwise eight.

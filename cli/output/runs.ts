@@ -1,3 +1,4 @@
+import type { MediaKey } from '../../contract/tracking/media.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
 import { type MetricSummary, type Run, stateOfRun } from '../../contract/tracking/run.ts'
 import { commandText } from '../../contract/workload/command-text.ts'
@@ -50,7 +51,7 @@ const metricColumns: Column<[string, MetricSummary]>[] = [
   { title: 'POINTS', cell: ([, { count }]) => String(count) },
 ]
 
-export function describeRun(run: Run): string {
+export function describeRun(run: Run, media: readonly Pick<MediaKey, 'key' | 'type'>[]): string {
   const { job, start_time, end_time } = run
   const prefixed = (prefix: 'params' | 'tags') =>
     Object.entries(run[prefix]).map(([key, value]) => [`${prefix}.${key}`, value.slice(0, 200)])
@@ -67,6 +68,16 @@ export function describeRun(run: Run): string {
     ['environment', job?.environment],
     ['commit', job?.git?.commit],
     ...run.models.map(({ name }) => ['model', `runs:/${run.id}/${name}`]),
+    ...Array.from(
+      Map.groupBy(media, ({ type }) => type),
+      ([type, all]) => [
+        `media.${type}`,
+        all
+          .slice(0, 5)
+          .map(({ key }) => key)
+          .join(', ') + (all.length > 5 ? ` and ${all.length - 5} more` : ''),
+      ],
+    ),
     ...prefixed('params'),
     ...prefixed('tags'),
   ]

@@ -282,7 +282,7 @@ function ranged(data: Buffer, range = ''): [number, Buffer, Record<string, strin
   return [
     206,
     data.subarray(Number(from), last + 1),
-    { etag, 'content-range': `bytes ${from}-${last}/${data.length}` },
+    { etag, 'content-disposition': 'attachment', 'content-range': `bytes ${from}-${last}/${data.length}` },
   ]
 }
 

@@ -28,11 +28,13 @@ interface ListOptions extends CommonOptions {
 export function runsVerbs(program: Command, tool: Tool): void {
   const runs = program.command('runs').description('Search and manage tracked runs')
   addList(runs, tool)
-  verb(runs, 'get <run>', 'Show a run with its parameters and metrics').action(
+  verb(runs, 'get <run>', 'Show a run with its parameters, metrics and media keys').action(
     (run: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const found = await client.call('runs.get', { params: { run } })
-        print(tool.terminal, options.output, found, () => describeRun(found))
+        const keys = await client.call('runs.mediaKeys', { body: { runs: [found.id] } })
+        const media = keys.items.map(({ key, type }) => ({ key, type }))
+        print(tool.terminal, options.output, { ...found, media }, () => describeRun(found, media))
       }),
   )
   verb(runs, 'export <run> [metric]', 'Print every point of a run as CSV').action(

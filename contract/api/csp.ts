@@ -8,12 +8,16 @@ export const csp = [
   "style-src 'self' 'unsafe-inline'",
   "connect-src 'self'",
   "img-src 'self' data: blob:",
+  "media-src 'self'",
   "font-src 'self'",
   "worker-src 'self'",
   "base-uri 'none'",
   "form-action 'none'",
   "frame-ancestors 'none'",
 ].join('; ')
+
+/** The policy of a user's file. If a browser shows one as a page after all, it has no origin, scripts or network. */
+export const attachmentCsp = "sandbox; default-src 'none'; frame-ancestors 'none'"
 
 /**
  * Headers for every response. HSTS is omitted, because the host may serve other sites over plain HTTP and the cluster's

@@ -213,6 +213,7 @@ describe('request forwarding', () => {
       headers: { range: 'bytes=2-' },
     })
     expect([answer.status, answer.headers.get('content-range')]).toEqual([206, 'bytes 2-4/5'])
+    expect(answer.headers.get('content-security-policy')).toMatch(/^sandbox;/)
     expect(await answer.text()).toBe('234')
   })
 })

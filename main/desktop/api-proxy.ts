@@ -2,7 +2,7 @@ import type { DeviceLogin } from '../../contract/cluster/identity.ts'
 import type { LoginReply } from '../../contract/api/objects.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { readBody } from './body.ts'
-import { securityHeaders } from '../../contract/api/csp.ts'
+import { attachmentCsp, securityHeaders } from '../../contract/api/csp.ts'
 import type { CurrentCluster } from './current-cluster.ts'
 import { consoleOrigin } from './window-policy.ts'
 
@@ -119,6 +119,8 @@ function headersOf(answer: Response): Headers {
   const headers = new Headers()
   for (const [name, value] of answer.headers) if (!hiddenHeaders.has(name)) headers.set(name, value)
   for (const [name, value] of Object.entries(securityHeaders)) headers.set(name, value)
+  if (headers.get('content-disposition')?.startsWith('attachment'))
+    headers.set('content-security-policy', attachmentCsp)
   return headers
 }
 

@@ -77,6 +77,7 @@ it('lists, exports, downloads, deletes and restores tracked runs in the CLI', as
     /loss\n.* long .*62000\n$/,
   )
   expect((await cli('runs', 'export', params.run)).split('\n')).toHaveLength(steps + 2)
+  expect(await cli('runs', 'get', params.run)).toMatch(/media.text +plots\/a.txt/)
   await cli('runs', 'download', params.run, '--to', 'saved')
   expect(await readdir(join(lab.folder, 'saved/plots'))).toEqual(['a.txt'])
   await cli('runs', 'delete', params.run)

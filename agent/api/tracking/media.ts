@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto'
+import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import pLimit from 'p-limit'
 import type { Actor } from '../../../contract/index.ts'
@@ -8,20 +10,25 @@ import {
   type MediaRequest,
   type RunMedia,
 } from '../../../contract/tracking/media.ts'
+import type { TaskRow } from '../../state/state.ts'
+import type { InlineEntry } from '../../tracking/media.ts'
+import type { TrackingStore } from '../../tracking/store.ts'
 import type { RunFiles } from './files.ts'
 import type { RunQueries } from './queries.ts'
-import type { RunService } from './runs.ts'
+import { actorOf, type RunService } from './runs.ts'
 
 /** The texts that one request reads from files. */
 const mostTexts = 200
 
-/** Reads the images, audio, texts, histograms and tables of runs. `RunService.appendMedia` stores them. */
+/** The images, audio, videos, texts, histograms and tables of runs. See also `RunService.appendMedia`. */
 export class RunMediaService {
+  readonly #store: TrackingStore
   readonly #runs: RunService
   readonly #queries: RunQueries
   readonly #files: RunFiles
 
-  constructor(runs: RunService, queries: RunQueries, files: RunFiles) {
+  constructor(store: TrackingStore, runs: RunService, queries: RunQueries, files: RunFiles) {
+    this.#store = store
     this.#runs = runs
     this.#queries = queries
     this.#files = files
@@ -43,6 +50,46 @@ export class RunMediaService {
       }
     })
     return { items: await Promise.all(items) }
+  }
+
+  /**
+   * Stores media from event files like `RunService.logForTask`. If files are refused, for example because of the storage
+   * quota, it stores the other entries and then throws.
+   */
+  async logForTask(
+    task: TaskRow,
+    entries: readonly InlineEntry[],
+    part: string | undefined,
+    signal: AbortSignal,
+  ) {
+    const { caller, id } = await this.#runs.runOfEventFiles(task, part, entries[0]?.time)
+    const errors: unknown[] = []
+    // The user's own uploads need the other slots.
+    const stored = await pLimit(4).map(entries, async (entry) => {
+      if (signal.aborted || (errors.length && 'files' in entry.media)) return []
+      return this.#withFiles(actorOf(task), id, entry).catch((error: unknown) => (errors.push(error), []))
+    })
+    await this.#runs.appendMedia(caller, id, stored.flat(), true)
+    if (errors.length) throw errors[0]
+  }
+
+  async warnForTask(task: TaskRow, text: string, part?: string): Promise<void> {
+    const { caller, id } = await this.#runs.runOfEventFiles(task, part)
+    await this.#runs.warn(caller, id, [text])
+  }
+
+  /** Uploads the files of an entry. Their names depend on the content, so a file that is read again is not stored again. */
+  async #withFiles(actor: Actor, id: string, { media, ...entry }: InlineEntry): Promise<MediaEntry> {
+    if (!('files' in media)) return { ...entry, media }
+    const name = entry.key.replaceAll(/[^\p{L}\p{N}-]/gu, '_').slice(-50)
+    const files = []
+    for (const { bytes, extension, ...caption } of media.files) {
+      const path = `media/tensorboard/${name}_${entry.step}_${hash('sha256', bytes).slice(0, 20)}.${extension}`
+      if (!(await this.#store.read('file', id, path)))
+        await this.#files.upload(actor, id, path, Readable.from([bytes]))
+      files.push({ path, ...caption })
+    }
+    return { ...entry, media: { type: media.type, files } }
   }
 
   async #idsOf(actor: Actor, refs: readonly string[]): Promise<string[]> {

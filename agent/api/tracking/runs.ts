@@ -1,7 +1,13 @@
 import { type Actor, isFinal, limits, permits, ProblemError } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { MediaEntry } from '../../../contract/tracking/media.ts'
-import type { Run, RunData, RunInput, RunPatch } from '../../../contract/tracking/run.ts'
+import {
+  type Run,
+  type RunData,
+  type RunInput,
+  type RunPatch,
+  warningTag,
+} from '../../../contract/tracking/run.ts'
 import { projectByNumber, type ProjectRow } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
 import type { Rewind, RunLogger } from '../../state/rows/tracking.ts'
@@ -30,7 +36,12 @@ const notFound = (id: string) =>
   new ProblemError('not_found', `Run ${id.slice(0, 100)} not found.`, {
     hint: "Use the run's ID, not its name. See `submarine runs list`.",
   })
-const actorOf = ({ id, workload, attempt }: TaskRow): Actor => ({ kind: 'task', task: id, workload, attempt })
+export const actorOf = ({ id, workload, attempt }: TaskRow): Actor => ({
+  kind: 'task',
+  task: id,
+  workload,
+  attempt,
+})
 const fieldsOf = (kind: Field[0], values: Record<string, string | null> = {}) =>
   Object.entries(values).map(([key, value]): Field => [kind, key, value])
 
@@ -138,9 +149,14 @@ export class RunService {
   /** Rolls back metrics that `logForTask` has stored. */
   async rewindForTask(task: TaskRow, rewind: Rewind, part = ''): Promise<void> {
     if (!this.#canRollBack()) return
-    const caller = this.writer(actorOf(task), 'tensorboard')
-    const { id } = await this.find(caller, await this.#ownRun(caller, part, rewind.time), 'write')
+    const { caller, id } = await this.runOfEventFiles(task, part, rewind.time)
     await this.write(caller, { type: 'rewind', id, ...rewind })
+  }
+
+  /** Returns the run that gets a task's event files from `time` on, and the caller that writes them. */
+  async runOfEventFiles(task: TaskRow, part = '', time?: number): Promise<{ caller: Caller; id: string }> {
+    const caller = this.writer(actorOf(task), 'tensorboard')
+    return { caller, id: (await this.find(caller, await this.#ownRun(caller, part, time), 'write')).id }
   }
 
   /**
@@ -205,6 +221,15 @@ export class RunService {
     this.#deps.space.check(0.5)
     for (const some of encodeMedia(entries))
       await this.write(caller, { type: 'media', id, entries: some, ...(replaces && { replaces }) })
+  }
+
+  /** Adds warnings about skipped data to a run, which retains the newest 15. */
+  async warn(caller: Caller, ref: string, texts: Iterable<string>): Promise<void> {
+    const { fields } = await this.load(caller, ref)
+    const before = fields.find(({ kind, key }) => kind === 'tag' && key === warningTag)?.value
+    const added = Array.from(texts, (text) => text.slice(0, 500).replaceAll(/\p{C}/gu, ' '))
+    const lines = [...new Set([...(before?.split('\n') ?? []), ...added])].slice(-15).join('\n')
+    if (lines && lines !== before) await this.append(caller, ref, [], [['tag', warningTag, lines]])
   }
 
   /** Returns a run with its fields and the summaries of its metrics. */

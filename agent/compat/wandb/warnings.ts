@@ -1,6 +1,5 @@
 import { ProblemError } from '../../../contract/index.ts'
-import { warningTag } from '../../../contract/tracking/run.ts'
-import { type Context, fieldOf } from './context.ts'
+import type { Context } from './context.ts'
 
 const mostWarnings = 15
 
@@ -16,7 +15,7 @@ export class Warnings {
   /** `what` completes the sentence "Skipped …". */
   add(what: string, reason: string): void {
     if (this.#lines.size < mostWarnings)
-      this.#lines.add(`Skipped ${what.slice(0, 150)}. ${reason.slice(0, 300)}`.replaceAll(/\p{C}/gu, ' '))
+      this.#lines.add(`Skipped ${what.slice(0, 150)}. ${reason.slice(0, 300)}`)
   }
 
   /** Adds a warning for a refusal, and throws any other error again. */
@@ -28,13 +27,7 @@ export class Warnings {
   /** Adds the warnings to those of a run, which retains the newest. Never rejects. */
   async save({ runs, caller }: Context, id: string): Promise<void> {
     if (!this.#lines.size) return
-    try {
-      const before = fieldOf(await runs.load(caller, id), 'tag', warningTag)
-      const lines = [...new Set([...(before?.split('\n') ?? []), ...this.#lines])].slice(-mostWarnings)
-      if (lines.join('\n') !== before)
-        await runs.append(caller, id, [], [['tag', warningTag, lines.join('\n')]])
-    } catch {
-      // A full or deleted run cannot take a warning either.
-    }
+    // A full or deleted run cannot take a warning either.
+    await runs.warn(caller, id, this.#lines).catch(() => undefined)
   }
 }

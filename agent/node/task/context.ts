@@ -1,3 +1,4 @@
+import type { InlineEntry } from '../../tracking/media.ts'
 import type { Logger } from 'pino'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../state/secret-access.ts'
@@ -45,6 +46,15 @@ export interface TaskTracking {
     part?: string,
     params?: Record<string, string>,
   ) => Promise<unknown>
+  /** Like `log`, for media. Its files become files of the run. */
+  readonly media: (
+    task: TaskRow,
+    entries: InlineEntry[],
+    part: string | undefined,
+    signal: AbortSignal,
+  ) => Promise<unknown>
+  /** Adds a line to the warnings of the run. */
+  readonly warn: (task: TaskRow, text: string, part?: string) => Promise<unknown>
   readonly rewind: (task: TaskRow, rewind: Rewind, part?: string) => Promise<unknown>
   /** Resolves when the cluster has everything that a task has logged on this node. */
   readonly flush?: (task: string, signal: AbortSignal) => Promise<void>

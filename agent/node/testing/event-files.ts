@@ -8,7 +8,7 @@ import { Attempt } from '../task/attempt.ts'
 import { defaultTiming, type TaskTracking } from '../task/context.ts'
 import { AttemptFolders } from '../task/folders.ts'
 import type { AttemptRecord, AttemptRecords } from '../task/records.ts'
-import { ScalarCollector } from '../tfevents/collector.ts'
+import { EventCollector } from '../tfevents/collector.ts'
 import { maskedCrc } from '../tfevents/records.ts'
 import type { Scalar } from '../tfevents/scalars.ts'
 import { taskRow, workloadRow } from './rows.ts'
@@ -29,6 +29,8 @@ export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPati
     points.push(...all.map((one) => ({ ...one, part }))),
   )
   const rewind = vi.fn<TaskTracking['rewind']>(async () => undefined)
+  const media = vi.fn<TaskTracking['media']>(async () => undefined)
+  const warn = vi.fn<TaskTracking['warn']>(async () => undefined)
   const append = async (_: unknown, lines: LogRecord[]) => notes.push(...lines.map(({ l }) => l))
   const attempt = new Attempt({ put: async () => undefined } as unknown as AttemptRecords, {
     task,
@@ -37,7 +39,7 @@ export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPati
     found: undefined,
     limitSeconds: () => null,
   })
-  const collector = new ScalarCollector(
+  const collector = new EventCollector(
     attempt,
     {
       folders,
@@ -45,7 +47,7 @@ export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPati
       log: pino({ enabled: false }),
       timing: { ...defaultTiming, retry: 1, keepPatience },
     },
-    { live: { local: new Map() }, log, rewind, startTensorBoard: async () => undefined },
+    { live: { local: new Map() }, log, media, warn, rewind, startTensorBoard: async () => undefined },
   )
   return {
     root,
@@ -54,6 +56,8 @@ export async function collectorRig(record: Partial<AttemptRecord> = {}, keepPati
     points,
     notes,
     log,
+    media,
+    warn,
     rewind,
   }
 }

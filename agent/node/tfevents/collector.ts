@@ -3,10 +3,12 @@ import { parentOf } from '../../../contract/trees/path.ts'
 import { pause, unlessAborted } from '../../store/peer-io.ts'
 import { timeLimited } from '../../time/time-limit.ts'
 import { period } from '../../time/time-scale.ts'
+import type { InlineEntry } from '../../tracking/media.ts'
 import type { Attempt } from '../task/attempt.ts'
 import type { RunnerContext, TaskTracking } from '../task/context.ts'
 import { appendNotes } from '../task/notes.ts'
 import { EventFiles, eventFilesPerTask } from './files.ts'
+import { MediaCollector } from './media-collector.ts'
 import { readRecords } from './records.ts'
 import { type Moment, mostTags, paramsOf, restartOf, type Scalar, scalarsOf } from './scalars.ts'
 import { seriesOf } from './series.ts'
@@ -17,12 +19,13 @@ const mostNotes = 10
 
 type Context = Pick<RunnerContext, 'folders' | 'streams' | 'log' | 'timing'>
 
-/** Copies the scalars in an attempt's event files to its runs. After a restart it reads them again, which adds no points. */
-export class ScalarCollector {
+/** Copies the scalars and media in an attempt's event files to its runs. After a restart it reads them again, which adds nothing. */
+export class EventCollector {
   readonly #attempt: Attempt
   readonly #context: Context
   readonly #tracking: TaskTracking
   readonly #files: EventFiles
+  readonly #media: MediaCollector
   readonly #positions = new Map<string, { inode: number; offset: number }>()
   readonly #scalarTags = new Set<string>()
   /** The tags, and the step of the last restart, in each directory. */
@@ -41,6 +44,11 @@ export class ScalarCollector {
       context.folders.of(attempt.task.id, attempt.task.attempt),
       attempt.workload.spec,
     )
+    this.#media = new MediaCollector(this.#files, {
+      store: (...args) => this.#storeMedia(...args),
+      rewind: (...args) => this.#rewindTags(...args),
+      warn: (directory, text) => this.#warn(seriesOf(directory, '', this.#files.directories).run, text),
+    })
   }
 
   /** Follows the files, and offers them to TensorBoard, until `signal` aborts. */
@@ -55,26 +63,34 @@ export class ScalarCollector {
     await Promise.all([
       this.#repeat(() => this.#scan(signal), 20, signal),
       this.#repeat(() => this.#readAll(signal), 1, signal),
+      this.#repeat(() => this.#media.readAll(signal), 0, signal),
     ])
     if (live.local.get(task.id) === this.#files) live.local.delete(task.id)
   }
 
-  /** Reads the rest after the attempt has ended. Gives up after `timing.keepPatience`, or when `signal` aborts. */
+  /** Reads the rest after the attempt has ended. Waits `timing.keepPatience` for the scalars, and a fifth of that for media. */
   async finish(signal: AbortSignal): Promise<void> {
     const { timing, log } = this.#context
     const limited = timeLimited(signal, timing.keepPatience)
     await this.#scan(limited).catch((err: unknown) => log.debug({ err }, 'failed to look for event files'))
+    await this.#persist('scalars', () => this.#readAll(limited), limited)
+    const brief = timeLimited(limited, timing.keepPatience / 5)
+    await this.#persist('media', () => this.#media.readAll(brief), brief)
+  }
+
+  async #persist(what: string, work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    const { timing, log } = this.#context
     do
       try {
-        return await this.#readAll(limited)
+        return await work()
       } catch (err) {
-        log.warn({ err }, 'failed to store the scalars of event files')
+        log.warn({ err }, `failed to store the ${what} of event files`)
         // The disk may stay full until this attempt's directory is deleted.
         if (failedWith(err, 'disk_low')) break
       }
-    while (await pause(timing.retry, limited))
+    while (await pause(timing.retry, signal))
     await this.#note(
-      'Some scalars in the event files could not be stored in time. Open TensorBoard to see them.',
+      `Some ${what} in the event files could not be stored in time. Open TensorBoard to see them.`,
     )
   }
 
@@ -104,16 +120,17 @@ export class ScalarCollector {
     const { file, stats } = opened
     const known = this.#positions.get(path)
     const offset = known?.inode === stats.ino && known.offset <= stats.size ? known.offset : 0
-    const { records, next, isCorrupt } = await readRecords(file, offset, stats.size).finally(() =>
+    const { records, next, isCorrupt, isLarge } = await readRecords(file, offset, stats.size).finally(() =>
       file.close(),
     )
-    const { sections, params, isMalformed } = this.#decode(records)
+    const { sections, params, hasMore, isMalformed } = this.#decode(records)
     for (const { restart, scalars } of sections) {
       if (restart) await this.#rewind(parentOf(path), restart, signal)
       await this.#store(parentOf(path), scalars, signal)
     }
     await this.#storeParams(parentOf(path), params, signal)
     this.#positions.set(path, { inode: stats.ino, offset: next })
+    if (isLarge || hasMore) this.#media.add({ path, inode: stats.ino, from: offset, to: next })
     if (isCorrupt || isMalformed) await this.#note(`/${path} is corrupt. Some of its scalars are not shown.`)
     return next > offset && next < stats.size
   }
@@ -121,32 +138,38 @@ export class ScalarCollector {
   #decode(records: readonly Buffer[]) {
     const sections: { restart?: Moment; scalars: Scalar[] }[] = [{ scalars: [] }]
     let params: [string, string][] = []
+    let hasMore = false
     try {
       for (const record of records) {
-        const scalars = scalarsOf(record, this.#scalarTags)
+        const scalars = scalarsOf(record, this.#scalarTags, () => (hasMore = true))
         for (const one of scalars) sections.at(-1)?.scalars.push(one)
         const restart = !scalars.length && restartOf(record)
         if (restart) sections.push({ restart, scalars: [] })
+        hasMore ||= !!restart
       }
       params =
         records
           .values()
           .map(paramsOf)
           .find(({ length }) => length) ?? []
-      return { sections, params, isMalformed: false }
+      return { sections, params, hasMore, isMalformed: false }
     } catch {
-      return { sections, params, isMalformed: true }
+      return { sections, params, hasMore: true, isMalformed: true }
     }
   }
 
   async #rewind(directory: string, restart: Moment, signal: AbortSignal): Promise<void> {
     // Every rank announces the same restart. A late one must not delete what the others have logged since.
     if (this.#restarts.get(directory) === restart.step) return
-    const tags = this.#tags.get(directory) ?? new Set<string>()
+    await this.#rewindTags(directory, this.#tags.get(directory) ?? new Set(), restart, signal)
+    this.#restarts.set(directory, restart.step)
+  }
+
+  async #rewindTags(directory: string, tags: ReadonlySet<string>, restart: Moment, signal: AbortSignal) {
     if (tags.size > this.#rewindsLeft)
-      return this.#note(
+      return void (await this.#note(
         'The event files have too many restarts. Some values that they replace are still shown.',
-      )
+      ))
     const placed = Array.from(tags, (tag) => seriesOf(directory, tag, this.#files.directories))
     for (const [run, all] of Map.groupBy(placed, (one) => one.run))
       for (let at = 0; at < all.length; at += pointsPerWrite) {
@@ -160,7 +183,6 @@ export class ScalarCollector {
         signal.throwIfAborted()
       }
     this.#rewindsLeft -= tags.size
-    this.#restarts.set(directory, restart.step)
   }
 
   async #store(directory: string, scalars: readonly Scalar[], signal: AbortSignal): Promise<void> {
@@ -185,6 +207,19 @@ export class ScalarCollector {
     }
   }
 
+  async #storeMedia(directory: string, events: readonly InlineEntry[], signal: AbortSignal): Promise<void> {
+    this.#rewindsLeft += events.length
+    const placed = events.map((one) => ({ ...one, ...seriesOf(directory, one.key, this.#files.directories) }))
+    for (const [run, all] of Map.groupBy(placed, (one) => one.run)) {
+      const named = all.map(({ key, step, time, media }) => ({ key: printable(key), step, time, media }))
+      const written = this.#tracking.media(this.#attempt.task, named, await this.#partOf(run), signal)
+      await unlessAborted(written, signal).catch((error: unknown) =>
+        this.#warn(run, `Skipped media in the event files. ${refusalOf(error)}`),
+      )
+      signal.throwIfAborted()
+    }
+  }
+
   async #storeParams(directory: string, params: [string, string][], signal: AbortSignal): Promise<void> {
     if (!params.length) return
     const part = await this.#partOf(seriesOf(directory, 'hparams', this.#files.directories).run)
@@ -202,17 +237,29 @@ export class ScalarCollector {
       : printable(directory.replace(/^\w+\//, ''))
   }
 
-  /** Throws the error again if a retry can help. */
   async #noteRefusal(error: unknown): Promise<void> {
-    if (!(error instanceof ProblemError) || error.status >= 500 || error.code === 'rate_limited') throw error
-    await this.#note(`Failed to store values from the event files: ${error.message}`)
+    await this.#note(`Failed to store values from the event files: ${refusalOf(error)}`)
   }
 
-  async #note(text: string): Promise<void> {
-    if (this.#noted.has(text) || this.#noted.size >= mostNotes) return
+  /** Adds a note to the task's log and to the run of a directory. */
+  async #warn(directory: string, text: string): Promise<void> {
+    if (!(await this.#note(text))) return
+    await this.#tracking.warn(this.#attempt.task, text, await this.#partOf(directory)).catch(() => undefined)
+  }
+
+  /** Returns whether the note is new. */
+  async #note(text: string): Promise<boolean> {
+    if (this.#noted.has(text) || this.#noted.size >= mostNotes) return false
     this.#noted.add(text)
     await appendNotes(this.#context, this.#attempt.task.id, this.#attempt.task.attempt, [text])
+    return true
   }
+}
+
+/** Returns the message of a final refusal. Throws the error again if a retry can help. */
+function refusalOf(error: unknown): string {
+  if (!(error instanceof ProblemError) || error.status >= 429) throw error
+  return error.message
 }
 
 /** Keys and run names have one line of at most 250 characters. Long ones tend to differ at the end. */

@@ -3,8 +3,8 @@ import type { FileHandle } from 'node:fs/promises'
 import { crc32c } from '../../../raft/index.ts'
 
 const [headerBytes, footerBytes] = [12, 4]
-/** Limits the work between two turns of the event loop. Larger records hold images or graphs, and are skipped. */
-const windowBytes = 256 * 1024
+/** Limits the work between two turns of the event loop. Larger records hold media or graphs. */
+const usualWindow = 256 * 1024
 
 export function maskedCrc(bytes: Uint8Array): number {
   const crc = crc32c(bytes)
@@ -13,23 +13,26 @@ export function maskedCrc(bytes: Uint8Array): number {
 
 /**
  * Reads some whole records from `offset` on, and returns the offset of the `next` one. Like TensorBoard, it does not read
- * past a record that is incomplete or corrupt.
+ * past a record that is incomplete or corrupt. With `isLarge`, it has only skipped one that exceeds the window.
  */
-export async function readRecords(file: FileHandle, offset: number, size: number) {
+export async function readRecords(file: FileHandle, offset: number, size: number, windowBytes = usualWindow) {
   const window = Buffer.allocUnsafe(Math.min(windowBytes, size - offset))
   const { bytesRead } = await file.read(window, 0, window.length, offset)
   const isIntact = (start: number, end: number) =>
     maskedCrc(window.subarray(start, end)) === window.readUInt32LE(end)
   const records: Buffer[] = []
   let at = 0
-  const result = (isCorrupt: boolean) => ({ records, next: offset + at, isCorrupt })
+  const result = (isCorrupt: boolean, isLarge = false) => ({ records, next: offset + at, isCorrupt, isLarge })
   while (at + headerBytes <= bytesRead) {
     if (!isIntact(at, at + 8)) return result(true)
     const end = at + headerBytes + Number(window.readBigUInt64LE(at)) + footerBytes
-    if (end <= bytesRead) {
-      if (!isIntact(at + headerBytes, end - footerBytes)) return result(true)
-      records.push(window.subarray(at + headerBytes, end - footerBytes))
-    } else if (end - at <= windowBytes || offset + end > size) break
+    if (end > bytesRead) {
+      if (at || end <= windowBytes || offset + end > size) break
+      at = end
+      return result(false, true)
+    }
+    if (!isIntact(at + headerBytes, end - footerBytes)) return result(true)
+    records.push(window.subarray(at + headerBytes, end - footerBytes))
     at = end
   }
   return result(false)

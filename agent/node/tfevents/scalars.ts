@@ -13,13 +13,13 @@ export interface Scalar {
 export type Moment = Pick<Scalar, 'step' | 'time'>
 
 export const mostTags = 10_000
-const longestTag = 1000
+export const longestTag = 1000
 
 /**
  * Returns the scalars in one record. A tensor may name its plugin only once, so `scalarTags` remembers the tags of
- * earlier records. Throws RangeError if the record is malformed.
+ * earlier records. `onOther` is called for each value of another kind. Throws RangeError if the record is malformed.
  */
-export function scalarsOf(record: Buffer, scalarTags: Set<string>): Scalar[] {
+export function scalarsOf(record: Buffer, scalarTags: Set<string>, onOther?: () => void): Scalar[] {
   const event = messageOf(record)
   const moment = momentOf(event)
   if (!moment) return []
@@ -28,14 +28,20 @@ export function scalarsOf(record: Buffer, scalarTags: Set<string>): Scalar[] {
     const fields = number === 1 && bytes.length ? messageOf(bytes) : undefined
     const key = fields?.get(1)?.toString('utf8', 0, longestTag)
     if (!fields || !key) continue
-    const plugin = messageOf(messageOf(fields.get(9)).get(1)).get(1)
-    if (plugin?.toString() === 'scalars' && scalarTags.size < mostTags) scalarTags.add(key)
+    if (pluginOf(fields) === 'scalars' && scalarTags.size < mostTags) scalarTags.add(key)
     const value =
       fields.get(2)?.readFloatLE() ?? (scalarTags.has(key) ? tensorValue(fields.get(8)) : undefined)
     if (value !== undefined) scalars.push({ key, value, ...moment })
+    else onOther?.()
   }
   return scalars
 }
+
+/** Returns the name of the plugin in the metadata of a Summary.Value. */
+export const pluginOf = (value: ReadonlyMap<number, Buffer>): string | undefined =>
+  messageOf(messageOf(value.get(9)).get(1))
+    .get(1)
+    ?.toString('utf8', 0, 100)
 
 const sessionStart = 1
 
@@ -45,7 +51,7 @@ export function restartOf(record: Buffer): Moment | undefined {
   return integerOf(messageOf(event.get(7)).get(1)) === sessionStart ? momentOf(event) : undefined
 }
 
-function momentOf(event: ReadonlyMap<number, Buffer>): Moment | undefined {
+export function momentOf(event: ReadonlyMap<number, Buffer>): Moment | undefined {
   const time = Math.round((event.get(1)?.readDoubleLE() ?? 0) * 1000)
   const step = integerOf(event.get(2))
   return Number.isSafeInteger(step) && Number.isSafeInteger(time) ? { step, time } : undefined

@@ -50,7 +50,13 @@ export const parts = {
     columns: 'n series min_step max_step min_time max_time extremes',
   },
   points: { id: 8, table: 'chunks', parent: '@.series', item: '@.n', columns: 'points' },
-  media: { id: 9, table: 'media', parent: '@.run', item: '@.n', columns: 'n run key step time type content' },
+  media: {
+    id: 9,
+    table: 'media',
+    parent: '@.run',
+    item: '@.n',
+    columns: 'n run key step time type from_events content',
+  },
 }
 type Part = keyof typeof parts
 export const partNames = Object.keys(parts) as Part[]

@@ -38,7 +38,7 @@ const schema = `
   CREATE INDEX IF NOT EXISTS files_by_digest ON files (sha256);
   CREATE TABLE IF NOT EXISTS media (
     n INTEGER PRIMARY KEY, run INT REFERENCES runs ON DELETE CASCADE, key TEXT, step INT, time INT, type TEXT,
-    content BLOB, UNIQUE (run, key, step));
+    from_events INT, content BLOB, UNIQUE (run, key, step));
   COMMIT;`
 
 interface Prepared {

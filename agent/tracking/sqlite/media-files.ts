@@ -2,22 +2,24 @@
 // of older versions, and vanish with their files.
 import { parseJson } from '../../../contract/grammar/json.ts'
 import type { MediaEntry, MediaFile } from '../../../contract/tracking/media.ts'
+import { mediaTypeOf } from '../../../contract/tracking/media-types.ts'
 import type { Connection } from './connection.ts'
 
 /** A text has the type `file` here, because the database does not have its content. */
 type FileEntry = MediaEntry & { media: { files: MediaFile[] } }
 
-const types = [
-  ['image', /\.(png|jpe?g|gif|webp|avif|bmp|svg)$/i],
-  ['audio', /\.(wav|mp3|flac|ogg|oga|opus|m4a|aac)$/i],
-  ['video', /\.(mp4|m4v|webm|mov|ogv)$/i],
-  ['html', /\.html?$/i],
-  ['file', /\.(txt|md)$/i],
-] as const
+function typeOf(path: string) {
+  if (/\.html?$/i.test(path)) return 'html'
+  if (/\.(txt|md)$/i.test(path)) return 'file'
+  return mediaTypeOf(path)?.split('/')[0] as 'image' | 'audio' | 'video' | undefined
+}
 
 /** MLflow's thumbnails, table cells and estimator diagram, and the texts that come with code, models and tokenizers. */
 const ignored =
   /[%+]compressed\.webp$|^table_images\/|(^|\/)(estimator\.html|(requirements[^/]*|constraints|vocab|merges|LICENSE)\.txt|README\.md)$/
+
+/** Such a file can arrive before the first entry of its run. */
+const ofStoredEntry = /^media\/.*_[0-9a-f]{20}\./
 
 /** MLflow 2 separates the parts with `%` and writes `/` as `#`. MLflow 3 uses `+` and `~`. */
 const mlflowImage = /^images\/(.+)[%+]step[%+](-?\d{1,15})[%+]timestamp[%+](\d{1,15})/
@@ -59,8 +61,8 @@ export function mediaInFiles(db: Connection, run: number, only?: string): Map<st
   const entries = new Map<string, FileEntry>()
   for (const path of pathsOf(db, run, only)) {
     const isTable = tables.has(path) && path.endsWith('.json')
-    const type = isTable ? 'table' : types.find(([, pattern]) => pattern.test(path))?.[0]
-    if (!type || ignored.test(path)) continue
+    const type = isTable ? 'table' : typeOf(path)
+    if (!type || ignored.test(path) || ofStoredEntry.test(path)) continue
     const place = placeOf(path)
     if (place.key.length > 250) continue
     const id = `${place.step} ${place.key}`

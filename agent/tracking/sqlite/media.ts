@@ -1,10 +1,13 @@
 // Media is stored with one row for each key and step. See docs/decisions/0065-media.md.
 import type { Media, MediaEntry, MediaKey, MediaRequest, RunMedia } from '../../../contract/tracking/media.ts'
-import type { EncodedMedia } from '../../state/rows/tracking.ts'
+import type { EncodedMedia, TrackingWrite } from '../../state/rows/tracking.ts'
 import { unpackMedia } from '../media.ts'
 import { intact } from './checksums.ts'
 import type { Connection } from './connection.ts'
 import { mediaInFiles } from './media-files.ts'
+
+type MediaWrite = Extract<TrackingWrite, { type: 'media' }>
+type RewindWrite = Extract<TrackingWrite, { type: 'rewind' }>
 
 /** SQL for the bytes that an entry is charged with, including its row, index entry and checksum. */
 export const mediaBytes = '60 + 2 * octet_length(key) + length(content)'
@@ -18,17 +21,53 @@ export const deleteMedia = (db: Connection, run: number, where: string, ...value
     .column<number>(`DELETE FROM media WHERE run = ? AND ${where} RETURNING ${mediaBytes}`, run, ...values)
     .reduce((sum, bytes) => sum + bytes, 0)
 
-/** Stores an entry, and returns the bytes added. With `replaces`, the key's older entries at later steps are deleted. */
-export function putMedia(db: Connection, run: number, entry: EncodedMedia, replaces = false): number {
-  const [key, step, time, type, content] = entry
-  const removed =
-    deleteMedia(db, run, 'key = ? AND step = ?', key, step) +
-    (replaces ? deleteMedia(db, run, 'key = ? AND step > ? AND time <= ?', key, step, time) : 0)
-  const [added = 0] = db.column<number>(
-    `INSERT INTO media VALUES (NULL, ?, ?, ?, ?, ?, ?) RETURNING ${mediaBytes}`,
-    ...[run, key, step, time, type, Buffer.from(content, 'base64')],
+/** The key of an event file's media, if another logger of the run uses the same key. */
+const displaced = (key: string) => `tensorboard/${key.slice(-238)}`
+
+const isFromEvents = (db: Connection, run: number, key: string): number | undefined =>
+  db.column<number>('SELECT from_events FROM media WHERE run = ? AND key = ? LIMIT 1', run, key)[0]
+
+/** Stores the entries of a write, and returns the bytes added. Loggers count steps differently, so they share no key. */
+export function putMedia(db: Connection, run: number, { entries, logger, replaces }: MediaWrite): number {
+  const fromEvents = Number(logger === 'tensorboard')
+  let bytes = 0
+  for (const [given, step, time, type, content] of entries) {
+    const isTaken = isFromEvents(db, run, given) === 1 - fromEvents
+    const key = isTaken && fromEvents ? displaced(given) : given
+    if (isTaken && !fromEvents) bytes += rename(db, run, key, displaced(key))
+    bytes -= deleteMedia(db, run, 'key = ? AND step = ?', key, step)
+    if (replaces) bytes -= deleteMedia(db, run, 'key = ? AND step > ? AND time <= ?', key, step, time)
+    const [added = 0] = db.column<number>(
+      `INSERT INTO media VALUES (NULL, ?, ?, ?, ?, ?, ?, ?) RETURNING ${mediaBytes}`,
+      ...[run, key, step, time, type, fromEvents, Buffer.from(content, 'base64')],
+    )
+    bytes += added
+  }
+  return bytes
+}
+
+function rename(db: Connection, run: number, from: string, to: string): number {
+  const rows = db.column(
+    'UPDATE OR IGNORE media SET key = ? WHERE run = ? AND key = ? RETURNING n',
+    to,
+    run,
+    from,
   )
-  return added - removed
+  return (
+    2 * rows.length * (Buffer.byteLength(to) - Buffer.byteLength(from)) -
+    deleteMedia(db, run, 'key = ?', from)
+  )
+}
+
+/** Deletes one logger's entries of a key from `step` on, except those logged after `time`. Returns their bytes. */
+export function rewindMedia(
+  db: Connection,
+  run: number,
+  key: string,
+  { step, time, logger }: RewindWrite,
+): number {
+  const where = 'key IN (?, ?) AND step >= ? AND time <= ? AND from_events = ?'
+  return deleteMedia(db, run, where, key, displaced(key), step, time, Number(logger === 'tensorboard'))
 }
 
 export const hasMedia = (db: Connection, run: number, [key, step]: EncodedMedia): boolean =>

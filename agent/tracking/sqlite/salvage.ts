@@ -59,7 +59,7 @@ const shapes = Object.entries({
   runs: /^row -ttn.{16}$/,
   series: /^row -nt.{9}$/,
   chunks: /^row -n{5}bb$/,
-  media: /^row -ntnntb$/,
+  media: /^row -ntnntnb$/,
   fields: /^key ntt.t$/,
   expected: /^key nn.n$/,
   run_ids: /^key tn$/,

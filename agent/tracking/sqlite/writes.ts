@@ -10,7 +10,7 @@ import type { Connection } from './connection.ts'
 import { fileOf, filesIn } from './files.ts'
 import { jointStatus, loggerField, loggersOf, SharedKeys } from './loggers.ts'
 import { formerProjectKey, moveRun } from './moves.ts'
-import { deleteMedia, hasMedia, putMedia } from './media.ts'
+import { deleteMedia, hasMedia, putMedia, rewindMedia } from './media.ts'
 import { expirableFiles, expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
 import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
@@ -152,7 +152,8 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     charge(db, run, sizes)
   },
 
-  rewind(db, { id, logger, keys, step, time }) {
+  rewind(db, write) {
+    const { id, logger, keys, step, time } = write
     const run = active(db, id)
     const shared = sharedKeys(db, run, logger)
     for (const key of keys) {
@@ -160,14 +161,14 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
       const { removed, isGone } = rewindSeries(db, run.n, metric, step, time)
       if (removed)
         charge(db, run, { data_bytes: -removed * pointBytes, field_bytes: isGone ? -sizeOf(metric) : 0 })
-      const bytes = deleteMedia(db, run.n, 'key = ? AND step >= ? AND time <= ?', key, step, time)
+      const bytes = rewindMedia(db, run.n, key, write)
       if (bytes) charge(db, run, { data_bytes: -bytes })
     }
   },
 
-  media(db, { id, entries, replaces }) {
-    const run = active(db, id)
-    charge(db, run, { data_bytes: entries.reduce((sum, one) => sum + putMedia(db, run.n, one, replaces), 0) })
+  media(db, write) {
+    const run = active(db, write.id)
+    charge(db, run, { data_bytes: putMedia(db, run.n, write) })
   },
 
   put_file(db, { id, file: { path, sha256, bytes, holders } }) {

@@ -19,6 +19,10 @@ from ._transport import Request, Transport, read_json, save_to
 Json = Dict[str, Any]
 
 
+def _camel_case(name: str) -> str:
+    return re.sub("_(.)", lambda match: match[1].upper(), name)
+
+
 class Collection:
     """The operations on one type of object. `nodes.drain(...)` is short for `client.call("nodes.drain", ...)`."""
 
@@ -80,7 +84,7 @@ class Client:
     def __getattr__(self, name: str) -> Collection:
         if name.startswith("_"):
             raise AttributeError(name)
-        return Collection(self, re.sub("_(.)", lambda match: match[1].upper(), name))
+        return Collection(self, _camel_case(name))
 
     def call(
         self,
@@ -98,6 +102,8 @@ class Client:
         A list operation returns the items of all pages, up to `limit`. A download returns bytes, or writes the file
         `save_as`. A stream returns an iterator of events, and is not retried. Other operations return their JSON value.
         """
+        if operation not in self._operations and _camel_case(operation) in self._operations:
+            operation = _camel_case(operation)
         request = self._request(operation, names, fields)
         if upload is not None:
             request.body = upload if isinstance(upload, bytes) else Path(upload)

@@ -37,6 +37,40 @@ describe('MLflow clients', { ...outside(!!bin3 && !!bin2, 'PyPI'), timeout: 400_
     },
   )
 
+  it.each([
+    [3, bin3],
+    [2, bin2],
+  ])(
+    'shows the images, figures, tables, texts and audio of the MLflow %i client as media',
+    async (major, bin) => {
+      const { stdout } = await python(
+        bin,
+        lab.folder,
+        clientEnv(lab, lab.agents[1]),
+        path.join(scripts, 'media.py'),
+      )
+      const [run = ''] = stdout.split('\n')
+      const found = []
+      for (const { key, type } of (await lab.client().call('runs.mediaKeys', { body: { runs: [run] } }))
+        .items) {
+        const [item] = (await lab.client().call('runs.media', { body: { runs: [run], key } })).items
+        const media = item?.entries[0]?.media
+        const query = media && 'files' in media && { path: media.files[0]?.path ?? '' }
+        const file = query && (await lab.client().raw('runs.download', { params: { run }, query }))
+        found.push([key, type, item?.steps, file ? (await file.blob()).type : media])
+      }
+      expect(found).toEqual([
+        ['eval.json', 'table', [0], 'application/octet-stream'],
+        ['notes.txt', 'text', [0], { type: 'text', text: 'héllo' }],
+        ['plain.jpg', 'image', [0], 'image/jpeg'],
+        ['plots/epoch_*.svg', 'image', [9, 10], 'image/svg+xml'],
+        ['report.html', 'html', [0], 'application/octet-stream'],
+        ['tone.wav', 'audio', [0], 'audio/wav'],
+        [major === 2 ? 'val my samples' : 'val/my samples', 'image', [0, 20, 26], 'image/png'],
+      ])
+    },
+  )
+
   it.each(['a follower', 'the leader'])(
     'stores each MLflow metric sent to %s exactly once when the leader is killed',
     async (target) => {

@@ -8,7 +8,11 @@ export { pythonBin as mlflowBin } from '../serving/programs.ts'
 
 /** Returns the `bin` directory with the client of MLflow 2 and a scikit-learn that it supports. */
 export const mlflow2Bin = (): string | undefined =>
-  pythonEnvironment('mlflow-skinny==2.22.5', 'pandas==2.2.3', 'scikit-learn==1.6.1')
+  pythonEnvironment('mlflow-skinny==2.22.5', 'pandas==2.2.3', 'scikit-learn==1.6.1', 'matplotlib==3.10.7')
+
+/** Returns the `bin` directory with TensorFlow, Keras and TensorBoard. */
+export const tensorflowBin = (): string | undefined =>
+  pythonEnvironment('tensorflow-cpu==2.21.0', 'tensorboard==2.21.0')
 
 /** Returns the prefix that has `bin/python` with PyTorch, Lightning, Transformers and MLflow's client. */
 export function trainersPrefix(): string | undefined {

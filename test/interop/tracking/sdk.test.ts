@@ -114,6 +114,8 @@ describe("the SDK with the CLI's login", { ...programs, timeout }, () => {
         run.save_model(DecisionTreeClassifier().fit([[0], [1]], [4, 9]), registered_model_name="tree")
       assert submarine.flush()
       runs = submarine.Client().runs
+      assert runs.media_keys(runs=[run.id]) == [{"key": "val/x", "type": "image", "runs": [run.id]}]
+      assert runs.media(runs=[run.id], key="val/x")[0]["steps"] == [0, 1, 2, 3, 4]
       saved = [np.array(Image.open(io.BytesIO(runs.download(run.id, path=f"images/val/x/{n}.png")))) for n in range(5)]
       np.testing.assert_equal(saved[:4], [pixels, pixels, pixels, pixels[..., 0]])
       assert saved[4].shape == (100, 100, 4)`,
