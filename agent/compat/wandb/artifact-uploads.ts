@@ -15,7 +15,6 @@ import {
   readManifest,
   tableDirectory,
 } from './artifact-store.ts'
-import { artifactView } from './artifact-views.ts'
 import { type Context, loadIfExists, now, placeOf, projectFor, runIdOf, unsupported } from './context.ts'
 
 const Names = z.object({ entityName: line(200), projectName: line(200), runName: line(200).nullish() })
@@ -44,6 +43,15 @@ const inParts = () =>
 
 type Input = { input: unknown }
 
+/** Has no content, because a token that may log cannot always read. */
+const payloadOf = ({ row }: Artifact) => ({
+  artifact: {
+    id: encodeId(row.id),
+    state: row.status === 'READY' ? 'COMMITTED' : 'PENDING',
+    artifactSequence: {},
+  },
+})
+
 /** Every call makes a new version, so that no run depends on the files of another. Equal files are stored once. */
 export async function createArtifact({ input }: Input, context: Context) {
   const { runs, caller } = context
@@ -67,7 +75,7 @@ export async function createArtifact({ input }: Input, context: Context) {
         ['tag', 'wandb.artifact', `${row.name}:v${artifact.version}`],
       ])
   }
-  return { artifact: artifactView(context, artifact) }
+  return payloadOf(artifact)
 }
 
 async function startArtifact(context: Context, id: string, given: z.output<typeof NewArtifact>) {
@@ -147,7 +155,7 @@ export async function commitArtifact({ input }: Input, context: Context) {
   )
   for (const id of [artifact.files.run].filter((one) => one.startsWith('m-')).concat(artifact.row.id))
     await runs.change(caller, id, { status: 'READY', end_time: now(context) })
-  return { artifact: artifactView(context, artifact) }
+  return payloadOf(artifact)
 }
 
 async function copyFile({ deps, runs, caller }: Context, from: Artifact, to: Artifact, name: string) {
@@ -178,5 +186,5 @@ export async function useArtifact({ input }: Input, context: Context) {
   }
   const run = runIdOf(placeOf(caller, entityName, projectName), runName ?? '')
   await runs.append(caller, run, [], [['dataset', `${name}@${digest}`, JSON.stringify(dataset)]])
-  return { artifact: artifactView(context, artifact) }
+  return payloadOf(artifact)
 }

@@ -17,7 +17,7 @@ const filesPerPage = 5000
 
 const checkReader = ({ deps, actor }: Context) => void callerOf(deps.cluster.state(), actor, 'project:read')
 
-export function artifactView(context: Context, artifact: Artifact) {
+function artifactView(context: Context, artifact: Artifact) {
   const { row, files } = artifact
   const [id, createdAt] = [encodeId(row.id), new Date(row.start_time).toISOString()]
   const collection = { __typename: 'ArtifactSequence', id, name: row.name, project: projectView(artifact) }

@@ -42,12 +42,16 @@ function tablesOf(db: Connection, run: number): Set<unknown> {
   return new Set(all.flatMap((one) => (one?.type === 'table' ? [one.path] : [])))
 }
 
-/** Returns the paths that can belong to a key, or to any key. The files of stored entries are below `media/`. */
+/**
+ * Returns the paths that can belong to a key, or to any key. The files of stored entries are below `media/`, and those of
+ * wandb's artifacts, such as datasets, are no media.
+ */
 function pathsOf(db: Connection, run: number, key?: string): string[] {
   const [plain = '', image = ''] = [key?.split('*')[0], key?.split('/')[0]]
   const paths = [plain, `images/${image}`].flatMap((prefix) =>
     db.column<string>(
       `SELECT path FROM files WHERE run = ?1 AND path >= ?2 AND path < ?2 || char(1114111)
+         AND path NOT GLOB 'artifacts/*/v[0-9]*/*'
          AND NOT (path GLOB 'media/*' AND EXISTS (SELECT 1 FROM media WHERE run = ?1)) ORDER BY path`,
       ...[run, prefix],
     ),
