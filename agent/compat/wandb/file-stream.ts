@@ -114,7 +114,7 @@ class RowWriter {
   async addHistory(lines: Lines): Promise<void> {
     if (!lines.content.length) return
     // A run that starts again with the same ID, but is not resumed, overwrites its history.
-    const overwrites = lines.offset < this.#progress.lines
+    const overwrites = lines.offset === 0 && this.#progress.lines > 0
     const last = new Map<string, number | undefined>()
     await this.#eachRow(lines, async (row, line) => {
       // Several processes that share a run leave the step to the server.
