@@ -24,7 +24,7 @@ import { basicPasswordOf, credentialOf } from './login-cookie.ts'
 import { type MountOptions, streamBodies } from './mount.ts'
 
 type Services = CoreServices & { wandb: WandbServices }
-type Params = Record<'entity' | 'project' | 'run' | 'ticket' | '*', string>
+type Params = Record<'entity' | 'project' | 'run' | 'ticket' | 'end' | '*', string>
 type Handler = (
   context: Context,
   params: Params,
@@ -46,9 +46,9 @@ export async function mountWandb(
   const senders = new UserSlots(4, 'wandb requests in progress on one agent', limits.waitingRequestsPerUser)
   app.addHook('onRequest', async ({ headers, params }, reply) => {
     reply.header('cache-control', 'no-store')
-    const { ticket } = params as Partial<Params>
+    const { ticket, end } = params as Partial<Params>
     const key = ticket ? tickets.open(ticket).token : basicPasswordOf(headers)
-    if (key !== undefined) headers.authorization = `Bearer ${tokenOf(key)}`
+    if (key !== undefined) headers.authorization = `Bearer ${tokenOf(key, end)}`
     // Responses repeat the token, which must stay hidden from scripts if it is the console's cookie.
     delete headers.cookie
   })
@@ -62,18 +62,20 @@ export async function mountWandb(
   ) => {
     const transfer =
       method === 'GET' ? { stream: 'bytes' as const } : to !== app && { upload: 'bytes' as const }
-    to.route({
-      ...{ method, url, bodyLimit: 2 * limits.bodyBytes },
-      config: { route: { path: `/wandb${url}`, access, ...transfer } },
-      async handler(request, reply) {
-        const context = await contextOf(services, tickets, request, access)
-        const origin = { address: request.ip, request: request.id }
-        const answer = await withOrigin(origin, () =>
-          handle(context, request.params as Params, request, reply),
-        )
-        return method === 'GET' ? answer : (answer ?? {})
-      },
-    })
+    // The address in `wandbVariables` has the end of the token.
+    for (const prefix of ['', '/~:end'])
+      to.route({
+        ...{ method, url: prefix + url, bodyLimit: 2 * limits.bodyBytes },
+        config: { route: { path: `/wandb${url}`, access, ...transfer } },
+        async handler(request, reply) {
+          const context = await contextOf(services, tickets, request, access)
+          const origin = { address: request.ip, request: request.id }
+          const answer = await withOrigin(origin, () =>
+            handle(context, request.params as Params, request, reply),
+          )
+          return method === 'GET' ? answer : (answer ?? {})
+        },
+      })
   }
   // Most clusters never get such a request, so they do not load the GraphQL library.
   add(app, 'POST', '/graphql', 'project:log', async (context, _, { body }) =>

@@ -16,7 +16,7 @@ import { causeOf } from './failure/cause.ts'
 import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
 import { deviceVariables } from './task/visible.ts'
-import { withConsoleLinks } from './task/tracking.ts'
+import { consoleAddress, withConsoleLinks } from './task/tracking.ts'
 import { LogCollector } from './task/log-collector.ts'
 import { appendNotes } from './task/notes.ts'
 import { noteOom, watchOom } from './task/oom.ts'
@@ -27,7 +27,6 @@ import { keepSynced } from './task/sync.ts'
 import { unsavedNotes } from './task/unsaved.ts'
 import { keepUse } from './task/use.ts'
 import { EventCollector } from './tfevents/collector.ts'
-import { publicAccessOf } from '../state/public-access.ts'
 
 const crashNote =
   'The host lost power, crashed, or was rebooted without its agent. The last lines of this log, unsent metrics, and the ' +
@@ -244,8 +243,7 @@ export class TaskRunner {
   /** Resolves when the whole log is stored, or when no more of it could be read for a while after the task ended. */
   async #followLog(found: Found, signal: AbortSignal): Promise<void> {
     const { timing, api, cluster, node } = this.#context
-    const [publicUrl] = publicAccessOf(cluster.state()).urls
-    const address = publicUrl ? new URL(publicUrl).host : cluster.state().nodes.get(node)?.address
+    const address = consoleAddress(cluster.state(), node)
     // A remote task reaches the API through a loopback port that its helper chose.
     const relayIn = (line: string) =>
       this.#attempt.task.runtime === 'remote' ? /https:\/\/127\.0\.0\.1:\d+/.exec(line)?.[0] : undefined

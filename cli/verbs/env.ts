@@ -1,4 +1,7 @@
+import { readFile } from 'node:fs/promises'
+import path from 'node:path'
 import { type Command, Option } from 'commander'
+import { caBundle, ownWandbVariable, wandbVariables } from '../../contract/tracking/wandb.ts'
 import { memberOrigins } from '../../onboarding/connection/address.ts'
 import { systemCas } from '../../onboarding/connection/pool.ts'
 import { print } from '../output/print.ts'
@@ -13,12 +16,32 @@ const shells = {
   powershell: (name: string, value: string) => `$env:${name} = '${value.replaceAll(/['‘-‛]/g, '$&$&')}'\n`,
 }
 
+/** `trusted` is the file of the CAs that can verify `origin`. */
+async function forWandb(terminal: Tool['terminal'], origin: string, token: string, trusted: string | false) {
+  const own = ownWandbVariable(terminal.env)
+  if (own) {
+    terminal.err(
+      `note: ${own} is set, so wandb is not connected to the cluster. Unset it to connect wandb.\n`,
+    )
+    return {}
+  }
+  const variables = { ...wandbVariables(origin, token), WANDB_ERROR_REPORTING: 'false' }
+  if (!trusted) return variables
+  // Other programs read these variables too, so the file keeps every CA that they have trusted so far.
+  const { SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE } = terminal.env
+  const files = [trusted, SSL_CERT_FILE, REQUESTS_CA_BUNDLE, CURL_CA_BUNDLE].flatMap((file) => file ?? [])
+  const texts = await Promise.all(files.map((file) => readFile(file, 'utf8').catch(() => '')))
+  const name = path.basename(trusted).replace(/^ca-(.*)\.pem$/, '$1-bundle')
+  const bundle = await saveCa(terminal, name, caBundle([...texts, ...systemCas()]))
+  return { ...variables, SSL_CERT_FILE: bundle, REQUESTS_CA_BUNDLE: bundle }
+}
+
 export function envVerb(program: Command, tool: Tool): void {
   const { terminal } = tool
   verb(
     program,
     'env',
-    'Print the variables that connect MLflow to the cluster\n\nThey include a new token for projects, runs and models, which expires after 30 days.',
+    'Print the variables that connect MLflow and wandb to the cluster\n\nThey include a new token for projects, runs and models, which expires after 30 days.',
   )
     .addOption(
       new Option('--shell <name>', 'Syntax of the output')
@@ -40,11 +63,13 @@ export function envVerb(program: Command, tool: Tool): void {
         const created = await createTemporaryToken(client, tracking)
         if (!created)
           terminal.err('warning: Cannot create a token, so the variables include your current one.\n')
+        const token = created?.token ?? transport.token ?? ''
         const variables = {
           MLFLOW_TRACKING_URI: `${origin}/mlflow`,
-          MLFLOW_TRACKING_TOKEN: created?.token ?? transport.token ?? '',
+          MLFLOW_TRACKING_TOKEN: token,
           ...(trusted && { MLFLOW_TRACKING_SERVER_CERT_PATH: trusted }),
           MLFLOW_DISABLE_TELEMETRY: 'true',
+          ...(await forWandb(terminal, origin, token, trusted)),
         }
         print(terminal, options.output, variables, () =>
           Object.entries(variables)

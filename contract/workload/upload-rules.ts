@@ -30,6 +30,8 @@ const credentialFiles = [
   '**/.docker/config.json',
 ].join('\n')
 const credentials = ignore().add(credentialFiles)
+/** The local copies of earlier wandb runs, which count as ignored by git. A project's `wandb/settings` is uploaded. */
+const wandbRuns = ['run-*/', 'offline-run-*/', 'latest-run', 'debug*.log'].map((name) => `**/wandb/${name}`)
 /** These files decide which packages a run gets, so they are uploaded even if git ignores them. */
 const versionFiles = [
   'uv.lock',
@@ -67,7 +69,7 @@ export class UploadRules {
     const opened = parentsOf(base).map((directory) => `!/${escaped(directory)}`)
     this.#rules = ignore({ ignorecase: ignoreCase, allowRelativePaths: true })
     const restored = versionFiles.map((name) => `!${name}`)
-    this.#add([...git, ...opened, ...restored, ...patternsIn(base, credentialFiles)])
+    this.#add([...wandbRuns, ...git, ...opened, ...restored, ...patternsIn(base, credentialFiles)])
     for (const pattern of patternsIn(base, own)) this.#addOwn(pattern)
   }
 

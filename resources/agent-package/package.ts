@@ -101,7 +101,7 @@ async function stageCommon(
   await copyFile(path.join(root, 'resources/serving/model_server.py'), path.join(lib, 'model_server.py'))
   for (const name of ['tools', 'templates', 'remote'])
     await cp(path.join(root, 'resources', name), path.join(lib, name), { recursive: true })
-  await cp(path.join(root, 'sdk/python/submarine'), path.join(lib, 'python/submarine'), {
+  await cp(path.join(root, 'sdk/python'), path.join(lib, 'python'), {
     recursive: true,
     filter: (from) => !from.endsWith('__pycache__'),
   })

@@ -2,7 +2,7 @@ import type { ProblemError } from '../../../contract/index.ts'
 import { mlflowError } from '../mlflow/errors.ts'
 
 const loginHint =
-  'This is a Submarine cluster. `submarine env` prints its WANDB_API_KEY. To use another server, set WANDB_BASE_URL.'
+  'This is a Submarine cluster. To log here, use the WANDB_API_KEY that a job has, or that `submarine env` prints. To use your own wandb key, set WANDB_BASE_URL=https://api.wandb.ai.'
 
 /** Returns a problem in the form that wandb clients print. They retry the same statuses as MLflow's, and also 409. */
 export function wandbError(problem: ProblemError) {

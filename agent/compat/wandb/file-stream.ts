@@ -159,7 +159,8 @@ class RowWriter {
     const metrics = new Map(this.#run.metrics)
     const tags: Field[] = []
     // A summary can be sent before or after the rows that it describes.
-    const values = (summary._step ?? step) === step ? flatten(summary) : []
+    const isCurrent = summary._step === undefined || (summary._step === step && this.#progress.lines > 0)
+    const values = isCurrent ? flatten(summary) : []
     for (const [name, value] of [...values].slice(0, mostKeys)) {
       const [number, logged] = [numberOf(value), this.#logged.get(name)]
       if (isBookkeeping(name) || value === null || logged === String(number ?? '')) continue

@@ -100,6 +100,12 @@ describe('the container configuration', () => {
       { Type: 'bind', Source: '/data/code', Target: '/code', ReadOnly: false },
       { Type: 'bind', Source: '/data/output', Target: '/output', ReadOnly: false },
       { Type: 'bind', Source: '/data/ca.pem', Target: '/run/submarine/ca.pem', ReadOnly: true },
+      {
+        Type: 'bind',
+        Source: '/data/own/submarine-cas.pem',
+        Target: '/run/submarine/submarine-cas.pem',
+        ReadOnly: true,
+      },
       { Type: 'bind', Source: '/data/own/home', Target: '/home/u20007', ReadOnly: false },
       { Type: 'bind', Source: '/data/own/passwd', Target: '/etc/passwd', ReadOnly: true },
       { Type: 'bind', Source: '/data/own/group', Target: '/etc/group', ReadOnly: true },

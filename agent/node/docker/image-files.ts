@@ -47,6 +47,14 @@ interface PathStat {
 }
 
 const mostText = 256 * 1024
+const mostCertificateBytes = 1024 ** 2
+/** Where Debian, Alpine, Red Hat, SUSE and conda keep the CAs that they trust. */
+const caBundles = [
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+  '/etc/ssl/ca-bundle.pem',
+  '/opt/conda/ssl/cacert.pem',
+]
 const mostDirectories = 1000
 /** Deep enough for `.local/lib/python3.12/site-packages`. */
 const treeDepth = 4
@@ -132,15 +140,22 @@ export class ImageFiles {
   }
 
   /** Returns the text of a file, or an empty string if it is missing, large or binary. */
-  async text(file: string): Promise<string> {
+  async text(file: string, mostBytes = mostText): Promise<string> {
     const { found } = await this.resolve(file)
-    if (!found?.size || found.isDirectory || found.size > mostText) return ''
+    if (!found?.size || found.isDirectory || found.size > mostBytes) return ''
     return this.#once(`text ${found.path}`, async () => {
       const chunks: Buffer[] = []
       await this.#entries(found.path, (entry) => entry.on('data', (chunk) => chunks.push(chunk)))
       const bytes = Buffer.concat(chunks)
       return bytes.includes(0) ? '' : bytes.toString()
     })
+  }
+
+  /** Returns the PEM files of the CAs that the image trusts. */
+  async certificates(): Promise<string[]> {
+    const texts: string[] = []
+    for (const file of caBundles) texts.push(await this.text(file, mostCertificateBytes))
+    return texts
   }
 
   /** Lists a directory whose path has no symlink. The result is partial if that takes more than a minute. */

@@ -25,6 +25,7 @@ import {
   type TaskCounters,
   type TaskNetwork,
 } from '../runtime.ts'
+import { writeCaBundle } from '../task/tracking.ts'
 import { createWorkdir } from '../task/workdir.ts'
 import { linkHomeCache } from './cache.ts'
 import { countersOf } from './counters.ts'
@@ -381,6 +382,7 @@ export class DockerRuntime implements Runtime {
   async #setUp(docker: Docker, launch: Launch, image: string): Promise<ImageSetup> {
     const setup = await this.#imageFiles.read(docker, image, async (files) => {
       launch.checkImage?.((await files.config()).Labels ?? {})
+      if (launch.caFile) await writeCaBundle(launch, await files.certificates())
       return imageSetup(launch, files, mountTargets(launch))
     })
     if (launch.asks.user !== 'root') await makePerson(launch.ownFolder, launch.person, setup.names)

@@ -8,7 +8,7 @@ import { homeOf, personEnvironment, personFiles } from './task-user.ts'
 import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
-import { withTracking } from '../task/tracking.ts'
+import { caBundleOf, withTracking } from '../task/tracking.ts'
 import { visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { enteredByUser } from './enter-workdir.ts'
 import { deviceOf, type GpuRequest } from './gpu-request.ts'
@@ -53,6 +53,7 @@ const codeMount = '/code'
 const outputMount = '/output'
 const secretsMount = '/run/secrets'
 const caMount = '/run/submarine/ca.pem'
+const caBundleMount = '/run/submarine/submarine-cas.pem'
 
 /** The engine's own lower limits; it refuses to create a container below them. */
 const leastMemory = 6 * 1024 ** 2
@@ -206,7 +207,9 @@ function mounts(launch: Launch) {
   return [
     bind(launch.codeFolder, codeMount, false),
     bind(launch.outputFolder, outputMount, false),
-    ...(launch.caFile ? [bind(launch.caFile, caMount, true)] : []),
+    ...(launch.caFile
+      ? [bind(launch.caFile, caMount, true), bind(caBundleOf(launch), caBundleMount, true)]
+      : []),
     ...(launch.asks.user === 'root'
       ? []
       : [
@@ -252,5 +255,5 @@ function environment(launch: Launch, host: Host): Record<string, string> {
     SUBMARINE_OUTPUT: outputMount,
     ...(launch.caFile ? { SUBMARINE_CA: caMount } : {}),
   }
-  return withTracking(env, `${toolsPath}/python`, host.setup?.imageEnv)
+  return withTracking(env, { sdk: `${toolsPath}/python`, bundle: caBundleMount }, host.setup?.imageEnv)
 }

@@ -36,7 +36,8 @@ export async function installTools(
   }
   for (const name of shipped)
     await installFiles(path.join(shippedFiles.tools, name), path.join(directory, name))
-  await installFiles(path.join(shippedFiles.pythonSdk, 'submarine'), path.join(directory, 'python/submarine'))
+  for (const name of ['', 'submarine'])
+    await installFiles(path.join(shippedFiles.pythonSdk, name), path.join(directory, 'python', name))
   for (const program of hostPrograms)
     await installProgram(directory, program).catch((error: unknown) => onMissing(program, error))
   // MPI's remote shell runs on this Node.js, which is too large to copy and is mounted instead.

@@ -105,7 +105,7 @@ test("passes only PATH from the agent's environment to a task", async () => {
   process.env['AGENT_SECRET'] = 'x'
   const { runtime, found } = await start('env', {
     env: { A: '1', CUDA_VISIBLE_DEVICES: '0,1', hip_visible_devices: '3' },
-    caFile: '/ca.pem',
+    caFile: '/dev/null',
     gpus: ['GPU-a'],
   })
   const lines = (await logOf(runtime, found)).map(({ l }) => l)

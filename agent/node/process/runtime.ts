@@ -3,6 +3,7 @@ import { closeSync, openSync } from 'node:fs'
 import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { getCACertificates } from 'node:tls'
 import { type Gpu, ticketFiles } from '../../../contract/index.ts'
 import { message } from '../../../contract/messages/cluster.ts'
 import type { Message } from '../../../contract/messages/catalog.ts'
@@ -25,7 +26,7 @@ import {
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
-import { withTracking } from '../task/tracking.ts'
+import { caBundleOf, withTracking, writeCaBundle } from '../task/tracking.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
 import { createWorkdir, unsavedWorkdirNote, workdirOf } from '../task/workdir.ts'
@@ -77,8 +78,10 @@ export class ProcessRuntime implements Runtime {
     await mkdir(homeOf(launch), { recursive: true })
     if (launch.cache) await linkCache(homeOf(launch), launch.cache)
     const files = filesIn(handle)
-    if (!(await readJson(files.launch)))
+    if (!(await readJson(files.launch))) {
+      await writeCaBundle(launch, getCACertificates('system'))
       await writeJson(files.launch, processLaunch(launch, this.#vendorOf(launch), await cwdOf(launch)))
+    }
     let found = await observe(handle, launch)
     if (found.startedAt === null && !found.exit) {
       this.#spawnShim(handle)
@@ -211,7 +214,10 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
     attempt,
     command: [...(launch.entrypoint ?? []), ...taskCommand(command, launch.entrypoint).command],
     cwd,
-    env: withTracking({ ...env, ...proxyVariables(launch, env) }, shippedFiles.pythonSdk),
+    env: withTracking(
+      { ...env, ...proxyVariables(launch, env) },
+      { sdk: shippedFiles.pythonSdk, bundle: caBundleOf(launch) },
+    ),
   }
 }
 

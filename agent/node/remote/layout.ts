@@ -1,6 +1,6 @@
 // The files, environment and command of a remote task. They follow those of a container (../docker/spec.ts).
 import { lstat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { isWithin } from '../../../contract/index.ts'
 import { toolsPath } from '../../../contract/kernels/kernel.ts'
 import { shippedFiles } from '../../daemon/shipped-files.ts'
@@ -26,7 +26,7 @@ export const copiesOf = (launch: Launch): Omit<Bind, 'readOnly'>[] => [
   { source: launch.codeFolder, target: '/code' },
   { source: launch.outputFolder, target: '/output' },
   { source: shippedFiles.tools, target: toolsPath },
-  { source: join(shippedFiles.pythonSdk, 'submarine'), target: `${sdkPath}/submarine` },
+  { source: shippedFiles.pythonSdk, target: sdkPath },
   ...(launch.caFile ? [{ source: launch.caFile, target: caPath }] : []),
   ...(launch.secrets ? [{ source: launch.secrets.folder, target: secretsPath }] : []),
   ...(launch.binds ?? []),
@@ -74,6 +74,9 @@ export function commandOf(launch: Launch, { root, directories, apiPort, token }:
     SUBMARINE_API: `https://127.0.0.1:${apiPort}`,
     SUBMARINE_TOKEN: token,
   }
+  const tracked = Object.entries(withTracking(env, { sdk: '' }))
+  // The image's own wandb key or address must not be replaced, and only the task's shell knows them.
+  const isDefault = ([name]: [string, string]) => name.startsWith('WANDB_') && !(name in env)
   const { command, toAll } = taskCommand(launch.command, launch.entrypoint)
   const cwd = workdirOf(launch) ?? (launch.withoutCode && !root ? '' : '/code')
   return {
@@ -81,9 +84,13 @@ export function commandOf(launch: Launch, { root, directories, apiPort, token }:
     toAll,
     cwd: moved(cwd),
     // The helper adds the SDK, because only the task's shell knows the image's PYTHONPATH.
-    env: { ...withTracking(env, ''), ...(!launch.env['PYTHONPATH'] && { PYTHONPATH: undefined }) },
+    env: {
+      ...Object.fromEntries(tracked.filter((one) => !isDefault(one))),
+      ...(!launch.env['PYTHONPATH'] && { PYTHONPATH: undefined }),
+    },
     sdk: root + sdkPath,
     defaults: {
+      ...Object.fromEntries(tracked.filter(isDefault)),
       ...threadEnvironment(resources.cpu / (launch.processes ?? 1), launch.env),
       ...proxyVariables(launch, env, {}),
     },

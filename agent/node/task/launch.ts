@@ -41,6 +41,7 @@ import { withServer } from './server.ts'
 import { clusterHosts } from './proxy.ts'
 import { pullProgressReporter } from './pull-progress.ts'
 import { withQuery } from './sql.ts'
+import { consoleAddress, consoleUrlOf } from './tracking.ts'
 
 /** Thrown when the cluster no longer wants an attempt. */
 export class Unwanted extends Error {}
@@ -265,6 +266,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     onNotes: (notes) => noteOnce(attempt, context, notes),
     env: {
       ...taskEnvironment(task, workload, { url: api.url, token: record.token }),
+      SUBMARINE_CONSOLE: consoleUrlOf(api.url, consoleAddress(cluster.state(), context.node)),
       ...(workload.child && { SUBMARINE_INPUTS: inputsDirectory(context.runtime.name, directory.code) }),
       ...modelEnvironment(workload.spec.models, context.runtime.name, directory.code),
     },

@@ -1,17 +1,75 @@
-// Connects the tracking clients in a task, which are our Python SDK and MLflow, to the cluster.
+// Connects the tracking clients in a task, which are our Python SDK, MLflow and wandb, to the cluster.
+import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { rootCertificates } from 'node:tls'
+import { caBundle, ownWandbVariable, wandbVariables } from '../../../contract/tracking/wandb.ts'
+import { publicAccessOf } from '../../state/public-access.ts'
+import type { State } from '../../state/state.ts'
+import type { Launch } from '../runtime.ts'
 
 type Variables = Readonly<Record<string, string>>
 
 /**
  * Adds the tracking variables to a task's complete environment. `sdk` is the directory in which the task finds the
- * Python package. The values of the user and of the image take precedence.
+ * Python package, and `bundle` is its path of the file of `writeCaBundle`. The values of the user and of the image take
+ * precedence.
  */
-export function withTracking(env: Variables, sdk: string, imageEnv: Variables = {}): Record<string, string> {
+export function withTracking(
+  env: Variables,
+  { sdk, bundle }: { readonly sdk: string; readonly bundle?: string },
+  imageEnv: Variables = {},
+): Record<string, string> {
   const given = { ...imageEnv, ...env }
   const defaults = Object.entries(mlflowVariables(given)).filter(([name]) => !(name in given))
   const PYTHONPATH = [given['PYTHONPATH'], sdk].filter(Boolean).join(':')
-  return { ...env, ...Object.fromEntries(defaults), PYTHONPATH }
+  return { ...env, ...Object.fromEntries(defaults), ...forWandb(given, bundle), PYTHONPATH }
 }
+
+/** sdk/python/submarine_wandb.py removes the address and the key if the script has its own. */
+function forWandb(given: Variables, bundle: string | undefined): Variables {
+  const {
+    SUBMARINE_API: api,
+    SUBMARINE_TOKEN: token,
+    SUBMARINE_CONSOLE: consoleUrl,
+    SUBMARINE_CA: ca,
+  } = given
+  if (!api || !token) return {}
+  const quiet = { WANDB_ERROR_REPORTING: given['WANDB_ERROR_REPORTING'] ?? 'false' }
+  if (ownWandbVariable(given) || given['WANDB_BASE_URL']) return quiet
+  const variables = { ...quiet, ...wandbVariables(api, token, consoleUrl) }
+  if (!ca || !bundle) return variables
+  const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories } = given
+  // Go reads every file in these directories. Other programs ignore the added one, because it has no hashed names.
+  if (file || directories)
+    return { ...variables, SSL_CERT_DIR: `${directories || '/etc/ssl/certs'}:${path.dirname(ca)}` }
+  // Some programs replace their built-in CAs with these, so a directory that the image may lack is not enough.
+  const trusting = { ...variables, SSL_CERT_FILE: bundle }
+  // Older clients also use `requests`. This is for a command that replaces PYTHONPATH: sitecustomize.py removes it.
+  return given['REQUESTS_CA_BUNDLE'] || given['CURL_CA_BUNDLE']
+    ? trusting
+    : { ...trusting, REQUESTS_CA_BUNDLE: bundle }
+}
+
+export const caBundleOf = ({ ownFolder }: Launch): string => path.join(ownFolder, 'submarine-cas.pem')
+
+/** Saves the cluster's CA, the public CAs and those in `trusted`, which is PEM, as one file. */
+export async function writeCaBundle(launch: Launch, trusted: readonly string[]): Promise<void> {
+  if (!launch.caFile) return
+  const ca = await readFile(launch.caFile, 'utf8')
+  await mkdir(launch.ownFolder, { recursive: true })
+  await writeFile(caBundleOf(launch), caBundle([ca, ...rootCertificates, ...trusted]))
+  await chmod(caBundleOf(launch), 0o644)
+}
+
+/** Returns the HOST:PORT at which a browser reaches the console. */
+export function consoleAddress(state: State, node: string): string | undefined {
+  const [publicUrl] = publicAccessOf(state).urls
+  return publicUrl ? new URL(publicUrl).host : state.nodes.get(node)?.address
+}
+
+/** Plain HTTP is the demo, whose browser runs on the same host. */
+export const consoleUrlOf = (api: string, address: string | undefined): string =>
+  address && api.startsWith('https:') ? `https://${address}` : api
 
 function mlflowVariables(given: Variables): Variables {
   const { SUBMARINE_API: api, SUBMARINE_TOKEN: token, SUBMARINE_CA: ca } = given
@@ -31,9 +89,9 @@ function mlflowVariables(given: Variables): Variables {
 
 /**
  * Points the run links in a log line to the node's `address` (HOST:PORT). MLflow derives them from `api`, which only
- * the task can reach. Plain HTTP is the demo, whose browser runs on the same host.
+ * the task can reach.
  */
 export function withConsoleLinks(line: string, api: string, address: string | undefined): string {
-  if (!address || !api.startsWith('https:') || !line.includes('/mlflow/#/')) return line
-  return line.replace(`${api}/mlflow/#/`, `https://${address}/mlflow/#/`)
+  if (!line.includes('/mlflow/#/')) return line
+  return line.replace(`${api}/mlflow/#/`, `${consoleUrlOf(api, address)}/mlflow/#/`)
 }

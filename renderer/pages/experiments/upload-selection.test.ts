@@ -142,6 +142,13 @@ describe('file selection for uploads', commands('git', 'python3'), () => {
     await expectSelected(root, expected, { browser: false })
   })
 
+  test("does not upload wandb's copies of earlier runs", async () => {
+    const root =
+      prepare(`files wandb/settings wandb/debug.log wandb/run-1/a src/wandb/offline-run-1/a src/wandb/run-it.py
+      ln -s run-1 wandb/latest-run`)
+    await expectSelected(root, ['src/wandb/run-it.py', 'wandb/settings'])
+  })
+
   test('does not upload virtual environments unless .submarineignore includes them with "!"', async () => {
     const root =
       prepare(`files py/pyvenv.cfg py/bin/pip a/gpu/conda-meta/history a/gpu/x env/maze.py test/pyvenv.cfg

@@ -18,6 +18,7 @@ from ._trees import encode_name, entry_of, upload_tree
 _NEVER = ".git node_modules __pycache__ .submarine .venv .ipynb_checkpoints .mypy_cache .ssh .gnupg".split()
 _CREDENTIALS = """.env .env.* *.env .envrc !.env.example !.env.sample !.env.template .netrc .git-credentials .pypirc
     .npmrc .aws/ .kube/ **/.docker/config.json""".split()
+_WANDB_RUNS = "**/wandb/run-*/\n**/wandb/offline-run-*/\n**/wandb/latest-run\n**/wandb/debug*.log"
 #: These files decide which packages a run gets, so they are uploaded even if git ignores them.
 _VERSION_FILE = re.compile(r"(uv|poetry|.*\.py)\.lock|pylock(\..*)?\.toml|\.python-version")
 _KEY = re.compile(
@@ -158,6 +159,7 @@ def _own_rules(root: Path) -> tuple[list[Rule], list[Rule]]:
 
 def _select(root: Path, home: Path) -> Iterator[Path]:
     own, credentials = _own_rules(root)
+    wandb_runs = parse_rules(root, _WANDB_RUNS)
     # Unlike git, `!data/labels.csv` works although `data/` is ignored.
     opened = {one for rule in own if rule.line.startswith("!") for one in (root / rule.line.lstrip("!/")).parents}
 
@@ -166,7 +168,7 @@ def _select(root: Path, home: Path) -> Iterator[Path]:
         for path in sorted(directory.iterdir()):
             chosen = verdict(path, own)
             by_own = in_own_ignored if chosen is None else chosen
-            matches_git = bool(verdict(path, git.rules)) and not _VERSION_FILE.fullmatch(path.name)
+            matches_git = bool(verdict(path, wandb_runs + git.rules)) and not _VERSION_FILE.fullmatch(path.name)
             by_git = chosen is None and (in_git_ignored or matches_git)
             is_ignored = by_own or (by_git and path not in git.tracked)
             if path.name in _NEVER or (is_ignored and path not in opened) or _is_confidential(path, credentials):

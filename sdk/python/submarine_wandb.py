@@ -1,0 +1,134 @@
+"""Does for wandb in a task what variables cannot do (docs/decisions/0063). It must run on Python 3.6."""
+
+import configparser
+import functools
+import inspect
+import netrc
+import os
+import subprocess
+import sys
+
+#: The default server of older and of newer clients.
+_HOSTED = ("api.wandb.ai", "api.forge.coreweave.com")
+_VARIABLES = ("WANDB_BASE_URL", "WANDB_API_KEY", "WANDB_APP_URL")
+
+
+def connect(wandb):
+    """Makes wandb trust the cluster's CA, and use the user's own account or server as soon as one is named."""
+    if not any(_is_ours(os.environ.get(name)) for name in _VARIABLES) or not hasattr(wandb, "teardown"):
+        return
+    if os.environ.get("SUBMARINE_CA"):
+        _trust(os.environ["SUBMARINE_CA"])
+    _leave_cluster(wandb, _own_variable() or _own_file())
+    for owner, name in ((wandb, "login"), (wandb, "init"), (wandb, "setup"), (wandb.Api, "__init__")):
+        setattr(owner, name, _checked(wandb, getattr(owner, name)))
+
+
+def _is_ours(value):
+    """Recognizes the values of `wandbVariables` in contract/tracking/wandb.ts."""
+    token, text = os.environ.get("SUBMARINE_TOKEN", ""), str(value)
+    return (
+        text.replace("-", "") == "sdc_wandb_" + token[:-22].encode().hex()
+        or text.rstrip("/") == os.environ["SUBMARINE_API"] + "/wandb/~" + token[-22:]
+        or text == os.environ.get("SUBMARINE_CONSOLE", "") + "/wandb"
+    )
+
+
+def _first_own(values):
+    for name, value in values.items():
+        # Any token of the cluster is meant for the cluster, and must not go to the hosted service.
+        if value and not _is_ours(value) and not str(value).startswith(("sdc_", "task-")):
+            return name
+    return None
+
+
+def _own_variable():
+    names = ("WANDB_API_KEY", "WANDB_IDENTITY_TOKEN_FILE", "WANDB_BASE_URL")
+    return _first_own({name: os.environ.get(name) for name in names})
+
+
+def _own_file():
+    """Returns the path of a file in which `wandb login` has saved a key or a server."""
+    logins = os.path.expanduser(os.environ.get("NETRC", "~/.netrc"))
+    try:
+        if set(_HOSTED) & set(netrc.netrc(logins).hosts):
+            return logins
+    except (OSError, ValueError, netrc.NetrcParseError):
+        pass
+    project = os.environ.get("WANDB_DIR", "")
+    system = os.path.expanduser(os.environ.get("WANDB_CONFIG_DIR", "~/.config/wandb"))
+    for directory in (system, os.path.join(project, "wandb"), os.path.join(project, ".wandb")):
+        path, parser = os.path.join(directory, "settings"), configparser.ConfigParser(interpolation=None)
+        try:
+            parser.read(path)
+        except (ValueError, configparser.Error):
+            continue
+        saved = {name: parser.get("default", name, fallback="") for name in ("api_key", "base_url")}
+        # `wandb init` writes the default address into every project, so that one is not a choice.
+        if _first_own({name: value for name, value in saved.items() if value.split("://")[-1] not in _HOSTED}):
+            return path
+    return None
+
+
+def _own_argument(arguments):
+    values = {name: arguments.get(name) for name in ("key", "api_key", "host", "relogin")}
+    settings = arguments.get("settings") or arguments.get("overrides")
+    if not isinstance(settings, dict):
+        settings = {name: getattr(settings, name) for name in getattr(settings, "model_fields_set", ())}
+    values.update({"settings." + name: settings.get(name) for name in ("api_key", "base_url")})
+    name = _first_own(values)
+    return name and "the argument " + name
+
+
+def _checked(wandb, function):
+    signature = inspect.signature(function)
+
+    @functools.wraps(function)
+    def checked(*args, **kwargs):
+        # Leaving would end the active run.
+        if wandb.run is None:
+            arguments = {**dict(zip(signature.parameters, args)), **kwargs}
+            _leave_cluster(wandb, _own_variable() or _own_argument(arguments))
+        return function(*args, **kwargs)
+
+    return checked
+
+
+def _leave_cluster(wandb, reason):
+    ours = [name for name in _VARIABLES if _is_ours(os.environ.get(name))]
+    if not reason or not ours:
+        return
+    for name in ours:
+        del os.environ[name]
+    # The client may have read the variables already.
+    wandb.teardown()
+    print(
+        "submarine: wandb uses your own account or server instead of the cluster, because of %s."
+        " To log to the cluster, remove it." % reason,
+        file=sys.stderr,
+    )
+
+
+def _trust(ca):
+    """Gives the CA to the client's Go process and to its Python requests, whatever CAs the script has chosen."""
+    start = subprocess.Popen.__init__
+
+    @functools.wraps(start)
+    def start_with_ca(self, args, *rest, **options):
+        if isinstance(args, list) and args and os.path.basename(str(args[0])) == "wandb-core":
+            env = options["env"] = dict(options.get("env") or os.environ)
+            env["SSL_CERT_DIR"] = (env.get("SSL_CERT_DIR") or "/etc/ssl/certs") + ":" + os.path.dirname(ca)
+        start(self, args, *rest, **options)
+
+    subprocess.Popen.__init__ = start_with_ca
+    try:
+        from requests.adapters import HTTPAdapter
+    except ImportError:
+        return
+    send, prefix = HTTPAdapter.send, os.environ["SUBMARINE_API"] + "/wandb/"
+
+    @functools.wraps(send)
+    def send_with_ca(self, request, stream=False, timeout=None, verify=True, *rest, **options):
+        return send(self, request, stream, timeout, ca if request.url.startswith(prefix) else verify, *rest, **options)
+
+    HTTPAdapter.send = send_with_ca
