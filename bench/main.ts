@@ -17,6 +17,7 @@ import { compareStarts, startGoals } from './start/compare.ts'
 import { compareServing, servingGoals } from './serving/compare.ts'
 import { soak } from './soak.ts'
 import { compareTracking, trackingGoals } from './tracking.ts'
+import { compareWandb, wandbGoals } from './wandb.ts'
 
 const usage = `Usage: npm run bench -- NAME [options]
 
@@ -35,6 +36,8 @@ const usage = `Usage: npm run bench -- NAME [options]
       15 GB of disk). --quick installs numpy instead of torch
   tracking --vs mlflow [--quick] [--json FILE]
       Compare logging and searching runs with an MLflow server, then measure 100,000 runs and 10 million points
+  wandb [--quick] [--json FILE]
+      Compare a job that logs 10,000 steps with wandb to the same job with WANDB_MODE=offline
   distributed [--quick] [--json FILE]
       Compare a PyTorch all-reduce across two hosts with the same program launched by hand (requires root and micromamba)
   images [--megabytes 300] [--rate 10] [--nodes 3]
@@ -109,6 +112,10 @@ async function main(): Promise<number> {
     if (values.vs !== undefined && values.vs !== 'mlflow')
       misused(`--vs must be mlflow, not ${values.vs}.`, usage)
     await report(await compareTracking({ quick: values.quick }), values.json, 'mlflow', trackingGoals)
+    return 0
+  }
+  if (positionals[0] === 'wandb') {
+    await report(await compareWandb({ quick: values.quick }), values.json, 'offline', wandbGoals)
     return 0
   }
   if (positionals[0] === 'distributed') {

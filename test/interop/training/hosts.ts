@@ -12,7 +12,7 @@ import type { Node } from '../../../contract/index.ts'
 import { eventually, password } from '../../cluster/lab.ts'
 import { type Engine, startEngine } from '../../docker/engine.ts'
 import { type DoubleGpu, type GpuHost, gpuHost } from '../../docker/gpu-host.ts'
-import { type Host, type Lan, startLan } from '../../docker/lan.ts'
+import { cutOff, type Host, type Lan, startLan } from '../../docker/lan.ts'
 import { cliEntry } from '../../setup/cli-entry.ts'
 
 interface Machine {
@@ -108,6 +108,11 @@ export class Hosts {
     const machine = this.#machines.get(name)
     if (!machine) throw new Error(`Host ${name} not found.`)
     return machine
+  }
+
+  /** Blocks all traffic that leaves the LAN. Returns a function that counts each host's dropped packets. */
+  cutOff(): Promise<() => Promise<number[]>> {
+    return cutOff(this.#lan)
   }
 
   /** Kills an agent with SIGKILL. Its containers keep running. */

@@ -1,0 +1,26 @@
+// The real wandb clients. Each function returns undefined if its installation fails.
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { pythonEnvironment } from '../../setup/python.ts'
+
+export const [newest, oldest] = ['0.32.0', '0.19.1']
+export const versions = [newest, oldest]
+
+const packagesOf = (version: string) => [
+  `wandb==${version}`,
+  'pillow==11.3.0',
+  'numpy==2.2.6',
+  ...(version === oldest ? ['setuptools==80.9.0'] : []),
+]
+
+/** Returns the `bin` directory of a Python environment with the client. */
+export const wandbBin = (version: string): string | undefined => pythonEnvironment(...packagesOf(version))
+
+/** Returns a directory for PYTHONPATH that adds the client to the Python in `prefix`, which other suites use without it. */
+export function wandbFor(prefix: string, version: string): string | undefined {
+  const target = `${prefix}/wandb-${version}`
+  if (existsSync(`${target}/wandb`)) return target
+  const args = ['-m', 'pip', 'install', '--quiet', '--root-user-action=ignore', '--target', target]
+  const { status } = spawnSync(`${prefix}/bin/python`, [...args, `wandb==${version}`], { stdio: 'inherit' })
+  return status === 0 ? target : undefined
+}
