@@ -12,7 +12,7 @@ import { blobsOfItem, inventory } from '../../agent/store/upkeep/inventory.ts'
 import { applyRetention } from '../../agent/store/upkeep/retention.ts'
 import { encodePoints } from '../../agent/tracking/points.ts'
 import type { RetentionChange } from '../../contract/cluster/retention.ts'
-import type { Actor } from '../../contract/index.ts'
+import { type Actor, limits } from '../../contract/index.ts'
 import { expiredTag, filesExpiredTag, pinnedTag, type RunInput } from '../../contract/tracking/run.ts'
 
 const ana: Actor = { kind: 'user', name: 'ana', role: 'member', teams: { vision: 'member' } }
@@ -238,6 +238,19 @@ describe('retention of run artifacts', () => {
     for await (const item of inventory(sources))
       needed.push(...(await Array.fromAsync(blobsOfItem(services.mlflow.deps.blobs, item))))
     expect(needed).toContain(hash('sha256', id))
+  })
+
+  it('deletes the files of a run that has no room for another tag', async () => {
+    const [id] = await logged()
+    const free = limits.runBytes - ((await sources.tracking.read('header', id))?.field_bytes ?? 0)
+    await sources.tracking.write({
+      type: 'log',
+      id,
+      fields: [['tag', 'a', 'a'.repeat(free - 210)]],
+      series: [],
+    })
+    await after(8, rule)
+    expect(await filesOf(id)).toEqual([0])
   })
 
   it('counts the age of an imported run from its last upload', async () => {

@@ -1,6 +1,7 @@
 import { parentTag } from '../../../contract/tracking/run.ts'
 import type { Connection } from './connection.ts'
-import type { RunHeader } from './runs.ts'
+import { store } from './fields.ts'
+import { headerOf, type RunHeader } from './runs.ts'
 
 /** Returns the key of the attribute that a run has for each project that its clients may believe it is in. */
 export const formerProjectKey = (project: number) => `project:${project}`
@@ -21,9 +22,10 @@ export const projectsAfterMove = (
 
 /**
  * Moves a run to a project, with the nested runs, logged models, artifacts and aliases that have its owner and project.
- * Looks for nested runs only after the row number `after`. Returns the IDs of the moved runs.
+ * Looks for nested runs only after the row number `after`.
  */
-export function moveRun(db: Connection, run: RunHeader, project: number, after: number): string[] {
+export function moveRun(db: Connection, run: RunHeader, project: number, after: number): void {
+  if (project === run.project) return
   const nested = db.all<{ id: string; parent: string }>(
     `SELECT id, value AS parent FROM runs ${after ? 'NOT INDEXED' : ''} CROSS JOIN fields ON run = n
      WHERE n > ? AND project = ? AND owner = ? AND runs.kind = 'run' AND fields.kind = 'tag' AND key = '${parentTag}'
@@ -38,6 +40,6 @@ export function moveRun(db: Connection, run: RunHeader, project: number, after: 
       'UPDATE runs SET project = ?2 WHERE (id = ?1 OR source_run = ?1) AND +project = ?3 AND owner = ?4',
       ...[id, project, run.project, run.owner],
     )
+    store(db, headerOf(db, id) as RunHeader, [['attribute', formerProjectKey(run.project), '']])
   }
-  return [...ids]
 }

@@ -3,11 +3,12 @@ import type { TrackingBatchRow } from '../../state/rows/tracking.ts'
 import { pointBytes, unpackPoints } from '../points.ts'
 import { partNames, parts, sqlOf } from './checksums.ts'
 import type { Connection } from './connection.ts'
+import { rowBytes } from './fields.ts'
 import { mediaBytes } from './media.ts'
 import { type FoundRecord, recordsIn } from './pages.ts'
 import type { LostPart } from './runs.ts'
 import { appendPoints } from './series.ts'
-import { applyBatches, rowBytes } from './writes.ts'
+import { applyBatches } from './writes.ts'
 
 /**
  * Fills an empty database with the intact rows of a damaged file. Tags the runs that have lost data, and returns their IDs.

@@ -4,25 +4,21 @@ import { limits } from '../../../contract/api/limits.ts'
 import { type ProblemBody, ProblemError } from '../../../contract/api/problem.ts'
 import { expiredTag, filesExpiredTag, heartbeatAttribute } from '../../../contract/tracking/run.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
-import type { Field, RunLogger, TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
+import type { TrackingBatchRow, TrackingWrite } from '../../state/rows/tracking.ts'
 import { decodePoints, pointBytes } from '../points.ts'
 import type { Connection } from './connection.ts'
+import { addUsage, charge, fieldOf, nameTag, record, setFields, sizeOf, store } from './fields.ts'
 import { fileOf, filesIn } from './files.ts'
-import { jointStatus, loggerField, loggersOf, SharedKeys } from './loggers.ts'
-import { formerProjectKey, moveRun } from './moves.ts'
+import { loggerField, loggersOf } from './loggers.ts'
 import { deleteMedia, hasMedia, putMedia, rewindMedia } from './media.ts'
+import { moveRun } from './moves.ts'
 import { expirableFiles, expirableHistories } from './retention.ts'
 import { headerOf, type RunHeader } from './runs.ts'
 import { appendPoints, dropHistory, replacePoints, rewindSeries } from './series.ts'
+import { reopen, reportStatus, sharedKeys } from './shared-runs.ts'
 
 type Of<T extends TrackingWrite['type']> = Extract<TrackingWrite, { type: T }>
-type Sizes = Partial<Pick<RunHeader, 'field_bytes' | 'data_bytes' | 'file_bytes' | 'files'>>
 
-/** MLflow keeps this tag equal to the run's name. */
-const nameTag = 'mlflow.runName'
-/** The approximate size in bytes of a row and its index entries, without its texts. */
-export const rowBytes = 200
-const sizeOf = (text: string) => rowBytes + Buffer.byteLength(text)
 const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10)
 const rememberedWrites = 500_000
 
@@ -78,14 +74,6 @@ function additionsOf(db: Connection, write: TrackingWrite): TrackingWrite | unde
   return { ...write, fields }
 }
 
-const fieldOf = (db: Connection, id: string, kind: Field[0], key: string): string | undefined =>
-  db.column<string>(
-    'SELECT value FROM fields JOIN runs ON n = run WHERE id = ? AND fields.kind = ? AND key = ?',
-    ...[id, storedKind(kind), key],
-  )[0]
-
-const storedKind = (kind: Field[0]) => (kind === 'config' ? 'param' : kind)
-
 /** Other errors repeat on every node and every retry. See https://sqlite.org/rescode.html. */
 function isLocalFailure(error: unknown): boolean {
   const { errcode = 1 } = error as { errcode?: number }
@@ -120,7 +108,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     rules.log(db, { type: 'log', id, logger, fields, series: [] }, time)
     rules.edit(db, { type: 'edit', id, logger, change: { name, status: entry.status } }, time)
     if (entry.status) db.run('UPDATE runs SET end_time = NULL WHERE n = ?', run.n)
-    if (project) move(db, run, project, run.n)
+    if (project) moveRun(db, run, project, run.n)
   },
 
   edit(db, { id, logger, change }, time) {
@@ -128,7 +116,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const run = deleted === undefined ? active(db, id) : existing(db, id)
     const status = change.status && reportStatus(db, run, change.status, logger)
     const end_time = status === 'RUNNING' && change.status !== status ? undefined : change.end_time
-    if (project) move(db, run, project, 0)
+    if (project) moveRun(db, run, project, 0)
     db.run(
       'UPDATE runs SET status = ?, end_time = ?, deleted_at = ? WHERE n = ?',
       ...[status ?? run.status, end_time ?? run.end_time, deleted ? time : null, run.n],
@@ -248,7 +236,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const bytes = paths.reduce((sum, path) => sum + sizeOf(path), deleteMedia(db, run.n, 'true'))
     charge(db, run, { files: -run.files, file_bytes: -run.file_bytes, data_bytes: -bytes })
     const source = headerOf(db, run.source_run ?? '')
-    for (const one of source ? [run, source] : [run]) store(db, one, [['tag', filesExpiredTag, dayOf(time)]])
+    for (const one of source ? [run, source] : [run]) record(db, one, ['tag', filesExpiredTag, dayOf(time)])
   },
 
   /** Projects are in the state. */
@@ -258,40 +246,6 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     throw new ProblemError('stale_attempt', 'This attempt of the task is no longer running.')
   },
 }
-
-/** Returns undefined unless the run has this logger and another one. */
-function sharedKeys(db: Connection, run: RunHeader, logger: RunLogger | undefined): SharedKeys | undefined {
-  if (!logger) return undefined
-  const entries = loggersOf(db, run.n)
-  if (!entries[logger] || Object.keys(entries).length < 2) return undefined
-  return new SharedKeys(db, run.n, logger, (fields, bytes) => store(db, run, fields, bytes))
-}
-
-/** Records the status of one logger, and returns that of the run. Once its task has ended, no other logger goes on. */
-function reportStatus(db: Connection, run: RunHeader, status: string, logger?: RunLogger): string {
-  const entries = loggersOf(db, run.n)
-  const entry = logger && entries[logger]
-  if (!entry?.status || !run.awaits_task) return status
-  store(db, run, [loggerField(logger!, { ...entry, status })])
-  return jointStatus({ ...entries, [logger!]: { ...entry, status } }) ?? status
-}
-
-/** The SDK and event files cannot say that they go on. Their later points show it, unless they only follow the end. */
-function reopen(db: Connection, run: RunHeader, logger: RunLogger, points: string): void {
-  if (run.status !== 'FINISHED' || !run.awaits_task || run.job?.experiment.startsWith('ses-')) return
-  const isLater = decodePoints(points).some(([, , time]) => time > (run.end_time ?? Infinity) + 60_000)
-  if (isLater && !loggersOf(db, run.n)[logger]?.status)
-    db.run("UPDATE runs SET status = 'RUNNING', end_time = NULL WHERE n = ?", run.n)
-}
-
-function move(db: Connection, run: RunHeader, project: number, after: number): void {
-  if (project === run.project) return
-  for (const id of moveRun(db, run, project, after))
-    store(db, existing(db, id), [['attribute', formerProjectKey(run.project), '']])
-}
-
-const store = (db: Connection, run: RunHeader, fields: readonly Field[], bytes = 0) =>
-  charge(db, run, { field_bytes: setFields(db, run, fields) + bytes })
 
 /** Recognizes points that were sent before, even if their chunks are too many for `appendPoints` to compare. */
 function isRetry(db: Connection, id: string, series: Of<'log'>['series']): boolean {
@@ -315,62 +269,3 @@ function active(db: Connection, id: string): RunHeader {
     hint: `Restore it with \`submarine runs restore ${id}\`.`,
   })
 }
-
-/** Returns the number of bytes added. */
-function setFields(db: Connection, { n, kind: runKind }: RunHeader, fields: readonly Field[]): number {
-  let added = 0
-  for (const [kind, key, value] of fields) {
-    const [before] = db.column<string>(
-      'DELETE FROM fields WHERE run = ? AND kind = ? AND key = ? RETURNING value',
-      ...[n, storedKind(kind), key],
-    )
-    // The error omits the stored value, because a token that may log cannot always read.
-    if (kind === 'param' && before !== undefined && before !== value?.toWellFormed())
-      throw new ProblemError('conflict', `Parameter ${key} already has another value.`, {
-        hint: 'Parameters cannot be changed. Start a new run, or use a tag.',
-      })
-    if (before !== undefined) added -= sizeOf(key + before)
-    if (value === null) continue
-    added += sizeOf(key + value)
-    db.run(
-      'INSERT INTO fields VALUES (?, ?, ?, ?, ?)',
-      n,
-      storedKind(kind),
-      key,
-      value.trim() ? Number(value) : null,
-      value,
-    )
-    if (runKind === 'run' && kind === 'tag' && key === nameTag)
-      db.run('UPDATE runs SET name = ? WHERE n = ?', value.slice(0, 500), n)
-  }
-  return added
-}
-
-/** Adds to the sizes of a run and to its owner's usage. Throws if a limit is exceeded. */
-function charge(db: Connection, run: RunHeader, sizes: Sizes): void {
-  const { field_bytes = 0, data_bytes = 0, file_bytes = 0, files = 0 } = sizes
-  if (run.field_bytes + field_bytes > limits.runBytes || run.files + files > limits.runFiles)
-    throw new ProblemError(
-      'too_large',
-      `A run can have at most ${limits.runFiles} files, and ${limits.runBytes / 2 ** 20} MiB of parameters, tags and metric names.`,
-      { hint: 'Start a new run. Pass the step as an argument, not as part of the name.' },
-    )
-  db.run(
-    `UPDATE runs SET field_bytes = field_bytes + ?, data_bytes = data_bytes + ?, file_bytes = file_bytes + ?,
-     files = files + ? WHERE n = ?`,
-    ...[field_bytes, data_bytes, file_bytes, files, run.n],
-  )
-  if (addUsage(db, run.owner, field_bytes + data_bytes, file_bytes) > limits.trackingBytes)
-    throw new ProblemError(
-      'storage_quota_exceeded',
-      `The runs and metrics of ${run.owner} have reached the limit of ${limits.trackingBytes / 2 ** 30} GiB.`,
-      { hint: 'Delete old runs with `submarine runs delete --permanent`, or delete a project.' },
-    )
-}
-
-const addUsage = (db: Connection, owner: string, bytes: number, fileBytes: number): number =>
-  db.column<number>(
-    `INSERT INTO usage VALUES (?1, ?2, ?3)
-     ON CONFLICT DO UPDATE SET bytes = bytes + ?2, file_bytes = file_bytes + ?3 RETURNING bytes`,
-    ...[owner, bytes, fileBytes],
-  )[0] ?? 0

@@ -1,0 +1,36 @@
+// The parts of the write rules that concern a run with several loggers.
+import type { RunLogger } from '../../state/rows/tracking.ts'
+import { decodePoints } from '../points.ts'
+import type { Connection } from './connection.ts'
+import { record, store } from './fields.ts'
+import { jointStatus, loggerField, loggersOf, SharedKeys } from './loggers.ts'
+import type { RunHeader } from './runs.ts'
+
+/** Returns undefined unless the run has this logger and another one. */
+export function sharedKeys(
+  db: Connection,
+  run: RunHeader,
+  logger: RunLogger | undefined,
+): SharedKeys | undefined {
+  if (!logger) return undefined
+  const entries = loggersOf(db, run.n)
+  if (!entries[logger] || Object.keys(entries).length < 2) return undefined
+  return new SharedKeys(db, run.n, logger, (fields, bytes) => store(db, run, fields, bytes))
+}
+
+/** Records the status of one logger, and returns that of the run. Once its task has ended, no other logger goes on. */
+export function reportStatus(db: Connection, run: RunHeader, status: string, logger?: RunLogger): string {
+  const entries = loggersOf(db, run.n)
+  const entry = logger && entries[logger]
+  if (!logger || !entry?.status || !run.awaits_task) return status
+  record(db, run, loggerField(logger, { ...entry, status }))
+  return jointStatus({ ...entries, [logger]: { ...entry, status } }) ?? status
+}
+
+/** The SDK and event files cannot say that they go on. Their later points show it, unless they only follow the end. */
+export function reopen(db: Connection, run: RunHeader, logger: RunLogger, points: string): void {
+  if (run.status !== 'FINISHED' || !run.awaits_task || run.job?.experiment.startsWith('ses-')) return
+  const isLater = decodePoints(points).some(([, , time]) => time > (run.end_time ?? Infinity) + 60_000)
+  if (isLater && !loggersOf(db, run.n)[logger]?.status)
+    db.run("UPDATE runs SET status = 'RUNNING', end_time = NULL WHERE n = ?", run.n)
+}
