@@ -104,6 +104,17 @@ it('stores, reads back and later forwards everything that a task logs without a 
   expect(here.store.spool.blobs()).toEqual([])
 })
 
+it('reads back and later forwards the media that a task logs without a leader', async () => {
+  loseLeader()
+  const entries = [{ key: 'note', step: 1, time: 2, media: { type: 'text', text: 'a' } } as const]
+  const { id } = await here.api.runs.create(task, {})
+  await here.api.runs.appendMedia(here.api.runs.writer(task), id, entries)
+  const query = { runs: [id], key: 'note', max_entries: 1 }
+  expect((await here.api.runMedia.entries(task, query)).items).toMatchObject([{ entries }])
+  await recover()
+  expect((await other.runMedia.entries(ana, query)).items).toMatchObject([{ entries }])
+})
+
 it('continues a run that began before the outage, across a restart of the agent', async () => {
   const { id } = await here.api.runs.create(task, {})
   await logSteps(id, 0, 10)

@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto'
 import path from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { collectorRig } from '../../../agent/node/testing/event-files.ts'
+import { Lab } from '../../cluster/lab.ts'
 import { commands } from '../../setup/needs.ts'
 import { exec } from '../serving/cluster.ts'
 import { tensorflowBin, trainersPrefix } from './programs.ts'
@@ -60,5 +61,30 @@ test.for([
     expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(theirs))
     expect((ours.get('weights 0') as Bins).counts.length).toBeGreaterThanOrEqual(30)
     expect(notes).toEqual([])
+  },
+)
+
+test(
+  'has all media of the event files on another node when the job ends',
+  { ...commands('micromamba'), timeout: 1_200_000 },
+  async () => {
+    const command = `${trainersPrefix()}/bin/python ${path.join(import.meta.dirname, 'tensorboard/write_media.py')} torch`
+    const lab = await Lab.start({ agents: 2 })
+    onTestFinished(() => lab.stop())
+    const { id: experiment } = await lab.submit({ name: 'media', command, resources: 'cpu=1, memory=1Gi' })
+    expect((await lab.ended(experiment)).state).toBe('Succeeded')
+    for (const client of lab.agents.map((agent) => lab.client(agent))) {
+      const runs = (await client.call('runs.search', { body: { experiment } })).items.map(({ id }) => id)
+      expect(runs).toHaveLength(1)
+      expect((await client.call('runs.mediaKeys', { body: { runs } })).items).toHaveLength(8)
+      const [item] = (await client.call('runs.media', { body: { runs, key: 'samples/噪声' } })).items
+      expect(item?.steps).toEqual([0, 1, 2])
+      const { files } = item?.entries[0]?.media as { files: { path: string }[] }
+      const file = await client.raw('runs.download', {
+        params: { run: runs[0] ?? '' },
+        query: { path: files[0]?.path ?? '' },
+      })
+      expect((await file.text()).slice(1, 4)).toBe('PNG')
+    }
   },
 )
