@@ -2,6 +2,7 @@ import { mkdir, rename, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { Command } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
+import { failedWith } from '../../contract/api/problem.ts'
 import { formatBytes } from '../../contract/grammar/bytes.ts'
 import { isInside } from '../../contract/grammar/text.ts'
 import type { RunFile } from '../../contract/tracking/run.ts'
@@ -32,7 +33,13 @@ export function runsVerbs(program: Command, tool: Tool): void {
     (run: string, options: CommonOptions) =>
       connected(tool, options, async ({ client }) => {
         const found = await client.call('runs.get', { params: { run } })
-        const keys = await client.call('runs.mediaKeys', { body: { runs: [found.id] } })
+        // An agent of version 0.2 lacks this route.
+        const keys = await client
+          .call('runs.mediaKeys', { body: { runs: [found.id] } })
+          .catch((error: unknown) => {
+            if (failedWith(error, 'not_found')) return { items: [] }
+            throw error
+          })
         const media = keys.items.map(({ key, type }) => ({ key, type }))
         print(tool.terminal, options.output, { ...found, media }, () => describeRun(found, media))
       }),

@@ -128,12 +128,11 @@ describe('media in event files', () => {
   })
 
   /** Runs a new collector, as a restarted agent does. */
-  async function collect(
-    records: Buffer[],
-    store = (...args: Parameters<typeof api.runMedia.logForTask>) => api.runMedia.logForTask(...args),
-  ) {
-    const { folder, collector, media, warn, points, notes } = await collectorRig({}, 5000)
-    media.mockImplementation((_, ...rest) => store(task(), ...rest))
+  async function collect(records: Buffer[], { hangs = false } = {}) {
+    const { folder, collector, media, warn, points, notes } = await collectorRig({}, hangs ? 5000 : 300_000)
+    media.mockImplementation((_, ...rest) =>
+      hangs ? new Promise(() => undefined) : api.runMedia.logForTask(task(), ...rest),
+    )
     warn.mockImplementation((_, ...rest) => api.runMedia.warnForTask(task(), ...rest))
     appendFileSync(`${folder.output}/events.out.tfevents.1.host`, Buffer.concat(records))
     await collector.finish(new AbortController().signal)
@@ -169,7 +168,7 @@ describe('media in event files', () => {
   })
 
   it('stores the scalars of event files and ends if their media cannot be stored in time', async () => {
-    const { points, notes } = await collect([image(1), loss(2)], () => new Promise(() => undefined))
+    const { points, notes } = await collect([image(1), loss(2)], { hangs: true })
     expect([points, notes]).toEqual([[2], expect.stringContaining('Some media')])
   })
 
@@ -188,6 +187,8 @@ describe('media in event files', () => {
   it.each([true, false])(
     'separates the media of two loggers with the same key (event files first: %s)',
     async (isFirst) => {
+      const { field_bytes } = (await store.read('header', id))!
+      const before = (await usage()) - field_bytes
       if (isFirst) await collect([image(1)])
       await append({ ...text('sample', 500), time: 0 })
       await collect([image(1), image(2)])
@@ -195,6 +196,9 @@ describe('media in event files', () => {
         [500],
         [1, 2],
       ])
+      await store.read('verify')
+      await api.runs.purge(admin, id)
+      expect(await usage()).toBe(before)
     },
   )
 })

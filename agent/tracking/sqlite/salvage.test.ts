@@ -120,6 +120,22 @@ it.each([
   expect(salvaged()).toEqual(ids.slice(0, lost))
 })
 
+it('still serves the metrics of a run that has lost only media', () => {
+  changeDirectly('DELETE FROM media WHERE run = 1')
+  const db = new Connection(':memory:')
+  expect(salvage(db, file, 9, [])).toEqual([runId(0)])
+  expect(perform(db, 'history', [runId(0), 'loss', 1000])).toHaveLength(400)
+  expect(() => contentOf(db, runId(0))).toThrow('has lost some of its media')
+})
+
+it('lists the images in a tracking database of agent version 0.2 as media', () => {
+  changeDirectly(`DROP TRIGGER any_batch; DROP TABLE checksums; DROP TABLE media;
+    UPDATE files SET path = 'images/val#x%step%3%timestamp%7%a.png'`)
+  expect(
+    withFile((db) => perform(db, 'media', [[runId(0)], { key: 'val/x', max_entries: 1 }])),
+  ).toMatchObject([{ steps: [3], entries: [{ time: 7 }] }])
+})
+
 it('the run tracking database returns no wrong data after a bit flips anywhere in its file', () => {
   for (let at = 0; at < original.length; at += 8179) {
     writeFileSync(file, Buffer.from(original).fill(original.readUInt8(at) ^ (1 << (at % 8)), at, at + 1))
