@@ -79,7 +79,7 @@ test(
       expect((await client.call('runs.mediaKeys', { body: { runs } })).items).toHaveLength(8)
       const [item] = (await client.call('runs.media', { body: { runs, key: 'samples/噪声' } })).items
       expect(item?.steps).toEqual([0, 1, 2])
-      const { files } = item?.entries[0]?.media as { files: { path: string }[] }
+      const { files } = item!.entries[0]!.media as { files: { path: string }[] }
       const file = await client.raw('runs.download', {
         params: { run: runs[0] ?? '' },
         query: { path: files[0]?.path ?? '' },
