@@ -29,3 +29,6 @@ export const securityHeaders: Readonly<Record<string, string>> = {
   'referrer-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
 }
+
+/** The policy that logged HTML gets in its sandboxed frame. The console's own would let it send requests to the API. */
+export const loggedHtmlCsp = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"

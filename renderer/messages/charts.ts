@@ -2,8 +2,9 @@ import { texts } from './language.ts'
 
 export const t = texts({
   metrics: ['Metrics', '指标'],
-  search: ['Search metrics', '搜索指标'],
-  noMatch: ['No matching metrics', '没有匹配的指标'],
+  results: ['Results', '结果'],
+  search: ['Search by name', '按名称搜索'],
+  noMatch: ['No matching names', '没有匹配的名称'],
   noMetrics: ['No metrics logged. Add this to your training code:', '没有记录指标。请在训练代码中添加：'],
   partial: [
     'These runs have too many parameters and metrics to load at once. Search to find other metrics.',
@@ -12,13 +13,23 @@ export const t = texts({
   smoothing: ['Smoothing', '平滑'],
   log: ['Log scale', '对数刻度'],
   x: ['X axis', '横轴'],
+  defaultAxis: ['Default', '默认'],
+  unplotted: [
+    (count: number, key: string) =>
+      `${count} ${count === 1 ? 'curve is' : 'curves are'} hidden: ${key} was not logged at the same steps.`,
+    (count, key) => `已隐藏 ${count} 条曲线：相同的步数上没有记录 ${key}。`,
+  ],
+  values: ['Single values', '单个值'],
   group: ['Group by', '分组依据'],
   noGroup: ['None', '无'],
   groupHint: [
     'Lines show the mean, and bands the minimum and maximum.',
     '曲线表示平均值，色带表示最小值和最大值。',
   ],
-  zoomHint: ['Drag across a chart to zoom.', '在图表上拖动可放大。'],
+  zoomHint: [
+    'Point at a curve to see its value. Drag across a chart to zoom.',
+    '指向曲线可查看数值。在图表上拖动可放大。',
+  ],
   resetZoom: ['Reset zoom', '重置缩放'],
   fullScreen: ['Show in full screen', '全屏显示'],
   csv: ['Download the plotted points as CSV', '将图中的数据点下载为 CSV'],
@@ -32,6 +43,14 @@ export const t = texts({
   ],
   missing: ['no value', '无值'],
   scatter: ['Scatter plot', '散点图'],
+})
+
+export const sections = texts({
+  charts: ['Charts', '图表'],
+  media: ['Media', '媒体'],
+  tables: ['Tables', '表格'],
+  histograms: ['Histograms', '直方图'],
+  system: ['System', '系统'],
 })
 
 export const axes = texts({

@@ -11,6 +11,11 @@ export const t = texts({
   ],
   active: ['Current', '当前'],
   deleted: ['Deleted', '已删除'],
+  view: ['View', '视图'],
+  results: ['Results', '结果'],
+  table: ['Table', '表格'],
+  allShown: ['All runs are shown', '已显示全部运行'],
+  someShown: ['Selected runs are shown', '已显示所选运行'],
   columns: ['Columns', '列'],
   searchFields: ['Search parameters and metrics', '搜索参数和指标'],
   chosenFields: [
@@ -51,8 +56,9 @@ export const t = texts({
 
   overview: ['Overview', '概览'],
   script: ['Script', '脚本'],
+  warnings: ['Warnings', '警告'],
+  group: ['Group', '分组'],
   notes: ['Notes', '备注'],
-  images: ['Images', '图像'],
   models: ['Logged models', '已记录的模型'],
   open: ['Open run', '打开运行'],
   logs: ['View logs', '查看日志'],
@@ -64,17 +70,7 @@ export const t = texts({
   datasets: ['Datasets', '数据集'],
   showMore: [(count: number) => `Show ${count} more`, (count) => `再显示 ${count} 项`],
   noParams: ['No parameters logged. Add this to your training code:', '没有记录参数。请在训练代码中添加：'],
-  noImages: [
-    'No images logged. Images in event files appear only in TensorBoard. To see images here, add:',
-    '没有记录图像。事件文件中的图像仅在 TensorBoard 中显示。要在此查看图像，请添加：',
-  ],
   noFiles: ['No files logged', '没有记录文件'],
-  stepOf: [(key: string) => `Step of ${key}`, (key) => `${key} 的步数`],
-  step: [(step: number) => `Step ${step}`, (step) => `第 ${step} 步`],
-  someFiles: [
-    (count: number) => `Only the first ${count} files were searched for images. See Files for the others.`,
-    (count) => `仅在前 ${count} 个文件中查找了图像。其余文件请在“文件”中查看。`,
-  ],
 })
 
 export const fieldGroups = texts({

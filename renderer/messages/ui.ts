@@ -16,10 +16,7 @@ export const t = texts({
   select: [(name: string) => `Select ${name}`, (name) => `选择 ${name}`],
   selectAll: ['Select all', '全选'],
   showMore: [(rows: number) => `Show ${rows} more`, (rows) => `再显示 ${rows} 行`],
-  manyCurves: [
-    (count: number) => `${count} curves. Point at one to see its name and value.`,
-    (count) => `共 ${count} 条曲线。指向曲线可查看名称和数值。`,
-  ],
+  manyCurves: [(count: number) => `${count} curves`, (count) => `${count} 条曲线`],
   step: ['step', '步'],
 
   file: ['File', '文件'],

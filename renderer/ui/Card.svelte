@@ -32,9 +32,10 @@
   }
   header {
     display: flex;
+    flex-wrap: wrap;
     align-items: center;
     justify-content: space-between;
-    gap: 0.75rem;
+    gap: 0.25rem 0.75rem;
     min-height: 2.75rem;
     padding: 0.5rem var(--gap) 0;
   }

@@ -3,9 +3,10 @@
   import type { Snippet } from 'svelte'
   import { t } from '../messages/ui.ts'
   import { Chart } from './chart.ts'
-  import { type Curve, type Range } from './chart-data.ts'
+  import { type Curve, type Range, tickText } from './chart-data.ts'
   import ChartLegend from './ChartLegend.svelte'
   import { dayOf, hourOf } from './format.ts'
+  import { highlight } from './highlight.svelte.ts'
 
   interface Props {
     label: string
@@ -42,7 +43,6 @@
   }: Props = $props()
   let host: HTMLElement
   let chart = $state.raw<Chart>()
-  let focused = $state<string>()
   const crowded = $derived(curves.filter(({ style }) => !style).length > 10)
   let cursor = $state<number | undefined>()
 
@@ -58,17 +58,20 @@
       log,
       range,
       zoom,
-      onFocus: crowded ? (name) => (focused = name) : undefined,
+      onFocus: crowded ? (name) => (highlight.label = name) : undefined,
       onCursor: (x) => (cursor = x),
     })
     chart = created
     return () => created.close()
   })
   $effect(() => chart?.update(curves))
+  $effect(() => (void curves, chart?.highlight(highlight.label)))
 
   export const picture = async (): Promise<Blob | null | undefined> => chart?.picture(label)
   const position = (x: number) =>
-    isTime ? `${dayOf(x * 1000)} ${hourOf(x * 1000)}` : `${along} ${Number(x.toFixed(3))}`
+    isTime
+      ? `${dayOf(x * 1000)} ${hourOf(x * 1000)}`
+      : `${along} ${tickText(x < 1 ? x : Number(x.toFixed(3)))}`
 </script>
 
 {#snippet legend()}
@@ -76,7 +79,7 @@
     {curves}
     {cursor}
     {crowded}
-    {focused}
+    focused={highlight.label}
     alwaysNamed={!!tools}
     position={cursor === undefined ? '' : position(cursor)}
   />

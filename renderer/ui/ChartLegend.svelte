@@ -1,8 +1,8 @@
 <script lang="ts">
   import { t } from '../messages/ui.ts'
-  import { seriesColor } from './chart.ts'
   import { type Curve, valueAt } from './chart-data.ts'
   import { figure } from './format.ts'
+  import Swatch from './Swatch.svelte'
 
   interface Props {
     curves: readonly Curve[]
@@ -19,11 +19,11 @@
   const named = $derived(curves.filter(({ style }) => !style))
 </script>
 
-<span class="legend number">
+<span class={['legend', 'number', { crowded }]}>
   {#each crowded ? named.filter(({ label }) => label === focused) : named as curve, at (at)}
     <span>
-      <i style:background="var({seriesColor(curve.color ?? curves.indexOf(curve))})"></i>
-      {#if named.length > 1 || alwaysNamed}{curve.label}{/if}
+      <Swatch color={curve.color ?? curves.indexOf(curve)} />
+      {#if named.length > 1 || alwaysNamed}<span class="name">{curve.label}</span>{/if}
       <b>{figure(valueAt(curve, cursor))}</b>
     </span>
   {:else}{#if crowded}{t.manyCurves(named.length)}{/if}{/each}
@@ -44,14 +44,18 @@
     gap: 0.35rem;
     overflow-wrap: anywhere;
   }
+  /* The legend keeps its height while the pointer moves. */
+  .crowded {
+    flex-wrap: nowrap;
+    white-space: nowrap;
+  }
+  .crowded > :first-child,
+  .crowded .name {
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
   b {
     font-weight: 570;
     color: var(--text);
-  }
-  i {
-    flex: none;
-    width: 9px;
-    height: 3px;
-    border-radius: 2px;
   }
 </style>

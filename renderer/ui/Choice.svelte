@@ -32,6 +32,7 @@
 <style>
   .choice {
     display: inline-flex;
+    flex-wrap: wrap;
     padding: 2px;
     border-radius: 7px;
     background: var(--track);

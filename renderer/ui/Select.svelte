@@ -5,8 +5,10 @@
     options: readonly (readonly [key: string, title: string])[]
     current: string
     select: (key: string) => void
+    /** The maximum width, as a CSS length. */
+    width?: string
   }
-  const { label, options, current, select }: Props = $props()
+  const { label, options, current, select, width = '12rem' }: Props = $props()
   const id = $props.id()
 </script>
 
@@ -16,7 +18,7 @@
     {id}
     value={current}
     onchange={(event) => select(event.currentTarget.value)}
-    style:max-width="12rem"
+    style:max-width={width}
   >
     {#each options as [key, title] (key)}<option value={key}>{title}</option>{/each}
   </select>

@@ -17,8 +17,10 @@
     state: RunState | Liveness
     large?: boolean
     note?: string
+    /** Shows only the icon. */
+    compact?: boolean
   }
-  const { state, large = false, note }: Props = $props()
+  const { state, large = false, note, compact = false }: Props = $props()
 
   type Look = [tone: string, icon: Component<{ size?: number }>]
   /** Each state has a colour, an icon and a word, because colour alone is not accessible. */
@@ -38,11 +40,13 @@
   const [tone, Icon] = $derived(looks[state])
 </script>
 
-<span class={['status', tone, { large }]}>
+<span class={['status', tone, { large }]} title={compact ? states[state] : undefined}>
   <span class={['icon', { turn: state === 'Starting', beat: state === 'Running' }]}>
     <Icon size={large ? 17 : 15} />
   </span>
-  {states[state]}{#if note}<small>{note}</small>{/if}
+  {#if compact}<span class="visually-hidden">{states[state]}</span>{:else}{states[state]}{/if}{#if note}<small
+      >{note}</small
+    >{/if}
 </span>
 
 <style>

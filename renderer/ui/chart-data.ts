@@ -77,6 +77,14 @@ export function ticksOf(min: number, max: number, log: boolean): number[] {
   return within(multiples(min, max, power * ([1, 2, 5].find((factor) => factor * power >= least) ?? 10)))
 }
 
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 9 })
+
+/** Formats a value of an x axis, which can be a step, a learning rate or billions of tokens. */
+export function tickText(x: number): string {
+  if (x && Math.abs(x) < 1e-3) return Number(x.toPrecision(6)).toExponential()
+  return Math.abs(x) >= 1e6 && x % 1000 === 0 ? compact.format(x) : String(Number(x.toFixed(6)))
+}
+
 /** Returns a y range with a margin. A curve that is flat within rounding is centered, or uPlot's tick loop would never end. */
 export function withRoom(_plot: unknown, min: number | null, max: number | null): [number, number] {
   if (min === null || max === null) return [0, 1]

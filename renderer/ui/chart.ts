@@ -1,6 +1,16 @@
 import uPlot from 'uplot'
-import { align, type Curve, type Range, thin, ticksOf, withRoom, withValidTimes } from './chart-data.ts'
+import {
+  align,
+  type Curve,
+  type Range,
+  thin,
+  ticksOf,
+  tickText,
+  withRoom,
+  withValidTimes,
+} from './chart-data.ts'
 import { drawMarks, pictureOf } from './chart-canvas.ts'
+import { seriesColor } from './series-color.ts'
 import { clockTime, dayOf, figure, hourOf } from './format.ts'
 
 export interface ChartOptions {
@@ -28,6 +38,8 @@ export interface ChartOptions {
 }
 
 const pointsDrawn = 1200
+/** All charts share these, because resolving a color makes the browser compute the page's styles. */
+const resolvedColors = new Map<string, string>()
 
 /** One uPlot in an element: follows its width and the theme's colours; data changes keep it in place. */
 export class Chart {
@@ -36,7 +48,6 @@ export class Chart {
   readonly #observer: ResizeObserver
   readonly #dark = matchMedia('(prefers-color-scheme: dark)')
   readonly #theme: MutationObserver
-  readonly #colors = new Map<string, string>()
   #plot: uPlot | undefined
   #curves: readonly Curve[]
 
@@ -45,9 +56,10 @@ export class Chart {
     this.#options = options
     this.#curves = options.curves
     this.#draw()
-    this.#observer = new ResizeObserver(() =>
-      this.#plot?.setSize({ width: host.clientWidth, height: options.height }),
-    )
+    this.#observer = new ResizeObserver(() => {
+      const width = host.clientWidth
+      if (width !== this.#plot?.width) this.#plot?.setSize({ width, height: options.height })
+    })
     this.#observer.observe(host)
     this.#theme = new MutationObserver(this.#draw)
     this.#theme.observe(document.documentElement, { attributeFilter: ['data-theme'] })
@@ -63,12 +75,18 @@ export class Chart {
     else this.#draw()
   }
 
+  /** Fades all curves but the one with this label. Without such a curve, none is faded. */
+  highlight(label: string | undefined): void {
+    const at = this.#curves.findIndex((curve) => !curve.style && curve.label === label)
+    this.#plot?.setSeries(at < 0 ? null : at + 1, { focus: true }, false)
+  }
+
   /** Returns the chart as a PNG image with a title and a legend. */
   picture(title: string): Promise<Blob | null> {
     const legend = this.#curves.flatMap(({ label, style }, at) =>
       style ? [] : { label, color: this.#stroke(at) },
     )
-    return pictureOf(this.#plot!, title, legend, this.#color('--surface'))
+    return pictureOf(this.#plot!, title, legend, this.#color('var(--surface)'))
   }
 
   close(): void {
@@ -92,7 +110,6 @@ export class Chart {
   // A canvas cannot use CSS variables, so redraw when the theme changes.
   readonly #draw = (): void => {
     this.#plot?.destroy()
-    this.#colors.clear()
     const { height, isTime, zoom, onCursor, onFocus } = this.#options
     this.#plot = new uPlot(
       {
@@ -101,6 +118,7 @@ export class Chart {
         // Leave space for the last time label, which extends beyond the last point.
         padding: [8, isTime ? 30 : 12, 0, 0],
         legend: { show: false },
+        focus: { alpha: 0.15 },
         scales: scalesOf(this.#options),
         cursor: cursorOf(this.#options),
         axes: this.#axes(),
@@ -124,17 +142,17 @@ export class Chart {
   #axes(): uPlot.Axis[] {
     const { isTime, along, log } = this.#options
     const font = `11px ${getComputedStyle(this.#host).fontFamily}`
-    const both = { stroke: this.#color('--text-3'), ticks: { show: false }, font }
+    const both = { stroke: this.#color('var(--text-3)'), ticks: { show: false }, font }
     const x: uPlot.Axis = isTime
       ? { values: clockTimes, space: 70 }
-      : { label: along, labelSize: 15, labelGap: 0, labelFont: font, incrs: increments, space: labelSpace }
+      : { ...numbers, label: along, labelSize: 15, labelGap: 0, labelFont: font }
     const y: uPlot.Axis = log
       ? { splits: (_, _axis, min, max) => ticksOf(min, max, true), filter: (_, all) => all }
       : {}
-    const grid = { stroke: this.#color('--line'), width: 1 }
+    const grid = { stroke: this.#color('var(--line)'), width: 1 }
     return [
       { ...both, ...x, grid: { show: false }, size: 20, gap: 4 },
-      { ...both, ...y, grid, size: 52, gap: 6, values: (_, all) => all.map(figure) },
+      { ...both, ...y, grid, size: 52, gap: 6, values: (_, all) => all.map(valueText) },
     ]
   }
 
@@ -142,8 +160,15 @@ export class Chart {
     return {
       label,
       stroke: this.#stroke(at, style ? 22 : 100),
-      width: style ? 1 : this.#curves.length > 30 ? 1.25 : 1.75,
+      // Browsers draw lines of one pixel many times faster, which matters for many noisy curves.
+      width:
+        style || (this.#curves.length > 10 && points.length > 100)
+          ? 1
+          : this.#curves.length > 20
+            ? 1.25
+            : 1.75,
       spanGaps: false,
+      pxAlign: false,
       points: { show: points.length < 2 },
     }
   }
@@ -153,21 +178,18 @@ export class Chart {
     return this.#color(seriesColor(this.#curves[at]?.color ?? at), opacity)
   }
 
-  #color(name: string, opacity = 100): string {
-    const css = `color-mix(in srgb, var(${name}) ${opacity}%, transparent)`
-    const known = this.#colors.get(css)
+  #color(value: string, opacity = 100): string {
+    const css = `color-mix(in srgb, ${value} ${opacity}%, transparent)`
+    const key = [css, document.documentElement.dataset['theme'], this.#dark.matches].join()
+    const known = resolvedColors.get(key)
     if (known) return known
-    const probe = document.createElement('i')
-    probe.style.color = css
-    this.#host.append(probe)
-    const { color } = getComputedStyle(probe)
-    probe.remove()
-    this.#colors.set(css, color)
+    // The element has no outline, and the property is not inherited, so nothing else is restyled.
+    this.#host.style.outlineColor = css
+    const color = getComputedStyle(this.#host).outlineColor
+    resolvedColors.set(key, color)
     return color
   }
 }
-
-export const seriesColor = (at: number): string => `--series-${(at % 10) + 1}`
 
 function scalesOf({ isTime = false, fromZero, upTo, log, range }: ChartOptions): uPlot.Scales {
   const linear: uPlot.Scale.Range = upTo === undefined ? (fromZero ? aboveZero : withRoom) : [0, upTo]
@@ -196,6 +218,9 @@ const selectionOf = (plot: uPlot): Range => [
 const logRange = (_: uPlot, min: number | null, max: number | null): [number, number] =>
   min && max && max > 0 ? [min / 1.05, max * 1.05] : [1, 10]
 
+const valueText = (y: number) =>
+  Math.abs(y) >= 1e6 && Math.abs(y) < 1e15 ? tickText(Number(y.toPrecision(4))) : figure(y)
+
 const dayS = 86_400
 const clockTimes = (_: uPlot, all: number[], _axis: number, _space: number, step: number) =>
   all.map((at) =>
@@ -206,14 +231,17 @@ const clockTimes = (_: uPlot, all: number[], _axis: number, _space: number, step
         : dayOf(at * 1000),
   )
 
-const roundNumbers = Array.from({ length: 18 }, (_, at) =>
-  [1, 2, 5].map((digit) => Number(`${digit}e${at - 3}`)),
+const roundNumbers = Array.from({ length: 30 }, (_, at) =>
+  [1, 2, 5].map((digit) => Number(`${digit}e${at - 12}`)),
 ).flat()
 /** An axis of whole numbers, such as steps, gets no ticks between them. */
 const increments = ({ data: [xs] }: uPlot) =>
   xs.every(Number.isInteger) ? roundNumbers.filter(Number.isInteger) : roundNumbers
-const labelSpace = (_: uPlot, _axis: number, _min: number, max: number) =>
-  Math.max(50, 11 * max.toFixed().length)
+const numbers: uPlot.Axis = {
+  incrs: increments,
+  space: (_, _axis, _min, max) => (max >= 1e6 ? 70 : Math.max(50, 11 * max.toFixed().length)),
+  values: (_, all) => all.map(tickText),
+}
 
 /** Returns the x range. A single point gets a range of one step, where uPlot would show a hundred. */
 const along = (_: uPlot, min: number | null, max: number | null): [number, number] =>

@@ -2,17 +2,23 @@
   import { getConsole } from '../../app/context.ts'
   import { axes, t } from '../../messages/charts.ts'
   import Select from '../../ui/Select.svelte'
-  import { chartView } from './view.ts'
+  import { chartView, metricOfAxis } from './view.ts'
 
-  /** `parameters` are those that the runs can be grouped by. */
-  const { parameters = [] }: { parameters?: readonly string[] } = $props()
+  interface Props {
+    /** The metrics that can be the x axis. */
+    metrics: readonly string[]
+    /** The parameters that the runs can be grouped by. */
+    parameters?: readonly string[]
+  }
+  const { metrics, parameters = [] }: Props = $props()
   const { router } = getConsole()
-  const { axis, smoothing, log, group } = $derived(chartView(router))
+  const { axis = '', smoothing, log, group } = $derived(chartView(router))
+  const xKeys = $derived([...new Set([...metrics, metricOfAxis(axis) ?? []].flat())])
   // Browsers limit how often a page may change its URL, so the value is applied when the drag ends.
   let dragged = $derived(smoothing)
 </script>
 
-<div class="toolbar" style:column-gap="1.25rem">
+<div class="toolbar" style:column-gap="1rem">
   <label class="toolbar">
     {t.smoothing}
     <input
@@ -20,7 +26,7 @@
       min="0"
       max="0.99"
       step="0.01"
-      style:width="6rem"
+      style:width="5rem"
       bind:value={dragged}
       onchange={() => router.setQuery({ smoothing: dragged ? String(dragged) : undefined })}
     />
@@ -33,9 +39,20 @@
       onchange={() => router.setQuery({ y: log ? undefined : 'log' })}
     />{t.log}
   </label>
-  <Select label={t.x} options={Object.entries(axes)} current={axis} select={(x) => router.setQuery({ x })} />
+  <Select
+    width="8rem"
+    label={t.x}
+    options={[
+      ['', t.defaultAxis],
+      ...Object.entries(axes),
+      ...xKeys.map((key) => [`metrics.${key}`, key] as const),
+    ]}
+    current={axis}
+    select={(x) => router.setQuery({ x })}
+  />
   {#if parameters.length}
     <Select
+      width="8rem"
       label={t.group}
       options={[['', t.noGroup], ...parameters.map((key) => [key, key] as const)]}
       current={group}

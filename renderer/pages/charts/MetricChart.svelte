@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { innerHeight } from 'svelte/reactivity/window'
   import Download from '@lucide/svelte/icons/download'
   import ImageDown from '@lucide/svelte/icons/image-down'
@@ -18,12 +19,27 @@
   import { csvOf, curvesOf, isStepless, unitFor, unitMs } from './curves.ts'
   import type { Line } from './layout.ts'
   import { followSeries } from './series.svelte.ts'
-  import { chartView } from './view.ts'
+  import { type Axis, chartView, metricOfAxis } from './view.ts'
 
-  const { title, lines }: { title: string; lines: readonly Line[] } = $props()
+  interface Props {
+    title: string
+    lines: readonly Line[]
+    defaultAxis?: Axis
+    /** The metrics that can be the x axis. */
+    metrics?: readonly string[]
+  }
+  const { title, lines: polled, defaultAxis = 'step', metrics = [] }: Props = $props()
+  // Polling replaces the lines every time. The chart is drawn again only if they changed.
+  const version = $derived(JSON.stringify(polled))
+  /** The newest runs have the highest colors, and are drawn on top. */
+  const lines = $derived((void version, untrack(() => polled.toSorted((a, b) => a.color - b.color))))
   const { api, router } = getConsole()
-  const { axis, smoothing, log } = $derived(chartView(router))
-  /** In steps or milliseconds. A change of the axis resets it. */
+  const { axis: chosen, smoothing, log } = $derived(chartView(router))
+  /** A default axis that shares no step with the metric. */
+  let unusable = $state<Axis>()
+  const axis = $derived(chosen ?? (defaultAxis === unusable ? 'step' : defaultAxis))
+  const xKey = $derived(metricOfAxis(axis))
+  /** In steps, milliseconds or values of `xKey`. A change of the axis resets it. */
   let zoomed = $derived<{ range: Range; refetch: boolean } | undefined>(void axis)
   let isFull = $state(false)
   let inline = $state<Chart>()
@@ -46,26 +62,33 @@
     ),
   )
   const timeUnit = $derived(axis === 'elapsed' ? unitFor(series) : 'seconds')
-  const unit = $derived(axis === 'step' ? 1 : unitMs[timeUnit])
+  const unit = $derived(axis === 'step' || xKey ? 1 : unitMs[timeUnit])
   const range = $derived<Range | undefined>(zoomed && [zoomed.range[0] / unit, zoomed.range[1] / unit])
   const curves = $derived(curvesOf(loaded, axis, unit, smoothing))
   const notFinite = $derived(new Set(curves.flatMap(({ marks = [] }) => marks.map(([, value]) => value))))
+  const unplotted = $derived(
+    xKey && !zoomed ? loaded.filter(({ points }) => !points.some(([, , , x]) => x !== undefined)).length : 0,
+  )
+  $effect(() => {
+    if (!chosen && unplotted && unplotted === lines.length) unusable = defaultAxis
+  })
+  const along = $derived(xKey ?? (axis === 'step' ? ui.step : units[timeUnit]))
   const shown = $derived({
     log,
     range,
     zoom,
     isTime: axis === 'time',
-    along: axis === 'step' ? ui.step : units[timeUnit],
+    along,
   })
 
   function zoom(to: Range | undefined) {
     const refetch =
       series.some(({ count, points }) => count > points.length) &&
       !(axis === 'step' && series.some(isStepless))
-    zoomed = to && { range: [Math.floor(to[0] * unit), Math.ceil(to[1] * unit)], refetch }
+    zoomed = to && { range: xKey ? to : [Math.floor(to[0] * unit), Math.ceil(to[1] * unit)], refetch }
   }
   async function download(type: 'csv' | 'png') {
-    const content = await (type === 'csv' ? csvOf(loaded) : (enlarged ?? inline)?.picture())
+    const content = await (type === 'csv' ? csvOf(loaded, xKey) : (enlarged ?? inline)?.picture())
     if (content) save(`${title}.${type}`, content)
   }
 </script>
@@ -88,12 +111,13 @@
 {/snippet}
 
 <div>
-  <Chart bind:this={inline} {...shown} label={title} {curves} {tools} height={210} sync="metrics" />
+  <Chart bind:this={inline} {...shown} label={title} {curves} {tools} height={200} sync={axis} />
+  {#if xKey && unplotted}<p class="muted">{t.unplotted(unplotted, xKey)}</p>{/if}
   {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
   {#if isFull}
     <Dialog open title={t.metrics} close={() => (isFull = false)}>
       <div class="stack">
-        <ChartControls />
+        <ChartControls {metrics} />
         <Chart
           bind:this={enlarged}
           {...shown}

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { RunSeries } from '../../../contract/tracking/run.ts'
 import { metricSummary, run } from '../../testing/objects.ts'
 import { type Curve, ticksOf, valueAt } from '../../ui/chart-data.ts'
-import { runSubject } from '../runs/subjects.ts'
+import { runSubject, type Subject } from '../runs/subjects.ts'
 import { csvOf, curvesOf, type LoadedLine, unitFor } from './curves.ts'
 import { layoutOf, linesOf } from './layout.ts'
 import { scaleOf } from './scale.ts'
@@ -44,6 +44,18 @@ describe('curves', () => {
     expect(curvesOf(lines, 'time', 1000, 0).map(xs)).toEqual([[5, 605]])
   })
 
+  test('sorts the points by a metric on the x axis, and averages those with the same x', () => {
+    const points: RunSeries['points'] = [
+      [0, 1, 0, 0.5],
+      [1, 2, 0, 0.1],
+      [2, 4, 0, 0.1],
+    ]
+    expect(curvesOf([{ ...line([], []), points }], 'metrics.lr', 1, 0)[0]?.points).toEqual([
+      [0.1, 3],
+      [0.5, 1],
+    ])
+  })
+
   test('a chart of grouped runs interpolates between steps, but not past the end of a run', () => {
     const curves = curvesOf(
       [line([0, 2], [0, 4], 'g'), line([0, 1, 2, 3], [2, 6, 'Infinity', 9], 'g')],
@@ -69,11 +81,34 @@ describe('layout', () => {
   const subjects = ['10', '2', '10'].map((size) => runSubject(run({ metrics, params: { size } })))
 
   test('puts training and validation loss in one chart only for a single run', () => {
-    expect(layoutOf(subjects.slice(0, 1), '')).toEqual({
-      charts: [{ title: 'loss', keys: ['train/loss', 'val_loss'] }],
+    const keys = Object.keys(metrics)
+    expect(layoutOf(subjects.slice(0, 1), keys)).toEqual({
+      charts: [{ title: 'loss', keys: ['train/loss', 'val_loss'], axis: 'step' }],
       values: ['f1'],
     })
-    expect(layoutOf(subjects, 'LOSS').charts.map(({ title }) => title)).toEqual(['val_loss', 'train/loss'])
+    expect(layoutOf(subjects, keys).charts.map(({ title }) => title)).toEqual(['val_loss', 'train/loss'])
+  })
+
+  test('takes the default x axis from the most specific tag, unless a run lacks that metric', () => {
+    const keys = ['epoch', 'system/cpu', 'tokens', 'train/loss', 'val/acc', 'val/loss']
+    const all = Object.fromEntries(keys.map((key) => [key, metricSummary(2, 1)]))
+    const tags = {
+      'submarine.x_axis.*': 'tokens',
+      'submarine.x_axis.val/*': 'epoch',
+      'submarine.x_axis.val/acc': 'tokens',
+    }
+    const declared = runSubject(run({ metrics: all, tags }))
+    const axesOf = (...others: Subject[]) =>
+      Object.fromEntries(layoutOf([declared, ...others], keys).charts.map(({ title, axis }) => [title, axis]))
+    expect(axesOf()).toEqual({
+      'val/acc': 'metrics.tokens',
+      'val/loss': 'metrics.epoch',
+      'train/loss': 'metrics.tokens',
+      'system/cpu': 'elapsed',
+      epoch: 'metrics.tokens',
+      tokens: 'step',
+    })
+    expect(axesOf(subjects[0]!)).toMatchObject({ 'train/loss': 'step', 'val/loss': 'metrics.epoch' })
   })
 
   test('runs in the same group have the same color in a chart', () => {

@@ -1,10 +1,10 @@
-import type { RunSeries, SeriesRequest } from '../../../contract/tracking/run.ts'
+import type { RunSeries } from '../../../contract/tracking/run.ts'
 import type { Curve } from '../../ui/chart-data.ts'
 import { inOrder } from '../../ui/order.ts'
 import type { Line } from './layout.ts'
+import { type Axis, metricOfAxis } from './view.ts'
 
 type Points = Curve['points']
-export type Axis = SeriesRequest['x']
 export type LoadedLine = Line & RunSeries
 
 export const unitMs = { seconds: 1000, minutes: 60_000, hours: 3_600_000 } as const
@@ -21,9 +21,19 @@ export const isStepless = ({ points }: RunSeries): boolean =>
 
 function positionsOf(series: RunSeries, axis: Axis, unit: number): number[] {
   const { points, count, start_time } = series
+  if (metricOfAxis(axis)) return points.map(([, , , x]) => Number(x))
   if (axis !== 'step') return points.map(([, , time]) => (axis === 'time' ? time : time - start_time) / unit)
   if (isStepless(series)) return points.map((_, at) => Math.round((at * (count - 1)) / (points.length - 1)))
   return points.map(([step]) => step)
+}
+
+/** A metric can fall or repeat, but x must grow. Points are sorted, and those with the same x become their mean. */
+function ascending(points: Points): Points {
+  const placed = points.filter(([x]) => Number.isFinite(x)).sort(([a], [b]) => a - b)
+  return [...Map.groupBy(placed, ([x]) => x)].map(([x, same]) => {
+    const ys = same.flatMap(([, y]) => y ?? [])
+    return [x, ys.length ? ys.reduce((sum, y) => sum + y) / ys.length : null]
+  })
 }
 
 /**
@@ -73,7 +83,8 @@ function aggregate(members: readonly Curve[], label: string, color: number): Cur
 export function curvesOf(lines: readonly LoadedLine[], axis: Axis, unit: number, smoothing: number): Curve[] {
   const raw = lines.map((line) => {
     const xs = positionsOf(line, axis, unit)
-    const points: Points = line.points.map(([, y], at) => [xs[at]!, typeof y === 'number' ? y : null])
+    const logged: Points = line.points.map(([, y], at) => [xs[at]!, typeof y === 'number' ? y : null])
+    const points = metricOfAxis(axis) ? ascending(logged) : logged
     const marks = line.points.flatMap(([, y], at) => (typeof y === 'number' ? [] : [[xs[at]!, y] as const]))
     return { label: line.label, color: line.color, group: line.group, points, marks }
   })
@@ -89,13 +100,21 @@ export function curvesOf(lines: readonly LoadedLine[], axis: Axis, unit: number,
 }
 
 /** Returns the points as CSV, without smoothing. Names that a spreadsheet would run as formulas are escaped. */
-export async function csvOf(lines: readonly LoadedLine[]): Promise<string> {
+export async function csvOf(lines: readonly LoadedLine[], xKey?: string): Promise<string> {
   const { default: papa } = await import('papaparse')
   const data = lines.flatMap(({ run, name, key, points }) =>
-    points.map(([step, value, time]) => [run, name, key, step, time, Number(value)]),
+    points.map(([step, value, time, x]) => [
+      run,
+      name,
+      key,
+      step,
+      time,
+      Number(value),
+      ...(xKey ? [Number(x)] : []),
+    ]),
   )
   return papa.unparse(
-    { fields: ['run', 'name', 'key', 'step', 'time', 'value'], data },
+    { fields: ['run', 'name', 'key', 'step', 'time', 'value', ...(xKey ? [xKey] : [])], data },
     { escapeFormulae: true },
   )
 }

@@ -12,7 +12,7 @@
   import Loading from '../../ui/Loading.svelte'
   import PageHead from '../../ui/PageHead.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
-  import MetricCharts from '../charts/MetricCharts.svelte'
+  import RunResults from '../runs/RunResults.svelte'
   import ParameterPlots from '../charts/ParameterPlots.svelte'
   import TensorBoardButton from '../runs/TensorBoardButton.svelte'
   import { maxCompared } from './chosen.ts'
@@ -49,7 +49,7 @@
     {/if}
   {/each}
   {#if subjects.length}
-    <MetricCharts {subjects} {partial} />
+    <RunResults {subjects} {partial} />
     <ParameterPlots {subjects} />
     <Differences {subjects} {remove} />
   {:else if !ids.length}

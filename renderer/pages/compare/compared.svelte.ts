@@ -2,7 +2,7 @@ import type { Console } from '../../app/context.ts'
 import { t } from '../../messages/compare.ts'
 import { FullExperiments } from '../../state/full-experiments.svelte.ts'
 import { poll, Reading } from '../../ui/read.svelte.ts'
-import { loadRuns } from '../runs/load-runs.ts'
+import { filterOfIds, loadRuns } from '../runs/load-runs.ts'
 import { loadSharedMetrics } from '../runs/shared-metrics.ts'
 import { experimentSubject, runSubject, withUniqueNames } from '../runs/subjects.ts'
 import { listed, maxCompared, maxComparedRuns } from './chosen.ts'
@@ -22,9 +22,8 @@ export function followCompared({ api, cluster, router }: Console) {
 
   const reading = new Reading(async () => {
     const requestedIds = listed(wanted)
-    const list = requestedIds.map((id) => `'${encodeURIComponent(id)}'`).join()
     const searches = ofRuns
-      ? [{ filter: ['run_id', 'IN', `(${list})`].join(' ') }]
+      ? [{ filter: filterOfIds(requestedIds) }]
       : requestedIds.map((experiment) => ({ experiment }))
     const found = await Promise.all(searches.map((which) => loadRuns(api, which, router.query('metric'))))
     // The cluster chooses the run that stands for an experiment, as it does for sweeps.

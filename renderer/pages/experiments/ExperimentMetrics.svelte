@@ -9,9 +9,9 @@
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
   import { poll, Reading } from '../../ui/read.svelte.ts'
-  import MetricCharts from '../charts/MetricCharts.svelte'
   import { loadRuns } from '../runs/load-runs.ts'
   import RunLinks from '../runs/RunLinks.svelte'
+  import RunResults from '../runs/RunResults.svelte'
   import { experimentSubject, runSubject, withUniqueNames } from '../runs/subjects.ts'
 
   /** Shows the metrics of the runs that an experiment logged. */
@@ -30,7 +30,7 @@
 {#if reading.problem}<ProblemView problem={reading.problem} />{/if}
 {#if reading.value}
   {@const { shared } = reading.value}
-  <MetricCharts subjects={shared ? [experimentSubject(experiment, [], shared)] : subjects} {partial}>
+  <RunResults subjects={shared ? [experimentSubject(experiment, [], shared)] : subjects} {partial}>
     {#snippet aside()}
       {#if subjects.length > 1}
         <span class="toolbar">
@@ -41,5 +41,5 @@
         </span>
       {:else if subjects[0]}<Button small href={subjects[0].href}>{t.open}</Button>{/if}
     {/snippet}
-  </MetricCharts>
-{:else if !reading.problem}<Card title={charts.metrics}><Loading /></Card>{/if}
+  </RunResults>
+{:else if !reading.problem}<Card title={charts.results}><Loading /></Card>{/if}

@@ -1,10 +1,10 @@
 <script lang="ts">
-  import type { Run } from '../../../contract/tracking/run.ts'
   import { getConsole } from '../../app/context.ts'
   import { t as paging } from '../../messages/files.ts'
   import { attributes, t } from '../../messages/runs.ts'
   import Button from '../../ui/Button.svelte'
   import Card from '../../ui/Card.svelte'
+  import Choice from '../../ui/Choice.svelte'
   import EmptyState from '../../ui/EmptyState.svelte'
   import Loading from '../../ui/Loading.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
@@ -13,15 +13,18 @@
   import CodeBlock from '../../ui/CodeBlock.svelte'
   import FieldPicker from './FieldPicker.svelte'
   import { parseFields } from './fields.ts'
+  import ProjectResults from './ProjectResults.svelte'
   import RunTable from './RunTable.svelte'
   import RunToolbar from './RunToolbar.svelte'
+  import { RunSelection } from './selection.svelte.ts'
   import { defaultFields, filterOf, keysFor, orderBy, parseSort } from './table-view.ts'
+  import { isInternalTag } from './tags.ts'
 
   /** `project` is OWNER/NAME, and `mlflowName` is the name under which the user's MLflow client finds it. */
   const { project, mlflowName }: { project: string; mlflowName: string } = $props()
   const { api, router } = getConsole()
   const known = new Reading(() => api.call('projects.keys', { params: { project } }))
-  const keys = $derived(known.value ?? { params: [], metrics: [] })
+  const keys = $derived(known.value ?? { params: [], metrics: [], tags: [] })
   const chosen = $derived(router.query('columns') ? parseFields(router.query('columns')) : undefined)
   const page = $derived(router.query('page'))
   const body = $derived({
@@ -37,7 +40,13 @@
   const runs = $derived(found.value?.items ?? [])
   const next = $derived(found.value?.next_page_token ?? '')
   const fields = $derived(chosen ?? defaultFields(keys, runs))
-  let selection = $state.raw<readonly Run[]>([])
+  const selection = new RunSelection(router, () => runs)
+  const views = (['results', 'table'] as const).map((key) => ({ key, title: t[key] }))
+  // An address that names columns or an order is that of a table.
+  const view = $derived(
+    views.find(({ key }) => key === router.query('view'))?.key ??
+      (chosen || router.query('sort') ? 'table' : 'results'),
+  )
   $effect(() => poll(known, 10_000))
   $effect(() => (request ? poll(found, 3000) : undefined))
 
@@ -49,37 +58,52 @@
   }
 </script>
 
+{#snippet pages()}
+  <div class="sheet-more" style:flex-wrap="wrap">
+    <span class="number">{t.total(found.value?.total ?? 0)}</span>
+    {#if page || next}
+      <Button small disabled={!page} onclick={() => router.turnTo({ page: previous[page] })}
+        >{paging.previous}</Button
+      >
+      <Button small disabled={!next || next === page} onclick={forward}>{paging.next}</Button>
+    {/if}
+  </div>
+{/snippet}
+
 <div class="stack">
-  <RunToolbar {runs} bind:selection refresh={() => void found.refresh()}>
-    <FieldPicker
-      title={t.columns}
-      keys={{ ...keys, attributes: Object.keys(attributes) }}
-      {fields}
-      change={(columns) => router.setQuery({ columns })}
-    />
+  <RunToolbar {runs} bind:selection={selection.runs} refresh={() => void found.refresh()}>
+    {#if view === 'table'}
+      <FieldPicker
+        title={t.columns}
+        keys={{
+          ...keys,
+          tags: keys.tags.filter((key) => !isInternalTag(key)),
+          attributes: Object.keys(attributes),
+        }}
+        {fields}
+        change={(columns) => router.setQuery({ columns, view })}
+      />
+    {/if}
+    <Choice label={t.view} options={views} current={view} select={(view) => router.turnTo({ view })} />
   </RunToolbar>
   {#if found.problem}<ProblemView problem={found.problem} />{/if}
-  <Card flush>
-    {#if runs.length || page}
-      {#key page}<RunTable {runs} {fields} bind:selection />{/key}
-      <div class="sheet-more">
-        <span class="number">{t.total(found.value?.total ?? 0)}</span>
-        {#if page || next}
-          <Button small disabled={!page} onclick={() => router.turnTo({ page: previous[page] })}
-            >{paging.previous}</Button
-          >
-          <Button small disabled={!next || next === page} onclick={forward}>{paging.next}</Button>
-        {/if}
-      </div>
-    {:else if !found.value}{#if !found.problem}<Loading />{/if}
-    {:else if body.filter || body.deleted}<EmptyState title={t.noMatch} />
-    {:else}
-      <EmptyState title={t.noRuns}>
-        <RichText text={t.noRunsHint} />
-        <CodeBlock
-          code={`import mlflow\nmlflow.set_experiment(${JSON.stringify(mlflowName)})\nmlflow.autolog()`}
-        />
-      </EmptyState>
-    {/if}
-  </Card>
+  {#if runs.length && view === 'results' && !body.deleted}
+    <ProjectResults {runs} bind:selection={selection.runs} {pages} />
+  {:else}
+    <Card flush>
+      {#if runs.length || page}
+        {#key page}<RunTable {runs} {fields} bind:selection={selection.runs} />{/key}
+        {@render pages()}
+      {:else if !found.value}{#if !found.problem}<Loading />{/if}
+      {:else if body.filter || body.deleted}<EmptyState title={t.noMatch} />
+      {:else}
+        <EmptyState title={t.noRuns}>
+          <RichText text={t.noRunsHint} />
+          <CodeBlock
+            code={`import mlflow\nmlflow.set_experiment(${JSON.stringify(mlflowName)})\nmlflow.autolog()`}
+          />
+        </EmptyState>
+      {/if}
+    </Card>
+  {/if}
 </div>

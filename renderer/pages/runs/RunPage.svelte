@@ -16,13 +16,15 @@
   import { poll, Reading } from '../../ui/read.svelte.ts'
   import Status from '../../ui/Status.svelte'
   import Tabs from '../../ui/Tabs.svelte'
-  import MetricCharts from '../charts/MetricCharts.svelte'
   import LoggedModels from './LoggedModels.svelte'
   import RunActions from './RunActions.svelte'
   import RunFiles from './RunFiles.svelte'
-  import RunImages from './RunImages.svelte'
+  import RunParameters from './RunParameters.svelte'
+  import RunResults from './RunResults.svelte'
   import RunSummary from './RunSummary.svelte'
-  import { runSubject, libraryOf } from './subjects.ts'
+  import RunWarnings from './RunWarnings.svelte'
+  import { runSubject } from './subjects.ts'
+  import { notesTag } from './tags.ts'
 
   const { params }: { params: Readonly<Record<string, string>> } = $props()
   const { api, router } = getConsole()
@@ -50,6 +52,7 @@
       <Status state={subject.state} large />
       {#if run.deleted}<Badge tone="warn">{t.deleted}</Badge>{/if}
     {/snippet}
+    {#snippet below()}{#if run.tags[notesTag]}<p class="plain-text">{run.tags[notesTag]}</p>{/if}{/snippet}
     {#snippet actions()}
       {#await job then found}
         {#if found}
@@ -71,10 +74,11 @@
       {#if run.tags[filesExpiredTag]}<p>
           {storage.expired(dataNames.run_artifacts, run.tags[filesExpiredTag])}
         </p>{/if}
+      <RunWarnings {run} />
       {#if tab.key === 'files'}<RunFiles {run} {live} />
       {:else}
         <RunSummary {run} />
-        <MetricCharts subjects={[subject]}>
+        <RunResults subjects={[subject]}>
           {#snippet aside()}
             {#if subject.metrics.size}<Button
                 small
@@ -82,8 +86,8 @@
                 href={urlOf(routes['runs.export'], { params: { run: id } })}>{t.export}</Button
               >{/if}
           {/snippet}
-        </MetricCharts>
-        <RunImages run={id} library={libraryOf(run)} {live} />
+        </RunResults>
+        <RunParameters {run} />
         {#if run.models.length}<LoggedModels {run} />{/if}
       {/if}
     </div>

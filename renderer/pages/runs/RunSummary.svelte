@@ -3,10 +3,9 @@
   import { getConsole } from '../../app/context.ts'
   import { href, projectHref } from '../../app/routes.ts'
   import { t as job } from '../../messages/job-summary.ts'
-  import { attributes, fieldGroups, t } from '../../messages/runs.ts'
+  import { attributes, t } from '../../messages/runs.ts'
   import { words } from '../../messages/words.ts'
   import Card from '../../ui/Card.svelte'
-  import CodeBlock from '../../ui/CodeBlock.svelte'
   import Duration from '../../ui/Duration.svelte'
   import Facts, { type Fact } from '../../ui/Facts.svelte'
   import { short } from '../../ui/format.ts'
@@ -14,9 +13,9 @@
   import { sentence } from '../../ui/sentence.ts'
   import Time from '../../ui/Time.svelte'
   import JobSummary from '../experiments/JobSummary.svelte'
-  import KeyValues from './KeyValues.svelte'
-  import { sourceTags, timeOf, libraryOf } from './subjects.ts'
-  import { childrenFilter } from './table-view.ts'
+  import { sourceTags, timeOf } from './subjects.ts'
+  import { childrenFilter, groupFilter } from './table-view.ts'
+  import { groupTag } from './tags.ts'
 
   const { run }: { run: Run } = $props()
   const { api } = getConsole()
@@ -26,8 +25,7 @@
   )
   $effect(() => poll(nested, 15_000))
 
-  const params = $derived(Object.entries(run.params))
-  const tags = $derived(Object.entries(run.tags).filter(([key]) => !key.startsWith('mlflow.')))
+  const group = $derived(run.tags[groupTag] ?? '')
   const parentId = $derived(run.tags[parentTag] ?? '')
   const datasets = $derived(
     run.datasets
@@ -44,11 +42,11 @@
     ...fact(attributes.start_time, started),
     ...fact(attributes.duration, duration),
     ...fact(t.id, run.id, true),
+    ...fact(t.group, group && groupLink),
     ...fact(t.parent, parentId && parent, true),
     ...fact(t.children, !!nested.value?.total && childLink),
     ...fact(job.commit, !run.job?.git && short(run.tags[sourceTags.commit] ?? ''), true),
     ...fact(t.datasets, datasets.join(', ')),
-    ...fact(t.notes, run.tags['mlflow.note.content']),
   ])
 </script>
 
@@ -56,18 +54,9 @@
   >{/snippet}
 {#snippet started()}<Time at={timeOf(run.start_time)} />{/snippet}
 {#snippet duration()}<Duration from={timeOf(run.start_time)} to={timeOf(run.end_time)} />{/snippet}
+{#snippet groupLink()}<a href={projectHref(run.project, { q: groupFilter(group) })}>{group}</a>{/snippet}
 {#snippet parent()}<a href={href('run', { id: parentId })}>{parentId}</a>{/snippet}
 {#snippet childLink()}<a href={projectHref(run.project, { q: filter })}>{t.total(nested.value?.total ?? 0)}</a
   >{/snippet}
 
 {#if run.job}<JobSummary job={run.job} {facts} />{:else}<Card title={job.title}><Facts {facts} /></Card>{/if}
-<Card title={fieldGroups.params}>
-  <div class="stack">
-    {#if params.length}<KeyValues entries={params} />
-    {:else}<div style:color="var(--text-3)">
-        {t.noParams}<CodeBlock code="{libraryOf(run)}.log_param('lr', 0.01)" />
-      </div>{/if}
-    {#if tags.length}<h3>{fieldGroups.tags}</h3>
-      <KeyValues entries={tags} />{/if}
-  </div>
-</Card>

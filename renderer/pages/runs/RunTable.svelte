@@ -2,7 +2,7 @@
   import Nested from '@lucide/svelte/icons/corner-down-right'
   import { parentTag, type Run, stateOfRun } from '../../../contract/tracking/run.ts'
   import { getConsole } from '../../app/context.ts'
-  import { href } from '../../app/routes.ts'
+  import { href, projectHref } from '../../app/routes.ts'
   import { localized } from '../../messages/localized.ts'
   import { t } from '../../messages/runs.ts'
   import { words } from '../../messages/words.ts'
@@ -14,7 +14,8 @@
   import Time from '../../ui/Time.svelte'
   import { splitField, titleOf, valueOf } from './fields.ts'
   import { commandOf, runSubject, timeOf } from './subjects.ts'
-  import { nested, parseSort, sortText } from './table-view.ts'
+  import { groupFilter, nested, parseSort, sortText } from './table-view.ts'
+  import { groupTag } from './tags.ts'
   import { logQuote } from '../../../contract/messages/log-quote.ts'
 
   /** `selection` can also hold runs of other pages. */
@@ -44,7 +45,8 @@
       ...selection.filter(({ id }) => !subjects.has(id)),
       ...runs.filter(({ id }) => ids.has(id)),
     ])
-  const change = (to: Sort | undefined) => router.setQuery({ sort: sortText(to), page: undefined })
+  const change = (to: Sort | undefined) =>
+    router.setQuery({ sort: sortText(to), page: undefined, view: 'table' })
 
   function contentOf(run: Run, field: string) {
     const { kind, key } = splitField(field)
@@ -73,6 +75,9 @@
       from={timeOf(run.start_time)}
       to={timeOf(run.end_time)}
     />
+  {:else if field === `tags.${groupTag}` && run.tags[groupTag]}
+    {@const group = run.tags[groupTag]}
+    <a class="value" href={projectHref(run.project, { q: groupFilter(group), view: 'table' })}>{group}</a>
   {:else}
     {@const value = contentOf(run, field)}
     <span

@@ -1,8 +1,9 @@
 import type { Client } from '../../../contract/api/client.ts'
-import type { Run } from '../../../contract/tracking/run.ts'
+import { type Run, xAxisTag } from '../../../contract/tracking/run.ts'
 import { byRelevance } from './fields.ts'
 import { loadSharedMetrics } from './shared-metrics.ts'
 import type { Subject } from './subjects.ts'
+import { groupTag, xAxesOf } from './tags.ts'
 
 export interface LoadedRuns {
   readonly items: readonly Run[]
@@ -17,7 +18,7 @@ const isLarge = ({ params, metrics }: Run) =>
   Object.keys(params).length + Object.keys(metrics).length > maxKeys
 
 /**
- * Loads up to 100 runs for charts. If they have too many keys, only 80 parameters and 120 of the metrics that contain
+ * Loads up to 100 runs for charts. If they have too many keys, only 60 parameters and 100 of the metrics that contain
  * `search` are loaded. Throws ProblemError.
  */
 export async function loadRuns(
@@ -40,6 +41,11 @@ export async function loadRuns(
   const metrics = byRelevance(
     keysOf('metrics').filter((key) => key.toLowerCase().includes(search.toLowerCase())),
   )
-  const { items } = await find({ keys: [...keysOf('params').slice(0, 80), ...metrics.slice(0, 120)] })
-  return { items, partial: true }
+  const axes = [...xAxesOf(page.items)].flatMap(([pattern, metric]) => [xAxisTag + pattern, metric])
+  const keys = [...keysOf('params').slice(0, 60), ...metrics.slice(0, 100), groupTag, ...axes.slice(0, 38)]
+  return { items: (await find({ keys })).items, partial: true }
 }
+
+/** Returns the filter that finds the runs with these IDs. */
+export const filterOfIds = (ids: readonly string[]): string =>
+  ['run_id', 'IN', `(${ids.map((id) => `'${encodeURIComponent(id)}'`).join()})`].join(' ')

@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest'
 import { parentTag } from '../../../contract/tracking/run.ts'
 import { run } from '../../testing/objects.ts'
 import { parseFields } from './fields.ts'
-import { imageSeriesOf } from './files.ts'
 import { timeOf } from './subjects.ts'
 import { defaultFields, filterOf, keysFor, nested, orderBy, parseSort } from './table-view.ts'
 
@@ -23,7 +22,11 @@ describe('the run table', () => {
   })
 
   test('the runs table shows validation metrics first and omits system metrics by default', () => {
-    const fields = defaultFields({ params: ['lr'], metrics: ['system/cpu', 'epoch', 'loss', 'val_loss'] })
+    const fields = defaultFields({
+      params: ['lr'],
+      tags: [],
+      metrics: ['system/cpu', 'epoch', 'loss', 'val_loss'],
+    })
     expect(keysFor(fields).filter((key) => !key.startsWith('mlflow.'))).toEqual([
       'val_loss',
       'loss',
@@ -41,20 +44,4 @@ describe('the run table', () => {
   test("treats a run's timestamp as unknown if it is too large for a JavaScript Date", () => {
     expect(timeOf(Number.MAX_SAFE_INTEGER)).toBeNull()
   })
-})
-
-test("groups a run's logged images by name and step, skipping thumbnails, SVG and HTML", () => {
-  const series = imageSeriesOf([
-    'images/val~x+step+10+timestamp+1+u.png',
-    'images/val~x+step+10+timestamp+1+u+compressed.webp',
-    'images/val#x%step%2%timestamp%1%u.png',
-    'images/val/x/0.png',
-    'images/val/x/1.svg',
-    'report.html',
-    'roc.png',
-  ])
-  expect(series.map(({ key, frames }) => [key, ...frames.map(({ step }) => step)])).toEqual([
-    ['roc.png', undefined],
-    ['val/x', 0, 2, 10],
-  ])
 })

@@ -11,6 +11,7 @@ import { commandText } from '../../../contract/workload/command-text.ts'
 import type { RunState } from '../../../contract/workload/states.ts'
 import { href } from '../../app/routes.ts'
 import { inOrder } from '../../ui/order.ts'
+import { groupTag, xAxesOf } from './tags.ts'
 
 export interface SubjectMetric extends Omit<MetricSummary, 'step' | 'time'> {
   /** The ID of the run that has the points. */
@@ -34,6 +35,12 @@ export interface Subject {
   /** Other settings, such as the command and the environment. */
   readonly settings: ReadonlyMap<string, string>
   readonly metrics: ReadonlyMap<string, SubjectMetric>
+  /** The ID of the run that has the media. */
+  readonly runId?: string | undefined
+  /** The default x axis of the metrics that match each pattern. */
+  readonly xAxes?: ReadonlyMap<string, string>
+  /** The number of its color. Default: its position among the subjects. */
+  readonly color?: number
 }
 
 /** The tags in which MLflow's client records the script and its commit. */
@@ -50,6 +57,7 @@ const metricsOf = ({ id, metrics }: Run) =>
 
 export function runSubject(run: Run): Subject {
   const { id, name, owner, job } = run
+  const group = run.tags[groupTag]
   const settings = {
     project: run.project,
     command: commandOf(run),
@@ -68,7 +76,10 @@ export function runSubject(run: Run): Subject {
     started_at: timeOf(run.start_time),
     finished_at: timeOf(run.end_time),
     experiment: job?.experiment,
-    params: new Map(Object.entries(run.params)),
+    runId: id,
+    xAxes: xAxesOf([run]),
+    // As a parameter, the group can be compared and can group the curves.
+    params: new Map([...(group ? [[groupTag, group] as const] : []), ...Object.entries(run.params)]),
     settings: new Map(Object.entries(settings).flatMap(([key, value]) => (value ? [[key, value]] : []))),
     metrics: new Map(metricsOf(run)),
   }
@@ -90,6 +101,8 @@ export function experimentSubject(
     ...experiment,
     href: href('experiment', { id }),
     experiment: id,
+    runId: own.at(-1)?.id,
+    xAxes: xAxesOf(own),
     params: new Map([...parameters, ...own.flatMap(({ params }) => Object.entries(params))]),
     settings: rest,
     metrics: shared ?? new Map(own.flatMap(metricsOf)),

@@ -2,6 +2,7 @@ import { parentTag, type Run } from '../../../contract/tracking/run.ts'
 import type { Sort } from '../../ui/table.ts'
 import { byRelevance, parseFields, splitField } from './fields.ts'
 import { sourceTags } from './subjects.ts'
+import { groupTag } from './tags.ts'
 
 /** Parses the URL's `sort` parameter: a field, with `-` in front for descending order. */
 export function parseSort(text: string): Sort | undefined {
@@ -34,13 +35,19 @@ export function filterOf(text: string): string {
 
 export const childrenFilter = (id: string): string => `tags.\`${parentTag}\` = '${id}'`
 
+export function groupFilter(group: string): string {
+  const quote = group.includes("'") ? '"' : "'"
+  return `tags.\`${groupTag}\` = ${quote}${group}${quote}`
+}
+
 /** The command and the failure reason get a column only if one of `runs` has a task or a reason. */
 export function defaultFields(
-  keys: Record<'params' | 'metrics', readonly string[]>,
+  keys: Record<'params' | 'metrics' | 'tags', readonly string[]>,
   runs: readonly Run[] = [],
 ): string[] {
   return [
     'attributes.status',
+    ...(keys.tags.includes(groupTag) ? [`tags.${groupTag}`] : []),
     ...byRelevance(keys.metrics)
       .slice(0, 3)
       .map((key) => `metrics.${key}`),

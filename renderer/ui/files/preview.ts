@@ -21,7 +21,7 @@ export type Preview =
   | { readonly kind: 'empty' | 'binary' }
 
 // SVG and HTML can contain scripts, so they are shown as text.
-export const imageName = /\.(png|jpe?g|gif|webp|avif|bmp)$/i
+const imageName = /\.(png|jpe?g|gif|webp|avif|bmp)$/i
 
 /** Loads the preview of a file. It requests only the first part of a large file. Throws ProblemError. */
 export async function previewOf(file: FileEntry, url: string, send: Send): Promise<Preview> {

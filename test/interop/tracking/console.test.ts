@@ -26,6 +26,7 @@ const button = (name: string, within: Page | Locator = page) =>
 const link = (name: string) => page.getByRole('main').getByRole('link', { name, exact: true })
 const chart = (name: string) => page.getByRole('figure', { name, exact: true })
 const names = () => page.getByRole('table', { name: 'Runs' }).getByRole('link').allInnerTexts()
+const showTable = () => page.getByRole('radiogroup', { name: 'View' }).getByText('Table').click()
 
 async function train(): Promise<void> {
   const cwd = path.join(lab.folder, 'digits')
@@ -118,11 +119,12 @@ describe('tracking in the console', needs.chromium, () => {
     await new LoginPage(page).logIn('admin', password)
     await page.getByText('python train.py --solver adam').waitFor()
     await chart('loss').getByText('val_loss').waitFor()
+    await inspect('run', 1200)
+    await page.getByText(/^Media \d/).click()
     await page.getByRole('slider', { name: 'Step of layer1/weights' }).press('ArrowLeft')
     await page.getByText('Step 10').waitFor()
-    const image = page.getByRole('img', { name: 'layer1/weights' })
+    const image = page.getByAltText('layer1/weights')
     await expect.poll(() => image.evaluate((one: { naturalWidth: number }) => one.naturalWidth)).toBe(400)
-    await inspect('run', 1500)
 
     await button('Register model').click()
     await page.getByRole('dialog').getByLabel('Name').fill('digits')
@@ -140,6 +142,8 @@ describe('tracking in the console', needs.chromium, () => {
 
   it('sorts and filters the runs table, and restores the view from the URL', async () => {
     await visit.goto(/View experiment at: \S+(\/mlflow\/#\S+)/.exec(output)![1]!)
+    await chart('val_loss').getByText('50 curves').waitFor()
+    await showTable()
     await expect.poll(names).toHaveLength(50)
     await button('Columns').click()
     for (const name of ['val_loss (min)', 'val_loss (last)', 'Started'])
@@ -167,6 +171,7 @@ describe('tracking in the console', needs.chromium, () => {
     await visit.goto('/projects')
     await page.getByRole('cell', { name: '50', exact: true }).waitFor()
     await link('admin/digits').click()
+    await showTable()
     await button('val_loss').click()
     await expect.poll(async () => (await names()).at(-1)).toBe('sgd-1')
     await button('Compare 50').click()
@@ -226,12 +231,14 @@ describe('tracking in the console', needs.chromium, () => {
     await button('Save').click()
     await link('admin/sweep').click()
     await page.getByText('mlflow.set_experiment("sweep")').waitFor()
+    await showTable()
     const parent = await createRun('sweep', 'parent')
     for (let at = 0; at < 100; at++) await createRun('sweep', `trial-${at}`, [], { [parentTag]: parent })
     await expect.poll(() => page.getByRole('img', { name: 'Nested run' }).count()).toBe(100)
     await button('Next').click()
     await link('parent').click()
     await link('100 runs').click()
+    await showTable()
     await page.getByLabel('Select trial-99').check()
     await button('Delete run').click()
     await button('Delete run', page.getByRole('dialog')).click()
@@ -258,6 +265,7 @@ describe('tracking in the console', needs.chromium, () => {
     const command = `python -c 'import mlflow, os; mlflow.start_run(run_name="crash"); os._exit(3)'`
     await lab.ended((await lab.submit({ name: 'crash', command, resources: 'cpu=1, memory=1Gi' })).id)
     await visit.goto('/mlflow/#/experiments/0')
+    await showTable()
     await button('Failure reason').click()
     await page.getByRole('row', { name: /crash Failed.*code 3/ }).waitFor()
     await link('crash').click()
@@ -297,10 +305,10 @@ describe('tracking in the console', needs.chromium, () => {
     }))
     for (const name of ['a', 'b']) await createRun('wide', name, metrics)
     for (const open of [link('a'), button('Compare 2')]) {
-      await visit.goto('/projects?project=admin/wide')
+      await visit.goto('/projects?project=admin/wide&view=table')
       await open.click()
       await expect.poll(() => page.getByRole('figure').count()).toBe(12)
-      await page.getByLabel('Search metrics').fill('m11999')
+      await page.getByLabel('Search by name').fill('m11999')
       await chart('m11999').getByText('24000').first().waitFor()
     }
   })
