@@ -218,6 +218,21 @@ describe('charts and media of runs in the console', needs.chromium, () => {
     expect(await axe(page, 'table')).toEqual([])
   })
 
+  it("shows the images in MLflow's tables, and saves a logged SVG that is opened as a page", async () => {
+    const tags = { 'mlflow.loggedArtifacts': '[{"path": "eval/t.json", "type": "table"}]' }
+    const run = await startRun('mlflow', 'a', tags)
+    const data = [[{ type: 'image', filepath: 'table_images/1.png' }]]
+    await run.upload('eval/t.json', JSON.stringify({ columns: ['picture'], data }))
+    await run.upload('table_images/1.png', pixel)
+    await open('mlflow')
+    await expect.poll(widthOf(page.getByRole('cell').getByRole('img'))).toBe(1)
+
+    await run.upload('a.svg', svg(1, `<script>${attack}</script>`))
+    const saved = page.waitForEvent('download')
+    await page.evaluate(`location.href = '/api/v2/runs/${run.id}/file?path=a.svg'`)
+    expect(await (await saved).failure()).toBeNull()
+  })
+
   it('loads only the histograms that are shown', async () => {
     const run = await startRun('watch', 'a')
     const keys = ['gradients', 'parameters'].flatMap((kind) =>

@@ -68,7 +68,7 @@
   {@const value = cells[Number(column)]}
   {#if typeof value === 'number'}
     <span class="number" title={String(value)}>{Number.isInteger(value) ? value : figure(value)}</span>
-  {:else if value && typeof value === 'object' && hasRich}
+  {:else if value && typeof value === 'object' && (hasRich || value.isOfRun)}
     {@const path = directory + value.path}
     <div class={typeOfFile(path)}>
       <MediaFileView

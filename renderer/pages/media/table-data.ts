@@ -2,8 +2,8 @@
 import { inOrder } from '../../ui/order.ts'
 import type { Sort } from '../../ui/table.ts'
 
-/** A cell with `path` is a file, relative to the table's directory. */
-export type Cell = string | number | null | { readonly path: string }
+/** A cell with `path` is a file, relative to the table's directory. MLflow's paths start at the top of the run. */
+export type Cell = string | number | null | { readonly path: string; readonly isOfRun?: true }
 
 export interface TableData {
   readonly columns: readonly string[]
@@ -29,7 +29,8 @@ const [maxColumns, maxText] = [100, 5000]
 function cellOf(value: unknown): Cell {
   if (value == null || typeof value === 'number') return value ?? null
   if (typeof value === 'string') return value.length > maxText ? `${value.slice(0, maxText)}…` : value
-  const { path } = value as { path?: unknown }
+  const { path, type, filepath } = value as Record<string, unknown>
+  if (type === 'image' && typeof filepath === 'string') return { path: filepath, isOfRun: true }
   return typeof path === 'string' && /\.\w+$/.test(path) ? { path } : cellOf(JSON.stringify(value))
 }
 
