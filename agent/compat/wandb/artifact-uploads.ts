@@ -49,13 +49,19 @@ const payloadOf = ({ row }: Artifact) => ({
     id: encodeId(row.id),
     state: row.status === 'READY' ? 'COMMITTED' : 'PENDING',
     artifactSequence: {},
+    aliases: [],
   },
 })
 
 /** Every call makes a new version, so that no run depends on the files of another. Equal files are stored once. */
 export async function createArtifact({ input }: Input, context: Context) {
   const { runs, caller } = context
-  const given = parse(NewArtifact, input)
+  // The client's older Python backend sends the name in a list.
+  const { artifactCollectionNames: [artifactCollectionName] = [] } = parse(
+    z.object({ artifactCollectionNames: z.array(z.string()).optional() }),
+    input,
+  )
+  const given = parse(NewArtifact, { artifactCollectionName, ...(input as object) })
   if (given.distributedID) throw inParts()
   const id = artifactIdOf(caller.user.name, given.clientID)
   if (!(await loadIfExists(context, id))) await startArtifact(context, id, given)
@@ -125,7 +131,13 @@ export async function createFiles({ input }: Input, context: Context) {
   const { files } = await loadArtifact(context, id, 'write')
   const { upload, uploadHeaders } = context.links
   const edges = artifactFiles.map(({ name }) => ({
-    node: { name, uploadUrl: upload(files.run, files.prefix + name), uploadHeaders, artifact: { id } },
+    node: {
+      name,
+      displayName: name,
+      uploadUrl: upload(files.run, files.prefix + name),
+      uploadHeaders,
+      artifact: { id },
+    },
   }))
   return { files: { edges } }
 }

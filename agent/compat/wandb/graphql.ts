@@ -11,6 +11,7 @@ import {
   parse as parseQuery,
   type SelectionSetNode,
   validate,
+  visit,
 } from 'graphql'
 import { z } from 'zod'
 import { ProblemError } from '../../../contract/index.ts'
@@ -75,7 +76,10 @@ export async function answerQuery(body: unknown, context: Context): Promise<obje
 
 function documentOf(query: string): DocumentNode {
   try {
-    return parseQuery(query, { maxTokens: mostTokens, noLocation: true })
+    // The resolvers validate variables, so their many types need not be in the schema.
+    const type = { kind: Kind.NAMED_TYPE, name: { kind: Kind.NAME, value: 'JSON' } } as const
+    const document = parseQuery(query, { maxTokens: mostTokens, noLocation: true })
+    return visit(document, { VariableDefinition: (node) => ({ ...node, type }) })
   } catch (cause) {
     throw new ProblemError('invalid_request', `Invalid GraphQL: ${(cause as Error).message.slice(0, 200)}`)
   }
@@ -89,7 +93,7 @@ function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): void {
     ),
   )
   let [fields, aliases] = [0, 0]
-  const visit = (set: SelectionSetNode | undefined, level: number) => {
+  const count = (set: SelectionSetNode | undefined, level: number) => {
     for (const one of set?.selections ?? []) {
       const isField = one.kind === Kind.FIELD
       // An alias below the top could repeat the work for each item of a list.
@@ -101,11 +105,11 @@ function checkSize({ definitions }: DocumentNode, top: SelectionSetNode): void {
         (isField && recursive.has(one.name.value))
       )
         throw new ProblemError('too_large', 'The GraphQL query is too large or too deep.')
-      visit(
+      count(
         (one.kind === Kind.FRAGMENT_SPREAD ? fragments.get(one.name.value) : one)?.selectionSet,
         level + Number(isField),
       )
     }
   }
-  visit(top, 1)
+  count(top, 1)
 }

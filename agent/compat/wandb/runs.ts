@@ -43,6 +43,8 @@ const RunUpdate = z.object({
 })
 type RunUpdate = z.output<typeof RunUpdate>
 
+export const FileNames = z.array(z.string().max(5000)).max(10_000)
+
 export const projectView = ({ entity, project }: Place) => ({
   ...{ id: `${entity}/${project}`, internalId: `${entity}/${project}`, name: project },
   ...{ entityName: entity, entity: { id: entity, name: entity } },
@@ -74,7 +76,11 @@ export async function upsertRun({ input }: { input: unknown }, context: Context)
   const displayName = given ?? known ?? run.name
   await saveFields(context, run, { ...update, displayName })
   const bucket = { id, name: update.name, displayName, config: update.config, project: projectView(place) }
-  return { bucket: { ...bucket, historyLineCount: progressOf(run).lines }, inserted: !before }
+  return {
+    bucket: { ...bucket, historyLineCount: progressOf(run).lines },
+    inserted: !before,
+    serverSettings: { serverMessages: [] },
+  }
 }
 
 async function saveFields(context: Context, run: StoredRun, update: RunUpdate): Promise<void> {
@@ -171,5 +177,12 @@ export async function resumeStatus(place: Place, name: string, context: Context)
     eventsTail: '[]',
     // The client takes a run without this key for one that has never started.
     wandbConfig: '{"t":{}}',
+    // Clients before 0.15 ask for their upload URLs here.
+    files: ({ names }: { names: unknown }) => ({
+      uploadHeaders: context.links.uploadHeaders,
+      edges: parse(FileNames, names).map((file) => ({
+        node: { name: file, url: context.links.upload(run.id, file) },
+      })),
+    }),
   }
 }

@@ -1,5 +1,5 @@
-// The part of wandb's GraphQL schema that its clients use for logging. Inputs are scalars that the resolvers validate, so
-// a newer client can add fields to them.
+// The part of wandb's GraphQL schema that its clients use for logging. Inputs are JSON that the resolvers validate, so a
+// newer client can add fields to them.
 import { z } from 'zod'
 import { parse } from '../mlflow/route.ts'
 import { artifactIdOf, encodeId } from './artifact-store.ts'
@@ -12,17 +12,15 @@ import {
 } from './artifact-uploads.ts'
 import { artifactById, artifactByName } from './artifact-views.ts'
 import { type Context, placeOf, runIdOf } from './context.ts'
-import { projectView, resumeStatus, upsertRun } from './runs.ts'
-
-const scalars = `JSON JSONString Duration AlertSeverity ArtifactManifestType ArtifactStorageLayout
-  CreateArtifactFilesInput CreateArtifactFileSpecInput CreateArtifactInput`
+import { FileNames, projectView, resumeStatus, upsertRun } from './runs.ts'
 
 export const typeDefinitions = `
-  ${scalars.replaceAll(/\w+/g, 'scalar $&')}
-  input UseArtifactInput {
-    entityName: String, projectName: String, runName: String, artifactID: ID, usedAs: String
-    artifactEntityName: String, artifactProjectName: String
-  }
+  scalar JSON
+  scalar JSONString
+  # Older clients look these up to learn which options they can send.
+  input UseArtifactInput { usedAs: String }
+  input CreateArtifactInput { clientID: ID, sequenceClientID: ID, tags: JSON }
+  input CreateArtifactFileSpecInput { name: String }
   type Query {
     viewer: User
     serverInfo: ServerInfo
@@ -56,12 +54,14 @@ export const typeDefinitions = `
   type Entity { id: ID, name: String, organization: Organization, xxhashDigestsEnabled: Boolean }
   type Organization { name: String, coreWeaveOrganizationId: String, orgEntity: Named }
   type Named { name: String }
-  type ServerInfo { features: [ServerFeature], cliVersionInfo: JSON }
+  type ServerInfo { features: [ServerFeature], cliVersionInfo: JSON, latestLocalVersionInfo: VersionInfo }
+  type VersionInfo { outOfDate: Boolean, latestVersionString: String, versionOnThisInstanceString: String }
   type ServerFeature { name: String, isEnabled: Boolean }
-  type ServerSettings { _: Boolean }
+  type ServerSettings { serverMessages: [ServerMessage] }
+  type ServerMessage { utfText: String, plainText: String, htmlText: String, messageType: String, messageLevel: String }
   type Project {
     id: ID, internalId: ID, name: String, entityName: String, entity: Entity, acceptsSummaryDelta: Boolean
-    bucket(name: String!, missingOk: Boolean): Bucket
+    bucket(name: String!, missingOk: Boolean, desc: String): Bucket
     run(name: String!): Run
     artifact(name: String!): Artifact
     artifactType(name: String): ArtifactType
@@ -73,17 +73,18 @@ export const typeDefinitions = `
     id: ID, name: String, displayName: String, description: String, notes: String, sweepName: String, tags: [String]
     config: JSONString, summaryMetrics: JSONString, wandbConfig(keys: [String]): JSONString, project: Project
     historyLineCount: Int, eventsLineCount: Int, logLineCount: Int, historyTail: JSONString, eventsTail: JSONString
+    files(names: [String]): Files
   }
-  type UpsertBucketPayload { bucket: Bucket, inserted: Boolean }
+  type UpsertBucketPayload { bucket: Bucket, inserted: Boolean, serverSettings: ServerSettings }
   type CreateRunFilesPayload { runID: ID, uploadHeaders: [String], files: [File] }
   type File {
-    id: ID, name: String, directUrl: String, storagePath: String, uploadUrl: String, uploadHeaders: [String]
-    uploadMultipartUrls: Multipart, artifact: Identified
+    id: ID, name: String, displayName: String, directUrl: String, storagePath: String, uploadUrl: String, uploadHeaders: [String]
+    url(upload: Boolean): String, updatedAt: String, uploadMultipartUrls: Multipart, artifact: Identified
   }
-  type Identified { id: ID }
+  type Identified { id: ID, versionIndex: Int }
   type Multipart { uploadID: String, uploadUrlParts: [UploadPart] }
   type UploadPart { partNumber: Int, uploadUrl: String }
-  type Files { edges: [FileEdge], pageInfo: PageInfo }
+  type Files { uploadHeaders: [String], edges: [FileEdge], pageInfo: PageInfo }
   type FileEdge { node: File }
   type PageInfo { endCursor: String, hasNextPage: Boolean }
   type ClientIDMapping { serverID: ID }
@@ -92,7 +93,7 @@ export const typeDefinitions = `
   type CreateArtifactFilesPayload { files: Files }
   type ArtifactManifest { id: ID, file: File }
   type ArtifactType { name: String, artifactCollection(name: String): ArtifactCollection }
-  type ArtifactAlias { id: ID, alias: String, artifactCollection: ArtifactCollection }
+  type ArtifactAlias { id: ID, alias: String, artifactCollectionName: String, artifactCollection: ArtifactCollection }
   type Tag { id: ID, name: String }
   interface ArtifactCollection {
     id: ID, name: String, project: Project, artifactMembership(aliasName: String!): ArtifactCollectionMembership
@@ -117,7 +118,7 @@ const RunFiles = z.object({
   entityName: z.string(),
   projectName: z.string(),
   runName: z.string(),
-  files: z.array(z.string().max(5000)).max(10_000),
+  files: FileNames,
 })
 
 type Input = { input: unknown }
@@ -162,7 +163,11 @@ export const rootValue = {
     }
   },
   // Older clients leave out the file names of image lists unless the server names a recent version.
-  serverInfo: { features: [], cliVersionInfo: { max_cli_version: '0.19.1' } },
+  serverInfo: {
+    features: [],
+    cliVersionInfo: { max_cli_version: '0.19.1' },
+    latestLocalVersionInfo: { outOfDate: false },
+  },
   entity: ({ name }: Named) => ({ id: name, name, xxhashDigestsEnabled: false }),
   project,
   model: project,

@@ -1,6 +1,6 @@
 // Translates what a script passes to `wandb.log` to metric points and media.
 import { z } from 'zod'
-import { ProblemError } from '../../../contract/index.ts'
+import { line, ProblemError } from '../../../contract/index.ts'
 import { longestText, Media } from '../../../contract/tracking/media.ts'
 import { checkJsonSize, quoteNonFinite } from '../../net/untrusted-json.ts'
 import { tableDirectory } from './artifact-store.ts'
@@ -26,15 +26,19 @@ export function parseRow(text: string, reviver?: Parameters<typeof JSON.parse>[1
   throw new ProblemError('invalid_request', 'Expected a JSON object.')
 }
 
-/** Returns the values of nested objects by dotted keys, as wandb shows them. An object with `_type` is one value. */
+/**
+ * Returns the values of nested objects by dotted keys, as wandb shows them. An object with `_type` is one value.
+ * A key that has a dot itself takes precedence.
+ */
 export function flatten(object: Json, prefix = '', into = new Map<string, unknown>()): Map<string, unknown> {
   for (const [name, value] of Object.entries(object))
     if (isObject(value) && !('_type' in value)) flatten(value, `${prefix}${name}.`, into)
-    else into.set(prefix + name, value)
+    else if (!prefix || !into.has(prefix + name)) into.set(prefix + name, value)
   return into
 }
 
-export const isKey = (key: string): boolean => /^[^\p{C}\p{Zl}\p{Zp}]{1,250}$/u.test(key) && key.length <= 250
+const Key = line(250).min(1)
+export const isKey = (key: string): boolean => Key.safeParse(key).success
 
 /** The client adds these to every row. */
 export const isBookkeeping = (key: string): boolean =>
