@@ -82,6 +82,8 @@ function spellingOf(value: string): string {
     .toLowerCase()
     .replaceAll(/[\s"'()[\]]/g, '')
     .replaceAll('none', 'null')
+  // PyTorch writes a boolean to event files as a number.
+  if (text === 'true' || text === 'false') return String(Number(text === 'true'))
   return text && Number.isFinite(Number(text)) ? String(Number(text)) : text
 }
 

@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { allOf, commands, needs, outside } from '../../setup/needs.ts'
 import { mlflowBin, trainersPrefix } from '../tracking/programs.ts'
-import { versions, wandbFor } from './programs.ts'
+import { newest, versions, wandbFor } from './programs.ts'
 import { Site } from './site.ts'
 
 const required = allOf(needs.fullRun, needs.engine, commands('curl'))
@@ -42,6 +42,25 @@ describe('wandb with other libraries', { ...allOf(required, installed), timeout:
         metrics: { to_wandb: { count: 5 }, to_mlflow: { count: 5 }, to_tensorboard: { count: 5 } },
       })
     })
+
+    // The old client's protobuf cannot load TensorBoard.
+    if (version === newest)
+      it('gives each trial one run, with one curve for each logger that gets the same values', async () => {
+        await site.job(name('all'), `${python} all_loggers.py`, ...client)
+        const runs = await site.runsOf(name('all'))
+        const counts = (count: number, ...keys: string[]) =>
+          Object.fromEntries(keys.map((key) => [key, { count }]))
+        const trial = {
+          project: 'admin/trials',
+          metrics: counts(5, 'loss', 'wandb/loss', 'tensorboard/loss'),
+        }
+        expect(runs).toMatchObject([
+          { name: 'transformers', metrics: counts(3, 'loss', 'train/loss', 'tensorboard/train/loss') },
+          { ...trial, name: 'lr-0.01', status: 'FINISHED' },
+          { ...trial, name: 'lr-0.1', status: 'FINISHED' },
+        ])
+        expect(runs[2]?.params).toEqual({ lr: '0.1', amp: 'True', seed: 'None', sizes: '(1, 2)' })
+      })
 
     it('registers and serves a model artifact', async () => {
       await site.job(name('iris'), `PYTHONPATH= python iris.py; ${python} model.py`, ...client)
