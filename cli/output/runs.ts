@@ -1,6 +1,6 @@
 import type { MediaKey } from '../../contract/tracking/media.ts'
 import { formatDuration } from '../../contract/grammar/duration.ts'
-import { type MetricSummary, type Run, stateOfRun } from '../../contract/tracking/run.ts'
+import { type MetricSummary, type Run, stateOfRun, xAxisTag } from '../../contract/tracking/run.ts'
 import { commandText } from '../../contract/workload/command-text.ts'
 import { type Column, plain, properties, table } from './table.ts'
 import { localTime } from './time.ts'
@@ -54,7 +54,9 @@ const metricColumns: Column<[string, MetricSummary]>[] = [
 export function describeRun(run: Run, media: readonly Pick<MediaKey, 'key' | 'type'>[]): string {
   const { job, start_time, end_time } = run
   const prefixed = (prefix: 'params' | 'tags') =>
-    Object.entries(run[prefix]).map(([key, value]) => [`${prefix}.${key}`, value.slice(0, 200)])
+    Object.entries(run[prefix])
+      .filter(([key]) => !key.startsWith(xAxisTag))
+      .map(([key, value]) => [`${prefix}.${key}`, value.slice(0, 200)])
   const pairs = [
     ['run', `${run.name} (${run.id})`],
     ['project', run.project],

@@ -38,8 +38,10 @@ function defaultAxis(subjects: readonly Subject[], key: string): Axis {
   // The steps of system metrics only count the samples.
   if (isSystemMetric(key)) return 'elapsed'
   const having = subjects.filter(({ metrics }) => metrics.has(key))
-  const x = having.map(({ xAxes }) => xAxisOf(xAxes, key)).find(Boolean)
-  return x && x !== key && having.every(({ metrics }) => metrics.has(x)) ? `metrics.${x}` : 'step'
+  const declared = having.map(({ xAxes }) => xAxisOf(xAxes, key))
+  // A run declares a metric as its own axis if the metric does not share its steps with the others.
+  const x = !declared.includes(key) && declared.find(Boolean)
+  return x && having.every(({ metrics }) => metrics.has(x)) ? `metrics.${x}` : 'step'
 }
 
 /**
