@@ -1,9 +1,10 @@
-// Sends hostile values in every field of all three APIs to the leader. HOSTILE_ROUNDS=30 tries every kind of long string.
+// Sends hostile values in every field of every API to the leader. HOSTILE_ROUNDS=30 tries every kind of long string.
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { z } from 'zod'
 import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts'
 import { mlflowRoutes } from '../../agent/compat/mlflow/index.ts'
 import { submarineRoutes } from '../../agent/compat/submarine/index.ts'
+import { logArtifact, wandbClient } from '../../agent/compat/wandb/testing/client.ts'
 import { mostValuesFor } from '../../agent/net/untrusted-json.ts'
 import { SweepFields } from '../../contract/flows/sweep.ts'
 import { type Action, limits, permits, type Route, routes } from '../../contract/index.ts'
@@ -214,6 +215,83 @@ it(
   { ...needs.fullRun, timeout: rounds * 120_000 },
   async () => {
     await attackAll(compatTargets(submarineRoutes, submarineRows, {}))
+  },
+)
+
+const toWandb = (path: string, body: unknown): Target => ({
+  ...{ ...submit, access: 'project:log', path: `/wandb/${path}` },
+  ...{ body, schemas: { body: z.unknown() } },
+})
+const mutation = (name: string, input: object) =>
+  toWandb('graphql', {
+    query: `mutation ($input: JSON) { ${name}(input: $input) { __typename } }`,
+    variables: { input },
+  })
+const lines = (name: string, content: string[]) =>
+  toWandb('files/ana/study/first/file_stream', { files: { [name]: { offset: 0, content } } })
+
+it(
+  'an agent stays responsive under hostile input to the wandb API',
+  { ...needs.fullRun, timeout: rounds * 120_000 },
+  async () => {
+    const client = wandbClient(leader.url, token)
+    await client.init()
+    const [{ names }, artifactID] = [client, await logArtifact(client, 'weights')]
+    const texts = (keys: string) => Object.fromEntries(keys.split(' ').map((key) => [key, 'a']))
+    await attackAll([
+      mutation('upsertBucket', {
+        ...{ name: 'first', entityName: 'ana', modelName: 'study', tags: ['a'], config: '{}' },
+        ...texts('displayName groupName jobType notes commit jobProgram'),
+      }),
+      mutation('createRunFiles', { ...names, files: ['a'] }),
+      mutation('notifyScriptableRunAlert', { ...names, ...texts('title text') }),
+      mutation('createArtifact', {
+        ...{ ...names, aliases: [{ alias: 'a' }], tags: [{ tagName: 'a' }] },
+        ...texts('artifactTypeName artifactCollectionName clientID digest description metadata'),
+      }),
+      mutation('createArtifactFiles', { artifactFiles: [{ artifactID, name: 'a' }] }),
+      ...['createArtifactManifest', 'commitArtifact', 'useArtifact'].map((name) =>
+        mutation(name, { ...names, artifactID }),
+      ),
+      toWandb('graphql', {
+        query:
+          'query ($a: String, $b: String!) { project(name: $a) { artifact(name: $b) { id } bucket(name: $b) { id } } }',
+        variables: { a: 'study', b: 'net:latest' },
+      }),
+      ...['history.jsonl', 'events.jsonl', 'summary.json'].map((name) => lines(`wandb-${name}`, ['{"a":1}'])),
+    ])
+  },
+)
+
+it(
+  'an agent stays responsive while reading large or deep wandb rows, configs and queries',
+  { ...needs.fullRun, timeout: 300_000 },
+  async () => {
+    await wandbClient(leader.url, token).init()
+    const list = (length: number, item: (at: number) => string) => Array.from({ length }, (_, at) => item(at))
+    const wide = (length: number, value: string) => `{${list(length, (at) => `"k${at}":${value}`).join()}}`
+    const deep = `${'{"a":'.repeat(50_000)}1${'}'.repeat(50_000)}`
+    const fragments = list(60, (at) => `fragment f${at} on Query { ...f${at + 1} ...f${at + 1} }`).join(' ')
+    const history = (content: string[]) => lines('wandb-history.jsonl', content)
+    const config = (text: string) =>
+      mutation('upsertBucket', { name: 'first', modelName: 'study', config: text })
+    for (const [label, request] of Object.entries({
+      'many rows': history(list(50_000, (at) => `{"_step":${at},"a":NaN}`)),
+      'many malformed rows': history(list(50_000, () => '{')),
+      'many keys': history([wide(1_000_000, '1')]),
+      'many wide rows': history(list(20, () => wide(9000, '1'))),
+      'many texts': history(list(2, () => wide(5000, '"a"'))),
+      'a long key above many keys': history([`{"${'a'.repeat(500_000)}":${wide(9000, '1')}}`]),
+      'a deep row': history([deep]),
+      'a wide summary': lines('wandb-summary.json', [wide(20_000, '"a"')]),
+      'a wide config': config(wide(10_000, '{"value":1}')),
+      'a deep config': config(deep),
+      'a deep query': toWandb('graphql', { query: '{a'.repeat(9000) }),
+      'nested fragments': toWandb('graphql', {
+        query: `{ ...f0 } ${fragments} fragment f60 on Query { viewer { id } }`,
+      }),
+    }))
+      await withoutStall(label, async () => expect.soft(await burst(request, 4), label).not.toContain(500))
   },
 )
 

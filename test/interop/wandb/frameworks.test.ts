@@ -64,8 +64,7 @@ describe('wandb with other libraries', { ...allOf(required, installed), timeout:
 
     it('registers and serves a model artifact', async () => {
       await site.job(name('iris'), `PYTHONPATH= python iris.py; ${python} model.py`, ...client)
-      const run = await site.runOf(name('iris'))
-      await site.cli('model', 'register', name('iris'), '--from', `runs:/${run.id}/artifacts/classifier/v0`)
+      await site.cli('model', 'register', name('iris'), '--from', `${name('iris')}/classifier`)
       const printed = await site.cli('serve', name('iris'), ...site.options)
       const inputs = '{"inputs": [[5.1, 3.5, 1.4, 0.2], [6.3, 3.3, 6, 2.5]]}'
       const curl = /^curl .*/m.exec(printed)?.[0].replace(/'\{.*\}'/, `'${inputs}'`) ?? 'false'
