@@ -32,7 +32,9 @@ export function parseRow(text: string, reviver?: Parameters<typeof JSON.parse>[1
  */
 export function flatten(object: Json, prefix = '', into = new Map<string, unknown>()): Map<string, unknown> {
   for (const [name, value] of Object.entries(object))
-    if (isObject(value) && !('_type' in value)) flatten(value, `${prefix}${name}.`, into)
+    // A key that is already too long would be repeated for each value below it.
+    if (isObject(value) && !('_type' in value) && prefix.length + name.length <= 250)
+      flatten(value, `${prefix}${name}.`, into)
     else if (!prefix || !into.has(prefix + name)) into.set(prefix + name, value)
   return into
 }

@@ -34,7 +34,15 @@ describe(
         bins.map((bin, at) => ({ node, bin, name: `${node}-${at}` })),
       )
       for (const { node, bin, name } of jobs)
-        await site.job(name, `${bin}/python resume.py ${name}`, '--node', node, '--retries', '1', '--detach')
+        await site.job(
+          name,
+          `${bin}/python resume.py ${name}`,
+          '--constraint',
+          `node = ${node}`,
+          '--retries',
+          '1',
+          '--detach',
+        )
       for (const { name } of jobs) await site.untilLogged(name, 'waiting for the test')
 
       await hosts.killAgent(leader)

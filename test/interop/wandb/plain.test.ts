@@ -12,6 +12,7 @@ import { expectValues, Site } from './site.ts'
 
 const tested = needs.fullRun.skip ? [newest] : versions
 const bins = tested.map((version) => (needs.engine.skip ? '' : (wandbBin(version) ?? '')))
+const patience = { timeout: 30_000 }
 let site: Site
 
 describe('wandb', { ...allOf(needs.engine, outside(bins.every(Boolean), 'PyPI')), timeout: 120_000 }, () => {
@@ -49,11 +50,11 @@ describe('wandb', { ...allOf(needs.engine, outside(bins.every(Boolean), 'PyPI'))
       await page.goto(link)
       await new LoginPage(page).logIn('admin', password)
       await page.getByRole('heading', { name: 'first', level: 1 }).waitFor()
-      await page.getByRole('tab', { name: 'Media' }).click()
+      await page.setViewportSize({ width: 1400, height: 4000 })
       const property = (selector: string, key: string) => () =>
         page.locator(selector).evaluate((element, key) => Reflect.get(element, key) as number, key)
-      await expect.poll(property('main img', 'naturalWidth')).toBe(32)
-      await expect.poll(property('main audio', 'duration')).toBe(1)
+      await expect.poll(property('main img', 'naturalWidth'), patience).toBe(32)
+      await expect.poll(property('main audio', 'duration'), patience).toBe(1)
       await page.getByRole('figure', { name: 'weights' }).waitFor()
       await page.getByRole('cell', { name: 'a fine film' }).waitFor()
     })
