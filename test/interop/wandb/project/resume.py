@@ -8,7 +8,7 @@ import wandb
 from values import values_at
 
 run = wandb.init(project="resume", id=sys.argv[1], resume="allow")
-for step in range(run.step, 300):
+for step in range(100 if run.resumed else 0, 300):
     run.log(values_at(step))
     if step == 99:
         raise RuntimeError("The first attempt fails.")
