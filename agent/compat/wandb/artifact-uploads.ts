@@ -57,10 +57,11 @@ const payloadOf = ({ row }: Artifact) => ({
 export async function createArtifact({ input }: Input, context: Context) {
   const { runs, caller } = context
   // The client's older Python backend sends the name in a list.
-  const { artifactCollectionNames: [artifactCollectionName] = [] } = parse(
-    z.object({ artifactCollectionNames: z.array(z.string()).optional() }),
+  const { artifactCollectionNames } = parse(
+    z.object({ artifactCollectionNames: z.array(z.string()).nullish() }),
     input,
   )
+  const artifactCollectionName = artifactCollectionNames?.[0]
   const given = parse(NewArtifact, { artifactCollectionName, ...(input as object) })
   if (given.distributedID) throw inParts()
   const id = artifactIdOf(caller.user.name, given.clientID)

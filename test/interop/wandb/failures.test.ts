@@ -1,6 +1,7 @@
 // A job fails, resumes its wandb run, and ends while the leader is dead.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { Node } from '../../../contract/index.ts'
+import type { Experiment, Node } from '../../../contract/index.ts'
+import { eventually } from '../../cluster/lab.ts'
 import { allOf, needs, outside } from '../../setup/needs.ts'
 import { versions, wandbBin } from './programs.ts'
 import { expectValues, Site } from './site.ts'
@@ -49,7 +50,11 @@ describe(
       await Promise.all([leader, follower].map(letContinue))
       for (const { node, name } of jobs) {
         if (node === leader && hosts.machine(leader).agent?.signalCode) hosts.restartAgent(leader)
-        await site.cli('wait', name)
+        await eventually(
+          `${name} succeeds`,
+          async () => (await hosts.json<Experiment>('get', name)).state === 'Succeeded',
+          180,
+        )
       }
       for (const { name } of jobs) {
         const run = await site.runOf(name)

@@ -25,9 +25,10 @@ describe('wandb', { ...allOf(needs.engine, outside(bins.every(Boolean), 'PyPI'))
     let link = ''
 
     it('logs exact values from a job, and sends nothing outside the cluster', async () => {
+      // The client's own logs are saved with the outputs, and are the only place for some of its errors.
       const log = await site.job(
         name('plain'),
-        `${python} plain.py; ! grep -rlF -e "$WANDB_API_KEY" -e "$SUBMARINE_TOKEN" wandb`,
+        `${python} plain.py; ! grep -rF -e "$WANDB_API_KEY" -e "$SUBMARINE_TOKEN" -e '"level":"ERROR"' wandb`,
       )
       expect(log).not.toMatch(/wandb: (ERROR|Network error)|Traceback/)
       const run = await site.runOf(name('plain'))
