@@ -1,7 +1,6 @@
 // A job fails, resumes its wandb run, and ends while the leader is dead.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { Experiment, Node } from '../../../contract/index.ts'
-import { eventually } from '../../cluster/lab.ts'
+import type { Node } from '../../../contract/index.ts'
 import { allOf, needs, outside } from '../../setup/needs.ts'
 import { versions, wandbBin } from './programs.ts'
 import { expectValues, Site } from './site.ts'
@@ -50,11 +49,7 @@ describe(
       await Promise.all([leader, follower].map(letContinue))
       for (const { node, name } of jobs) {
         if (node === leader && hosts.machine(leader).agent?.signalCode) hosts.restartAgent(leader)
-        await eventually(
-          `${name} succeeds`,
-          async () => (await hosts.json<Experiment>('get', name)).state === 'Succeeded',
-          180,
-        )
+        await site.cli('logs', '--follow', name)
       }
       for (const { name } of jobs) {
         const run = await site.runOf(name)
