@@ -1,23 +1,28 @@
 import { addAbortSignal } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { type Action, ArtifactPath, limits, ProblemError, type Route } from '../../contract/index.ts'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { type Action, ArtifactPath, limits, ProblemError } from '../../contract/index.ts'
 import { tokenOf } from '../../contract/tracking/wandb.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { limited } from '../api/blobs.ts'
 import { attachment } from '../api/handlers.ts'
 import type { CoreServices } from '../api/index.ts'
-import { callerOf } from '../api/tracking/caller.ts'
+import type { Download } from '../api/tree-files.ts'
 import { withOrigin } from '../cluster/audit/origin.ts'
 import { parse } from '../compat/mlflow/route.ts'
 import { artifactFile } from '../compat/wandb/artifact-views.ts'
-import { type Context, runIdOf, unsupported, type WandbServices } from '../compat/wandb/context.ts'
+import {
+  type Context,
+  runIdOf,
+  unsupported,
+  wandbCaller,
+  type WandbServices,
+} from '../compat/wandb/context.ts'
 import { receiveLines } from '../compat/wandb/file-stream.ts'
 import { Tickets } from '../compat/wandb/tickets.ts'
 import { Warnings } from '../compat/wandb/warnings.ts'
 import { awaitTurn } from '../daemon/event-loop.ts'
 import { checkJsonSize } from '../net/untrusted-json.ts'
-import { supportsLevel } from '../state/rules/upgrade.ts'
 import { sendFile } from './files.ts'
 import { entryOf } from './guard.ts'
 import { basicPasswordOf, credentialOf } from './login-cookie.ts'
@@ -25,12 +30,13 @@ import { type MountOptions, streamBodies } from './mount.ts'
 
 type Services = CoreServices & { wandb: WandbServices }
 type Params = Record<'entity' | 'project' | 'run' | 'ticket' | 'end' | '*', string>
-type Handler = (
-  context: Context,
-  params: Params,
-  request: FastifyRequest,
-  reply: FastifyReply,
-) => Promise<unknown>
+
+interface WandbRoute {
+  readonly method: 'GET' | 'POST' | 'PUT'
+  readonly url: string
+  /** Returns a `Download` for GET, and else JSON or nothing. */
+  readonly handle: (context: Context, params: Params, request: FastifyRequest) => Promise<unknown>
+}
 
 /** The client sends up to 10 MiB of lines at once, and escapes their quotes. */
 const linesBytes = 20 * 1024 ** 2
@@ -43,7 +49,6 @@ export async function mountWandb(
   admit: MountOptions['admit'],
 ): Promise<void> {
   const tickets = new Tickets()
-  const senders = new UserSlots(4, 'wandb requests in progress on one agent', limits.waitingRequestsPerUser)
   app.addHook('onRequest', async ({ headers, params }, reply) => {
     reply.header('cache-control', 'no-store')
     const { ticket, end } = params as Partial<Params>
@@ -53,13 +58,8 @@ export async function mountWandb(
     delete headers.cookie
   })
   app.addHook('onRequest', admit)
-  const add = (
-    to: FastifyInstance,
-    method: Route['method'],
-    url: string,
-    access: Action,
-    handle: Handler,
-  ) => {
+  const mountRoute = (to: FastifyInstance, { method, url, handle }: WandbRoute) => {
+    const access = method === 'GET' ? 'project:read' : 'project:log'
     const transfer =
       method === 'GET' ? { stream: 'bytes' as const } : to !== app && { upload: 'bytes' as const }
     // The address in `wandbVariables` has the end of the token.
@@ -70,46 +70,50 @@ export async function mountWandb(
         async handler(request, reply) {
           const context = await contextOf(services, tickets, request, access)
           const origin = { address: request.ip, request: request.id }
-          const answer = await withOrigin(origin, () =>
-            handle(context, request.params as Params, request, reply),
-          )
-          return method === 'GET' ? answer : (answer ?? {})
+          const answer = await withOrigin(origin, () => handle(context, request.params as Params, request))
+          return method === 'GET' ? sendFile(request, reply, attachment(answer as Download)) : (answer ?? {})
         },
       })
   }
-  // Most clusters never get such a request, so they do not load the GraphQL library.
-  add(app, 'POST', '/graphql', 'project:log', async (context, _, { body }) =>
-    (await import('../compat/wandb/graphql.ts')).answerQuery(body, context),
-  )
-  add(
-    app,
-    'GET',
-    '/downloads/:ticket',
-    'project:read',
-    async ({ runFiles, actor }, { ticket }, request, reply) => {
-      const { run, path } = tickets.open(ticket)
-      return sendFile(request, reply, attachment(await runFiles.download(actor, run, path)))
-    },
-  )
-  add(app, 'GET', '/artifactsV2/*', 'project:read', async (context, params, request, reply) =>
-    sendFile(request, reply, attachment(await artifactFile(context, params['*']))),
-  )
+  for (const route of queryRoutes(tickets)) mountRoute(app, route)
   await app.register(async (unparsed) => {
     streamBodies(unparsed)
-    add(unparsed, 'PUT', '/uploads/:run/*', 'project:log', upload)
-    add(
-      unparsed,
-      'POST',
-      '/files/:entity/:project/:run/file_stream',
-      'project:log',
-      (context, params, request) =>
-        senders.run(context.caller.user, async () =>
-          receiveLines(context, runIdOf(params, params.run), await readLines(request)),
-        ),
-    )
+    for (const route of uploadRoutes()) mountRoute(unparsed, route)
     unparsed.post('/*', () => Promise.reject(unsupported('this wandb call', 'It stores runs and artifacts.')))
   })
   redirectLinks(app)
+}
+
+const queryRoutes = (tickets: Tickets): WandbRoute[] => [
+  {
+    method: 'POST',
+    url: '/graphql',
+    // Many clusters never get such a request, so they do not load the GraphQL library.
+    handle: async (context, _, { body }) =>
+      (await import('../compat/wandb/graphql.ts')).answerQuery(body, context),
+  },
+  {
+    method: 'GET',
+    url: '/downloads/:ticket',
+    handle({ runFiles, actor }, { ticket }) {
+      const { run, path } = tickets.open(ticket)
+      return runFiles.download(actor, run, path)
+    },
+  },
+  { method: 'GET', url: '/artifactsV2/*', handle: (context, params) => artifactFile(context, params['*']) },
+]
+
+/** These read their own bodies, once it is their turn. */
+function uploadRoutes(): WandbRoute[] {
+  const senders = new UserSlots(4, 'wandb requests in progress on one agent', limits.waitingRequestsPerUser)
+  const stream: WandbRoute['handle'] = (context, params, request) =>
+    senders.run(context.caller.user, async () =>
+      receiveLines(context, runIdOf(params, params.run), await readLines(request)),
+    )
+  return [
+    { method: 'PUT', url: '/uploads/:run/*', handle: upload },
+    { method: 'POST', url: '/files/:entity/:project/:run/file_stream', handle: stream },
+  ]
 }
 
 /** The redirects reveal nothing, so they need no login. The console asks for one. */
@@ -134,10 +138,7 @@ async function contextOf(
   const token = credentialOf(request)?.token ?? ''
   // The token may have been revoked while the request waited for its turn.
   const actor = (request.actor = await services.account.actorOf(token))
-  const state = services.wandb.deps.cluster.state()
-  const caller = { ...callerOf(state, actor, access), logger: 'wandb' as const }
-  if (!supportsLevel(state, 2))
-    throw unsupported('wandb while a node runs version 0.2', 'Ask an admin to finish the upgrade.')
+  const caller = wandbCaller(services.wandb, actor, access)
   const links: Context['links'] = {
     uploadHeaders: [`Authorization:Bearer ${token}`],
     upload: (run, path) => `${base}/uploads/${run}/${encodeURIComponent(path.toWellFormed())}`,

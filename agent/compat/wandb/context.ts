@@ -1,16 +1,16 @@
 // The API that the open-source wandb client (https://github.com/wandb/wandb) logs to. See docs/guide/wandb.md.
 import { hash } from 'node:crypto'
-import { type Actor, permits, ProblemError } from '../../../contract/index.ts'
+import { type Action, type Actor, permits, ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { awaitNewest, type Caller, reaches } from '../../api/tracking/caller.ts'
+import { awaitNewest, type Caller, callerOf, reaches } from '../../api/tracking/caller.ts'
 import type { RunFiles } from '../../api/tracking/files.ts'
 import { createProject, ensureProject, projectNamed, usualProject } from '../../api/tracking/projects.ts'
 import type { RunQueries } from '../../api/tracking/queries.ts'
 import type { RunService } from '../../api/tracking/runs.ts'
 import { allProjects, type ProjectRow, titleOf } from '../../state/projects.ts'
 import { resourceTarget } from '../../state/references.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
-import type { Alerts } from './alerts.ts'
 
 /** The services that wandb's requests are translated to. */
 export interface WandbServices {
@@ -18,7 +18,7 @@ export interface WandbServices {
   readonly runs: RunService
   readonly runQueries: RunQueries
   readonly runFiles: RunFiles
-  readonly alerts: Alerts
+  readonly alerts: { raise(input: unknown, context: Context): Promise<void> }
 }
 
 export interface Context extends WandbServices {
@@ -30,6 +30,13 @@ export interface Context extends WandbServices {
     readonly upload: (run: string, path: string) => string
     readonly download: (run: string, path: string) => string
   }
+}
+
+/** Returns the caller. Throws ProblemError `forbidden`, or `unsupported` during an upgrade from 0.2. */
+export function wandbCaller({ deps }: WandbServices, actor: Actor, action: Action): Caller {
+  const caller = callerOf(deps.cluster.state(), actor, action)
+  if (supportsLevel(deps.cluster.state(), 2)) return { ...caller, logger: 'wandb' }
+  throw unsupported('wandb while a node runs version 0.2', 'Ask an admin to finish the upgrade.')
 }
 
 /** A project as the client names it. */
