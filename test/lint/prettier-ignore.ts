@@ -11,7 +11,7 @@ const tables = [
   'contract/workload/{distributed,spec.bad}.test.ts',
   'test/interop/tracking/mlflow-calls.ts',
   'test/lint/layers.ts',
-  'test/unit/permissions/{expected,compat-expected,gateway.test}.ts',
+  'test/unit/permissions/{expected,compat-expected,gateway.test,wandb.test}.ts',
 ]
 
 /** Returns every comment that turns Prettier off outside the listed tables. */
