@@ -43,7 +43,7 @@
   }: Props = $props()
   let host: HTMLElement
   let chart = $state.raw<Chart>()
-  const crowded = $derived(curves.filter(({ style }) => !style).length > 10)
+  const crowded = $derived(curves.filter(({ style }) => !style).length > (highlight.hasLegend ? 4 : 10))
   let cursor = $state<number | undefined>()
 
   $effect(() => {

@@ -157,16 +157,12 @@ export class Chart {
   }
 
   #line({ label, style, points }: Curve, at: number): uPlot.Series {
+    // Thin lines hide less of each other, and browsers draw them many times faster.
+    const isDense = this.#curves.length > 4 && points.length > 100
     return {
       label,
       stroke: this.#stroke(at, style ? 22 : 100),
-      // Browsers draw lines of one pixel many times faster, which matters for many noisy curves.
-      width:
-        style || (this.#curves.length > 10 && points.length > 100)
-          ? 1
-          : this.#curves.length > 20
-            ? 1.25
-            : 1.75,
+      width: style || isDense ? 1 : this.#curves.length > 20 ? 1.25 : 1.75,
       spanGaps: false,
       pxAlign: false,
       points: { show: points.length < 2 },

@@ -84,6 +84,7 @@ describe('charts and media of runs in the console', needs.chromium, () => {
 
   it("plots a project's runs against their declared x axis, and keeps the selection in the URL", async () => {
     const tags = { 'submarine.x_axis.val/*': 'epoch', 'submarine.warning': 'Skipped a row.' }
+    const runs = []
     for (const name of ['a', 'b']) {
       const run = await startRun('curves', name, {
         ...tags,
@@ -97,9 +98,12 @@ describe('charts and media of runs in the console', needs.chromium, () => {
         'system/cpu': at,
       }))
       await run.log(...rows, { _step: 51, lr: 1, score: name === 'a' ? 0.25 : 0.75 }, { _step: 52, lr: 2 })
+      runs.push(run)
     }
     await open('curves')
     await figure('val/loss').getByText('b 1').waitFor()
+    await runs[0]!.log({ _step: 100, epoch: 9, 'val/loss': 0.5 })
+    for (const text of ['a 0.5', 'b 1']) await figure('val/loss').getByText(text).waitFor()
     await figure('val/loss')
       .locator('.u-over')
       .hover({ position: { x: 5, y: 50 } })

@@ -84,7 +84,7 @@
 
 {#if page}
   {@const { offset, total, rows, partial } = page}
-  <div class="frame">
+  <div class="frame" aria-busy={JSON.stringify(page.sort) !== JSON.stringify(request.sort)}>
     <Table
       {label}
       {columns}
@@ -122,6 +122,9 @@
   }
   .frame :global(.sheet-scroll) {
     max-height: 30rem;
+  }
+  [aria-busy='true'] :global(tbody) {
+    opacity: 0.4;
   }
   .frame :global(thead) {
     position: sticky;

@@ -92,6 +92,9 @@
     max-height: var(--media-height, 17rem);
     object-fit: contain;
   }
+  video {
+    background: black;
+  }
   img {
     max-width: calc(var(--media-height, 17rem) * var(--ratio, 9));
   }

@@ -12,8 +12,7 @@ export interface TableData {
   readonly partial: boolean
 }
 
-export interface TablePage extends TableData {
-  readonly offset: number
+export interface TablePage extends TableData, Omit<PageRequest, 'size'> {
   readonly total: number
 }
 

@@ -8,7 +8,7 @@ async function pageOf({ sort, offset, size }: PageRequest): Promise<TablePage> {
   const { rows, ...rest } = await table
   const order = JSON.stringify([sort])
   if (sorted?.order !== order) sorted = { order, rows: sortRows(rows, sort) }
-  return { ...rest, rows: sorted.rows.slice(offset, offset + size), offset, total: rows.length }
+  return { ...rest, rows: sorted.rows.slice(offset, offset + size), sort, offset, total: rows.length }
 }
 
 addEventListener('message', ({ data }: MessageEvent<Blob | PageRequest>) => {

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { onDestroy } from 'svelte'
+  import { onMount } from 'svelte'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/runs.ts'
   import { t as ui } from '../../messages/ui.ts'
@@ -28,7 +28,10 @@
     ),
   )
   const point = (label?: string) => () => (highlight.label = label)
-  onDestroy(point())
+  onMount(() => {
+    highlight.hasLegend = true
+    return () => Object.assign(highlight, { label: undefined, hasLegend: false })
+  })
 </script>
 
 {#snippet box(members: readonly Subject[], label: string)}
