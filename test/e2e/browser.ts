@@ -64,7 +64,8 @@ export class Visit {
   readonly origin: string
   readonly #context: BrowserContext
   readonly #faults: string[] = []
-  #expected: readonly RegExp[] = []
+  /** Our own init script is blocked in a frame that shows logged HTML. */
+  #expected: readonly RegExp[] = [/Blocked script execution in 'about:srcdoc'/]
 
   private constructor(context: BrowserContext, page: Page, origin: string) {
     this.#context = context
