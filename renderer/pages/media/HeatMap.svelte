@@ -95,8 +95,6 @@
   }
   figcaption {
     grid-column: 1 / -1;
-    overflow: hidden;
-    text-overflow: ellipsis;
-    white-space: nowrap;
+    min-height: 2lh;
   }
 </style>
