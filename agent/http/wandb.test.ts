@@ -91,16 +91,24 @@ describe('logging', () => {
     expect((await run()).tags[warningTag]).toContain('Skipped new metrics')
   })
 
-  it('does not take a summary that lags behind the history for one that the script has set', async () => {
+  it('shows only what a script has added to the summary, although it is not in step with the history', async () => {
     const summary = (text: string) => ({ 'wandb-summary.json': { content: [text] } })
-    await client.log([row(0, '"loss":2'), row(1, '"loss":1')], 0, summary('{"_step":0,"loss":2}'))
-    expect(Object.keys((await run()).metrics)).toEqual(['loss'])
-    await client.log([], 2, summary('{"_step":1,"loss":0.5,"best":3}'))
-    expect((await run()).metrics).toMatchObject({
-      loss: { last: 1 },
-      'loss.summary': { last: 0.5 },
-      best: { last: 3 },
-    })
+    const counts = async () =>
+      Object.entries((await run()).metrics).map(([key, { last, count }]) => [key, last, count])
+    await client.log([row(0, '"loss":2')], 0, summary('{"_step":0,"loss":1,"acc":5,"best":3}'))
+    await client.log([row(1, '"loss":1,"acc":5'), row(2, '"loss":0')], 1)
+    expect(await counts()).toEqual([
+      ['acc', 5, 1],
+      ['best', 3, 1],
+      ['loss', 0, 3],
+    ])
+    await client.log([], 3, summary('{"_step":2,"loss":0.5,"acc":5,"best":3}'), { complete: true })
+    expect(await counts()).toEqual([
+      ['acc', 5, 1],
+      ['best', 3, 1],
+      ['loss', 0, 3],
+      ['loss.summary', 0.5, 1],
+    ])
   })
 
   it('keeps a name from the console when the client repeats its own', async () => {

@@ -147,40 +147,46 @@ class RowWriter {
   }
 
   /**
-   * Stores the summary for a resumed run, and shows what it adds to the history. A number that the script has set over
-   * a logged one becomes the metric `KEY.summary`.
+   * Stores the summary for a resumed run, and shows what it adds to the history. The client updates it key by key, before
+   * or after the row. Until the end, only the previous summary is shown, whose rows have arrived by now.
    */
   async addSummary(given: string | undefined, isLast: boolean): Promise<void> {
-    const text = given ?? (isLast ? fieldOf(this.#run, 'attribute', 'wandb.summary') : undefined)
+    const previous = fieldOf(this.#run, 'attribute', 'wandb.summary')
+    const shown = await this.#parseSummary(isLast ? (given ?? previous) : previous)
+    const hasRows =
+      shown?._step === undefined || (Number(shown._step) <= this.#progress.step && this.#progress.lines > 0)
+    if (shown && (isLast || hasRows)) await this.#showSummary(shown, isLast)
+    const summary = await this.#parseSummary(given)
+    if (!given || !summary) return
+    const withoutMedia = (_: string, value: unknown) =>
+      isObject(value) && '_type' in value ? undefined : value
+    const text = given.length > longestSummary ? JSON.stringify(summary, withoutMedia) : given
+    if (text.length > longestSummary)
+      this.warnings.add('saving the summary for resuming', 'It is larger than 256 KiB.')
+    else await this.#set('a summary', [['attribute', 'wandb.summary', text]])
+  }
+
+  async #parseSummary(text: string | undefined): Promise<Json | undefined> {
     await awaitTurn()
-    const summary = text === undefined ? undefined : this.#parse(text, 'a summary')
-    if (!text || !summary) return
-    const { step } = this.#progress
+    return text === undefined ? undefined : this.#parse(text, 'a summary')
+  }
+
+  /** At the end, a number that the script has set over a logged one becomes the metric `KEY.summary`. */
+  async #showSummary(summary: Json, isLast: boolean): Promise<void> {
     const metrics = new Map(this.#run.metrics)
     const tags: Field[] = []
-    // A summary can be sent before or after the rows that it describes.
-    const isCurrent = summary._step === undefined || (summary._step === step && this.#progress.lines > 0)
-    const values = isCurrent ? flatten(summary) : []
-    for (const [name, value] of [...values].slice(0, mostKeys)) {
+    for (const [name, value] of [...flatten(summary)].slice(0, mostKeys)) {
       const [number, logged] = [numberOf(value), this.#logged.get(name)]
-      if (isBookkeeping(name) || value === null || logged === String(number ?? '')) continue
+      if (isBookkeeping(name) || value === null) continue
+      if (logged !== undefined && (!isLast || logged === String(number ?? ''))) continue
       const key = logged === undefined ? name : `${name}.summary`
       if (number === undefined && !isObject(value))
         tags.push(['tag', `summary.${name}`, textOf(value).slice(0, 1000)])
-      else if (number === undefined || String(metrics.get(key)?.last) !== String(number))
-        this.#add(key, value, step, now(this.#context))
+      else if (number === undefined ? isLast : String(metrics.get(key)?.last) !== String(number))
+        this.#add(key, value, this.#progress.step, now(this.#context))
       if (this.#bytes > writeBytes) await this.#flush()
     }
     await this.#flush()
-    const resumed =
-      text.length > longestSummary
-        ? JSON.stringify(summary, (_, value: unknown) =>
-            isObject(value) && '_type' in value ? undefined : value,
-          )
-        : text
-    if (resumed.length > longestSummary)
-      this.warnings.add('saving the summary for resuming', 'It is larger than 256 KiB.')
-    else await this.#set('a summary', [['attribute', 'wandb.summary', resumed]])
     await this.#set('a summary', tags.filter(([, key]) => isKey(key)).slice(0, 500))
   }
 
