@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { tokenOf } from '../../../contract/tracking/wandb.ts'
 import { allOf, commands, needs, outside } from '../../setup/needs.ts'
@@ -47,13 +48,17 @@ let jobs = 0
 const received = new Set<string>()
 const proxy = createServer()
 
-function record({ headers }: IncomingMessage, response: ServerResponse): void {
+/** Accepts a login, and refuses everything else. */
+async function record(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { headers } = request
   const password = atob(headers.authorization?.replace('Basic ', '') ?? '').replace('api:', '')
   received.add(`${headers.host?.replace(renamed, hosted)} ${password}`)
-  response.writeHead(401, { connection: 'close' }).end('{"errors":[{"message":"Recorded."}]}')
+  if (/query Viewer/.test(await text(request).catch(() => '')))
+    response.end('{"data":{"viewer":{"id":"1","entity":"me","username":"me"}}}')
+  else response.writeHead(401, { connection: 'close' }).end('{"errors":[{"message":"Recorded."}]}')
 }
 
-/** The outside hosts refuse every key, so the command fails. */
+/** The outside hosts refuse every run, so the command fails. */
 const attempt = (command: string, ...more: string[]) =>
   site.job(`job-${++jobs}`, `sh -c "$COMMAND" || true`, '--env', `COMMAND=${command}`, ...options, ...more)
 
@@ -68,7 +73,10 @@ describe(
       execFileSync('openssl', [...request.split(' '), '-out', cert, '-keyout', privateKey], {
         stdio: 'ignore',
       })
-      const server = createTlsServer({ cert: await readFile(cert), key: await readFile(privateKey) }, record)
+      const server = createTlsServer(
+        { cert: await readFile(cert), key: await readFile(privateKey) },
+        (...both) => void record(...both),
+      )
       proxy.on('connect', ({ url = '' }, socket) => {
         if (![hosted, renamed, own].includes(url.replace(':443', ''))) received.add(url)
         socket.write('HTTP/1.1 200 OK\r\n\r\n')
@@ -138,7 +146,7 @@ describe(
       const list = `python -c 'import ssl; print([ca["subject"] for ca in ssl.create_default_context().get_ca_certs()])'`
       const check = `python -c 'import os; assert "REQUESTS_CA_BUNDLE" not in os.environ'`
       const log = await site.job('trust', `${list}; ${check}`, '--image', 'lab')
-      for (const text of ['customized', "'lab'", 'ISRG Root X1']) expect(log).toContain(text)
+      for (const part of ['customized', "'lab'", 'ISRG Root X1']) expect(log).toContain(part)
     })
   },
 )
