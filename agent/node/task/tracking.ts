@@ -52,12 +52,18 @@ function forWandb(given: Variables, bundle: string | undefined): Variables {
 
 export const caBundleOf = ({ ownFolder }: Launch): string => path.join(ownFolder, 'submarine-cas.pem')
 
+/** Most tasks get the same bundle as the previous one, and building it takes some milliseconds. */
+let lastBundle = { sources: '', text: '' }
+
 /** Saves the cluster's CA, the public CAs and those in `trusted`, which is PEM, as one file. */
 export async function writeCaBundle(launch: Launch, trusted: readonly string[]): Promise<void> {
   if (!launch.caFile) return
-  const ca = await readFile(launch.caFile, 'utf8')
+  const sources = [await readFile(launch.caFile, 'utf8'), ...trusted].join('\n')
+  if (!lastBundle.text || sources !== lastBundle.sources)
+    lastBundle = { sources, text: caBundle([sources, ...rootCertificates]) }
+  const { text } = lastBundle
   await mkdir(launch.ownFolder, { recursive: true })
-  await writeFile(caBundleOf(launch), caBundle([ca, ...rootCertificates, ...trusted]))
+  await writeFile(caBundleOf(launch), text)
   await chmod(caBundleOf(launch), 0o644)
 }
 
