@@ -4,7 +4,7 @@ import { system } from '../../state/commands.ts'
 import { notificationsOf } from '../../state/rules/notify.ts'
 import { parse } from '../mlflow/route.ts'
 import { type Context, now, placeOf, runIdOf } from './context.ts'
-import { progressOf } from './file-stream.ts'
+import { progressOf } from './row-writer.ts'
 import { Warnings } from './warnings.ts'
 
 const Alert = z.object({

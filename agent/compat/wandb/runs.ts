@@ -18,7 +18,7 @@ import {
   runIdOf,
   unsupported,
 } from './context.ts'
-import { progressOf } from './file-stream.ts'
+import { progressOf } from './row-writer.ts'
 import { flatten, isKey, isObject, type Json, parseRow, textOf } from './values.ts'
 import { Warnings } from './warnings.ts'
 
