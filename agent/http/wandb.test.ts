@@ -111,6 +111,41 @@ describe('logging', () => {
     ])
   })
 
+  it('takes the extremes in a summary from the whole history, and gives each one point', async () => {
+    const summary = (step: number, max: number) => ({
+      'wandb-summary.json': { content: [`{"_step":${step},"acc":{"max":${max}}}`] },
+    })
+    await client.log([row(0, '"acc":0.8')], 0, summary(0, 0.8), { complete: true })
+    await client.log([row(1, '"acc":0.9')], 1, summary(1, 0.9), { complete: true })
+    await client.log([row(2, '"acc":0.6')], 2, summary(2, 0.6), { complete: true })
+    expect((await run()).metrics['acc.max']).toMatchObject({ last: 0.9, count: 1 })
+  })
+
+  it('gives an imported run the times of its training', async () => {
+    await client.log(
+      [row(0, '"_runtime":4,"loss":1'), row(60, '"_runtime":64,"loss":1')],
+      0,
+      {},
+      { complete: true },
+    )
+    expect(await run()).toMatchObject({ start_time: 996_000, end_time: 1_060_000 })
+  })
+
+  it('lets a run that was moved find and register its artifacts by their aliases', async () => {
+    await logArtifact(client, 'good', { aliases: [{ alias: 'best' }] })
+    await logArtifact(client, 'the last')
+    await served.services.runs.edit(ana, id, { project: 'other' })
+    const found = await client.query(
+      '{ project(name: "study") { artifact(name: "net:best") { versionIndex } } }',
+    )
+    expect(found.text).toContain('"versionIndex":0')
+    const { models } = await run()
+    expect(models.map(({ labels }) => labels)).toEqual([['v0', 'best'], ['v1']])
+    expect((await served.services.runFiles.asVersion(ana, id, 'net:best')).source).toMatchObject({
+      logged_model: models[0]?.id,
+    })
+  })
+
   it('keeps a name from the console when the client repeats its own', async () => {
     await client.init({ displayName: 'given' })
     await served.services.runs.edit(ana, id, { name: 'renamed' })

@@ -23,14 +23,23 @@ export function runTable(
   const sorted = order
     .map((one) => one.replaceAll(/`| +(asc|desc)$/gi, ''))
     .filter((one) => keyOf(one) !== one)
-  const results = keysOf('metrics').filter((key) => !['epoch', 'hp_metric'].includes(key))
-  const usual = [...keysOf('params').filter(differs).slice(0, 3), ...results.slice(0, 3)]
-  const shown = chosen ?? [...sorted, ...usual.filter((key) => !sorted.map(keyOf).includes(key))]
+  const results = keysOf('metrics').filter((key) => !/^(epoch$|hp_metric$|system\/)/.test(key))
+  // A bare key means the metric, and a learning rate is often both.
+  const varied = keysOf('params').filter(differs).slice(0, 3)
+  const usual = [
+    ...varied.map((key) => (keysOf('metrics').includes(key) ? `params.${key}` : key)),
+    ...results.slice(0, 3),
+  ]
+  const shown = chosen ?? [
+    ...sorted,
+    ...usual.filter((key) => !sorted.includes(key) && !sorted.map(keyOf).includes(key)),
+  ]
   const valueOf = ({ metrics, params, tags }: Run, column: string) => {
     const key = keyOf(column)
     const statistic = (['min', 'max'] as const).find((one) => column.startsWith(`${one}.`)) ?? 'last'
-    const metric = own(metrics, key)
-    return metric ? figure(metric[statistic]) : plain(own(params, key) ?? own(tags, key) ?? '-').slice(0, 40)
+    const metric = /^(params|tags)\./.test(column) ? undefined : own(metrics, key)
+    const param = /^(metrics|min|max|tags)\./.test(column) ? undefined : own(params, key)
+    return metric ? figure(metric[statistic]) : plain(param ?? own(tags, key) ?? '-').slice(0, 40)
   }
   const columns: Column<Run>[] = [
     { title: 'ID', cell: ({ id }) => id },
@@ -69,7 +78,10 @@ export function describeRun(run: Run, media: readonly Pick<MediaKey, 'key' | 'ty
     ['command', job && commandText(job.command)],
     ['environment', job?.environment],
     ['commit', job?.git?.commit],
-    ...run.models.map(({ name }) => ['model', `runs:/${run.id}/${name}`]),
+    ...run.models.map(({ name, labels: [version, ...aliases] }) => [
+      'model',
+      [`runs:/${run.id}/${name}${version ? `:${version}` : ''}`, ...aliases].join(' '),
+    ]),
     ...Array.from(
       Map.groupBy(media, ({ type }) => type),
       ([type, all]) => [

@@ -71,8 +71,17 @@ export const Run = z
     metrics: z.record(z.string(), MetricSummary),
     datasets: z.array(z.object({ name: z.string(), digest: z.string(), context: z.string().nullable() })),
     models: z
-      .array(z.object({ id: z.string(), name: z.string() }))
-      .describe("The models that MLflow logged. Their IDs work in the routes for a run's files."),
+      .array(
+        z.object({
+          id: z.string(),
+          name: z.string(),
+          labels: z
+            .array(z.string())
+            .default([])
+            .describe('The version and the aliases of a wandb artifact. NAME:LABEL chooses the model.'),
+        }),
+      )
+      .describe("The models that the run has logged. Their IDs work in the routes for a run's files."),
   })
   .meta({ id: 'Run' })
 export type Run = z.output<typeof Run>
@@ -208,6 +217,8 @@ export const filesExpiredTag = 'submarine.files_expired'
 export const damagedTag = 'submarine.damaged'
 /** Describes the data that a run has skipped, one warning per line. */
 export const warningTag = 'submarine.warning'
+/** Holds the labels of a logged model, separated by spaces. */
+export const labelsTag = 'submarine.labels'
 /** Marks a run whose client stopped without finishing it. */
 export const crashedTag = 'submarine.crashed'
 /** The time, in milliseconds since 1970, at which a client that sends heartbeats was last seen. It is removed at the end. */

@@ -144,7 +144,9 @@ export class RunFiles {
   async asVersion(actor: Actor, ref: string, path = ''): Promise<VersionContent> {
     const { tracking, blobs, cluster } = this.#deps
     const run = await this.#runs.load(await this.#runs.reader(actor), ref)
-    const model = run.models.findLast(({ name }) => !path || name === path)
+    const model = run.models.findLast(
+      ({ name, labels }) => !path || [name, ...labels.map((label) => `${name}:${label}`)].includes(path),
+    )
     if (model) return this.asVersion(actor, model.id)
     const one = await tracking.read('file', run.id, path)
     const files = one

@@ -4,10 +4,10 @@ import { hash } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
 import { ProblemError } from '../../../contract/index.ts'
 import { parseUntrustedJson } from '../../net/untrusted-json.ts'
-import type { ProjectRow } from '../../state/projects.ts'
+import { allProjects, type ProjectRow } from '../../state/projects.ts'
 import type { Condition } from '../../tracking/filter.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
-import { type Context, fieldOf, type Place } from './context.ts'
+import { type Context, fieldOf, findProject, type Place } from './context.ts'
 
 export const manifestName = 'wandb_manifest.json'
 const manifestBytes = 16 * 1024 ** 2
@@ -71,11 +71,11 @@ export async function loadArtifact({ runs, caller }: Context, encodedId: string,
 /** Returns the newest version of an artifact that meets the conditions. */
 export async function newestVersion(
   context: Context,
-  project: ProjectRow,
+  projects: readonly ProjectRow[],
   name: string,
   filter: Condition[],
 ) {
-  const { runs } = await context.runQueries.searchIn(context.caller, [project], {
+  const { runs } = await context.runQueries.searchIn(context.caller, projects, {
     kind: 'artifact',
     view: 'active',
     filter: [{ kind: 'attribute', key: 'name', operator: '=', value: name }, ...filter],
@@ -87,14 +87,25 @@ export async function newestVersion(
 }
 
 /** Looks up NAME:ALIAS or NAME:vN among the complete versions. An alias means the newest version that was given it. */
-export async function findArtifact(context: Context, project: ProjectRow, ref: string) {
+export async function findArtifact(context: Context, place: Place, ref: string) {
   const [name = '', alias = 'latest'] = ref.split(':')
   const version = /^v(\d+)$/.exec(alias)?.[1]
   const filter: Condition[] = [{ kind: 'attribute', key: 'status', operator: '=', value: 'READY' }]
   if (version) filter.push({ kind: 'param', key: 'version', operator: '=', value: version })
   else if (alias !== 'latest')
     filter.push({ kind: 'tag', key: `alias.${alias}`, operator: '=', value: 'true' })
-  return newestVersion(context, project, name, filter)
+  const project = findProject(context, place)
+  const found = project && (await newestVersion(context, [project], name, filter))
+  // A script goes on naming the project in which its run began, also after the run was moved.
+  const moved: Condition[] = [
+    { kind: 'tag', key: 'origin', operator: '=', value: `${place.entity}/${place.project}` },
+    { kind: 'attribute', key: 'user_id', operator: '=', value: context.caller.user.name },
+  ]
+  const elsewhere = await newestVersion(context, allProjects(context.deps.tracking.state()), name, [
+    ...filter,
+    ...moved,
+  ])
+  return found && (!elsewhere || found.row.start_time >= elsewhere.row.start_time) ? found : elsewhere
 }
 
 /** Returns the entries of an artifact's manifest. Throws ProblemError `not_found`, `too_large` or `invalid_request`. */

@@ -1,6 +1,7 @@
 // The client creates an artifact, uploads its files and then its manifest, and commits it.
 import { z } from 'zod'
 import { ArtifactPath, line, ProblemError } from '../../../contract/index.ts'
+import { labelsTag } from '../../../contract/tracking/run.ts'
 import { projectByNumber } from '../../state/projects.ts'
 import type { Field } from '../../state/state.ts'
 import { parse } from '../mlflow/route.ts'
@@ -79,7 +80,13 @@ export async function createArtifact({ input }: Input, context: Context) {
     } as const
     if (project)
       await runs.start(caller, project, start, [
-        ['tag', 'wandb.artifact', `${row.name}:v${artifact.version}`],
+        [
+          'tag',
+          labelsTag,
+          [`v${artifact.version}`, ...artifact.aliases.filter((one) => one !== 'latest')]
+            .join(' ')
+            .slice(0, 500),
+        ],
       ])
   }
   return payloadOf(artifact)
@@ -92,7 +99,7 @@ async function startArtifact(context: Context, id: string, given: z.output<typeo
   const source = runName ? await runs.find(caller, runIdOf(place, runName), 'write') : undefined
   const project =
     (source && projectByNumber(deps.tracking.state(), source.project)) ?? (await projectFor(context, place))
-  const version = ((await newestVersion(context, project, name, []))?.version ?? -1) + 1
+  const version = ((await newestVersion(context, [project], name, []))?.version ?? -1) + 1
   const directory =
     type === 'run_table' ? tableDirectory(caller.user.name, given.clientID) : `artifacts/${name}/v${version}`
   const description: Description = {
@@ -112,6 +119,7 @@ async function startArtifact(context: Context, id: string, given: z.output<typeo
     [
       ['attribute', 'wandb.artifact', JSON.stringify(description)],
       ['param', 'version', String(version)],
+      ['tag', 'origin', `${place.entity}/${place.project}`],
       ...description.aliases.map((alias): Field => ['tag', `alias.${alias}`, 'true']),
     ],
   )

@@ -10,7 +10,7 @@ import {
   manifestName,
   readManifest,
 } from './artifact-store.ts'
-import { type Context, fieldOf, findProject, type Place } from './context.ts'
+import { type Context, fieldOf, type Place } from './context.ts'
 import { projectView } from './runs.ts'
 
 const filesPerPage = 5000
@@ -62,8 +62,7 @@ export async function artifactById({ id }: { id: string }, context: Context) {
 export async function artifactByName(context: Context, place: Place, ref: string) {
   checkReader(context)
   await awaitNewest(context.deps, context.caller)
-  const project = findProject(context, place)
-  const found = project && (await findArtifact(context, project, ref))
+  const found = await findArtifact(context, place, ref)
   if (!found) return null
   // The run that logged it may have been moved since.
   const view = artifactView(context, { ...found, ...place })

@@ -52,5 +52,5 @@ export async function receiveLines(context: Context, id: string, body: unknown):
   await runs.append(caller, id, [], [['attribute', heartbeatAttribute, null]])
   // The client reports 255 after Ctrl-C.
   const status = !exitcode ? 'FINISHED' : exitcode === 255 ? 'KILLED' : 'FAILED'
-  await runs.change(caller, id, { status, end_time: now(context) })
+  await runs.change(caller, id, { status, end_time: writer.endTime })
 }

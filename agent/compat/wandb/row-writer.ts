@@ -23,16 +23,20 @@ interface Lines {
   readonly content: readonly string[]
 }
 
-/** How far a run has come. `lines` and `events` count the lines of its history and of its system metrics. */
+/**
+ * How far a run has come. `lines` and `events` count the lines of its history and of its system metrics. `runtime` is in
+ * seconds. A run that `wandb sync` imports has the time of its last row as `importedUntil`.
+ */
 export const progressOf = (run: StoredRun) =>
   JSON.parse(
     fieldOf(run, 'attribute', 'wandb.progress') ?? '{"lines":0,"events":0,"step":0,"runtime":0}',
-  ) as Record<'lines' | 'events' | 'step' | 'runtime', number>
+  ) as Record<'lines' | 'events' | 'step' | 'runtime', number> & { importedUntil?: number }
 
 /** A write of this many bytes fits into one entry of the Raft log. */
 const writeBytes = 400_000
 /** The points of a key in one write become one chunk, which readers unpack as a whole. */
 const rowsPerWrite = 1000
+const clockSkewMs = 5000
 const mostQueued = 100_000
 const mostKeys = 10_000
 const longestSummary = 256 * 1024
@@ -76,6 +80,8 @@ export class RowWriter {
       const step = hasStep ? (row._step as number) : line
       const time = this.#timeOf(row)
       this.#replaces = overwrites && hasStep
+      if (line === 0 && !overwrites) await this.#backdate(time, row)
+      if (this.#progress.importedUntil) this.#progress.importedUntil = time
       for (const [key, value] of flatten(row)) {
         if (isBookkeeping(key) || value === null || !this.#add(key, value, step, time)) continue
         last.set(key, numberOf(value))
@@ -87,6 +93,19 @@ export class RowWriter {
     for (const [key, value] of last)
       if (this.#logged.size < mostKeys) this.#logged.set(key, String(value ?? ''))
     await this.#set('a summary', [['attribute', 'wandb.logged', JSON.stringify([...this.#logged])]])
+  }
+
+  /** The client does not say when an offline run began, but its first row does. */
+  async #backdate(time: number, { _runtime: seconds }: Json): Promise<void> {
+    const start_time = Math.round(time - Math.max(0, Number(seconds)) * 1000)
+    if (!(start_time > 0 && time < this.#run.start_time - clockSkewMs)) return
+    this.#progress.importedUntil = time
+    await this.#context.runs.change(this.#context.caller, this.#run.id, { start_time })
+  }
+
+  /** When the run ended, in milliseconds since 1970, if it ends with this request. */
+  get endTime(): number {
+    return this.#progress.importedUntil ?? now(this.#context)
   }
 
   async addSystemMetrics(lines: Lines): Promise<void> {
@@ -125,22 +144,37 @@ export class RowWriter {
     return text === undefined ? undefined : this.#parse(text, 'a summary')
   }
 
-  /** At the end, a number that the script has set over a logged one becomes the metric `KEY.summary`. */
+  /** Each number has one point. At the end, one that the script has set over a logged one becomes `KEY.summary`. */
   async #showSummary(summary: Json, isLast: boolean): Promise<void> {
-    const metrics = new Map(this.#run.metrics)
+    const added = [...flatten(summary)].slice(0, mostKeys).filter(([name, value]) => {
+      const logged = this.#logged.get(name)
+      if (isBookkeeping(name) || value === null) return false
+      return logged === undefined || (isLast && logged !== String(numberOf(value) ?? ''))
+    })
+    if (!added.length) return
+    const metrics = new Map((await this.#context.runs.load(this.#context.caller, this.#run.id)).metrics)
     const tags: Field[] = []
-    for (const [name, value] of [...flatten(summary)].slice(0, mostKeys)) {
-      const [number, logged] = [numberOf(value), this.#logged.get(name)]
-      if (isBookkeeping(name) || value === null) continue
-      if (logged !== undefined && (!isLast || logged === String(number ?? ''))) continue
-      const key = logged === undefined ? name : `${name}.summary`
+    this.#replaces = true
+    for (const [name, given] of added) {
+      const key = this.#logged.has(name) ? `${name}.summary` : name
+      // The client forgets the extremes of `define_metric` when it resumes.
+      const [, logged = '', extreme] = /^(.*)\.(min|max)$/.exec(key) ?? []
+      const value =
+        (this.#logged.has(logged) ? metrics.get(logged)?.[extreme as 'min' | 'max'] : undefined) ?? given
+      const [number, stored] = [numberOf(value), metrics.get(key)]
       if (number === undefined && !isObject(value))
         tags.push(['tag', `summary.${name}`, textOf(value).slice(0, 1000)])
-      else if (number === undefined ? isLast : String(metrics.get(key)?.last) !== String(number))
-        this.#add(key, value, this.#progress.step, now(this.#context))
+      else if (number === undefined ? isLast : String(stored?.last) !== String(number))
+        this.#add(
+          key,
+          value,
+          stored?.step ?? this.#progress.step,
+          Math.max(now(this.#context), stored?.time ?? 0),
+        )
       if (this.#isFull()) await this.#flush()
     }
     await this.#flush()
+    this.#replaces = false
     await this.#set('a summary', tags.filter(([, key]) => isKey(key)).slice(0, 500))
   }
 
@@ -202,7 +236,10 @@ export class RowWriter {
     const { runs, caller } = this.#context
     const [series, media, progress] = [this.#points, this.#media, JSON.stringify(this.#progress)]
     if (!this.#queued && progress === this.#savedProgress) return
-    ;[this.#points, this.#media, this.#queued, this.#savedProgress] = [new Map(), [], 0, progress]
+    this.#points = new Map()
+    this.#media = []
+    this.#queued = 0
+    this.#savedProgress = progress
     await runs
       .appendMedia(caller, this.#run.id, media, this.#replaces)
       .catch((error: unknown) => this.warnings.addRefusal('media', error))

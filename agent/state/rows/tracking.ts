@@ -57,6 +57,8 @@ export interface StoredFile {
 export interface RunChange {
   readonly name?: string | undefined
   readonly status?: string | undefined
+  /** Needs state level 2. */
+  readonly start_time?: number | undefined
   readonly end_time?: number | undefined
   readonly deleted?: boolean | undefined
   /** The number of the project to move the run to. Needs state level 2. */

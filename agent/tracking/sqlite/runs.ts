@@ -1,6 +1,6 @@
 import type { StoredReason } from '../../../contract/api/reason.ts'
 import { ProblemError } from '../../../contract/api/problem.ts'
-import { damagedTag, type MetricSummary } from '../../../contract/tracking/run.ts'
+import { damagedTag, labelsTag, type Run, type MetricSummary } from '../../../contract/tracking/run.ts'
 import type { NewRun } from '../../state/rows/tracking.ts'
 import { jsonValue } from '../points.ts'
 import { intact, verifiedRows } from './checksums.ts'
@@ -26,7 +26,7 @@ export interface StoredRun extends RunHeader {
   readonly fields: readonly StoredField[]
   readonly metrics: readonly (readonly [key: string, summary: MetricSummary])[]
   /** The models that this run logged, oldest first. */
-  readonly models: readonly { readonly id: string; readonly name: string }[]
+  readonly models: Run['models']
 }
 
 const selectHeader = `SELECT * FROM runs WHERE id = ? AND ${intact.runs}`
@@ -82,11 +82,13 @@ export function runOf(db: Connection, id: string, keys?: readonly string[]): Sto
       { last: value(last), step, time, min: value(min), max: value(max), count },
     ]),
     models: db
-      .all<{ id: string; name: string }>(
-        `SELECT id, name FROM runs INDEXED BY runs_by_source
+      .all<{ id: string; name: string; labels: string | null }>(
+        `SELECT id, name, (SELECT substr(value, 1, 500) FROM fields WHERE run = n AND fields.kind = 'tag' AND key = '${labelsTag}') AS labels
+         FROM runs INDEXED BY runs_by_source
          WHERE source_run = ? AND kind = 'model' AND project = ? AND deleted_at ISNULL AND ${intact.runs} ORDER BY n DESC LIMIT 100`,
         ...[header.id, header.project],
       )
+      .map(({ labels, ...model }) => ({ ...model, labels: labels?.split(' ') ?? [] }))
       .reverse(),
   }
 }

@@ -121,6 +121,7 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
       'UPDATE runs SET status = ?, end_time = ?, deleted_at = ? WHERE n = ?',
       ...[status ?? run.status, end_time ?? run.end_time, deleted ? time : null, run.n],
     )
+    if (change.start_time) db.run('UPDATE runs SET start_time = ? WHERE n = ?', change.start_time, run.n)
     if (name) store(db, run, [['tag', nameTag, name]])
   },
 

@@ -18,6 +18,7 @@
 
 {#snippet name(model: Model)}
   <a href={href('run', { id: run.id }, { tab: 'files', model: model.id })}>{model.name}</a>
+  <span class="muted">{model.labels.join(' · ')}</span>
 {/snippet}
 {#snippet id(model: Model)}<code>{model.id}</code>{/snippet}
 {#snippet register({ id }: Model)}<RegisterButton run={id} />{/snippet}

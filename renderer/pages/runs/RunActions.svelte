@@ -24,7 +24,8 @@
 </script>
 
 {#if experiments.length}<TensorBoardButton {experiments} />{/if}
-{#if login.may('runs.edit')}
+<!-- A run does not say who may change its project, so the server decides. -->
+{#if login.may('runs.edit', { owner: login.user })}
   {#if runs[0]?.deleted}<Button onclick={() => void setDeleted(false)}>{t.restore}</Button>
   {:else}<MoveButton {runs} {what} moved={changed} /><ConfirmButton
       verb={t.delete(runs.length)}
