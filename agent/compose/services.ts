@@ -14,6 +14,7 @@ import { PipelineDriver } from '../kinds/flow/pipeline.ts'
 import { FlowService } from '../kinds/flow/service.ts'
 import { sweepDriver } from '../kinds/flow/sweep.ts'
 import { Alerts } from '../compat/wandb/alerts.ts'
+import { Manifests } from '../compat/wandb/manifests.ts'
 import { HubImports } from '../kinds/model/hub/imports.ts'
 import { ModelService } from '../kinds/model/service.ts'
 import { EventFileService } from '../kinds/notebook/event-files.ts'
@@ -67,7 +68,7 @@ export function createServices(given: ServiceDeps) {
     models,
     hubImports,
     mlflow: { deps, runs, runQueries, runFiles, models },
-    wandb: { deps, runs, runQueries, runFiles, alerts: new Alerts() },
+    wandb: { deps, runs, runQueries, runFiles, alerts: new Alerts(), manifests: new Manifests(deps) },
     notebooks: specialized.notebook,
     sessions,
     conflictRestores: new ConflictRestores(deps, sessions, core.shells),

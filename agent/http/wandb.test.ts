@@ -146,6 +146,19 @@ describe('logging', () => {
     })
   })
 
+  it('stores the same points again after their run was permanently deleted', async () => {
+    await client.log([row(0, '"loss":2')])
+    await served.services.runs.purge(ana, id)
+    await client.init()
+    await client.log([row(0, '"loss":2')])
+    expect(await pointsOf('loss')).toEqual([[0, 2]])
+  })
+
+  it('goes on after a summary whose step is an object', async () => {
+    await client.log([], 0, { 'wandb-summary.json': { content: ['{"_step":{"valueOf":1,"toString":1}}'] } })
+    expect((await client.log([row(0, '"loss":2')])).status).toBe(200)
+  })
+
   it('keeps a name from the console when the client repeats its own', async () => {
     await client.init({ displayName: 'given' })
     await served.services.runs.edit(ana, id, { name: 'renamed' })
@@ -213,6 +226,24 @@ it("logs to a team's project, and replaces any other entity by the user", async 
   ])
 })
 
+it("does not let a teammate redirect a team's runs by renaming a project or taking a run ID", async () => {
+  const { world, services } = served
+  const bob = userActorOf(world.log.state, 'bob') ?? ana
+  const [own, other] = [token, world.logIn('bob')].map((one) => wandbClient(served.origin, one, 'bio'))
+  await services.resources('project').put(bob, 'early', { team: 'bio' })
+  await own?.init()
+  await services.resources('project').put(bob, 'early', { title: 'study' })
+  await own?.init({ name: 'second' })
+  const second = runIdOf({ entity: 'bio', project: 'study' }, 'second')
+  expect((await services.runs.get({ ...ana, teams: { bio: 'member' } }, second)).project).toBe('ana/study')
+  await other?.init({ name: 'taken' })
+  await services.runs.edit(bob, runIdOf({ entity: 'bio', project: 'study' }, 'taken'), { project: 'trap' })
+  await services
+    .resources('project')
+    .share(bob, 'trap', { visibility: 'private', shares: [{ with: 'user:ana', level: 'write' }] })
+  expect((await own?.init({ name: 'taken' }))?.text).toContain('is taken')
+})
+
 it('finds the newest version of an artifact that has an alias, and serves it only with a valid link', async () => {
   await client.init()
   for (const [content, alias] of [
@@ -232,6 +263,9 @@ it('finds the newest version of an artifact that has an alias, and serves it onl
   const links = await Promise.all(['net:best', 'net:latest', 'net:v0'].map(linkOf))
   expect(await Promise.all(links.map(read))).toEqual(['one', 'two', 'zero'])
   expect((await fetch(`${links[0]}AAAA`)).status).toBe(401)
+  const all =
+    '{ project(name: "study") { artifact(name: "net:v0") { files(first: -1) { edges { __typename } } } } }'
+  expect((await client.query(all)).status).toBe(400)
 })
 
 it("does not accept the console's cookie, whose token a response would reveal", async () => {

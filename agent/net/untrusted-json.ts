@@ -2,6 +2,8 @@ import { limits } from '../../contract/api/limits.ts'
 import { ProblemError } from '../../contract/api/problem.ts'
 import type { Access } from '../../contract/api/route.ts'
 
+const mostTokens = 300_000
+
 const takesBatches = new Set<Access>([
   'project:log',
   'project:read',
@@ -39,12 +41,22 @@ export function parseUntrustedJson(json: string, mostValues?: number): unknown {
   return JSON.parse(json)
 }
 
-/** Quotes the bare NaN and Infinity that Python's json module writes, so that they parse as a MetricValue. */
-export const quoteNonFinite = (json: string): string =>
-  /NaN|Infinity/.test(json)
-    ? json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?|-?\b(?:NaN|Infinity)\b/gs, (part) =>
-        part.startsWith('"') ? part : `"${part}"`,
-      )
-    : json
+/**
+ * Quotes the bare NaN and Infinity that Python's json module writes, so that they parse as a MetricValue. Throws
+ * ProblemError `too_large`.
+ */
+export function quoteNonFinite(json: string): string {
+  if (!/NaN|Infinity/.test(json)) return json
+  const [parts, pattern] = [[] as string[], /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\b(?:NaN|Infinity)\b/gs]
+  let [copied, tokens] = [0, 0]
+  for (const { 0: token, index } of json.matchAll(pattern)) {
+    // Text that is not JSON can have millions of these without any value.
+    if (++tokens > mostTokens) throw tooLarge(`${mostTokens} strings`)
+    if (token.startsWith('"')) continue
+    parts.push(json.slice(copied, index), `"${token}"`)
+    copied = index + token.length
+  }
+  return parts.join('') + json.slice(copied)
+}
 
 const tooLarge = (limit: string) => new ProblemError('too_large', `A document can have at most ${limit}.`)

@@ -1,11 +1,15 @@
 // Reads and writes the wire format of Protocol Buffers (https://protobuf.dev/programming-guides/encoding/).
 
+/** A field can take two bytes, so a large message could otherwise block the main thread for seconds. */
+const mostFields = 20_000
+
 /** Returns the bytes of each field by number. Of a repeated field, only the last is included. Throws RangeError. */
 export const messageOf = (bytes: Buffer | undefined): Map<number, Buffer> => new Map(fieldsOf(bytes))
 
 /** Yields the number and the bytes of each field. Throws RangeError. */
 export function* fieldsOf(bytes: Buffer | undefined): Generator<[number, Buffer]> {
-  for (let at = 0; bytes && at < bytes.length;) {
+  for (let [at, count] = [0, 1]; bytes && at < bytes.length; count++) {
+    if (count > mostFields) throw new RangeError(`a message has more than ${mostFields} fields`)
     const tag = integerOf(bytes, at)
     const type = tag & 7
     at = varintEnd(bytes, at)

@@ -279,6 +279,8 @@ it(
       'many rows': history(list(50_000, (at) => `{"_step":${at},"a":NaN}`)),
       'many malformed rows': history(list(50_000, () => '{')),
       'many keys': history([wide(1_000_000, '1')]),
+      'many invalid keys': history([`{${list(290_000, (at) => `"\\n${at}":1`).join()}}`]),
+      'many bare NaNs': history(['NaN '.repeat(2_500_000)]),
       'many wide rows': history(list(2, () => wide(9000, '1'))),
       'many texts': history(list(2, () => wide(5000, '"a"'))),
       'a long key above many keys': history([`{"${'a'.repeat(500_000)}":${wide(9000, '1')}}`]),

@@ -1,16 +1,11 @@
 // A version of an artifact is a row of kind `artifact` with its manifest. Its files are where users look for them: those
 // of a model in a logged model, and others in a directory of the run that logged them.
 import { hash } from 'node:crypto'
-import { buffer } from 'node:stream/consumers'
 import { ProblemError } from '../../../contract/index.ts'
-import { parseUntrustedJson } from '../../net/untrusted-json.ts'
 import { allProjects, type ProjectRow } from '../../state/projects.ts'
 import type { Condition } from '../../tracking/filter.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import { type Context, fieldOf, findProject, type Place } from './context.ts'
-
-export const manifestName = 'wandb_manifest.json'
-const manifestBytes = 16 * 1024 ** 2
 
 /** What the attribute `wandb.artifact` holds. */
 export interface Description extends Place {
@@ -28,17 +23,6 @@ export interface Description extends Place {
 
 export interface Artifact extends Description {
   readonly row: StoredRun
-}
-
-export interface ManifestEntry {
-  readonly name: string
-  /** MD5 in base64. */
-  readonly digest: string
-  readonly size: number
-  /** Whether the file is elsewhere, such as in a bucket. The client fetches it by itself. */
-  readonly isReference: boolean
-  /** The version that the file was uploaded to, as the client knows its ID. */
-  readonly uploadedTo: string | undefined
 }
 
 /** The client refers to an artifact by a random ID of its own before the server has heard of it. */
@@ -106,30 +90,4 @@ export async function findArtifact(context: Context, place: Place, ref: string) 
     ...moved,
   ])
   return found && (!elsewhere || found.row.start_time >= elsewhere.row.start_time) ? found : elsewhere
-}
-
-/** Returns the entries of an artifact's manifest. Throws ProblemError `not_found`, `too_large` or `invalid_request`. */
-export async function readManifest({ deps }: Context, { row }: Artifact): Promise<ManifestEntry[]> {
-  const file = await deps.tracking.read('file', row.id, manifestName)
-  if (!file) throw notFound(row.name)
-  if (file.bytes > manifestBytes)
-    throw new ProblemError('too_large', `Artifact ${row.name} has too many files.`, {
-      hint: 'Pack them into an archive, or use `submarine dataset`.',
-    })
-  const text = String(await buffer((await deps.blobs.open(file.sha256, file.holders)).body))
-  try {
-    const { contents } = parseUntrustedJson(text, 500_000) as {
-      contents: Record<string, Record<string, unknown>>
-    }
-    return Object.entries(contents).map(([name, { digest, size, ref, birthArtifactID }]) => ({
-      name,
-      digest: String(digest),
-      size: Number(size) || 0,
-      isReference: !!ref,
-      uploadedTo: typeof birthArtifactID === 'string' ? birthArtifactID : undefined,
-    }))
-  } catch (cause) {
-    if (cause instanceof ProblemError) throw cause
-    throw new ProblemError('invalid_request', `The manifest of artifact ${row.name} is malformed.`, { cause })
-  }
 }

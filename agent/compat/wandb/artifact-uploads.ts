@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { ArtifactPath, line, ProblemError } from '../../../contract/index.ts'
 import { labelsTag } from '../../../contract/tracking/run.ts'
 import { projectByNumber } from '../../state/projects.ts'
+import { checkStorage } from '../../state/rules/storage.ts'
 import type { Field } from '../../state/state.ts'
 import { parse } from '../mlflow/route.ts'
 import {
@@ -11,12 +12,11 @@ import {
   type Description,
   encodeId,
   loadArtifact,
-  manifestName,
   newestVersion,
-  readManifest,
   tableDirectory,
 } from './artifact-store.ts'
 import { type Context, loadIfExists, now, placeOf, projectFor, runIdOf, unsupported } from './context.ts'
+import { type ManifestEntry, manifestName } from './manifests.ts'
 
 const Names = z.object({ entityName: line(200), projectName: line(200), runName: line(200).nullish() })
 const Aliases = z.array(z.object({ alias: line(200) })).max(100)
@@ -151,26 +151,28 @@ export async function createFiles({ input }: Input, context: Context) {
   return { files: { edges } }
 }
 
+const sizeOf = (entries: readonly ManifestEntry[]) => entries.reduce((sum, { size }) => sum + size, 0)
+
 export async function commitArtifact({ input }: Input, context: Context) {
   const { runs, caller } = context
   const { artifactID } = parse(ById, input)
   const artifact = await loadArtifact(context, artifactID, 'write')
-  const entries = await readManifest(context, artifact)
+  const entries = await context.manifests.read(context.caller.user, artifact.row)
   // A draft of an earlier version uploads only the files that it adds.
   const inherited = entries.filter(
     ({ uploadedTo, isReference }) => !isReference && uploadedTo && uploadedTo !== artifactID,
   )
+  if (inherited.length) checkStorage(context.deps.cluster.state(), artifact.row.owner, sizeOf(inherited))
   for (const [id = '', some] of Map.groupBy(inherited, ({ uploadedTo }) => uploadedTo)) {
     const from = await loadArtifact(context, id, 'read')
     for (const { name } of some) await copyFile(context, from, artifact, parse(ArtifactPath.max(800), name))
   }
-  const size = entries.reduce((sum, entry) => sum + entry.size, 0)
   await runs.append(
     caller,
     artifact.row.id,
     [],
     [
-      ['attribute', 'size', String(size)],
+      ['attribute', 'size', String(sizeOf(entries))],
       ['attribute', 'files', String(entries.length)],
     ],
   )

@@ -1,19 +1,23 @@
 // Artifacts in the shapes of wandb's schema, for `use_artifact`, `wait` and `download`.
+import { z } from 'zod'
 import { ProblemError } from '../../../contract/index.ts'
 import { awaitNewest, callerOf } from '../../api/tracking/caller.ts'
 import type { Download } from '../../api/tree-files.ts'
-import {
-  type Artifact,
-  encodeId,
-  findArtifact,
-  loadArtifact,
-  manifestName,
-  readManifest,
-} from './artifact-store.ts'
+import { parse } from '../mlflow/route.ts'
+import { type Artifact, encodeId, findArtifact, loadArtifact } from './artifact-store.ts'
 import { type Context, fieldOf, type Place } from './context.ts'
+import { manifestName } from './manifests.ts'
 import { projectView } from './runs.ts'
 
-const filesPerPage = 5000
+const filesPerPage = 2000
+const Page = z.object({
+  after: z
+    .string()
+    .regex(/^\d{0,9}$/)
+    .nullable()
+    .default(null),
+  first: z.int().min(1).nullish(),
+})
 
 const checkReader = ({ deps, actor }: Context) => void callerOf(deps.cluster.state(), actor, 'project:read')
 
@@ -43,10 +47,11 @@ function artifactView(context: Context, artifact: Artifact) {
     size: Number(fieldOf(row, 'attribute', 'size') ?? 0),
     fileCount: Number(fieldOf(row, 'attribute', 'files') ?? 0),
     currentManifest: () => ({ file: { directUrl: context.links.download(row.id, manifestName) } }),
-    async files({ after, first }: { after?: string | null; first?: number | null }) {
-      const entries = await readManifest(context, artifact)
-      const start = Number(after) || 0
-      const end = start + Math.min(first || filesPerPage, filesPerPage)
+    async files(page: unknown) {
+      const { after, first } = parse(Page, page)
+      const entries = await context.manifests.read(context.caller.user, artifact.row)
+      const start = Number(after)
+      const end = start + Math.min(first ?? filesPerPage, filesPerPage)
       const edges = entries.slice(start, end).map(({ name }) => fileView(name))
       return { edges, pageInfo: { endCursor: String(end), hasNextPage: end < entries.length } }
     },
@@ -74,7 +79,7 @@ export async function artifactFile(context: Context, path: string): Promise<Down
   const [, id = '', md5 = ''] = /\/([^/]+)\/([0-9a-f]{32})(?:\/[^/]*)?$/.exec(path) ?? []
   const artifact = await loadArtifact(context, id, 'read')
   const digest = Buffer.from(md5, 'hex').toString('base64')
-  const entry = (await readManifest(context, artifact)).find(
+  const entry = (await context.manifests.read(context.caller.user, artifact.row)).find(
     (one) => one.digest === digest && !one.isReference,
   )
   if (!entry) throw new ProblemError('not_found', `File not found in artifact ${artifact.row.name}.`)

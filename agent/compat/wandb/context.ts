@@ -1,16 +1,24 @@
 // The API that the open-source wandb client (https://github.com/wandb/wandb) logs to. See docs/guide/wandb.md.
 import { hash } from 'node:crypto'
-import { type Action, type Actor, permits, ProblemError } from '../../../contract/index.ts'
+import { type Action, type Actor, failedWith, ProblemError } from '../../../contract/index.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { awaitNewest, type Caller, callerOf, reaches } from '../../api/tracking/caller.ts'
+import { mayKnowResource } from '../../api/access/authorize.ts'
+import { awaitNewest, type Caller, callerOf } from '../../api/tracking/caller.ts'
 import type { RunFiles } from '../../api/tracking/files.ts'
-import { createProject, ensureProject, projectNamed, usualProject } from '../../api/tracking/projects.ts'
+import {
+  createProject,
+  ensureProject,
+  projectNamed,
+  projectTitled,
+  slugOf,
+  usualProject,
+} from '../../api/tracking/projects.ts'
 import type { RunQueries } from '../../api/tracking/queries.ts'
 import type { RunService } from '../../api/tracking/runs.ts'
-import { allProjects, type ProjectRow, titleOf } from '../../state/projects.ts'
-import { resourceTarget } from '../../state/references.ts'
+import { allProjects, projectByNumber, type ProjectRow, titleOf } from '../../state/projects.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
+import type { Manifests } from './manifests.ts'
 
 /** The services that wandb's requests are translated to. */
 export interface WandbServices {
@@ -18,6 +26,7 @@ export interface WandbServices {
   readonly runs: RunService
   readonly runQueries: RunQueries
   readonly runFiles: RunFiles
+  readonly manifests: Manifests
   readonly alerts: { raise(input: unknown, context: Context): Promise<void> }
 }
 
@@ -63,29 +72,66 @@ export function placeOf(caller: Caller, entity?: string | null, project?: string
 export const runIdOf = ({ entity, project }: Place, name: string): string =>
   hash('sha256', JSON.stringify(['wandb', entity, project, name])).slice(0, 32)
 
-/** Returns an existing project. The entity can also be another user who has shared it. */
-export function findProject({ deps, caller }: Context, { entity, project }: Place): ProjectRow | undefined {
-  const state = deps.tracking.state()
+/** A team's project has the first title, unless its creator already had a project with that one. */
+const teamTitles = ({ entity, project }: Place) => [project, `${entity}/${project}`]
+
+/**
+ * Returns the project of a place, which the caller may not be allowed to see. The entity can also be another user. A
+ * team's project is the oldest with that name. Its title and sharing can change, and would let a member redirect others.
+ */
+export function findProject({ deps, caller }: Context, place: Place): ProjectRow | undefined {
+  const [state, { entity, project }] = [deps.tracking.state(), place]
   if (project === unnamed) return projectNamed(state, caller, usualProject(caller))
-  const named = allProjects(state).filter(
-    (row) => titleOf(row) === project && permits(caller.user, 'project:read', resourceTarget(row)),
-  )
-  const ofEntity = named
-    .filter((row) => (isTeamOf(caller, entity) ? row.team : row.owner) === entity)
-    .sort((a, b) => a.status.number - b.status.number)
-  return ofEntity.find((row) => reaches(caller, row)) ?? projectNamed(state, caller, project)
+  if (isTeamOf(caller, entity))
+    return allProjects(state)
+      .filter(
+        ({ id, owner, team }) =>
+          team === entity && teamTitles(place).some((title) => id === `${owner}/${slugOf(title)}`),
+      )
+      .sort((a, b) => a.status.number - b.status.number)[0]
+  const isOtherUser = entity !== caller.user.name && state.users.has(entity)
+  if (!isOtherUser) return projectNamed(state, caller, project)
+  return allProjects(state).find((row) => row.owner === entity && titleOf(row) === project)
 }
 
 /** Returns the project for a new run, and creates it if needed. */
 export async function projectFor(context: Context, place: Place): Promise<ProjectRow> {
   const { deps, caller } = context
   if (place.project === unnamed) return ensureProject(deps, caller)
-  const found = findProject(context, place)
-  if (found) return found
   if (!isTeamOf(caller, place.entity)) return ensureProject(deps, caller, place.project)
-  return createProject(deps, caller, place.project, { team: place.entity }).catch(
-    (error: unknown) => findProject(context, place) ?? Promise.reject(error as Error),
+  const found = findProject(context, place)
+  if (found && mayKnowResource(caller.user, found)) return found
+  if (found)
+    throw new ProblemError('conflict', `The project ${place.project} of team ${place.entity} is private.`, {
+      hint: 'Choose another project, or ask its owner to share it with the team.',
+    })
+  const own = (title: string) => projectTitled(deps.tracking.state(), caller, title)
+  const title = own(place.project) ? `${place.entity}/${place.project}` : place.project
+  // Without a leader, a task can create only a project of its owner.
+  return createProject(deps, caller, title, { team: place.entity }).catch(
+    (error: unknown) => findProject(context, place) ?? own(title) ?? Promise.reject(error as Error),
   )
+}
+
+/** Returns the run that a client names, if it exists. Throws ProblemError `conflict` if it is not the caller's to continue. */
+export async function existingRun(
+  context: Context,
+  place: Place,
+  name: string,
+): Promise<StoredRun | undefined> {
+  const isTaken = new ProblemError(
+    'conflict',
+    `The run ID ${name.slice(0, 200)} is taken by a run that you cannot continue.`,
+    {
+      hint: 'Choose another ID. If you have just deleted its project, try again in a minute.',
+    },
+  )
+  const run = await loadIfExists(context, runIdOf(place, name)).catch((error: unknown) => {
+    throw failedWith(error, 'not_found') ? isTaken : error
+  })
+  const team = run && projectByNumber(context.deps.tracking.state(), run.project)?.team
+  if (run && run.owner !== context.caller.user.name && team !== place.entity) throw isTaken
+  return run
 }
 
 /** Returns a run if it exists. Unlike `RunService.load`, this needs no leader to tell a task that it does not. */

@@ -39,6 +39,7 @@ const rowsPerWrite = 1000
 const clockSkewMs = 5000
 const mostQueued = 100_000
 const mostKeys = 10_000
+const widestRow = 25_000
 const longestSummary = 256 * 1024
 
 /** Turns the rows of one request into few, large writes. */
@@ -82,9 +83,9 @@ export class RowWriter {
       this.#replaces = overwrites && hasStep
       if (line === 0 && !overwrites) await this.#backdate(time, row)
       if (this.#progress.importedUntil) this.#progress.importedUntil = time
-      for (const [key, value] of flatten(row)) {
+      for (const [key, value] of this.#valuesOf(row)) {
         if (isBookkeeping(key) || value === null || !this.#add(key, value, step, time)) continue
-        last.set(key, numberOf(value))
+        if (last.size < mostKeys || last.has(key)) last.set(key, numberOf(value))
         if (this.#isFull()) await this.#flush()
       }
       Object.assign(this.#progress, { lines: line + 1, step, runtime: numberOf(row._runtime) || 0 })
@@ -97,7 +98,7 @@ export class RowWriter {
 
   /** The client does not say when an offline run began, but its first row does. */
   async #backdate(time: number, { _runtime: seconds }: Json): Promise<void> {
-    const start_time = Math.round(time - Math.max(0, Number(seconds)) * 1000)
+    const start_time = Math.round(time - Math.max(0, numberOf(seconds) ?? 0) * 1000)
     if (!(start_time > 0 && time < this.#run.start_time - clockSkewMs)) return
     this.#progress.importedUntil = time
     await this.#context.runs.change(this.#context.caller, this.#run.id, { start_time })
@@ -110,7 +111,7 @@ export class RowWriter {
 
   async addSystemMetrics(lines: Lines): Promise<void> {
     await this.#eachRow(lines, async (row, line) => {
-      for (const [key, value] of flatten(row)) {
+      for (const [key, value] of this.#valuesOf(row)) {
         if (key.startsWith('system.') && numberOf(value) !== undefined)
           this.#add(key.replace('.', '/'), value, line, this.#timeOf(row))
         if (this.#isFull()) await this.#flush()
@@ -127,7 +128,8 @@ export class RowWriter {
     const previous = fieldOf(this.#run, 'attribute', 'wandb.summary')
     const shown = await this.#parseSummary(isLast ? (given ?? previous) : previous)
     const hasRows =
-      shown?._step === undefined || (Number(shown._step) <= this.#progress.step && this.#progress.lines > 0)
+      shown?._step === undefined ||
+      ((numberOf(shown._step) ?? 0) <= this.#progress.step && this.#progress.lines > 0)
     if (shown && (isLast || hasRows)) await this.#showSummary(shown, isLast)
     const summary = await this.#parseSummary(given)
     if (!given || !summary) return
@@ -199,6 +201,13 @@ export class RowWriter {
     }
   }
 
+  #valuesOf(row: Json): Map<string, unknown> {
+    const values = flatten(row)
+    if (values.size <= widestRow) return values
+    this.warnings.add('a row', `A row can have at most ${widestRow} keys.`)
+    return new Map()
+  }
+
   #timeOf({ _timestamp: seconds }: Json): number {
     // The time must not depend on the request, or a retry would store the points twice.
     return typeof seconds === 'number' && seconds > 0 && seconds < 8e12
@@ -255,16 +264,15 @@ export class RowWriter {
 
   async #append(series: LoggedPoint[][], fields: Field[]): Promise<void> {
     const { runs, caller } = this.#context
-    const append = (some: LoggedPoint[][]) =>
-      runs.append(caller, this.#run.id, some.flat(), fields, this.#replaces)
     try {
-      await append(series)
+      await runs.append(caller, this.#run.id, series.flat(), fields, this.#replaces)
       for (const [first] of series) this.#stored.add(first?.key ?? '')
     } catch (error) {
       if (!isPermanent(error) || error.code !== 'too_large') throw error
       // The run has no room for more names, but its metrics go on.
       this.warnings.add('new metrics', error.message)
-      await append(series.filter(([first]) => this.#stored.has(first?.key ?? '')))
+      const known = series.filter(([first]) => this.#stored.has(first?.key ?? ''))
+      await runs.append(caller, this.#run.id, known.flat(), [], this.#replaces)
     }
   }
 

@@ -9,8 +9,8 @@ import { callerOf } from '../../api/tracking/caller.ts'
 import { parse } from '../mlflow/route.ts'
 import {
   type Context,
+  existingRun,
   fieldOf,
-  loadIfExists,
   now,
   type Place,
   placeOf,
@@ -19,7 +19,7 @@ import {
   unsupported,
 } from './context.ts'
 import { progressOf } from './row-writer.ts'
-import { flatten, isKey, isObject, type Json, parseRow, textOf } from './values.ts'
+import { flatten, isKey, isObject, type Json, numberOf, parseRow, textOf } from './values.ts'
 import { Warnings } from './warnings.ts'
 
 const mostParams = 5000
@@ -55,12 +55,12 @@ export async function upsertRun({ input }: { input: unknown }, context: Context)
   const { runs, caller } = context
   const update = parse(RunUpdate, input)
   if (update.sweep) throw unsupported("wandb's sweeps", 'Use `submarine sweep`, and unset WANDB_SWEEP_ID.')
-  if (/"branch_point"\s*:\s*\{[^}]*"run_id"/.test(update.config ?? ''))
+  if (/"branch_point"\s*:\s*\{[^}]{0,200}"run_id"/.test(update.config ?? ''))
     throw unsupported('forking runs', 'Remove `fork_from`, or use `resume="allow"`.')
   const place = placeOf(caller, update.entityName, update.modelName)
   const id = runIdOf(place, update.name)
   const given = update.displayName?.replaceAll(/\p{C}/gu, ' ').slice(0, 500) || undefined
-  const before = await loadIfExists(context, id)
+  const before = await existingRun(context, place, update.name)
   if (before?.deleted_at)
     throw new ProblemError('conflict', `Run ${update.name} is deleted.`, {
       hint: `Choose another ID, or restore it with \`submarine runs restore ${before.id}\`.`,
@@ -147,7 +147,7 @@ function axisTags(internal: unknown): Field[] {
   return metrics.filter(isObject).flatMap((metric): Field[] => {
     const [name, axis] = [
       metric[1] ?? metric[2],
-      metric[4] ?? (metrics[Number(metric[5]) - 1] as Json | undefined)?.[1],
+      metric[4] ?? (metrics[(numberOf(metric[5]) ?? 0) - 1] as Json | undefined)?.[1],
     ]
     if (typeof name !== 'string' || typeof axis !== 'string' || axis === name || axis.startsWith('_'))
       return []
@@ -159,7 +159,7 @@ function axisTags(internal: unknown): Field[] {
 /** Returns what the client needs to resume a run, or null if there is none. */
 export async function resumeStatus(place: Place, name: string, context: Context) {
   callerOf(context.deps.cluster.state(), context.actor, 'project:read')
-  const run = await loadIfExists(context, runIdOf(place, name))
+  const run = await existingRun(context, place, name)
   if (!run) return null
   const { lines, events, step, runtime } = progressOf(run)
   return {

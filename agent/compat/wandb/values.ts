@@ -9,6 +9,7 @@ export type Json = Record<string, unknown>
 
 /** One row of `wandb.watch` on a model with 1,000 tensors has about 260,000 values. */
 const mostValues = 300_000
+const longestRow = 10 * 1024 ** 2
 const nonFinite = new Set(['NaN', 'Infinity', '-Infinity'])
 
 export const isObject = (value: unknown): value is Json =>
@@ -16,6 +17,7 @@ export const isObject = (value: unknown): value is Json =>
 
 /** Parses a JSON object that can have a bare NaN or Infinity. Throws ProblemError `invalid_request` or `too_large`. */
 export function parseRow(text: string, reviver?: Parameters<typeof JSON.parse>[1]): Json {
+  if (text.length > longestRow) throw new ProblemError('too_large', 'A row can have at most 10 MiB.')
   checkJsonSize(text, mostValues)
   try {
     const row: unknown = JSON.parse(quoteNonFinite(text), reviver)

@@ -108,3 +108,17 @@ test('throws only RangeError when decoding a corrupt TensorBoard event', () => {
     { numRuns: 2000 },
   )
 })
+
+test.each([
+  // Each value has the tag "a" and the image "BM".
+  ['tiny images', '0a090a016122042202424d', 'more than 5000 files'],
+  ['values without content', '0a090a0761616161616161', 'more than 20000 fields'],
+])('skips a TensorBoard record with very many %s, and reads on', async (_, value, warning) => {
+  const { folder, collector, points, media, warn } = await collectorRig()
+  const values = Buffer.from(value.repeat(30_000), 'hex')
+  const length = [0, 7, 14].map((shift) => ((values.length >> shift) & 127) | (shift < 14 ? 128 : 0))
+  write(folder.output, framed(Buffer.concat([Buffer.of(42, ...length), values])), loss(1))
+  await collector.finish(signal)
+  expect(JSON.stringify(warn.mock.calls)).toContain(warning)
+  expect([points.length, media.mock.calls.length]).toEqual([1, 0])
+})

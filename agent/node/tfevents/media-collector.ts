@@ -1,4 +1,5 @@
 import type { FileHandle } from 'node:fs/promises'
+import { setImmediate as nextIteration } from 'node:timers/promises'
 import { formatBytes } from '../../../contract/index.ts'
 import { parentOf } from '../../../contract/trees/path.ts'
 import type { InlineEntry } from '../../tracking/media.ts'
@@ -8,6 +9,7 @@ import { readRecords } from './records.ts'
 import { type Moment, mostTags, restartOf } from './scalars.ts'
 
 const largestRecord = 64 << 20
+const mostFiles = 5000
 /** The media in about this many bytes of an event file is stored together. */
 const batchBytes = 2 << 20
 
@@ -36,6 +38,8 @@ export class MediaCollector {
   readonly #tags = new Map<string, Set<string>>()
   readonly #restarts = new Map<string, number>()
   #tagCount = 0
+  /** When decoding next lets the agent do other work. */
+  #sliceEnds = 0
 
   constructor(files: EventFiles, destination: Destination) {
     this.#files = files
@@ -73,8 +77,9 @@ export class MediaCollector {
       const { records, next } = await this.#read(file, span, at)
       at = next
       for (const record of records) {
-        const found = this.#decode(record)
+        const found = await this.#decode(record)
         if ('media' in found) for (const event of found.media) events.push(event)
+        if (events.length > mostFiles / 10) await this.#store(directory, events.splice(0), signal)
         if ('problem' in found) await this.#skipped(span, found.problem)
         // Every rank announces the same restart.
         if (!('restart' in found) || this.#restarts.get(directory) === found.restart.step) continue
@@ -102,10 +107,23 @@ export class MediaCollector {
     return { records: whole ? whole.records : [], next }
   }
 
-  #decode(record: Buffer): { restart: Moment } | { media: InlineEntry[] } | { problem: string } {
+  async #decode(
+    record: Buffer,
+  ): Promise<{ restart: Moment } | { media: InlineEntry[] } | { problem: string }> {
     try {
       const restart = restartOf(record)
-      return restart ? { restart } : { media: mediaOf(record, this.#plugins) }
+      if (restart) return { restart }
+      const media: InlineEntry[] = []
+      let files = 0
+      for (const entry of mediaOf(record, this.#plugins)) {
+        if (entry) media.push(entry)
+        if (entry && 'files' in entry.media && (files += entry.media.files.length) > mostFiles)
+          return { problem: `a record has more than ${mostFiles} files` }
+        if (performance.now() < this.#sliceEnds) continue
+        await nextIteration()
+        this.#sliceEnds = performance.now() + 10
+      }
+      return { media }
     } catch (error) {
       return { problem: (error as Error).message }
     }

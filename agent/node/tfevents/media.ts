@@ -17,24 +17,25 @@ const signatures = {
 }
 
 /**
- * Returns the media in one record. A tensor may name its plugin only once, so `plugins` remembers that of each tag.
- * Throws RangeError if the record is malformed.
+ * Yields the media in one record, and undefined for each other value.
+ * A tensor may name its plugin only once, so `plugins` remembers that of each tag. Throws RangeError if the record is malformed.
  */
-export function mediaOf(record: Buffer, plugins: Map<string, string>): InlineEntry[] {
+export function* mediaOf(record: Buffer, plugins: Map<string, string>): Generator<InlineEntry | undefined> {
   const event = messageOf(record)
   const moment = momentOf(event)
-  const found: InlineEntry[] = []
   for (const [number, bytes] of fieldsOf(event.get(5))) {
     const fields = number === 1 ? messageOf(bytes) : undefined
     const tag = fields?.get(1)?.toString('utf8', 0, longestTag)
-    if (!moment || !fields || !tag) continue
+    if (!moment || !fields || !tag) {
+      yield undefined
+      continue
+    }
     const plugin = pluginOf(fields)
     if (plugin && plugin !== 'scalars' && plugins.size < mostTags) plugins.set(tag, plugin)
     const media = fields.has(8) ? fromTensor(plugin ?? plugins.get(tag), fields.get(8)) : fromFields(fields)
     // PyTorch and tensorboardX add this suffix to the user's tag.
-    if (media) found.push({ key: tag.replace(/(?<=.)\/text_summary$/, ''), ...moment, media })
+    yield media && { key: tag.replace(/(?<=.)\/text_summary$/, ''), ...moment, media }
   }
-  return found
 }
 
 function fromFields(fields: ReadonlyMap<number, Buffer>): InlineMedia | undefined {

@@ -31,12 +31,16 @@ const isFromEvents = (db: Connection, run: number, key: string): number | undefi
 export function putMedia(db: Connection, run: number, { entries, logger, replaces }: MediaWrite): number {
   const fromEvents = Number(logger === 'tensorboard')
   let bytes = 0
-  for (const [given, step, time, type, content] of entries) {
+  const rolledBack = new Set<string>()
+  for (const [given, step, time, type, content] of replaces ? rising(entries) : entries) {
     const isTaken = isFromEvents(db, run, given) === 1 - fromEvents
     const key = isTaken && fromEvents ? displaced(given) : given
     if (isTaken && !fromEvents) bytes += rename(db, run, key, displaced(key))
     bytes -= deleteMedia(db, run, 'key = ? AND step = ?', key, step)
-    if (replaces) bytes -= deleteMedia(db, run, 'key = ? AND step > ? AND time <= ?', key, step, time)
+    // This reads all later entries of the key, so a write does it once.
+    if (replaces && !rolledBack.has(key))
+      bytes -= deleteMedia(db, run, 'key = ? AND step > ? AND time <= ?', key, step, time)
+    rolledBack.add(key)
     const [added = 0] = db.column<number>(
       `INSERT INTO media VALUES (NULL, ?, ?, ?, ?, ?, ?, ?) RETURNING ${mediaBytes}`,
       ...[run, key, step, time, type, fromEvents, Buffer.from(content, 'base64')],
@@ -44,6 +48,15 @@ export function putMedia(db: Connection, run: number, { entries, logger, replace
     bytes += added
   }
   return bytes
+}
+
+/** Drops the entries that a later one of the same key rolls back. */
+function rising(entries: readonly EncodedMedia[]): EncodedMedia[] {
+  const lowest = new Map<string, number>()
+  return entries
+    .toReversed()
+    .filter(([key, step]) => step < (lowest.get(key) ?? Infinity) && lowest.set(key, step))
+    .reverse()
 }
 
 function rename(db: Connection, run: number, from: string, to: string): number {

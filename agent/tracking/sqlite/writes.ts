@@ -133,7 +133,9 @@ const rules: { [T in TrackingWrite['type']]: (db: Connection, write: Of<T>, time
     const sizes = { field_bytes: setFields(db, run, fields), data_bytes: 0 }
     if (shared && logger && series[0]) reopen(db, run, logger, series[0][1])
     // An event file that is read again repeats its rollbacks, so the points after them must be stored again too.
-    for (const [key, points] of !replaces && isRetry(db, id, series) ? [] : series) {
+    // wandb can import the same points again after their run was purged. They are in order, so repetitions are found anyway.
+    const isRepeat = !replaces && logger !== 'wandb' && isRetry(db, id, series)
+    for (const [key, points] of isRepeat ? [] : series) {
       const { added, isNew } = (replaces ? replacePoints : appendPoints)(db, run.n, key, decodePoints(points))
       sizes.data_bytes += added * pointBytes
       if (isNew) sizes.field_bytes += sizeOf(key)

@@ -12,7 +12,10 @@
   const isLinked = (one: Project) => {
     if (number === '0' || title === 'uncategorized') return one.id === `${login.user}/${defaultProject}`
     if (number) return String(one.number) === number
-    return (one.title ?? one.name) === title && [one.owner, one.team].includes(entity ?? '')
+    return (
+      [title, `${entity}/${title}`].includes(one.title ?? one.name) &&
+      [one.owner, one.team].includes(entity ?? '')
+    )
   }
   const found = $derived(projects.find(isLinked))
   $effect(() => found && router.go(projectHref(found.id), true))

@@ -22,8 +22,8 @@ const may = {
   query:      '401 401 403 404 404 +   404 +   403 +   403 403 404 +',
   download:   '401 401 404 404 404 +   404 +   403 +   +   403 404 +',
   // A team's task cannot use the ID of its owner's private run.
-  init:       '401 401 403 +   +   +   +   +   403 +   403 +   404 +',
-  resume:     '401 401 403 +   +   +   +   +   403 +   403 403 404 +',
+  init:       '401 401 403 +   +   +   +   +   403 +   403 +   400 +',
+  resume:     '401 401 403 +   +   +   +   +   403 +   403 403 400 +',
 }
 
 const artifactOf = { artifactTypeName: 'data', artifactCollectionName: 'set', digest: 'd', clientID: 'c' }
