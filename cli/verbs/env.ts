@@ -41,7 +41,7 @@ export function envVerb(program: Command, tool: Tool): void {
   verb(
     program,
     'env',
-    'Print variables that connect MLflow and wandb to the cluster\n\nThey include a new token for projects, runs and models, which expires after 30 days.',
+    'Print the variables that connect MLflow and wandb\n\nThey include a new token for projects, runs and models, which expires after 30 days.',
   )
     .addOption(
       new Option('--shell <name>', 'Syntax of the output')
