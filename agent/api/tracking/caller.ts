@@ -20,6 +20,8 @@ export interface Caller {
   readonly isConfined: boolean
   /** The library that sends the request. The default is our own SDK. */
   readonly logger?: RunLogger | undefined
+  /** Set if a write should return once it is in the spool. A later refusal then goes to the task's log. */
+  readonly skipsResults?: boolean
 }
 
 const taskScopes = [

@@ -264,7 +264,8 @@ export class RunService {
     const { user, job, logger = job && 'sdk' } = caller
     const write = { logger, ...given }
     const spooled = spooledSender(this.#deps, caller)
-    if (spooled) return this.#deps.tracking.spool.write(user.name, { ...write, sender: spooled })
+    if (spooled)
+      return this.#deps.tracking.spool.write(user.name, { ...write, sender: spooled }, caller.skipsResults)
     const isLateRun = job && ['create', 'join'].includes(write.type) && isFinal(job.task.state)
     const sender = job && !isLateRun ? { task: job.task.id, attempt: job.task.attempt } : undefined
     return this.#deps.tracking.write({ ...write, sender })

@@ -26,7 +26,9 @@ const heartbeatMs = 60_000
 
 /** Stores one request. It can be repeated. What is malformed or over a limit is skipped with a warning on the run. */
 export async function receiveLines(context: Context, id: string, body: unknown): Promise<void> {
-  const { runs, caller } = context
+  const { runs } = context
+  // The end of a run would otherwise wait until all of its points have reached the other nodes.
+  const caller = { ...context.caller, skipsResults: true }
   const { files, complete, exitcode } = parse(Request, body)
   await runs.find(caller, id, 'write')
   const run = await runs.load(caller, id)
@@ -47,10 +49,13 @@ export async function receiveLines(context: Context, id: string, body: unknown):
   await writer.addHistory(files['wandb-history.jsonl'])
   await writer.addSystemMetrics(files['wandb-events.jsonl'])
   await writer.addSummary(files['wandb-summary.json'].content.at(-1), !!complete)
+  await writer.flush()
   await writer.warnings.save(context, id)
   if (!complete) return
-  await runs.append(caller, id, [], [['attribute', heartbeatAttribute, null]])
   // The client reports 255 after Ctrl-C.
   const status = !exitcode ? 'FINISHED' : exitcode === 255 ? 'KILLED' : 'FAILED'
-  await runs.change(caller, id, { status, end_time: writer.endTime })
+  await Promise.all([
+    runs.append(caller, id, [], [['attribute', heartbeatAttribute, null]]),
+    runs.change(caller, id, { status, end_time: writer.endTime }),
+  ])
 }

@@ -1,21 +1,10 @@
-import type { MediaEntry } from '../../../contract/tracking/media.ts'
-import type { LoggedPoint } from '../../api/tracking/runs.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import type { Field } from '../../state/state.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import { type Context, fieldOf, now } from './context.ts'
-import {
-  flatten,
-  isBookkeeping,
-  isKey,
-  isObject,
-  type Json,
-  mediaOf,
-  numberOf,
-  parseRow,
-  textOf,
-} from './values.ts'
-import { isPermanent, Warnings } from './warnings.ts'
+import { flatten, isBookkeeping, isKey, isObject, type Json, numberOf, parseRow, textOf } from './values.ts'
+import { Warnings } from './warnings.ts'
+import { WriteQueue } from './write-queue.ts'
 
 /** New lines of a file, and the number of those before them. */
 interface Lines {
@@ -32,17 +21,12 @@ export const progressOf = (run: StoredRun) =>
     fieldOf(run, 'attribute', 'wandb.progress') ?? '{"lines":0,"events":0,"step":0,"runtime":0}',
   ) as Record<'lines' | 'events' | 'step' | 'runtime', number> & { importedUntil?: number }
 
-/** A write of this many bytes fits into one entry of the Raft log. */
-const writeBytes = 400_000
-/** The points of a key in one write become one chunk, which readers unpack as a whole. */
-const rowsPerWrite = 1000
 const clockSkewMs = 5000
-const mostQueued = 100_000
 const mostKeys = 10_000
 const widestRow = 25_000
 const longestSummary = 256 * 1024
 
-/** Turns the rows of one request into few, large writes. */
+/** Turns the lines of one request into points, media and fields. */
 export class RowWriter {
   readonly warnings = new Warnings()
   readonly #context: Context
@@ -50,12 +34,7 @@ export class RowWriter {
   readonly #progress: ReturnType<typeof progressOf>
   /** The last value of each key in the history, as text. It is empty for media. */
   readonly #logged: Map<string, string>
-  /** The metrics that the run has accepted. */
-  readonly #stored: Set<string>
-  #points = new Map<string, LoggedPoint[]>()
-  #media: MediaEntry[] = []
-  #queued = 0
-  #savedProgress: string
+  readonly #queue: WriteQueue
   #replaces = false
   #turnEnds = 0
 
@@ -63,11 +42,10 @@ export class RowWriter {
     this.#context = context
     this.#run = run
     this.#progress = progressOf(run)
-    this.#savedProgress = JSON.stringify(this.#progress)
     this.#logged = new Map(
       JSON.parse(fieldOf(run, 'attribute', 'wandb.logged') ?? '[]') as [string, string][],
     )
-    this.#stored = new Set(run.metrics.map(([key]) => key))
+    this.#queue = new WriteQueue(context, run, this.warnings)
   }
 
   async addHistory(lines: Lines): Promise<void> {
@@ -84,16 +62,17 @@ export class RowWriter {
       if (line === 0 && !overwrites) await this.#backdate(time, row)
       if (this.#progress.importedUntil) this.#progress.importedUntil = time
       for (const [key, value] of this.#valuesOf(row)) {
-        if (isBookkeeping(key) || value === null || !this.#add(key, value, step, time)) continue
+        if (isBookkeeping(key) || value === null || !this.#queue.add(key, value, step, time)) continue
         if (last.size < mostKeys || last.has(key)) last.set(key, numberOf(value))
-        if (this.#isFull()) await this.#flush()
+        if (this.#queue.isFull) await this.flush()
       }
       Object.assign(this.#progress, { lines: line + 1, step, runtime: numberOf(row._runtime) || 0 })
     })
+    if (this.#replaces) await this.flush()
     this.#replaces = false
     for (const [key, value] of last)
       if (this.#logged.size < mostKeys) this.#logged.set(key, String(value ?? ''))
-    await this.#set('a summary', [['attribute', 'wandb.logged', JSON.stringify([...this.#logged])]])
+    this.#queue.set([['attribute', 'wandb.logged', JSON.stringify([...this.#logged])]])
   }
 
   /** The client does not say when an offline run began, but its first row does. */
@@ -113,8 +92,8 @@ export class RowWriter {
     await this.#eachRow(lines, async (row, line) => {
       for (const [key, value] of this.#valuesOf(row)) {
         if (key.startsWith('system.') && numberOf(value) !== undefined)
-          this.#add(key.replace('.', '/'), value, line, this.#timeOf(row))
-        if (this.#isFull()) await this.#flush()
+          this.#queue.add(key.replace('.', '/'), value, line, this.#timeOf(row))
+        if (this.#queue.isFull) await this.flush()
       }
       this.#progress.events = line + 1
     })
@@ -138,7 +117,7 @@ export class RowWriter {
     const text = given.length > longestSummary ? JSON.stringify(summary, withoutMedia) : given
     if (text.length > longestSummary)
       this.warnings.add('saving the summary for resuming', 'It is larger than 256 KiB.')
-    else await this.#set('a summary', [['attribute', 'wandb.summary', text]])
+    else this.#queue.set([['attribute', 'wandb.summary', text]])
   }
 
   async #parseSummary(text: string | undefined): Promise<Json | undefined> {
@@ -154,6 +133,7 @@ export class RowWriter {
       return logged === undefined || (isLast && logged !== String(numberOf(value) ?? ''))
     })
     if (!added.length) return
+    await this.flush()
     const metrics = new Map((await this.#context.runs.load(this.#context.caller, this.#run.id)).metrics)
     const tags: Field[] = []
     this.#replaces = true
@@ -167,17 +147,17 @@ export class RowWriter {
       if (number === undefined && !isObject(value))
         tags.push(['tag', `summary.${name}`, textOf(value).slice(0, 1000)])
       else if (number === undefined ? isLast : String(stored?.last) !== String(number))
-        this.#add(
+        this.#queue.add(
           key,
           value,
           stored?.step ?? this.#progress.step,
           Math.max(now(this.#context), stored?.time ?? 0),
         )
-      if (this.#isFull()) await this.#flush()
+      if (this.#queue.isFull) await this.flush()
     }
-    await this.#flush()
+    await this.flush()
     this.#replaces = false
-    await this.#set('a summary', tags.filter(([, key]) => isKey(key)).slice(0, 500))
+    this.#queue.set(tags.filter(([, key]) => isKey(key)).slice(0, 500))
   }
 
   async #eachRow({ offset, content }: Lines, add: (row: Json, line: number) => Promise<void>): Promise<void> {
@@ -188,9 +168,7 @@ export class RowWriter {
       }
       const row = this.#parse(text, 'a row')
       if (row) await add(row, offset + at)
-      if (at % rowsPerWrite === rowsPerWrite - 1) await this.#flush()
     }
-    await this.#flush()
   }
 
   #parse(text: string, what: string): Json | undefined {
@@ -215,74 +193,9 @@ export class RowWriter {
       : this.#run.start_time
   }
 
-  /** Queues a value. Returns whether it is valid. */
-  #add(key: string, given: unknown, step: number, time: number): boolean {
-    const value = numberOf(given)
-    const queued = this.#points.get(key)
-    if (!queued && !isKey(key)) {
-      this.warnings.add(key, 'A key must be one line of at most 250 characters.')
-      return false
-    }
-    try {
-      if (value === undefined)
-        this.#media.push({ key, step, time, media: mediaOf(given, this.#context.caller.user.name) })
-      else if (queued) queued.push({ key, value, step, time })
-      else this.#points.set(key, [{ key, value, step, time }])
-      this.#queued++
-      return true
-    } catch (error) {
-      this.warnings.addRefusal(`a value of ${key}`, error)
-      return false
-    }
-  }
-
-  #isFull(): boolean {
-    return this.#queued >= mostQueued || this.#points.size > mostKeys || this.#media.length >= 500
-  }
-
-  /** A write costs about the same for one point of a key as for hundreds, so wide rows are split by their keys. */
-  async #flush(): Promise<void> {
-    const { runs, caller } = this.#context
-    const [series, media, progress] = [this.#points, this.#media, JSON.stringify(this.#progress)]
-    if (!this.#queued && progress === this.#savedProgress) return
-    this.#points = new Map()
-    this.#media = []
-    this.#queued = 0
-    this.#savedProgress = progress
-    await runs
-      .appendMedia(caller, this.#run.id, media, this.#replaces)
-      .catch((error: unknown) => this.warnings.addRefusal('media', error))
-    let [batch, bytes]: [LoggedPoint[][], number] = [[], 0]
-    for (const [key, points] of series) {
-      batch.push(points)
-      if ((bytes += key.length * 3 + 200 + points.length * 32) < writeBytes) continue
-      await this.#append(batch, [])
-      ;[batch, bytes] = [[], 0]
-    }
-    await this.#append(batch, [['attribute', 'wandb.progress', progress]])
-  }
-
-  async #append(series: LoggedPoint[][], fields: Field[]): Promise<void> {
-    const { runs, caller } = this.#context
-    try {
-      await runs.append(caller, this.#run.id, series.flat(), fields, this.#replaces)
-      for (const [first] of series) this.#stored.add(first?.key ?? '')
-    } catch (error) {
-      if (!isPermanent(error) || error.code !== 'too_large') throw error
-      // The run has no room for more names, but its metrics go on.
-      this.warnings.add('new metrics', error.message)
-      const known = series.filter(([first]) => this.#stored.has(first?.key ?? ''))
-      await runs.append(caller, this.#run.id, known.flat(), [], this.#replaces)
-    }
-  }
-
-  async #set(what: string, fields: Field[]): Promise<void> {
-    const { runs, caller } = this.#context
-    const stored = new Map(this.#run.fields.map(({ kind, key, value }) => [`${kind} ${key}`, value]))
-    const changed = fields.filter(([kind, key, value]) => stored.get(`${kind} ${key}`) !== value)
-    if (changed.length)
-      await runs
-        .append(caller, this.#run.id, [], changed)
-        .catch((error: unknown) => this.warnings.addRefusal(what, error))
+  /** Stores what is queued, and how far the run has come. */
+  async flush(): Promise<void> {
+    this.#queue.set([['attribute', 'wandb.progress', JSON.stringify(this.#progress)]])
+    await this.#queue.flush(this.#replaces)
   }
 }

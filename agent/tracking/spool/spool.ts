@@ -74,15 +74,16 @@ export class Spool {
   }
 
   /**
-   * Resolves when a write is durable on this node. Unless it is only a few points, it also waits briefly for the write's
-   * result. Throws the write's ProblemError, `too_large`, or `busy` if the user's share is full.
+   * Resolves when a write is durable on this node. Unless it is only a few points or `skipsResult` is set, it also
+   * waits briefly for the write's result. Throws the write's ProblemError, `too_large`, or `busy` if the user's share is full.
    */
-  async write(user: string, write: TrackingWrite): Promise<void> {
+  async write(user: string, write: TrackingWrite, skipsResult = false): Promise<void> {
     this.#checkShare(user, write)
     if (this.isEmpty) this.#headers.clear()
     const floor = forwardedBy(this.#cluster.state(), this.#cluster.self.node)
     const { entry, saved } = this.#backlog.append(user, write, floor)
-    if (isFewPoints(write) && !this.#refusing.has(write.id)) return saved.then(() => this.#forwarder.soon())
+    if (skipsResult || (isFewPoints(write) && !this.#refusing.has(write.id)))
+      return saved.then(() => this.#forwarder.soon())
     const { sequence } = entry
     this.#awaited.set(sequence, null)
     try {
