@@ -116,7 +116,7 @@ describe('the console', needs.chromium, () => {
   async function show([path, heading, text]: (typeof pages)[number]): Promise<void> {
     await visit.goto(path.replace('{ended}', ids.ended).replace('{failed}', ids.failed))
     await new Shell(visit.page).settled(heading)
-    if (text) await visit.page.getByRole('main').getByText(text).first().waitFor()
+    if (text) await visit.page.getByRole('main').getByText(text).filter({ visible: true }).first().waitFor()
   }
 
   it(
