@@ -1,4 +1,4 @@
-// What a run logs by step besides numbers. Every logger is translated to these shapes.
+// Images, audio, text, tables and histograms that a run logs by step. Every logger is translated to these shapes.
 import { z } from 'zod'
 import { ArtifactPath, line } from '../grammar/text.ts'
 

@@ -7,7 +7,7 @@ import type { Condition } from '../../tracking/filter.ts'
 import type { StoredRun } from '../../tracking/sqlite/runs.ts'
 import { type Context, fieldOf, findProject, type Place } from './context.ts'
 
-/** What the attribute `wandb.artifact` holds. */
+/** The metadata of an artifact version, stored in the attribute `wandb.artifact`. */
 export interface Description extends Place {
   readonly type: string
   readonly version: number

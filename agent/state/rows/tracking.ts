@@ -23,7 +23,7 @@ export interface NewRun {
 export const loggers = ['mlflow', 'sdk', 'wandb', 'tensorboard'] as const
 export type RunLogger = (typeof loggers)[number]
 
-/** What a run of a task records about one of its loggers. */
+/** The state of one logger in a task's run. */
 export interface LoggerEntry {
   readonly attempt: number
   /** When the logger started. */
