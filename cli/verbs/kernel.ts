@@ -41,6 +41,7 @@ export function kernelVerbs(parent: Command, tool: Tool): void {
 }
 
 const settings: Record<keyof EnvironmentSettings, readonly [value: string, help: string]> = {
+  offline: ['on|off', "Give tasks, sessions and builds the cluster's own mirror"],
   conda_mirror: ['url|path', 'URL or host directory with one subdirectory for each conda channel'],
   pip_index: ['url|path', 'URL of a package index, or host directory with wheels'],
   proxy: ['url', 'HTTP proxy for builds'],
@@ -52,6 +53,12 @@ const settings: Record<keyof EnvironmentSettings, readonly [value: string, help:
   session_url: ['url', 'Serve sessions on subdomains, such as https://*.nb.example.org'],
 }
 const flagOf = (key: string) => key.replace('_', '-')
+
+function parseSetting(key: string, value: string): unknown {
+  if (key !== 'offline') return key === 'approved_images' ? value.split(',') : value
+  if (!/^(on|off|true|false)$/.test(value)) throw new UsageError('--offline must be on or off.')
+  return /^(on|true)$/.test(value) || undefined
+}
 
 export function settingsVerb(group: Command, tool: Tool): void {
   const command = verb(
@@ -65,9 +72,7 @@ export function settingsVerb(group: Command, tool: Tool): void {
     connected(tool, options, async ({ client }) => {
       const changes = Object.keys(settings).flatMap((key) => {
         const value = options[key.replace(/_(.)/, (_, letter: string) => letter.toUpperCase())]
-        return value === undefined
-          ? []
-          : [[key, value && key === 'approved_images' ? value.split(',') : value || undefined] as const]
+        return value === undefined ? [] : [[key, value ? parseSetting(key, value) : undefined] as const]
       })
       let now = await client.call('environmentSettings.get', {})
       if (changes.length)

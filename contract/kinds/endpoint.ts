@@ -4,6 +4,7 @@ import { Reason } from '../api/reason.ts'
 import { ArtifactPath, line, Name, text, Time } from '../grammar/text.ts'
 import { RunKernel } from '../kernels/kernel.ts'
 import { servingProtocols } from '../serving/protocols.ts'
+import { ModelTask } from '../serving/tasks.ts'
 import { PriorityClass } from '../workload/scheduling.ts'
 import { defineKind } from './define.ts'
 import { ModelRef } from './model.ts'
@@ -156,6 +157,7 @@ export const endpointKind = defineKind({
     reason: Reason.nullable().describe('Why the endpoint or its update is pending or has failed.'),
     path: z.string().describe("The endpoint's path on the gateway of every node."),
     protocols: z.array(z.enum(servingProtocols)),
+    model_task: ModelTask.nullable().describe('What the model does, if that is known.'),
     revision: z.int().describe('The revision that was deployed last.'),
     stable_revision: z.int().nullable().describe('The last revision whose rollout completed.'),
     ready_replicas: z.int(),

@@ -67,6 +67,9 @@ const FullId = z.string().regex(refPattern).includes('/', 'expected OWNER/NAME')
 /** Cluster-wide settings for environments, kernels and sessions. All users can read them. */
 export const EnvironmentSettings = z
   .strictObject({
+    offline: z
+      .boolean()
+      .describe("Tasks, sessions and builds get models, datasets and packages from the cluster's mirror."),
     conda_mirror: Source.describe(
       'A URL or host directory that has one subdirectory for each conda channel.',
     ),

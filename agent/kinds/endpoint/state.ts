@@ -46,6 +46,7 @@ function statusView(state: State, row: EndpointRow) {
     reason: reasonView(reasonOf(state, row, phase, replicas)),
     path: `/endpoints/${row.id}`,
     protocols: [...(servingRevision(row)?.template.protocols ?? [])],
+    model_task: servingRevision(row)?.template.task ?? null,
     revision: row.status.target,
     stable_revision: row.status.stable,
     ready_replicas: replicas.filter((one) => one.state === 'ready').length,

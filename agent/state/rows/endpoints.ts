@@ -1,6 +1,7 @@
 import type { StoredReason, WorkloadSpec } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingProtocol } from '../../../contract/serving/protocols.ts'
+import type { ModelTask } from '../../../contract/serving/tasks.ts'
 
 /** Everything that is resolved when an endpoint is deployed, so that later edits elsewhere do not change its replicas. */
 export interface Template {
@@ -8,6 +9,7 @@ export interface Template {
   readonly source: Deployment
   readonly runtime: string
   readonly protocols: readonly ServingProtocol[]
+  readonly task?: ModelTask
   readonly port?: number
   readonly health_path: string
   /** Has one role, `server`. Its command and variables still contain their placeholders. */
