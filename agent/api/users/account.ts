@@ -14,6 +14,7 @@ import type { State, UserRow } from '../../state/state.ts'
 import { stateWith } from '../workloads/archive.ts'
 import { targetOf, type ObjectRef, authorize } from '../access/authorize.ts'
 import { TokenReader } from '../access/actors.ts'
+import { readMirrorKey } from '../access/mirror-key.ts'
 import { ownerOf } from '../access/user-slots.ts'
 import { BackOff, RateLimited } from '../access/back-off.ts'
 import type { ServiceDeps } from '../context.ts'
@@ -101,6 +102,18 @@ export function createAccount(deps: ServiceDeps, use: TokenUse, directories: Dir
      * be checked.
      */
     actorOf: (token: string) => actorOf(cluster, tokens, token, trustsUsers),
+    /**
+     * Returns the task that has this key of `mirrorKeyOf`. Only the mirror may accept it. Rejects with ProblemError
+     * `unauthenticated`. No leader is needed, because a task starts only when its agent's state has its token.
+     */
+    actorOfMirrorKey(key: string): Promise<Actor> {
+      const actor = readMirrorKey(cluster.state(), key)
+      return actor
+        ? Promise.resolve(actor)
+        : Promise.reject(
+            new ProblemError('unauthenticated', 'The mirror key is invalid, or its task has ended.'),
+          )
+    },
     /**
      * Returns the token's actor from the local state, or undefined if it is no longer valid. Long streams call this
      * periodically.
