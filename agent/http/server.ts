@@ -20,7 +20,7 @@ import { carriesProgramValues, withJsonSpelling } from '../../contract/grammar/s
 import { limits } from '../../contract/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
 import { awaitTurn, runInTurn } from '../daemon/event-loop.ts'
-import { checkJsonSize, mostValuesFor, quoteNonFinite } from '../net/untrusted-json.ts'
+import { checkJsonSize, mostValuesFor, quoteNonFinite } from '../../contract/api/untrusted-json.ts'
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'

@@ -5,7 +5,7 @@ import { type Actor, limits } from '../../contract/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { invalid } from '../compat/mlflow/errors.ts'
 import { shippedFiles } from '../daemon/shipped-files.ts'
-import { parseUntrustedJson } from '../net/untrusted-json.ts'
+import { parseUntrustedJson } from '../../contract/api/untrusted-json.ts'
 
 /** Parses YAML off the main thread, because a few kilobytes of it can take seconds. */
 export class YamlParser {

@@ -5,7 +5,7 @@ import { layerOf, savedArchive } from '../../agent/api/testing/image-archives.ts
 import { mlflowRoutes } from '../../agent/compat/mlflow/index.ts'
 import { submarineRoutes } from '../../agent/compat/submarine/index.ts'
 import { logArtifact, wandbClient } from '../../agent/compat/wandb/testing/client.ts'
-import { mostValuesFor } from '../../agent/net/untrusted-json.ts'
+import { mostValuesFor } from '../../contract/api/untrusted-json.ts'
 import { SweepFields } from '../../contract/flows/sweep.ts'
 import { type Action, limits, permits, type Route, routes } from '../../contract/index.ts'
 import { kinds } from '../../contract/kinds/index.ts'

@@ -5,7 +5,7 @@ import { limits, normalImage, parseImage, ProblemError } from '../../../contract
 import type { BlobReference, ImageManifest } from '../../state/state.ts'
 import type { Blobs } from '../../store/store.ts'
 import { limited } from '../blobs.ts'
-import { checkJsonSize } from '../../net/untrusted-json.ts'
+import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
 import type { Stored, StoredFile } from './archive.ts'
 import { compressionOf, decompressed, notAnArchive } from './decompress.ts'
 

@@ -8,7 +8,7 @@ import { awaitNewest } from '../../api/tracking/caller.ts'
 import type { Field } from '../../state/state.ts'
 import { parseFilter, parseOrdering } from '../../tracking/filter.ts'
 import { jsonValue } from '../../tracking/points.ts'
-import { checkJsonSize } from '../../net/untrusted-json.ts'
+import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
 import { invalid, notFound } from './errors.ts'
 import { findProject, visibleProject } from './experiments.ts'
 import {

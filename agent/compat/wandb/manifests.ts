@@ -3,7 +3,7 @@ import { type Actor, ProblemError } from '../../../contract/index.ts'
 import { UserSlots } from '../../api/access/user-slots.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
-import { parseUntrustedJson } from '../../net/untrusted-json.ts'
+import { parseUntrustedJson } from '../../../contract/api/untrusted-json.ts'
 import type { RunHeader } from '../../tracking/sqlite/runs.ts'
 
 export const manifestName = 'wandb_manifest.json'

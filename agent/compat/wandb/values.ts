@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { line, ProblemError } from '../../../contract/index.ts'
 import { longestText, Media } from '../../../contract/tracking/media.ts'
-import { checkJsonSize, quoteNonFinite } from '../../net/untrusted-json.ts'
+import { checkJsonSize, quoteNonFinite } from '../../../contract/api/untrusted-json.ts'
 import { tableDirectory } from './artifact-store.ts'
 
 export type Json = Record<string, unknown>

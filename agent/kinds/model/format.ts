@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers'
+import { ggufShard } from '../../../contract/hub/selection.ts'
 import { ProblemError, type TreeEntry } from '../../../contract/index.ts'
 import type { ModelVersion } from '../../../contract/kinds/model.ts'
 import { nameOf } from '../../../contract/trees/path.ts'
@@ -11,8 +12,6 @@ type Candidate = Detected & { readonly weights: readonly TreeEntry[] }
 const mostEntries = 2000
 const mostSymlinks = 200
 const weightFile = /\.(gguf|safetensors|bin|onnx|pkl|pickle|joblib|skops|pt|pth|torchscript|ckpt|h5|plan)$/i
-/** Matches the end of a split GGUF file's name, with the shard's number and the number of shards. */
-export const ggufShard = /-(\d{5})-of-(\d{5})\.gguf$/i
 
 const invalid = (detail: string, hint: string) => new ProblemError('invalid_request', detail, { hint })
 

@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import type { Space } from '../../store/store.ts'
 import { absent } from '../files.ts'
-import { parseUntrustedJson } from '../../net/untrusted-json.ts'
+import { parseUntrustedJson } from '../../../contract/api/untrusted-json.ts'
 import { HelperError, type Link, printable } from './link.ts'
 import { isDiskLow } from '../task/restore.ts'
 

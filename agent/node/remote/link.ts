@@ -1,7 +1,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2'
 import { Duplex, PassThrough, pipeline, type Readable } from 'node:stream'
 import { z } from 'zod'
-import { parseUntrustedJson } from '../../net/untrusted-json.ts'
+import { parseUntrustedJson } from '../../../contract/api/untrusted-json.ts'
 
 const idleMs = 60_000
 

@@ -3,7 +3,7 @@ import { parseJson } from '../../../contract/grammar/json.ts'
 import { fieldErrors, formatBytes, limits, ProblemError } from '../../../contract/index.ts'
 import { partsOf, UploadedEntry } from '../../../contract/trees/entry.ts'
 import { comparePaths, decodeName, encodeName, nameOf, parentOf } from '../../../contract/trees/path.ts'
-import { checkJsonSize } from '../../net/untrusted-json.ts'
+import { checkJsonSize } from '../../../contract/api/untrusted-json.ts'
 import { blocksOf, linesIn } from './manifest.ts'
 
 export interface Validated {

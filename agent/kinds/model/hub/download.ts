@@ -8,7 +8,7 @@ import type { BlobService } from '../../../api/blobs.ts'
 import type { ServiceDeps } from '../../../api/context.ts'
 import { checkStorage } from '../../../state/rules/storage.ts'
 import { validateManifest } from '../../../store/trees/validate.ts'
-import { type HubFile, offlineHint, sha256Of } from './repository.ts'
+import { type HubFile, offlineHint, sha256Of } from '../../../../contract/hub/repository.ts'
 
 export interface Download {
   readonly files: readonly HubFile[]

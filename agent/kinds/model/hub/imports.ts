@@ -17,8 +17,8 @@ import { guarded } from '../../../net/link-local-guard.ts'
 import { allModels } from '../../../state/models.ts'
 import { addVersion, contentOf } from '../register.ts'
 import { sizeOf, storeFiles } from './download.ts'
-import { type HubFile, HubRepository, offlineHint } from './repository.ts'
-import { selectFiles } from './selection.ts'
+import { type HubFile, HubRepository, offlineHint } from '../../../../contract/hub/repository.ts'
+import { selectFiles } from '../../../../contract/hub/selection.ts'
 import { PolledJobs } from '../../../api/polled-jobs.ts'
 
 type Progress = Omit<HubProgress, 'version'>

@@ -1,6 +1,5 @@
-import { ProblemError } from '../../../../contract/index.ts'
-import { isBelow, nameOf, parentOf } from '../../../../contract/trees/path.ts'
-import { ggufShard } from '../format.ts'
+import { ProblemError } from '../api/problem.ts'
+import { isBelow, nameOf, parentOf } from '../trees/path.ts'
 
 interface Named {
   readonly path: string
@@ -12,6 +11,8 @@ const anyWeights = /\.(safetensors|bin|pt|pth|ckpt|h5|msgpack|ot|onnx|onnx_data|
 /** Directories that hold the same model for other programs, and training logs. */
 const exports = /^(onnx|openvino|coreml|original|metal|runs)\//
 
+/** Matches the end of a split GGUF file's name, with the shard's number and the number of shards. */
+export const ggufShard = /-(\d{5})-of-(\d{5})\.gguf$/i
 const withoutShard = (path: string) => path.replace(ggufShard, '*.gguf')
 
 /**

@@ -1,6 +1,6 @@
-import { limits } from '../../contract/api/limits.ts'
-import { ProblemError } from '../../contract/api/problem.ts'
-import type { Access } from '../../contract/api/route.ts'
+import { limits } from './limits.ts'
+import { ProblemError } from './problem.ts'
+import type { Access } from './route.ts'
 
 const mostTokens = 300_000
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { HubSource, parseHubSource } from '../../../../contract/serving/hub.ts'
+import { HubSource, parseHubSource } from '../serving/hub.ts'
 import { selectFiles } from './selection.ts'
 
 function select(paths: string, pattern = '') {

@@ -1,12 +1,12 @@
-// A client for the Hugging Face Hub: https://huggingface.co/docs/hub/api
+// A client for the Hugging Face Hub: https://huggingface.co/docs/hub/api. Needs Node.
 import { createHash } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Dispatcher, fetch, type Response } from 'undici'
 import { z } from 'zod'
-import { retryDelay } from '../../../../contract/api/retry-delay.ts'
-import { ProblemError } from '../../../../contract/index.ts'
-import { line, Sha256 } from '../../../../contract/grammar/text.ts'
-import { parseUntrustedJson } from '../../../net/untrusted-json.ts'
+import { retryDelay } from '../api/retry-delay.ts'
+import { ProblemError } from '../api/problem.ts'
+import { line, Sha256 } from '../grammar/text.ts'
+import { parseUntrustedJson } from '../api/untrusted-json.ts'
 
 const GitId = z.string().regex(/^[0-9a-f]{40}$/)
 const Entry = z.object({
