@@ -25,7 +25,8 @@ export const shippedFiles = {
     parts: ['agent', 'contract', 'node_modules', 'package.json'],
     entry: 'agent/sandbox/program/main.ts',
   },
-  pythonServer: here('../../resources/serving/model_server.py'),
+  /** The model servers of the runtimes `python` and `transformers`. */
+  servers: here('../../resources/serving'),
   /** The scripts that every container gets. */
   tools: here('../../resources/tools'),
   /** The directory that contains the Python package `submarine`. */

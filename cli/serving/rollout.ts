@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ProblemError } from '../../contract/api/problem.ts'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import type { Connection } from '../connection/open.ts'
 import { Exit, exitCode } from '../failure.ts'
+import { followBuilds } from '../kernels/follow.ts'
 import { ProgressLine } from '../output/progress.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
@@ -53,7 +55,9 @@ export async function awaitRollout(
   const wait = async (signal: AbortSignal) => {
     let now = first
     while (!rolloutOutcome(now)) {
-      replicasOfTarget(now).filter(isActive).forEach(show)
+      const active = replicasOfTarget(now).filter(isActive)
+      if (active[0] && !shown.size) await followReplicaBuilds(terminal, connection, active[0].id, signal)
+      active.forEach(show)
       await sleep(pollMs, undefined, { signal })
       now = await connection.client.call('endpoints.get', { params: { endpoint: id }, signal })
     }
@@ -68,6 +72,21 @@ export async function awaitRollout(
     await printReplicaLog({ ...terminal, out: terminal.err }, connection, failed.id, query, `${failed.id} | `)
   }
   throw new Exit(exitCode.failure, failureText(endpoint))
+}
+
+async function followReplicaBuilds(
+  terminal: Terminal,
+  connection: Connection,
+  experiment: string,
+  signal: AbortSignal,
+) {
+  try {
+    const replica = await connection.client.call('experiments.get', { params: { experiment }, signal })
+    await followBuilds(terminal, connection, replica, signal)
+  } catch (error) {
+    // A user who edits another's endpoint may be unable to read its builds.
+    if (!(error instanceof ProblemError)) throw error
+  }
 }
 
 function failureText({ id, revision, revisions, stable_revision: stable }: Endpoint): string {

@@ -6,6 +6,25 @@ const preset = (name: string, description: string, dependencies: Kernel['depende
   kernel: { name, channels: ['conda-forge'], dependencies } as Kernel,
 })
 
+/** resources/serving/transformers_runtime/chat.py extends classes of this version of Transformers. */
+const modelLibraries = [
+  'transformers[serving]==5.27.1',
+  'sentence-transformers==6.3.0',
+  'timm==1.0.32',
+  'peft==0.22.0',
+  'accelerate==1.16.0',
+  'huggingface-hub==2.8.0',
+  'fastapi==0.170.1',
+  'starlette==1.11.2',
+  'uvicorn==0.58.0',
+  'openai==3.76.1',
+  'av==19.1.0',
+  // Older tokenizers need these.
+  'sentencepiece==0.2.3',
+  'protobuf==7.37.1',
+]
+const torchForGpus = ['torch==2.10.0', 'torchvision==0.25.0']
+
 /** The environment definitions that ship with the product. They work in any image with glibc. */
 export const presets = {
   jupyterlab: preset('jupyterlab', 'JupyterLab and papermill, for sessions and notebook jobs', [
@@ -31,6 +50,17 @@ export const presets = {
     'setuptools<81',
   ]),
   'pytorch-cpu': preset('pytorch-cpu', 'PyTorch for CPUs', ['pytorch-cpu=2', 'numpy', 'ipykernel', 'pip']),
+  transformers: preset('transformers', 'Hugging Face libraries for serving models on CPUs', [
+    'python=3.13',
+    // The wheels on PyPI would bring 4 GB of CUDA libraries.
+    'pytorch-cpu=2.10.0',
+    'torchvision=0.25.0',
+    { pip: modelLibraries },
+  ]),
+  'transformers-gpu': preset('transformers-gpu', 'Hugging Face libraries for serving models on NVIDIA GPUs', [
+    'python=3.13',
+    { pip: [...torchForGpus, ...modelLibraries] },
+  ]),
   'llama.cpp': preset('llama.cpp', 'The llama.cpp server for CPUs', ['llama.cpp=*=cpu*']),
 }
 export type PresetName = keyof typeof presets

@@ -98,8 +98,7 @@ async function stageCommon(
   await bundleStandaloneCli(path.join(lib, 'cli'), version)
   for (const name of ['install.sh', 'install.ps1'])
     await copyFile(path.join(root, 'resources/cli-installer', name), path.join(lib, 'cli', name))
-  await copyFile(path.join(root, 'resources/serving/model_server.py'), path.join(lib, 'model_server.py'))
-  for (const name of ['tools', 'templates', 'remote'])
+  for (const name of ['tools', 'templates', 'remote', 'serving'])
     await cp(path.join(root, 'resources', name), path.join(lib, name), { recursive: true })
   await cp(path.join(root, 'sdk/python'), path.join(lib, 'python'), {
     recursive: true,

@@ -29,6 +29,7 @@ function report(runtimes: ('docker' | 'process')[]) {
   world.report('node-1', {
     runtimes,
     default_image: null,
+    state_level: 2,
     gpus,
     gpuIds: gpus.map(({ uuid }) => uuid),
     allocatable,
@@ -119,6 +120,20 @@ test("serves a model in the default environment's image if the runtime specifies
   report(['process'])
   onTestFinished(() => report(['docker']))
   expect(await roleOf({}, model('gguf'))).not.toHaveProperty('image')
+})
+
+test("builds the transformers preset once for a user's endpoints, unless they have their own packages", async () => {
+  const kernelsOf = async (source: Deployment) =>
+    (await roleOf({ runtime: 'transformers', ...source }, model('transformers')))?.kernels
+  const [preset] = (await kernelsOf({})) ?? []
+  expect(preset).toEqual({ name: 'transformers', build: expect.any(String) as string })
+  expect(await kernelsOf({ kernel: { with: ['einops'] } })).toMatchObject([preset, { name: 'project' }])
+  expect(await kernelsOf({ resources: 'gpu=1' })).toMatchObject([{ name: 'transformers-gpu' }])
+  expect(await kernelsOf({ environment })).toBeUndefined()
+  report(['process'])
+  onTestFinished(() => report(['docker']))
+  await services.environmentDefaults.set(ana, 'user', null)
+  expect(await kernelsOf({})).toBeUndefined()
 })
 
 test('lets an admin edit, add and reset serving runtimes', async () => {

@@ -25,6 +25,7 @@ import { withDefaultImage } from '../environment/default-image.ts'
 import { withKernels } from '../environment/kernels.ts'
 import { chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
+import { withPreset } from './preset.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 import { withDefaultResources } from '../../api/workloads/default-resources.ts'
@@ -59,7 +60,8 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     await checkCode(cluster, actor, requested)
   await checkTeam(deps, userActorOf(state, owner) ?? actor, requested)
   const usesEnvironment = !!(source.environment ?? runtime.environment) || runtime.image === null
-  const named = usesEnvironment ? await withEnvironments(deps, actor, requested) : requested
+  const inEnvironment = usesEnvironment ? await withEnvironments(deps, actor, requested) : requested
+  const { spec: named, preset } = await withPreset(deps, actor, request, runtime, inEnvironment)
   // A plain Python image has no server, so the packages must come from the code or a kernel.
   const withImage = await withImportedImages(
     deps,
@@ -97,7 +99,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     protocols: source.protocol ? [source.protocol] : runtime.protocols,
     ...present({ port: source.port }),
     health_path: source.health_path ?? runtime.health_path,
-    spec: await withKernels(deps, actor, withModelPackages(state, request, runtime, fetched), owner),
+    spec: await withKernels(deps, actor, withModelPackages(state, request, runtime, fetched), owner, preset),
   }
 }
 
@@ -148,7 +150,7 @@ function specOf(
 }
 
 /** These servers only read files of the code, such as a chat template. A project's packages could break them. */
-const selfContained = ['llama.cpp', 'vllm', 'triton']
+const selfContained = ['llama.cpp', 'vllm', 'transformers', 'triton']
 
 function kernelOf({ kernel, code, command }: Deployment, { name }: ServingRuntime): Deployment['kernel'] {
   const wantsProject = command ?? kernel?.file ?? kernel?.extras ?? kernel?.groups

@@ -6,7 +6,7 @@ import {
   type RoleSpec,
   type WorkloadSpec,
 } from '../../../contract/index.ts'
-import { countPackages, type KernelUse, packagesOf } from '../../../contract/kernels/kernel.ts'
+import { countPackages, type Kernel, type KernelUse, packagesOf } from '../../../contract/kernels/kernel.ts'
 import { notebookPackages, presets } from '../../../contract/kernels/presets.ts'
 import type { SpecOf } from '../../../contract/kinds/index.ts'
 import { type Editor, editorKernelOf, editors, isEditor } from '../../../contract/notebooks/editors.ts'
@@ -32,21 +32,23 @@ interface Request extends Pick<ServiceDeps, 'cluster' | 'blobs' | 'digestNow'> {
   readonly actor: Actor
   readonly owner: string
   readonly spec: WorkloadSpec
+  readonly preset: Kernel | undefined
 }
 
 /**
  * Adds kernels to each role of a spec whose environments are resolved. Call it last, because it starts builds. Throws
- * ProblemError `invalid_spec`, or what the submission of a build throws.
+ * ProblemError `invalid_spec`, or what the submission of a build throws. `preset` takes the place of an environment's kernel.
  */
 export async function withKernels(
   { cluster, blobs, digestNow }: ServiceDeps,
   actor: Actor,
   spec: WorkloadSpec,
   owner = userOf(actor),
+  preset?: Kernel,
 ): Promise<WorkloadSpec> {
   const roles: WorkloadSpec['roles'] = {}
   for (const [name, role] of Object.entries(spec.roles))
-    roles[name] = await roleWithKernels({ cluster, blobs, digestNow, actor, owner, spec }, role)
+    roles[name] = await roleWithKernels({ cluster, blobs, digestNow, actor, owner, spec, preset }, role)
   return { ...spec, roles }
 }
 
@@ -93,11 +95,13 @@ function described(kernels: KernelUse[], layers: Layer[], notes: string[]): Kern
 
 /** The run's pip packages go on top of the environment's kernel. Its conda packages replace that kernel. */
 async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Layer[]; notes: string[] }> {
-  const { cluster, actor, owner, spec } = request
+  const { cluster, actor, owner, spec, preset } = request
   const state = cluster.state()
   const row = role.environment ? findVersion(actor, state, 'environment', role.environment) : undefined
-  const shared =
-    row?.spec.kernel?.name || countPackages(row?.spec.kernel) ? row && layerOf(state, row, owner) : undefined
+  const shared: Layer | undefined =
+    row && (row.spec.kernel?.name || countPackages(row.spec.kernel))
+      ? layerOf(state, row, owner)
+      : preset && { name: preset.name ?? 'preset', kernel: preset, owner }
   const named = spec.kernel?.name &&
     !countPackages(spec.kernel) && { name: spec.kernel.name, kernel: spec.kernel, owner }
   const below = named ? [named] : shared ? [shared] : []
@@ -114,7 +118,7 @@ async function layersOf(request: Request, role: RoleSpec): Promise<{ layers: Lay
   const { tool = 'pip', files = [] } = layer.project?.plan ?? {}
   const isConda = packagesOf(own.kernel).conda.length > 0
   if (shared && files[0] && (isConda || (tool !== 'pip' && !own.isOnPack)))
-    notes.push(`${files[0]} replaces the Python packages of the environment ${row?.id}.`)
+    notes.push(`${files[0]} replaces the Python packages of the environment ${row?.id ?? shared.name}.`)
   return { layers: isConda ? [own] : [...below, own], notes }
 }
 

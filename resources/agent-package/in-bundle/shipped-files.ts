@@ -18,7 +18,7 @@ export const shippedFiles = {
   submitters: path.join(lib, 'submitters'),
   remoteHelper: path.join(lib, 'remote'),
   sandbox: { root: lib, parts: ['sandbox', 'package.json'], entry: 'sandbox/main.js' },
-  pythonServer: path.join(lib, 'model_server.py'),
+  servers: path.join(lib, 'serving'),
   tools: path.join(lib, 'tools'),
   pythonSdk: path.join(lib, 'python'),
   micromamba: path.join(lib, 'micromamba'),

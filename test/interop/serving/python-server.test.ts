@@ -37,7 +37,7 @@ const check = async (...args: string[]): Promise<unknown> => {
 }
 
 function launch(args: string[], [program = '', ...options]: string[] = [python]) {
-  const fixed = [shippedFiles.pythonServer, '--host=127.0.0.1', '--port=0', '--name=m']
+  const fixed = [`${shippedFiles.servers}/model_server.py`, '--host=127.0.0.1', '--port=0', '--name=m']
   const child = spawn(program, [...options, '-u', ...fixed, ...args], { cwd })
   onTestFinished(() => void child.kill('SIGKILL'))
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]()

@@ -12,7 +12,7 @@ const placeholder = /(?<!\$)\{(model|model_dir|name|owner|script|cpus|gpus)\}/g
 type Values = Readonly<Record<string, string>>
 
 /**
- * Returns the spec of a new replica of a revision. The node fills in {host}, {port} and {python_server}.
+ * Returns the spec of a new replica of a revision. The node fills in {host}, {port} and the paths of its servers.
  * Throws ProblemError `too_large` if the placeholders expand to too much text.
  */
 export function replicaSpec(endpoint: EndpointRow, { template, model }: Revision): WorkloadSpec {

@@ -71,6 +71,16 @@ export const builtInRuntimes = new Map(
       memory_overhead: 6 * GiB,
       needs_gpu: true,
     },
+    transformers: {
+      description: 'Transformers, sentence-transformers, timm and PEFT models, on CPUs or GPUs',
+      command: words(
+        'python3 {transformers_server} --host={host} --port={port} --name={name} --model={model_dir} --gpus={gpus}',
+      ),
+      health_path: '/health',
+      protocols: ['openai', 'mlflow'],
+      formats: ['transformers'],
+      memory_overhead: 2 * GiB,
+    },
     mlflow: {
       description: "Models saved by MLflow, with MLflow's scoring server",
       image: 'ghcr.io/mlflow/mlflow:latest-full',
