@@ -6,6 +6,7 @@ import { withInputs } from '../api/workloads/inputs.ts'
 import { checkTeam, withImportedImages, withRegistryImages, withSecrets } from '../api/workloads/submit.ts'
 import { withData } from '../kinds/dataset/spec.ts'
 import { withDefaultImage } from '../kinds/environment/default-image.ts'
+import { checkCallEndpoints } from '../kinds/endpoint/call-endpoints.ts'
 import { withKernels } from '../kinds/environment/kernels.ts'
 import { withEnvironments } from '../kinds/environment/service.ts'
 import { submitDocument } from '../kinds/flow/submit.ts'
@@ -29,6 +30,7 @@ export const features: Features = {
     withData,
     withNotebook,
     withSecrets,
+    checkCallEndpoints,
     withDefaultResources,
   ],
   provisionSteps: [withDownloads, withRegistryImages, withKernels],

@@ -1,12 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { type Actor, permits, ProblemError, type UserActor } from '../../contract/index.ts'
-import { authorizeOwn } from '../api/access/authorize.ts'
+import type { Actor } from '../../contract/index.ts'
+import { joinToken } from '../../contract/serving/task-key.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { allEndpoints, endpointOf, type EndpointRow, servingRevision } from '../state/endpoints.ts'
-import { resourceTarget } from '../state/references.ts'
 import type { State } from '../state/state.ts'
 import type { Call } from './call.ts'
-import { GatewayError } from './errors.ts'
+import { type Caller, callerOf, confinementHint, mayCall } from './callers.ts'
+import { GatewayError, toGatewayError } from './errors.ts'
+import { checkRoute } from './wrong-route.ts'
 
 const barrierMs = 1000
 const betweenBarriersMs = 100
@@ -23,39 +24,48 @@ export class Access {
     this.#identify = identify
   }
 
-  async caller({ request: { headers } }: Call): Promise<{ actor: UserActor; token: string }> {
-    const token =
-      /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? headers['x-api-key']?.toString()
-    if (!token) throw invalidKey('No API key was sent in the header `Authorization: Bearer KEY`.')
+  async caller({ request: { headers }, tokenEnd }: Call): Promise<{ actor: Caller; token: string }> {
+    const key = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? headers['x-api-key']?.toString()
+    if (!key) throw invalidKey('No API key was sent in the header `Authorization: Bearer KEY`.')
+    const token = joinToken(key, tokenEnd)
     const actor = this.#identify(token) ?? (await this.#catchUp().then(() => this.#identify(token)))
-    if (!actor) throw invalidKey()
-    authorizeOwn(actor, 'endpoint:call')
-    if (actor.kind !== 'user') throw new ProblemError('forbidden')
-    return { actor, token }
+    if (!actor) throw tokenEnd || token.startsWith('task-') ? invalidTaskKey() : invalidKey()
+    return { actor: callerOf(this.#cluster.state(), actor), token }
   }
 
   /** Looks up `OWNER/NAME`. Throws the same error whether the endpoint is private or does not exist. */
-  async endpoint(actor: UserActor, id: string): Promise<EndpointRow> {
+  async endpoint(actor: Caller, id: string): Promise<EndpointRow> {
     const row = await this.#find((state) => callable(actor, endpointOf(state, id)))
-    if (!row) throw notFound(id)
+    if (!row) throw notFound(id, confinementHint(actor))
     return row
   }
 
-  /** Looks up the `model` of an OpenAI request. */
-  async model(actor: UserActor, model: string): Promise<EndpointRow> {
+  /** Looks up the `model` of an OpenAI request. If `path` is given, the model must be able to answer it. */
+  async model(actor: Caller, model: string, path?: string): Promise<EndpointRow> {
     const row = await this.#find((state) => modelNamed(state, actor, model))
+    const named = row ?? callable(actor, endpointNamed(this.#cluster.state(), actor, model))
+    if (named && path) checkRoute(named, path)
     if (row) return row
     const hint =
       'GET /v1/models lists the models that you can use. Name the model of another user as OWNER/NAME.'
-    throw new GatewayError(404, 'model_not_found', `Model ${model.slice(0, 130)} not found. ${hint}`)
+    throw new GatewayError(
+      404,
+      'model_not_found',
+      `Model ${model.slice(0, 130)} not found. ${hint}${confinementHint(actor)}`,
+    )
   }
 
   /** Returns why an admitted call must end, if it must. Calls to a deleted endpoint may finish. */
   revoked(token: string, admitted: EndpointRow): GatewayError | undefined {
     const actor = this.#identify(token)
     if (!actor) return invalidKey()
-    const row = endpointOf(this.#cluster.state(), admitted.id) ?? admitted
-    return callable(actor, row) ? undefined : notFound(row.id)
+    const state = this.#cluster.state()
+    const row = endpointOf(state, admitted.id) ?? admitted
+    try {
+      return mayCall(callerOf(state, actor), row) ? undefined : notFound(row.id)
+    } catch (error) {
+      return toGatewayError(error) ?? invalidKey()
+    }
   }
 
   async #find(lookUp: (state: State) => EndpointRow | undefined): Promise<EndpointRow | undefined> {
@@ -79,25 +89,35 @@ export class Access {
 const invalidKey = (why = 'The API key is invalid, has expired or was revoked.') =>
   new GatewayError(401, 'invalid_api_key', `${why} Create a key with \`submarine endpoint api-key create\`.`)
 
-export const notFound = (id: string) =>
+const invalidTaskKey = () =>
+  new GatewayError(
+    401,
+    'invalid_api_key',
+    "The API key does not belong to this address, or its task has ended. Use the task's OPENAI_API_KEY together with its OPENAI_BASE_URL. To use a key of your own, also set your own base URL.",
+  )
+
+export const notFound = (id: string, more = '') =>
   new GatewayError(
     404,
     'not_found',
-    `Endpoint ${id} not found. Run \`submarine endpoint list\` to see your endpoints.`,
+    `Endpoint ${id} not found. Run \`submarine endpoint list\` to see your endpoints.${more}`,
   )
 
-const callable = (actor: Actor, row: EndpointRow | undefined) =>
-  row && permits(actor, 'endpoint:call', resourceTarget(row)) ? row : undefined
+const callable = (actor: Caller, row: EndpointRow | undefined) =>
+  row && mayCall(actor, row) ? row : undefined
 
-const isModel = (actor: UserActor, row: EndpointRow) =>
+const isModel = (actor: Caller, row: EndpointRow) =>
   !!callable(actor, row) && !!servingRevision(row)?.template.protocols.includes('openai')
 
 /** Returns the endpoints that `/v1` offers to a user. */
-export const modelsOf = (state: State, actor: UserActor) =>
+export const modelsOf = (state: State, actor: Caller) =>
   allEndpoints(state).filter((row) => isModel(actor, row))
 
-function modelNamed(state: State, actor: UserActor, model: string): EndpointRow | undefined {
-  const exact = endpointOf(state, model.includes('/') ? model : `${actor.name}/${model}`)
+const endpointNamed = (state: State, { name }: Caller, model: string) =>
+  endpointOf(state, model.includes('/') ? model : `${name}/${model}`)
+
+function modelNamed(state: State, actor: Caller, model: string): EndpointRow | undefined {
+  const exact = endpointNamed(state, actor, model)
   if (exact && isModel(actor, exact)) return exact
   // Any user can claim a name and share it, so a bare name never sends prompts to a stranger's server.
   const trusted = modelsOf(state, actor).filter(

@@ -68,11 +68,22 @@ export class Bodies {
   }
 }
 
+export const isMultipart = (contentType = ''): boolean => /^multipart\//i.test(contentType)
+
 /** Returns the `model` field of a JSON object or of a multipart form. */
 export async function modelIn(body: Buffer, contentType = ''): Promise<string | undefined> {
-  if (!/^multipart\//i.test(contentType)) return modelInJson(body)
-  const at = body.indexOf('; name="model"\r\n')
-  return at < 0 ? undefined : /\r\n\r\n(.*)\r\n/.exec(body.toString('utf8', at, at + 512))?.[1]
+  return isMultipart(contentType) ? modelInForm(body, contentType) : modelInJson(body)
+}
+
+/** Reads only the start of each part (RFC 7578). Some clients, such as .NET's, do not quote names. */
+function modelInForm(body: Buffer, contentType: string): string | undefined {
+  const delimiter = `--${/;\s*boundary="?([^";]{1,70})/i.exec(contentType)?.[1] ?? ''}\r\n`
+  for (let at = body.indexOf(delimiter), parts = 0; at >= 0 && parts < maxFields; parts++) {
+    const [head = '', value] = body.toString('utf8', at, at + 1024).split('\r\n\r\n')
+    if (/^content-disposition:.*;\s*name=("model"|model)(;|$)/im.test(head)) return value?.split('\r\n')[0]
+    at = body.indexOf(delimiter, at + delimiter.length)
+  }
+  return undefined
 }
 
 const [quote, backslash, comma, openObject, closeObject, openArray, closeArray] = Buffer.from('"\\,{}[]')

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { UserActor } from '../../contract/index.ts'
+import { splitTokenEnd } from '../../contract/serving/task-key.ts'
 import type { EndpointRow } from '../state/endpoints.ts'
 import { type GatewayError, sendError } from './errors.ts'
 import type { MeteredRequest } from './meter.ts'
@@ -12,6 +13,8 @@ export class Call {
   readonly named: string | undefined
   /** The path and query that a replica gets. */
   readonly path: string
+  /** The part of a task's token that is in the URL, or an empty string. */
+  readonly tokenEnd: string
   /** The status that the client got. It stays 499 if the client disconnects first. */
   status = 499
   isOver = false
@@ -20,11 +23,12 @@ export class Call {
   constructor(request: IncomingMessage, response: ServerResponse) {
     this.request = request
     this.response = response
+    const { url, tokenEnd } = splitTokenEnd(request.url ?? '')
+    this.tokenEnd = tokenEnd
     // The URL is never decoded or normalized, so `..` cannot lead to another endpoint.
-    const [, named, rest] =
-      /^\/endpoints\/([\w.-]+\/[\w.-]+)(?:\/|(?=\?)|$)(.*)/.exec(request.url ?? '') ?? []
+    const [, named, rest] = /^\/endpoints\/([\w.-]+\/[\w.-]+)(?:\/|(?=\?)|$)(.*)/.exec(url) ?? []
     this.named = named
-    this.path = named ? `/${rest}` : (request.url ?? '')
+    this.path = named ? `/${rest}` : url
     response.once('close', () => this.#end())
   }
 

@@ -1,13 +1,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Logger } from 'pino'
-import { type Actor, limits, type UserActor } from '../../contract/index.ts'
+import { type Actor, limits } from '../../contract/index.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Demand } from '../kinds/endpoint/demand-reporter.ts'
 import type { EndpointRow } from '../state/endpoints.ts'
 import { Access, modelsOf } from './access.ts'
-import { Bodies, modelIn } from './bodies.ts'
+import { Bodies, isMultipart, modelIn } from './bodies.ts'
 import { type Admitted, Call } from './call.ts'
+import type { Caller } from './callers.ts'
 import type { Connect } from './connect.ts'
 import { GatewayError, sendJson, toGatewayError } from './errors.ts'
 import { ownHeaders } from './headers.ts'
@@ -98,20 +99,23 @@ export class Gateway {
       ? this.#access.endpoint(actor, call.named)
       : this.#modelOf(call, actor, body))
     if (call.isOver) return
-    const metered = this.#deps.meter.begin(actor, endpoint, body.length)
+    // The size of an audio file says nothing about its tokens.
+    const textBytes = isMultipart(headers['content-type']) ? 0 : body.length
+    const metered = this.#deps.meter.begin(actor, endpoint, textBytes)
     call.defer(() => metered.end(call.status))
     call.defer(this.#deps.demand.begin(endpoint.id))
     await this.#dispatch({ call, token, actor, endpoint, body, metered })
   }
 
-  async #modelOf({ request }: Call, actor: UserActor, body: Buffer): Promise<EndpointRow> {
+  async #modelOf({ request, path }: Call, actor: Caller, body: Buffer): Promise<EndpointRow> {
     const model = await modelIn(body, request.headers['content-type'])
-    if (model) return this.#access.model(actor, model)
-    const message = 'The body must be a JSON object with a "model" field. GET /v1/models lists the models.'
+    if (model) return this.#access.model(actor, model, path)
+    const message =
+      'The body must be a JSON object or a multipart form with a "model" field. GET /v1/models lists the models.'
     throw new GatewayError(400, 'missing_model', message)
   }
 
-  async #listModels({ path, response }: Call, actor: UserActor): Promise<void> {
+  async #listModels({ path, response }: Call, actor: Caller): Promise<void> {
     const view = ({ id, owner, created_at }: EndpointRow) => {
       return { id, object: 'model', created: Math.floor(Date.parse(created_at) / 1000), owned_by: owner }
     }

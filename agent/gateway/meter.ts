@@ -3,7 +3,7 @@ import type { EndpointRow } from '../state/endpoints.ts'
 
 /** Applies rate limits to the gateway's requests, and records their number, latency and tokens. */
 export interface Meter {
-  /** Called once per authorized request. Throws RateLimited. `requestBytes` is the size of its body. */
+  /** Called once per authorized request. Throws RateLimited. `requestBytes` is the size of its body, or 0 for a file upload. */
   begin(actor: UserActor, endpoint: EndpointRow, requestBytes: number): MeteredRequest
 }
 

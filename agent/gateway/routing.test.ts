@@ -251,6 +251,33 @@ describe('/v1', () => {
     expect((await rig.fetch('/v1/audio/transcriptions', { method: 'POST', body })).status).toBe(200)
   })
 
+  it.each([
+    ['before the file', 'Content-Disposition: form-data; name="model"', true],
+    ['without quotes', 'Content-Type: text/plain\r\nContent-Disposition: form-data; name=model', false],
+  ])('finds the model of a form %s, and not inside the file', async (_, head, isFirst) => {
+    const decoy = 'Content-Disposition: form-data; name="model"\r\n\r\nother\r\n'
+    const file = `Content-Disposition: form-data; name="file"; filename="model"\r\n\r\n${decoy}`
+    const parts = [file, `${head}\r\n\r\nchat`]
+    const body = (isFirst ? parts.toReversed() : parts).map((part) => `--b+1\r\n${part}\r\n`).join('')
+    expect(await modelIn(Buffer.from(`${body}--b+1--\r\n`), 'multipart/form-data; boundary="b+1"')).toBe(
+      'chat',
+    )
+  })
+
+  it("names the right route when a request does not fit the model's task", async () => {
+    rig.endpoint('ana/embed', { task: 'embedding', hold_seconds: 0 })
+    rig.endpoint('ana/both', { task: 'chat', args: ['--embeddings'], hold_seconds: 0 })
+    rig.endpoint('ana/vision', { task: 'image-classification', protocols: ['mlflow'] })
+    const post = (path: string, model: string) => rig.fetch(path, { json: { model } })
+    expect(await (await post('/v1/chat/completions?a', 'embed')).text()).toContain('Use POST /v1/embeddings.')
+    expect(await (await post('/v1/embeddings', 'vision')).text()).toContain(
+      '/endpoints/ana/vision/invocations',
+    )
+    expect(await routed('embed')).toBe('400 wrong_route')
+    expect(rig.demand.begun).toBe(0)
+    for (const model of ['embed', 'both']) expect((await post('/v1/embeddings', model)).status).toBe(503)
+  })
+
   it("resolves a model name without an owner to the caller's endpoint, then an admin's or team's", async () => {
     rig.world.addTeam('nlp', { ana: 'member', ben: 'member' })
     for (const id of ['ana/chat', 'admin/chat', 'admin/big', 'ben/big', 'ben/trap', 'admin/both'])

@@ -32,6 +32,7 @@ const responseEvents = [
 it.each<[string, object | string, number[]]>([
   ['a completion', { choices: [{ message: { content: 'Paris' } }], usage, timings }, [12, 5]],
   ['embeddings', { data: [{ embedding: [0.1] }], usage: { prompt_tokens: 8, total_tokens: 8 } }, [8, 0]],
+  ['a ranking', { results: [{ document: { text: 'a' } }], usage: { total_tokens: 9 } }, [9, 0]],
   ['a stream with usage', [...pieces, { choices: [], usage }], [12, 5]],
   ['a stream with llama.cpp’s timings', [...pieces, { choices: [], timings }], [12, 5]],
   ['a stream without usage', pieces, [100, 3]],

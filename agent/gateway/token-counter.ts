@@ -14,7 +14,7 @@ const bytesPerToken = 4
 
 // Model output cannot imitate these fields, because quotes inside a JSON string are escaped.
 const figureField =
-  /"((?:prompt|completion|input|output|cache_read_input)_tokens|(?:prompt|cache|predicted)_n)": ?(\d+)/g
+  /"((?:prompt|completion|input|output|total|cache_read_input)_tokens|(?:prompt|cache|predicted)_n)": ?(\d+)/g
 const contentLine = /"(?:content|reasoning(?:_content)?|text|thinking|arguments|partial_json)": ?"[^"].*/g
 /** The last events of /v1/responses repeat the content, so only its deltas count. */
 const deltaLine = /"delta": ?"[^"].*/g
@@ -64,11 +64,13 @@ export class TokenCounter {
     // These two formats report the cached part of the prompt separately.
     const sum = (name: string, cached: string) =>
       last.has(name) ? (last.get(name) ?? 0) + (last.get(cached) ?? 0) : undefined
+    const completion = last.get('completion_tokens') ?? last.get('output_tokens') ?? last.get('predicted_n')
     const prompt =
       last.get('prompt_tokens') ??
       sum('input_tokens', 'cache_read_input_tokens') ??
-      sum('prompt_n', 'cache_n')
-    const completion = last.get('completion_tokens') ?? last.get('output_tokens') ?? last.get('predicted_n')
+      sum('prompt_n', 'cache_n') ??
+      // A reranker may report only the total.
+      (completion === undefined ? last.get('total_tokens') : undefined)
     const estimate = (bytes: number) =>
       this.#events || text.search(contentLine) >= 0 ? Math.ceil(bytes / bytesPerToken) : 0
     const written = completion ?? (this.#isStream || last.size ? 0 : estimate(this.#bytes))

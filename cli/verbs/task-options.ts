@@ -20,6 +20,7 @@ export interface TaskOptions {
   env?: string[]
   secret?: string[]
   mount?: string[]
+  callEndpoints?: boolean
 }
 
 /** Adds the options for the image, resources, variables, secrets and mounts. `defaults` is only shown in the help. */
@@ -59,6 +60,7 @@ export function taskOptions(command: Command, defaults: { image: string; memory:
       'Mount a host path, read-only by default; a relative target is below the working directory (repeatable)',
       mountOption,
     )
+    .option('--call-endpoints', 'Allow calls to your endpoints, and point the openai client to them')
 }
 
 /** Converts the specified options to spec fields. */
@@ -70,6 +72,7 @@ export function taskFieldsOf(terminal: Terminal, options: TaskOptions) {
     ...(Object.keys(resources).length ? { resources } : {}),
     ...(options.env ? { env: Object.fromEntries(options.env.map((entry) => readEnv(terminal, entry))) } : {}),
     ...(options.secret ? { secrets: options.secret.map(readSecret) } : {}),
+    ...(options.callEndpoints ? { call_endpoints: true } : {}),
     ...(options.mount ? { mounts: options.mount } : {}),
   }
 }

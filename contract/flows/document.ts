@@ -54,6 +54,14 @@ export function secretsIn(value: unknown): string[] {
   })
 }
 
+/** Whether a document sets `call_endpoints` at any depth. */
+export const callsEndpoints = (value: unknown): boolean =>
+  typeof value === 'object' &&
+  value !== null &&
+  Object.entries(value as Document).some(([key, inner]) =>
+    key === 'call_endpoints' ? !!inner : callsEndpoints(inner),
+  )
+
 export const pickFields = (document: Document, fields: readonly string[]): Document =>
   Object.fromEntries(Object.entries(document).filter(([field]) => fields.includes(field)))
 

@@ -3,6 +3,7 @@ import { Defaulted, Resources } from '../grammar/resources.ts'
 import { Reason } from '../api/reason.ts'
 import { ArtifactPath, line, Name, text, Time } from '../grammar/text.ts'
 import { RunKernel } from '../kernels/kernel.ts'
+import { CallEndpoints } from '../serving/call-endpoints.ts'
 import { servingProtocols } from '../serving/protocols.ts'
 import { ModelTask } from '../serving/tasks.ts'
 import { PriorityClass } from '../workload/scheduling.ts'
@@ -63,6 +64,7 @@ export const Deployment = z.object({
     .array(z.union([z.string(), z.record(z.string(), z.union([z.string(), z.boolean()]))]))
     .optional()
     .describe("Secrets of the endpoint's owner, as NAME, {name, env} or {name, file}."),
+  call_endpoints: CallEndpoints,
   mounts: z.array(z.string()).optional().describe('Host paths to mount, as PATH[:TARGET[:rw]].'),
   resources: z
     .union([z.string(), z.record(z.string(), z.union([Scalar, z.record(z.string(), Scalar)]))])

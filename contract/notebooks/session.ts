@@ -42,6 +42,7 @@ export const SessionInput = z
       kernel: true,
       code: true,
       env: true,
+      call_endpoints: true,
       mounts: true,
       cluster: true,
       queue: true,

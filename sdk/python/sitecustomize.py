@@ -4,11 +4,11 @@ import os
 import sys
 
 
-class _WandbFinder(object):
-    """Calls submarine_wandb when wandb has been imported."""
+class _HookFinder(object):
+    """Calls a module of `_hooks` when its package has been imported."""
 
     def find_spec(self, name, path=None, target=None):
-        if name != "wandb":
+        if name not in _hooks:
             return None
         later = sys.meta_path[sys.meta_path.index(self) + 1 :]
         specs = (finder.find_spec(name, path, target) for finder in later if hasattr(finder, "find_spec"))
@@ -19,21 +19,22 @@ class _WandbFinder(object):
 
             def exec_module(module):
                 execute(module)
-                if module.__name__ == "wandb":
+                if module.__name__ == name:
                     _connect(module)
 
             spec.loader.exec_module = exec_module
         return spec
 
 
-def _connect(wandb):
+def _connect(package):
     # The script may have replaced sys.path by now.
     from importlib.util import module_from_spec, spec_from_file_location
 
-    spec = spec_from_file_location("submarine_wandb", os.path.join(_directory, "submarine_wandb.py"))
+    hook = _hooks[package.__name__]
+    spec = spec_from_file_location(hook, os.path.join(_directory, hook + ".py"))
     module = module_from_spec(spec)
     spec.loader.exec_module(module)
-    module.connect(wandb)
+    module.connect(package)
 
 
 def _run_hidden_module():
@@ -53,8 +54,11 @@ def _run_hidden_module():
 
 
 _directory = os.path.dirname(os.path.abspath(__file__))
+_hooks = {"wandb": "submarine_wandb"}
+if "SUBMARINE_GATEWAY" in os.environ:
+    _hooks.update(openai="submarine_openai", dotenv="submarine_openai")
 if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ:
-    sys.meta_path.insert(0, _WandbFinder())
+    sys.meta_path.insert(0, _HookFinder())
     # The agent's value would override the CAs that a program sets on a requests session, and the hook replaces it.
     if os.environ.get("REQUESTS_CA_BUNDLE", "").endswith("/submarine-cas.pem"):
         del os.environ["REQUESTS_CA_BUNDLE"]

@@ -17,6 +17,8 @@ interface EndpointOptions extends Partial<EndpointSettings> {
   readonly visibility?: 'private' | 'team' | 'everyone'
   readonly team?: string
   readonly protocols?: readonly string[]
+  readonly task?: string
+  readonly args?: string[]
   readonly failure?: Failure
   /** The target revision. The stable revision is always 1. */
   readonly target?: number
@@ -121,11 +123,16 @@ export class Rig {
       visibility = 'private',
       team = null,
       protocols = ['openai'],
+      task,
       failure,
       target = 1,
       ...spec
     } = options
-    const revisions = [1, 2].map((revision) => ({ revision, template: { protocols }, failure }))
+    const revisions = [1, 2].map((revision) => ({
+      revision,
+      template: { protocols, task, source: spec },
+      failure,
+    }))
     const row = {
       ...{ kind: 'endpoint', id, owner: id.split('/')[0], team, sharing: { visibility, shares: [] } },
       ...{ refs: [], past: [], created_at: '2026-03-01T08:00:00.000Z' },

@@ -31,6 +31,7 @@ test("forbids other users to add the owner's secrets or host paths to an endpoin
   await share('write')
   for (const fields of [{ secrets: ['token'] }, { mounts: ['/data'] }])
     await expect(sim.serve('admin/chat', fields, ben)).rejects.toThrow('Only admin can add')
+  await expect(sim.serve('admin/chat', { call_endpoints: true }, ben)).rejects.toThrow('Only admin can let')
 })
 
 test.each([

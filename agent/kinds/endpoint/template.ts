@@ -16,6 +16,7 @@ import { endpointOf, mainRevision } from '../../state/endpoints.ts'
 import { readableVersion, type ResolvedModel } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
+import { checkCallEndpoints } from './call-endpoints.ts'
 import { checkSecrets } from '../../state/secret-access.ts'
 import type { State, Template } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
@@ -78,6 +79,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     : resolved
   const spec = await withDefaultResources(deps, actor, sized, owner)
   checkSecrets(state, spec.secrets, owner)
+  await checkCallEndpoints(deps, actor, spec)
   checkQueue(state, spec)
   for (const user of [owner, actor.kind === 'user' ? actor.name : owner]) checkContainer(state, spec, user)
   try {
@@ -125,6 +127,7 @@ function specOf(
     present({
       ...{ name, cluster, kernel, code, secrets, mounts, resources, queue, priority, constraints },
       team: team ?? undefined,
+      call_endpoints: source.call_endpoints,
       // Only an image that is named may supply the command.
       environment: environment ?? (runtime.image === null ? undefined : { image: runtime.image }),
       entrypoint: runtime.entrypoint ?? undefined,

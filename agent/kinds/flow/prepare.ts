@@ -11,6 +11,7 @@ import {
   ProblemError,
 } from '../../../contract/index.ts'
 import {
+  callsEndpoints,
   type Document,
   formOf,
   merge,
@@ -241,8 +242,12 @@ export class Preparation {
   }
 }
 
-/** A template runs as its caller, so its author could otherwise read any of the caller's secrets. */
+/** A template runs as its caller, so its author could otherwise use the caller's secrets and endpoints. */
 function checkConsent({ id, editor }: FoundTemplate, call: Document, result: Document): void {
+  if (callsEndpoints(result) && !callsEndpoints(call)) {
+    const message = `${id} asks to call your endpoints; if you trust ${editor}, pass --call-endpoints or set "call_endpoints"`
+    throw invalidSpec([{ pointer: '/template', message }])
+  }
   const named = new Set(secretsIn(call))
   const secret = secretsIn(result).find((name) => !named.has(name) && !name.startsWith(`${editor}/`))
   if (secret === undefined) return

@@ -75,8 +75,8 @@ export function commandOf(launch: Launch, { root, directories, apiPort, token }:
     SUBMARINE_TOKEN: token,
   }
   const tracked = Object.entries(withTracking(env, { sdk: '' }))
-  // The image's own wandb key or address must not be replaced, and only the task's shell knows them.
-  const isDefault = ([name]: [string, string]) => name.startsWith('WANDB_') && !(name in env)
+  // The image's own key or address for wandb or OpenAI must not be replaced, and only the task's shell knows them.
+  const isDefault = ([name]: [string, string]) => /^(WANDB|OPENAI|NODE)_/.test(name) && !(name in env)
   const { command, toAll } = taskCommand(launch.command, launch.entrypoint)
   const cwd = workdirOf(launch) ?? (launch.withoutCode && !root ? '' : '/code')
   return {

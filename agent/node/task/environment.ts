@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { WorkloadRow, TaskRow } from '../../state/state.ts'
 import { gitEnvironment } from '../git/repository.ts'
+import { taskGateway } from './openai.ts'
 
 /** Returns a new API token for an attempt. */
 export function newToken(): string {
@@ -18,6 +19,7 @@ export function taskEnvironment(
     ...workload.spec.roles[task.role]?.env,
     SUBMARINE_API: api.url,
     SUBMARINE_TOKEN: api.token,
+    ...(workload.spec.call_endpoints && { SUBMARINE_GATEWAY: taskGateway(api.url) }),
     SUBMARINE_EXPERIMENT_ID: workload.id,
     SUBMARINE_TASK: task.id,
     SUBMARINE_ROLE: task.role,

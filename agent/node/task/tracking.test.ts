@@ -74,3 +74,23 @@ test("adds the cluster's CA to the CAs that the user or the image has chosen", (
   expect(trust({ SSL_CERT_FILE: '/own.pem' })).toEqual(['/own.pem', '/etc/ssl/certs:/run'])
   expect(trust({ SSL_CERT_DIR: '/own' })).toEqual([undefined, '/own:/run'])
 })
+
+const caller = { ...task, SUBMARINE_GATEWAY: 'set at the launch' }
+const openAiOf = (env: object) => Object.keys(env).filter((name) => name.startsWith('OPENAI_'))
+
+test('points OpenAI clients to the gateway if the task may call endpoints', () => {
+  expect(withTracking({ ...caller, WANDB_MODE: 'offline' }, paths)).toMatchObject({
+    SUBMARINE_GATEWAY: `${api}/gateway`,
+    OPENAI_BASE_URL: `${api}/gateway/~${token.slice(-22)}/v1`,
+    OPENAI_API_KEY: token.slice(0, -22),
+    SSL_CERT_FILE: '/bundle.pem',
+  })
+})
+
+test.each(['OPENAI_API_KEY', 'OPENAI_BASE_URL', 'OPENAI_API_BASE'])(
+  'sets no OpenAI variable if the user or the image sets %s',
+  (name) => {
+    expect(openAiOf(withTracking({ ...caller, [name]: 'own' }, paths))).toEqual([name])
+    expect(openAiOf(withTracking(caller, paths, { [name]: 'own' }))).toEqual([])
+  },
+)

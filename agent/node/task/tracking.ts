@@ -6,11 +6,12 @@ import { caBundle, ownWandbVariable, wandbVariables } from '../../../contract/tr
 import { publicAccessOf } from '../../state/public-access.ts'
 import type { State } from '../../state/state.ts'
 import type { Launch } from '../runtime.ts'
+import { forOpenAi } from './openai.ts'
 
 type Variables = Readonly<Record<string, string>>
 
 /**
- * Adds the tracking variables to a task's complete environment. `sdk` is the directory in which the task finds the
+ * Adds the variables of tracking and OpenAI clients to a task's complete environment. `sdk` is the directory in which the task finds the
  * Python package, and `bundle` is its path of the file of `writeCaBundle`. The values of the user and of the image take
  * precedence.
  */
@@ -22,7 +23,13 @@ export function withTracking(
   const given = { ...imageEnv, ...env }
   const defaults = Object.entries(mlflowVariables(given)).filter(([name]) => !(name in given))
   const PYTHONPATH = [given['PYTHONPATH'], sdk].filter(Boolean).join(':')
-  return { ...env, ...Object.fromEntries(defaults), ...forWandb(given, bundle), PYTHONPATH }
+  return {
+    ...env,
+    ...Object.fromEntries(defaults),
+    ...forWandb(given, bundle),
+    ...forOpenAi(given, bundle),
+    PYTHONPATH,
+  }
 }
 
 /** sdk/python/submarine_wandb.py removes the address and the key if the script has its own. */

@@ -117,6 +117,8 @@ export function restart(tx: Transaction, { id }: CommandOf<'endpoint.restart'>):
 
 /** Another user with write access gets the secrets and host paths that the owner gave the endpoint, and no others. */
 export function checkDelegated(requested: Deployment, before: Deployment, owner: string): void {
+  if (requested.call_endpoints && !before.call_endpoints)
+    throw new ProblemError('forbidden', `Only ${owner} can let this endpoint call other endpoints.`)
   for (const field of ['secrets', 'mounts'] as const) {
     const granted = new Set(before[field]?.map((one) => JSON.stringify(one)))
     if (requested[field]?.some((one) => !granted.has(JSON.stringify(one))))
