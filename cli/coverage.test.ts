@@ -16,6 +16,7 @@ const forOthers: Partial<Record<RouteId, string>> = {
   'login.end': 'browsers are sent there',
   'login.callback': 'browsers are sent there',
   'experiments.log_metrics': 'tasks report their own metrics',
+  'mirror.report': 'tasks and builds call it',
   'projects.keys': 'the column chooser uses it',
   'runs.counts': 'the project list uses it',
   'runs.series': 'charts use it',

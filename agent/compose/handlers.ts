@@ -9,6 +9,7 @@ import { datasetHandlers } from '../kinds/dataset/handlers.ts'
 import { endpointHandlers } from '../kinds/endpoint/handlers.ts'
 import { environmentHandlers } from '../kinds/environment/handlers.ts'
 import { flowHandlers } from '../kinds/flow/handlers.ts'
+import { mirrorHandlers } from '../kinds/mirror/handlers.ts'
 import { modelHandlers } from '../kinds/model/handlers.ts'
 import { notebookHandlers } from '../kinds/notebook/handlers.ts'
 import { notificationHandlers } from '../kinds/notification/handlers.ts'
@@ -28,6 +29,7 @@ export const createHandlers = (services: Services, gateway: GatewayListener): Ha
   ...endpointHandlers(services.endpoints, services.servingRuntimes, services.usage),
   ...environmentHandlers(services.builds, services.environmentDefaults),
   ...flowHandlers(services.flows),
+  ...mirrorHandlers(services.mirror),
   ...modelHandlers(services.models, services.hubImports),
   ...notebookHandlers(
     services.notebooks,

@@ -15,6 +15,7 @@ import { FlowService } from '../kinds/flow/service.ts'
 import { sweepDriver } from '../kinds/flow/sweep.ts'
 import { Alerts } from '../compat/wandb/alerts.ts'
 import { Manifests } from '../compat/wandb/manifests.ts'
+import { MirrorService } from '../kinds/mirror/service.ts'
 import { HubImports } from '../kinds/model/hub/imports.ts'
 import { ModelService } from '../kinds/model/service.ts'
 import { EventFileService } from '../kinds/notebook/event-files.ts'
@@ -49,6 +50,7 @@ export function createServices(given: ServiceDeps) {
   const byKind: Partial<Record<KindName, unknown>> = specialized
   const models = new ModelService(deps, runFiles)
   const sessions = new SessionService(deps, audit)
+  const mirror = new MirrorService(deps)
   const hubImports = new HubImports(deps, blobs)
   return {
     ...core,
@@ -67,6 +69,7 @@ export function createServices(given: ServiceDeps) {
     }),
     models,
     hubImports,
+    mirror,
     mlflow: { deps, runs, runQueries, runFiles, models },
     wandb: { deps, runs, runQueries, runFiles, alerts: new Alerts(), manifests: new Manifests(deps) },
     notebooks: specialized.notebook,

@@ -48,6 +48,11 @@ beforeAll(async () => {
   await served.services.runFiles.upload(admin, runs.read, 'a.txt', Readable.from([Buffer.from('a')]))
   bodies['runs.series'] = bodies['runs.media'] = { runs: [runs.read], key: 'a.txt' }
   bodies['runs.mediaKeys'] = { runs: [runs.read] }
+  const upload = world.uploadTree({ 'wheels/a-1-py3-none-any.whl': 'a' }, 'user:admin')
+  bodies['mirror.import'] = { upload }
+  const counts = { packages: 1, repositories: 0, bytes: 1, catalog_bytes: 1, has_private: false }
+  const row = { id: 'imp-1', owner: 'admin', upload, requested: [], approved_by: null, ...counts }
+  world.log.propose({ type: 'mirror.import', row, filled: [] }, admin)
   world.addTeam('vision')
   world.addTeam('old')
   world.apiToken('admin', { id: 'tok-1' })
@@ -96,6 +101,8 @@ const bodies: Partial<Record<RouteId, unknown>> = {
   'tokens.create': { name: 'ci', scopes: ['experiment:*'] },
   'experiments.share': { visibility: 'everyone', shares: [{ with: 'user:bea', level: 'run' }] },
   'queues.put': { max_runtime: '12h', priority: 'low' },
+  'mirror.approve': { approved: true },
+  'mirror.report': { misses: [{ type: 'pip', name: 'einops' }] },
   'servingRuntimes.put': { image: 'tool:v1' },
   'quotas.put': { limits: { gpu: 4, memory: '64Gi' }, guaranteed_gpu: 2 },
   'reservations.create': {
@@ -179,6 +186,7 @@ function requestTo(id: RouteId, route: Route, experiment: string): [string, Requ
     host: 'registry.lab:5000',
     queue: 'nightly',
     runtime: 'vllm',
+    import: 'imp-1',
     subject: 'user:bea',
     reservation: 'course',
     user: id === 'users.delete' ? 'gone' : 'bea',
@@ -282,6 +290,11 @@ describe('API routes', () => {
       expect(await codeOf(response)).toBe(id === 'images.build' ? 'conflict' : 'not_found')
       return
     }
+    if (id === 'mirror.import') {
+      // These nodes have the state level of version 0.2. See test/unit/mirror.test.ts.
+      expect(await codeOf(response)).toBe('conflict')
+      return
+    }
     if (id === 'models.import') {
       expect((await problemOf(response)).message).toContain('Your HF_ENDPOINT is')
       return
@@ -342,6 +355,8 @@ describe('API routes', () => {
       if (id in runRoutes) return expect(own).toBe(id === 'runs.purge' ? 'forbidden' : 'ok')
       // This task is not a session, and cannot see one.
       if (route.path.includes('{session}') && action !== 'volume:edit') return expect(own).toBe('not_found')
+      // A task uses the mirror as its owner.
+      if (action === 'mirror:read' || id === 'mirror.report') return expect(own).toBe('ok')
       if (action === 'workspace:sync' || id === 'sweeps.sample' || id === 'experiments.retry')
         return expect(own).toBe('forbidden')
       // A running task has no stored outputs yet, so the request is allowed but finds nothing.

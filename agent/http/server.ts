@@ -24,6 +24,7 @@ import { checkJsonSize, mostValuesFor, quoteNonFinite } from '../../contract/api
 import { checkAddress } from './address.ts'
 import { guard } from './guard.ts'
 import { meterRequests, serveMetrics } from './metrics.ts'
+import { type MirrorServices, mountMirror } from './mirror.ts'
 import { mountMlflow } from './mlflow.ts'
 import { admission, mount } from './mount.ts'
 import { type HttpHandler, limitOpenRequests } from './open-requests.ts'
@@ -36,7 +37,7 @@ import { mountWandb } from './wandb.ts'
 import { isForGateway, relayToGateway } from './gateway-path.ts'
 
 export interface HttpDeps extends ConsoleDeps {
-  readonly services: SubmarineServices
+  readonly services: SubmarineServices & MirrorServices
   readonly handlers: Handlers
   readonly log: Logger
   readonly gateway: GatewayListener
@@ -89,6 +90,7 @@ export async function createHttp(deps: HttpDeps): Promise<Http> {
   await app.register(async (api) => mount(api, services, options), { prefix: '/api/v2' })
   await app.register(async (api) => mountMlflow(api, services, admit), { prefix: '/mlflow' })
   await app.register(async (api) => mountWandb(api, services, admit), { prefix: '/wandb' })
+  await app.register(async (api) => mountMirror(api, services), { prefix: '/mirror' })
   await app.register(async (api) => mountSubmarine(api, services, options), { prefix: '/api' })
   serveMetrics(app, deps.services)
   await serveConsole(app, deps)

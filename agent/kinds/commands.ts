@@ -2,6 +2,7 @@ import type { ComputeCommand } from './compute/commands.ts'
 import type { EndpointCommand } from './endpoint/commands.ts'
 import type { EnvironmentCommand } from './environment/commands.ts'
 import type { FlowCommand } from './flow/commands.ts'
+import type { MirrorCommand } from './mirror/commands.ts'
 import type { ModelCommand } from './model/commands.ts'
 import type { NotebookCommand } from './notebook/commands.ts'
 import type { NotificationCommand } from './notification/commands.ts'
@@ -14,6 +15,7 @@ export type KindCommand =
   | EndpointCommand
   | EnvironmentCommand
   | FlowCommand
+  | MirrorCommand
   | ModelCommand
   | NotebookCommand
   | NotificationCommand

@@ -4,6 +4,7 @@ import { computeRules } from './compute/rules.ts'
 import { endpointRules } from './endpoint/rules.ts'
 import { environmentRules } from './environment/rules.ts'
 import { flowRules } from './flow/rules.ts'
+import { mirrorRules } from './mirror/rules.ts'
 import { modelRules } from './model/rules.ts'
 import { notebookRules } from './notebook/rules.ts'
 import { notificationRules } from './notification/rules.ts'
@@ -16,6 +17,7 @@ export const kindRules: Rules<KindCommand> = {
   ...endpointRules,
   ...environmentRules,
   ...flowRules,
+  ...mirrorRules,
   ...modelRules,
   ...notebookRules,
   ...notificationRules,

@@ -247,12 +247,13 @@ export function* itemsOfTask(task: TaskRow, workload?: WorkloadRow): Generator<S
 /** Each part of an uploaded tree is an upload of its own. An upload that no other category claims counts as code. */
 function* uploads(state: State): Generator<StoredItem> {
   const claims = new Map<string, Pick<StoredItem, 'category' | 'owner' | 'team'>>()
-  const claim = (sha256: string, category: DataCategory, row?: ResourceRow) => {
+  const claim = (sha256: string, category: DataCategory, row?: Pick<ResourceRow, 'owner' | 'team'>) => {
     for (const part of [sha256, ...(state.blobs.get(sha256)?.tree?.blobs ?? [])])
       claims.set(part, { category, owner: row?.owner ?? null, team: row?.team ?? null })
   }
   for (const row of state.releases.values())
     for (const { sha256 } of manifestOf(row).files) claim(sha256, 'releases')
+  for (const { upload, owner } of state.mirrorImports.values()) claim(upload, 'models', { owner, team: null })
   for (const row of state.resources.values())
     if (row.kind === 'dataset' || row.kind === 'notebook')
       for (const ref of [row, ...row.past].flatMap(({ refs }) => refs))

@@ -24,6 +24,7 @@ import type {
 } from './rows/queues.ts'
 import type { ImageRow, EngineImagesRow, ImageJobRow, ImagePolicyRow, RegistryRow } from './rows/images.ts'
 import type { ServingRuntimeRow } from './rows/serving-runtimes.ts'
+import type { MirrorImportRow, MirrorMissRow } from './rows/mirror.ts'
 import type { ResourceRow } from './rows/resources.ts'
 import type { PublicAccessRow } from './rows/public-access.ts'
 import type { NotificationSettingsRow } from './rows/notifications.ts'
@@ -81,6 +82,8 @@ export interface Rows {
   publicAccess: PublicAccessRow
   notificationSettings: NotificationSettingsRow
   runtimes: ServingRuntimeRow
+  mirrorImports: MirrorImportRow
+  mirrorMisses: MirrorMissRow
   backups: BackupRow
   releases: ReleaseRow
   upgrade: UpgradeRow

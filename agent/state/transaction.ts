@@ -41,6 +41,8 @@ export const tableNames = [
   'publicAccess',
   'notificationSettings',
   'runtimes',
+  'mirrorImports',
+  'mirrorMisses',
   'backups',
   'releases',
   'upgrade',

@@ -98,6 +98,11 @@ export const eventCodes = {
   'endpoint.failed': { subject: 'endpoint', meaning: 'A replica failed. During an update, the previous revision keeps serving.' },
   'endpoint.yielded': { subject: 'endpoint', meaning: 'A replica was drained to release its resources for pending work.' },
 
+  'mirror.imported': { subject: 'mirror', meaning: 'Content was imported into the offline mirror.' },
+  'mirror.approved': { subject: 'mirror', meaning: 'An admin approved an import for all users.' },
+  'mirror.withdrawn': { subject: 'mirror', meaning: 'An admin withdrew the approval of an import.' },
+  'mirror.deleted': { subject: 'mirror', meaning: 'An import was deleted from the offline mirror.' },
+
   'runtime.changed': { subject: 'runtime', meaning: 'A serving runtime was created or updated.' },
   'runtime.deleted': { subject: 'runtime', meaning: 'A serving runtime was deleted, or a built-in one was reset.' },
 

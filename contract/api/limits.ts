@@ -130,6 +130,13 @@ export const limits = {
   /** Imports from hf:// that one user runs on one agent, and the files of one. */
   hubImportsPerUser: 2,
   hubFiles: 1000,
+  /** One user's imports into the offline mirror, their recorded misses, and their open downloads on one agent. */
+  mirrorImports: 500,
+  mirrorMisses: 500,
+  mirrorDownloadsPerUser: 64,
+  /** The file lists of one import, and of all imports of a user. Agents hold them in memory. */
+  mirrorCatalogBytes: 8 * MiB,
+  mirrorCatalogBytesPerUser: 32 * MiB,
   /** Datasets and `localize_artifacts` of one workload. */
   datasetsPerWorkload: 16,
   localizedPerWorkload: 16,

@@ -384,6 +384,7 @@ export const Event = z
         'image',
         'registry',
         'runtime',
+        'mirror',
         'queue',
         'quota',
         'reservation',

@@ -38,6 +38,7 @@ import { policyRoutes } from './routes/policy.ts'
 import { environmentRoutes } from './routes/environments.ts'
 import { backupRoutes } from './routes/backups.ts'
 import { endpointRoutes } from './routes/endpoints.ts'
+import { mirrorRoutes } from './routes/mirror.ts'
 import { modelRoutes } from './routes/models.ts'
 import { dataRoutes } from './routes/data.ts'
 import { volumeRoutes } from './routes/volumes.ts'
@@ -159,6 +160,7 @@ export const routes = {
   ...policyRoutes,
   ...kerberosRoutes,
   ...servingRuntimeRoutes,
+  ...mirrorRoutes,
   ...resourceRoutes,
   ...environmentRoutes,
   ...notebookRoutes,

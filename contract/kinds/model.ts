@@ -87,6 +87,11 @@ export const ModelSource = z
       repository: z.string(),
       commit: z.string(),
       path: z.string().nullable().describe('null: the whole repository.'),
+      revision: z
+        .string()
+        .optional()
+        .describe('The branch, tag or commit that was asked for. Default: main.'),
+      from_mirror: z.boolean().optional().describe("The files came from the cluster's offline mirror."),
     }),
   ])
   .meta({ id: 'ModelSource' })

@@ -397,6 +397,26 @@ export const events = templates({
   'policy.writable': [({ path }: Args<'path'>) => `${path} (read-write)`, ({ path }) => `${path}（读写）`],
   'policy.host_network': ['host network', '主机网络'],
 
+  'mirror.imported': [
+    ({ who, id }: Args<'who' | 'id'>) => `${who} added the import ${id} to the offline mirror`,
+    ({ who, id }) => `${who} 向离线镜像源添加了导入 ${id}`,
+  ],
+  'mirror.approved': [
+    ({ who, id, owner }: Args<'who' | 'id' | 'owner'>) =>
+      `${who} approved the import ${id} of ${owner} for all users`,
+    ({ who, id, owner }) => `${who} 批准了 ${owner} 的导入 ${id}，所有用户均可使用`,
+  ],
+  'mirror.withdrawn': [
+    ({ who, id, owner }: Args<'who' | 'id' | 'owner'>) =>
+      `${who} withdrew the approval of the import ${id} of ${owner}`,
+    ({ who, id, owner }) => `${who} 撤回了对 ${owner} 的导入 ${id} 的批准`,
+  ],
+  'mirror.deleted': [
+    ({ who, id, owner }: Args<'who' | 'id' | 'owner'>) =>
+      `${who} deleted the import ${id} of ${owner} from the offline mirror`,
+    ({ who, id, owner }) => `${who} 从离线镜像源删除了 ${owner} 的导入 ${id}`,
+  ],
+
   'runtime.reset': [
     ({ who, name }: Args<'who' | 'name'>) => `${who} reset runtime ${name} to its defaults`,
     ({ who, name }) => `${who} 将运行时 ${name} 恢复为默认设置`,

@@ -54,6 +54,7 @@ export const MirrorItem = z
   .object({
     type: z.enum(['model', 'dataset', 'pip', 'conda']),
     name: z.string(),
+    aliases: z.array(z.string()).optional().describe('Other names of a model or dataset.'),
     version: z.string().describe('The commit of a model or dataset.'),
     private: z.boolean().describe('A gated or private repository, which only its importer gets.'),
     bytes: z.int(),

@@ -51,6 +51,7 @@ export function unusedUploads(state: State, since: string): string[] {
   if (!old.length) return []
   const named = new Set<string>()
   for (const { tree } of state.blobs.values()) for (const part of tree?.blobs ?? []) named.add(part)
+  for (const { upload } of state.mirrorImports.values()) named.add(upload)
   for (const release of state.releases.values())
     for (const { sha256 } of manifestOf(release).files) named.add(sha256)
   return old

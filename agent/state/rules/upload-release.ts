@@ -9,11 +9,11 @@ import { isFinal } from '../../../contract/index.ts'
 const endOfTime = '9999-12-31T00:00:00.000Z'
 
 /**
- * Returns, by upload, the owners of the workloads and resources that use it, directly or as part of a tree.
+ * Returns, by upload, the owners of the workloads, resources and mirror imports that use it, directly or as part of a tree.
  * `archivedCode` adds the code of workloads that are not in `state`.
  */
 export function usersOfUploads(
-  { blobs, workloads, resources }: State,
+  { blobs, workloads, resources, mirrorImports }: State,
   archivedCode: readonly (readonly [sha256: string, owner: string])[] = [],
 ): Map<string, Set<string>> {
   const users = new Map<string, Set<string>>()
@@ -33,6 +33,7 @@ export function usersOfUploads(
       ...(isFinal(state) ? [] : dataUploadsOf(spec)),
     ])
       if (sha256) add(sha256, owner)
+  for (const { upload, owner } of mirrorImports.values()) add(upload, owner)
   for (const row of resources.values())
     for (const ref of [row, ...row.past].flatMap(({ refs }) => refs))
       if (ref.startsWith('blob:')) add(ref.slice('blob:'.length), row.owner)

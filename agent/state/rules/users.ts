@@ -75,6 +75,7 @@ export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): voi
   endTokens(tx, name)
   leaveTeams(tx, name)
   removeOwnedBy(tx, name)
+  leaveMirror(tx, name)
   tx.delete('users', name)
   retire(tx, 'user', name, row.uid)
   tx.event(
@@ -82,6 +83,14 @@ export function remove(tx: Transaction, { name }: CommandOf<'user.delete'>): voi
     subject(name),
     message('resource.deleted', { who: tx.who, kind: 'user', id: name }),
   )
+}
+
+/** Other users depend on approved imports, so these pass to the admin who deletes the user. */
+function leaveMirror(tx: Transaction, user: string): void {
+  for (const { id, owner } of tx.rows('mirrorMisses')) if (owner === user) tx.delete('mirrorMisses', id)
+  for (const row of tx.rows('mirrorImports').filter(({ owner }) => owner === user))
+    if (row.approved_by === null) tx.delete('mirrorImports', row.id)
+    else tx.put('mirrorImports', row.id, { ...row, owner: tx.who })
 }
 
 /** Whether the user is an admin who can log in without an identity provider. */

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { exampleBodies, exampleParams } from '../../../agent/kinds/testing/examples.ts'
 import { releaseBundle } from '../../../agent/api/testing/releases.ts'
 import type { routes } from '../../../contract/api/routes.ts'
-import { archive, directory, idOf, type Object, privateRun } from './users.ts'
+import { archive, directory, idOf, mirrored, type Object, privateRun } from './users.ts'
 
 export type RouteName = keyof typeof routes
 
@@ -75,6 +75,10 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'identityProviders.check': () => ({ body: {} }),
   'login.poll': () => ({ body: { handle: 'none' } }),
   'registries.add': () => ({ body: { host: 'registry.example', user: 'u', password: 'p' } }),
+  'mirror.import': () => ({ body: { upload: mirrored.upload } }),
+  'mirror.approve': () => ({ params: { import: mirrored.id }, body: { approved: true } }),
+  'mirror.delete': () => ({ params: { import: mirrored.id } }),
+  'mirror.report': () => ({ body: { misses: [{ type: 'pip', name: 'einops' }] } }),
   'servingRuntimes.put': () => ({ body: {} }),
   'queues.put': () => ({ body: {} }),
   'quotas.put': () => ({ params: { subject: 'user:mia' }, body: {} }),

@@ -10,6 +10,9 @@ import { releaseBundle } from '../../../agent/api/testing/releases.ts'
 import { layerOf, savedArchive } from '../../../agent/api/testing/image-archives.ts'
 import { LdapSettings } from '../../../contract/cluster/identity.ts'
 
+/** An import of ana that is not approved. It is the same in every scene. */
+export const mirrored = { id: '', upload: '' }
+
 /** The callers, in the order of the columns of `expected.ts`. */
 export const callers = [
   'anonymous',
@@ -68,7 +71,11 @@ export async function openScene(previous?: Scene): Promise<Scene> {
   world.addUser('vic', 'viewer')
   world.addTeam('bio', { ana: 'member', mia: 'member', tess: 'admin', vic: 'viewer' })
   world.addTeam('nlp', { otto: 'member' })
-  world.report('node-1', { gpuIds })
+  world.report('node-1', { gpuIds, state_level: 2 })
+  world.report('node-2', { state_level: 2 })
+  mirrored.upload = world.uploadTree({ 'wheels/a-1-py3-none-any.whl': 'a' }, 'user:ana')
+  const ana = { kind: 'user', name: 'ana', role: 'member' } as const
+  mirrored.id = (await served.services.mirror.import(ana, { upload: mirrored.upload, requested: [] })).id
   const upload = world.uploadTree({ [gitDiffPath]: 'diff' })
   const submit = (object: Object, more: Parameters<typeof world.submit>[1]) =>
     first(world.submit(idOf(object), { replicas: 2, gpu: 1, upload, ...more }))

@@ -1,0 +1,52 @@
+// The simple repository API for pip, uv and Poetry (PEP 503, 691 and 700), and a conda channel's repodata.json.
+import { parseJson } from '../../../contract/grammar/json.ts'
+import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
+import type { PackageFile } from '../../kinds/mirror/catalog.ts'
+
+export const simpleJson = 'application/vnd.pypi.simple.v1+json'
+
+const urlOf = ({ file }: PackageFile) => `../../files/${encodeURIComponent(file)}`
+const escaped = (text: string) => text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`)
+
+export function projectJson(name: string, files: readonly PackageFile[]): object {
+  return {
+    meta: { 'api-version': '1.1' },
+    name,
+    versions: [...new Set(files.map(({ version }) => version))],
+    files: files.map((one) => ({
+      filename: one.file,
+      url: urlOf(one),
+      hashes: { sha256: one.entry.sha256 },
+      'requires-python': one.requiresPython,
+      size: one.entry.bytes,
+      // With `exclude-newer`, uv ignores a file without a time.
+      'upload-time': new Date(Math.min(Math.max(0, one.entry.mtime_us / 1000), Date.now())).toISOString(),
+    })),
+  }
+}
+
+export function projectHtml(files: readonly PackageFile[]): string {
+  const links = files.map((one) => {
+    const python = one.requiresPython ? ` data-requires-python="${escaped(one.requiresPython)}"` : ''
+    return `<a href="${urlOf(one)}#sha256=${one.entry.sha256}"${python}>${escaped(one.file)}</a><br>\n`
+  })
+  return `<!DOCTYPE html>\n<html><body>\n${links.join('')}</body></html>\n`
+}
+
+export function repodata(subdir: string, files: readonly PackageFile[]): object {
+  const records = (isConda: boolean) =>
+    Object.fromEntries(
+      files
+        .filter(({ file }) => file.startsWith(`${subdir}/`) && file.endsWith('.conda') === isConda)
+        .map(({ file, record }) => [file.slice(subdir.length + 1), record]),
+    )
+  return { info: { subdir }, packages: records(false), 'packages.conda': records(true) }
+}
+
+/** Reads the Python version and the architecture from the JSON that pip and uv append to their User-Agent. */
+export function targetOf(userAgent = ''): Pick<MirrorMissInput, 'python' | 'arch'> {
+  const { python, cpu } = (parseJson(/\{.*/.exec(userAgent)?.[0] ?? '') ?? {}) as Record<string, unknown>
+  const version = typeof python === 'string' && /^3\.\d{1,2}\b/.exec(python)?.[0]
+  const arch = cpu === 'aarch64' ? 'arm64' : cpu === 'x86_64' && 'x64'
+  return { ...(version && { python: version }), ...(arch && { arch }) }
+}

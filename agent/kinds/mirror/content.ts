@@ -1,0 +1,100 @@
+import type { HubType, MirrorItem } from '../../../contract/mirror/content.ts'
+import { hubDirectory, normalPackageName } from '../../../contract/mirror/content.ts'
+import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
+import type { Catalog, PackageFile, Snapshot, StoredFile } from './catalog.ts'
+
+/** The hub ignores case, and redirects old names. */
+const hasName = (snapshot: Snapshot, name: string) =>
+  [snapshot.name, ...snapshot.aliases].some((one) => one.toLowerCase() === name.toLowerCase())
+
+/** The content of several catalogs. If they have the same file, branch or tag, the first one counts. */
+export class MirrorContent {
+  readonly #catalogs: readonly Catalog[]
+
+  constructor(catalogs: readonly Catalog[]) {
+    this.#catalogs = catalogs
+  }
+
+  /** Returns the files of one package, or of all packages of a type. */
+  packageFiles(type: PackageFile['type'], name?: string): PackageFile[] {
+    const files = new Map<string, PackageFile>()
+    for (const { packages } of this.#catalogs)
+      for (const one of packages)
+        if (one.type === type && one.name === (name ?? one.name) && !files.has(one.file))
+          files.set(one.file, one)
+    return [...files.values()]
+  }
+
+  /** Returns every stored part of a repository. */
+  snapshots(type: HubType, name: string): Snapshot[] {
+    return this.#catalogs.flatMap(({ snapshots }) =>
+      snapshots.filter((one) => one.type === type && hasName(one, name)),
+    )
+  }
+
+  /** Looks up a branch, tag or commit, and merges the files of that commit. */
+  snapshot(type: HubType, name: string, revision: string): Snapshot | undefined {
+    const isMeant = ({ refs, commit }: Snapshot) =>
+      refs.includes(revision) || (revision.length >= 7 && commit.startsWith(revision))
+    const first = this.snapshots(type, name).find(isMeant)
+    return first && merged(this.snapshots(type, first.name).filter(({ commit }) => commit === first.commit))
+  }
+
+  /** Whether the content has the package or repository of a miss. Only exact versions are compared. */
+  fills({ type, name }: MirrorMissInput): boolean {
+    if (type !== 'hub') {
+      const [, base = '', version] = /^([\w.-]+)(?:\[.*\])?(?:==([\w.+!]+)$)?/.exec(name) ?? []
+      const files = this.packageFiles(type, type === 'pip' ? normalPackageName(base) : base)
+      return files.some((file) => !version || shortVersion(file.version) === shortVersion(version))
+    }
+    const [, dataset, repository = '', revision = 'main', path] =
+      /^hf:\/\/(datasets\/)?([^/@]+(?:\/[^/@]+)?)(?:@([^/]+))?(?:\/(.+))?$/.exec(name) ?? []
+    const found = this.snapshot(dataset ? 'dataset' : 'model', repository, revision)
+    return !!found && (!path || found.files.has(path))
+  }
+
+  items(withFiles: boolean): MirrorItem[] {
+    const item = (
+      fields: Omit<MirrorItem, 'bytes'>,
+      files: [path: string, file: StoredFile][],
+    ): MirrorItem => ({
+      ...fields,
+      bytes: files.reduce((sum, [, { entry }]) => sum + entry.bytes, 0),
+      ...(withFiles && {
+        files: files.map(([path, { entry }]) => ({ path, bytes: entry.bytes, sha256: entry.sha256 ?? '' })),
+      }),
+    })
+    const commits = Map.groupBy(
+      this.#catalogs.flatMap(({ snapshots }) => snapshots),
+      hubDirectory,
+    )
+    const repositories = [...commits].map(([directory, parts]) => {
+      const { type, name, commit, files, aliases, private: isPrivate } = merged(parts)
+      const paths = [...files].map(([path, file]): [string, StoredFile] => [`${directory}/${path}`, file])
+      return item({ type, name, aliases, version: commit, private: isPrivate }, paths)
+    })
+    const versions = Map.groupBy(
+      [...this.packageFiles('pip'), ...this.packageFiles('conda')],
+      ({ type, name, version }) => `${type} ${name} ${version}`,
+    )
+    const packages = [...versions.values()].map((files) => {
+      const { type, name, version } = files[0] as PackageFile
+      return item(
+        { type, name, version, private: false },
+        files.map((file) => [file.entry.path, file]),
+      )
+    })
+    return [...repositories, ...packages]
+  }
+}
+
+/** `==2.9` matches 2.9.0 and 2.9.0+cpu (PEP 440). */
+const shortVersion = (version: string) => version.replace(/\+.*/, '').replace(/(\.0){1,4}$/, '')
+
+function merged(parts: readonly Snapshot[]): Snapshot {
+  const files = new Map(parts.toReversed().flatMap((part) => [...part.files]))
+  const known = parts.filter(({ omitted }) => omitted !== null)
+  const omitted = new Set(known.flatMap((part) => part.omitted ?? []).filter((path) => !files.has(path)))
+  const aliases = [...new Set(parts.flatMap((part) => part.aliases))]
+  return { ...(parts[0] as Snapshot), aliases, files, omitted: known.length ? [...omitted] : null }
+}

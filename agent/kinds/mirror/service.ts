@@ -1,0 +1,219 @@
+import { hash } from 'node:crypto'
+import { setTimeout as delay } from 'node:timers/promises'
+import { type Action, type Actor, ProblemError, type UserActor } from '../../../contract/index.ts'
+import {
+  fillCommand,
+  type Mirror,
+  type MirrorImport,
+  type MirrorImportInput,
+  MirrorMissInput,
+} from '../../../contract/mirror/mirror.ts'
+import { authorize, hasUploaded } from '../../api/access/authorize.ts'
+import { UserSlots } from '../../api/access/user-slots.ts'
+import { awaitConsistency, type ReadQuery, type ServiceDeps } from '../../api/context.ts'
+import { type Download, started } from '../../api/tree-files.ts'
+import { environmentSettingsOf } from '../../state/kernels.ts'
+import type { MirrorImportRow } from '../../state/rows/mirror.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { userActorOf } from '../../state/user-ids.ts'
+import { type Catalog, readStored, type StoredFile } from './catalog.ts'
+import { MirrorContent } from './content.ts'
+import { MissRecorder } from './misses.ts'
+import { isStored, MirrorSources, withoutPrivate } from './sources.ts'
+
+/** A client gets its error after this long, also if the miss is not saved yet. */
+const recordMs = 1000
+
+/** Manages the offline mirror, and finds its content for users and their tasks. Reading content needs no leader. */
+export class MirrorService {
+  readonly #deps: ServiceDeps
+  readonly #sources: MirrorSources
+  readonly #misses: MissRecorder
+  readonly #imports = new UserSlots(1, 'mirror imports in progress on one agent', 8)
+
+  constructor(deps: ServiceDeps) {
+    this.#deps = deps
+    this.#sources = new MirrorSources(deps.blobs)
+    this.#misses = new MissRecorder(deps.cluster)
+  }
+
+  async get(actor: Actor, { consistency }: ReadQuery): Promise<Mirror> {
+    const user = this.userOf(actor, 'mirror:read')
+    await awaitConsistency(this.#deps.cluster, consistency)
+    const state = this.#deps.cluster.state()
+    const imports = actor.kind === 'task' ? [] : [...state.mirrorImports.values()]
+    return {
+      offline: environmentSettingsOf(state).offline ?? false,
+      imports: imports
+        .filter((row) => manages(user, row) || row.approved_by !== null)
+        .sort((a, b) => b.created_at.localeCompare(a.created_at))
+        .map((row) => importView(user, row)),
+      misses: this.#missesOf(actor, user)
+        .sort((a, b) => b.time.localeCompare(a.time) || a.name.localeCompare(b.name))
+        .map(({ resource_version: _, ...miss }) => miss),
+    }
+  }
+
+  /** Lists what the actor gets, or the content of one import. Throws ProblemError `not_found`. */
+  async list(actor: Actor, query: ReadQuery & { import?: string | undefined; files: boolean }) {
+    const user = this.userOf(actor, 'mirror:read')
+    if (actor.kind === 'task' && query.import !== undefined) throw importNotFound(query.import)
+    await awaitConsistency(this.#deps.cluster, query.consistency)
+    if (query.import === undefined) return { items: (await this.content(actor)).items(query.files) }
+    const row = this.#find(user, query.import)
+    const catalog = await this.#catalogOf(row)
+    return {
+      items: new MirrorContent([manages(user, row) ? catalog : withoutPrivate(catalog)]).items(query.files),
+    }
+  }
+
+  /** Adds the content of an upload at once. Throws ProblemError `invalid_request` or `too_large` if it is not valid. */
+  async import(actor: Actor, { upload, requested }: MirrorImportInput): Promise<MirrorImport> {
+    authorize(actor, 'mirror:create')
+    const user = this.userOf(actor, 'mirror:create')
+    const { cluster } = this.#deps
+    await cluster.barrier()
+    const state = cluster.state()
+    if (!supportsLevel(state, 2))
+      throw new ProblemError('conflict', 'The mirror needs a newer version on all nodes.', {
+        hint: 'Finish the upgrade first.',
+      })
+    const tree = state.blobs.get(upload)?.tree
+    if (!tree || ![upload, ...tree.blobs].every((blob) => hasUploaded(state, actor, blob)))
+      throw new ProblemError('not_found', `Tree ${upload} not found among your uploads.`, {
+        hint: 'Unused uploads are deleted after a day. Import the content again.',
+      })
+    const catalog = await this.#imports.run(actor, () => this.#sources.ofUpload(state, upload))
+    const items = new MirrorContent([catalog]).items(false)
+    if (!items.length)
+      throw new ProblemError('invalid_request', 'The upload has no packages, models or datasets.', {
+        hint: 'Create the content with `submarine mirror add`.',
+      })
+    const id = `imp-${hash('sha256', `${user.name} ${upload}`).slice(0, 16)}`
+    const approved_by = user.role === 'admin' ? user.name : null
+    const row = {
+      ...{ id, owner: user.name, upload, requested, approved_by },
+      packages: items.length - catalog.snapshots.length,
+      repositories: catalog.snapshots.length,
+      bytes: items.reduce((sum, { bytes }) => sum + bytes, 0),
+      catalog_bytes: catalog.bytes,
+      has_private: catalog.snapshots.some((snapshot) => snapshot.private),
+    }
+    const filled = this.#filledBy(catalog, state.mirrorImports.get(id) ?? row)
+    await cluster.propose({ type: 'mirror.import', row, filled }, actor)
+    return importView(user, this.#find(user, id))
+  }
+
+  /** Gives an import's content to all users, except its gated and private repositories, or withdraws it. */
+  async approve(actor: Actor, id: string, approved: boolean): Promise<MirrorImport> {
+    authorize(actor, 'mirror:admin')
+    const user = this.userOf(actor, 'mirror:admin')
+    await this.#deps.cluster.barrier()
+    const row = this.#find(user, id)
+    const filled = approved
+      ? this.#filledBy(await this.#catalogOf(row), { ...row, approved_by: user.name })
+      : []
+    await this.#deps.cluster.propose({ type: 'mirror.approve', id, approved, filled }, actor)
+    return importView(user, this.#find(user, id))
+  }
+
+  async delete(actor: Actor, id: string): Promise<void> {
+    authorize(actor, 'mirror:create')
+    const user = this.userOf(actor, 'mirror:create')
+    await this.#deps.cluster.barrier()
+    if (!manages(user, this.#find(user, id))) authorize(actor, 'mirror:admin')
+    await this.#deps.cluster.propose({ type: 'mirror.delete', id }, actor)
+  }
+
+  /** Records misses that only the client can see, such as a missing version. */
+  async report(actor: Actor, misses: readonly MirrorMissInput[]): Promise<void> {
+    const { name } = this.userOf(actor, 'mirror:create')
+    await this.#misses.record(name, actor.kind === 'task' ? actor.workload : null, misses)
+  }
+
+  /** Deletes one miss, or all that the actor sees. */
+  async dismiss(actor: Actor, id: string | undefined): Promise<void> {
+    authorize(actor, 'mirror:create')
+    await this.#deps.cluster.barrier()
+    const seen = this.#missesOf(actor, this.userOf(actor, 'mirror:create'))
+    const ids = seen.map((miss) => miss.id).filter((one) => one === (id ?? one))
+    if (id !== undefined && !ids.length) throw new ProblemError('not_found', `Miss ${id} not found.`)
+    if (ids.length) await this.#deps.cluster.propose({ type: 'mirror.dismiss', ids }, actor)
+  }
+
+  /** Returns the content that a user, or the owner of a task, gets. */
+  async content(actor: Actor, action: Action = 'mirror:read'): Promise<MirrorContent> {
+    const { scopes: _, ...user } = this.userOf(actor, action)
+    return new MirrorContent(await this.#sources.forUser(this.#deps.cluster.state(), user))
+  }
+
+  /** Records a miss if it can, and returns the ProblemError `not_found` for the client. `what` starts its sentence. */
+  async missing(actor: Actor, what: string, miss: MirrorMissInput): Promise<ProblemError> {
+    const detail = `${what} is not in the cluster's offline mirror.`
+    if (!MirrorMissInput.safeParse(miss).success)
+      return new ProblemError('not_found', detail, { hint: 'See `submarine mirror --help`.' })
+    const recorded = this.report(actor, [miss]).catch(() => undefined)
+    await Promise.race([recorded, delay(recordMs, undefined, { ref: false })])
+    return new ProblemError('not_found', detail, {
+      hint: `On a computer with internet access, run \`${fillCommand([miss])}\`.`,
+    })
+  }
+
+  download(file: StoredFile): Download {
+    const { path, bytes, sha256: etag = '' } = file.entry
+    const open: Download['open'] = (range) => started(readStored(this.#deps.blobs, file, range))
+    return { name: path.slice(path.lastIndexOf('/') + 1), bytes, etag, open }
+  }
+
+  /** Authorizes a user, or a task as its owner, and returns that user. */
+  userOf(actor: Actor, action: Action): UserActor {
+    const state = this.#deps.cluster.state()
+    const owner = actor.kind === 'task' && state.workloads.get(actor.workload)?.owner
+    const user = (owner && userActorOf(state, owner)) || actor
+    authorize(user, action)
+    if (user.kind !== 'user') throw new ProblemError('forbidden')
+    return user
+  }
+
+  #missesOf(actor: Actor, user: UserActor) {
+    return [...this.#deps.cluster.state().mirrorMisses.values()].filter((miss) =>
+      actor.kind === 'task' ? miss.workload === actor.workload : manages(user, miss),
+    )
+  }
+
+  #find(user: UserActor, id: string): MirrorImportRow {
+    const row = this.#deps.cluster.state().mirrorImports.get(id)
+    if (row && (manages(user, row) || row.approved_by !== null)) return row
+    throw importNotFound(id)
+  }
+
+  async #catalogOf(row: MirrorImportRow): Promise<Catalog> {
+    const state = this.#deps.cluster.state()
+    if (isStored(state, row)) return this.#sources.ofUpload(state, row.upload)
+    throw new ProblemError('not_found', `The files of import ${row.id} were not restored with the cluster.`, {
+      hint: 'Import the file again, or delete the import.',
+    })
+  }
+
+  #filledBy(catalog: Catalog, { owner, approved_by }: Pick<MirrorImport, 'owner' | 'approved_by'>): string[] {
+    const [own, shared] = [new MirrorContent([catalog]), new MirrorContent([withoutPrivate(catalog)])]
+    return [...this.#deps.cluster.state().mirrorMisses.values()]
+      .filter((miss) => (miss.owner === owner ? own.fills(miss) : approved_by !== null && shared.fills(miss)))
+      .map(({ id }) => id)
+  }
+}
+
+const manages = (user: UserActor, { owner }: { owner: string }) =>
+  user.role === 'admin' || user.name === owner
+
+const importNotFound = (id: string) =>
+  new ProblemError('not_found', `Import ${id} not found.`, { hint: 'See `submarine mirror --help`.' })
+
+function importView(user: UserActor, row: MirrorImportRow): MirrorImport {
+  const { id, owner, approved_by, packages, repositories, bytes, created_at } = row
+  // The name of a private repository can be confidential.
+  const requested = row.requested.filter(
+    (name) => manages(user, row) || !row.has_private || !name.startsWith('hf:'),
+  )
+  return { id, owner, requested, approved_by, packages, repositories, bytes, created_at }
+}

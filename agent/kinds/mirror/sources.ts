@@ -1,0 +1,135 @@
+// Decides whose content a user gets under a public name. See docs/decisions/0066-offline-mirror.md.
+import { failedWith, limits, permits, type UserActor } from '../../../contract/index.ts'
+import type { SpecOf } from '../../../contract/kinds/index.ts'
+import type { ModelSource } from '../../../contract/kinds/model.ts'
+import { nameOf, parentOf } from '../../../contract/trees/path.ts'
+import { allModels, type StoredVersion } from '../../state/models.ts'
+import { resourceRefs, resourceTarget } from '../../state/references.ts'
+import type { MirrorImportRow } from '../../state/rows/mirror.ts'
+import type { ResourceRow, State } from '../../state/state.ts'
+import type { Blobs } from '../../store/store.ts'
+import { type Catalog, CatalogCache, listFiles, readCatalog, type Snapshot } from './catalog.ts'
+
+interface Source {
+  readonly isOwn: boolean
+  readonly time: string
+  read(): Promise<Catalog>
+}
+
+const empty: Catalog = { packages: [], snapshots: [], bytes: 0 }
+
+export const withoutPrivate = (catalog: Catalog): Catalog => ({
+  ...catalog,
+  snapshots: catalog.snapshots.filter((snapshot) => !snapshot.private),
+})
+
+/** Finds and reads the catalogs of imports, packs and registered models. */
+export class MirrorSources {
+  readonly #blobs: Pick<Blobs, 'open'>
+  readonly #cache = new CatalogCache()
+
+  constructor(blobs: Pick<Blobs, 'open'>) {
+    this.#blobs = blobs
+  }
+
+  /** Throws ProblemError `invalid_request` or `too_large` if the upload is not valid content. */
+  ofUpload(state: State, sha256: string): Promise<Catalog> {
+    const holders = state.blobs.get(sha256)?.holders ?? []
+    return this.#cache.get(sha256, () => readCatalog(this.#blobs, { sha256, holders }))
+  }
+
+  /**
+   * Returns the catalogs that a user gets, in the order in which a name is looked up: their own first, and then the newest.
+   * An admin's right to read everything does not count. Throws ProblemError `node_unreachable`, because skipping a catalog
+   * could change the content of a name.
+   */
+  async forUser(state: State, user: UserActor): Promise<Catalog[]> {
+    const sources = [...this.#imports(state, user), ...this.#packs(state, user), ...this.#models(state, user)]
+    sources.sort((a, b) => Number(b.isOwn) - Number(a.isOwn) || b.time.localeCompare(a.time))
+    const catalogs: Catalog[] = []
+    for (const source of sources) catalogs.push(await source.read())
+    return catalogs
+  }
+
+  #imports(state: State, { name }: UserActor): Source[] {
+    return [...state.mirrorImports.values()]
+      .filter((row) => (row.owner === name || row.approved_by !== null) && isStored(state, row))
+      .map(({ owner, upload, created_at }) => ({
+        isOwn: owner === name,
+        time: created_at,
+        read: async () => {
+          const catalog = await this.ofUpload(state, upload)
+          return owner === name ? catalog : withoutPrivate(catalog)
+        },
+      }))
+  }
+
+  #packs(state: State, user: UserActor): Source[] {
+    const rows = resourceRefs.find(state.resources, 'kind:environment') as ResourceRow<
+      SpecOf<'environment'>
+    >[]
+    let bytes = 0
+    return rows.flatMap((row) => {
+      const { packages: upload } = row.spec
+      const isOwn = row.owner === user.name
+      const isApproved = isAdmin(state, row.owner) && row.sharing.visibility === 'everyone'
+      // A user who may edit the environment of another could have replaced its pack.
+      const isByOwner = !!state.blobs.get(upload ?? '')?.uploaders?.includes(`user:${row.owner}`)
+      if (!upload || !(isOwn || isApproved) || !isByOwner) return []
+      const read = async () => {
+        if (bytes > limits.mirrorCatalogBytesPerUser) return empty
+        const catalog = await this.#cache.get(`pack ${upload}`, () => this.#ofPack(state, upload))
+        bytes += catalog.bytes
+        return catalog
+      }
+      return { isOwn, time: row.updated_at, read }
+    })
+  }
+
+  /** An environment can name any upload, so a bad one must not disable the mirror. */
+  async #ofPack(state: State, upload: string): Promise<Catalog> {
+    try {
+      return { ...(await this.ofUpload(state, upload)), snapshots: [] }
+    } catch (error) {
+      if (failedWith(error, 'invalid_request') || failedWith(error, 'too_large')) return empty
+      throw error
+    }
+  }
+
+  /** Only the agent creates a version whose source is the hub. It may be gated, so the model's sharing applies. */
+  #models(state: State, user: UserActor): Source[] {
+    return allModels(state)
+      .filter((row) => permits({ ...user, role: 'member' }, 'model:read', resourceTarget(row)))
+      .flatMap(({ status }) => status.versions)
+      .flatMap((version) => {
+        const { source, tree, created_by, created_at } = version
+        const isOwn = created_by === user.name
+        if (source.kind !== 'hub' || source.from_mirror || !tree.holders.length) return []
+        if (!isOwn && !isAdmin(state, created_by)) return []
+        const key = `model ${tree.sha256} ${JSON.stringify(source)}`
+        return {
+          isOwn,
+          time: created_at,
+          read: () => this.#cache.get(key, () => this.#ofModel(version, source)),
+        }
+      })
+  }
+
+  async #ofModel({ tree }: StoredVersion, source: Extract<ModelSource, { kind: 'hub' }>): Promise<Catalog> {
+    const { repository: name, commit, path, revision = 'main' } = source
+    const { files, bytes } = await listFiles(this.#blobs, tree)
+    // The import removed the directory of the selected files from their paths.
+    const directory = !path || path.includes('*') ? '' : files.has(nameOf(path)) ? parentOf(path) : path
+    const snapshot: Snapshot = {
+      ...{ type: 'model', name, aliases: [], commit, refs: [revision], private: false },
+      files: new Map([...files].map(([at, file]) => [directory ? `${directory}/${at}` : at, file])),
+      omitted: path ? null : [],
+    }
+    return { packages: [], snapshots: [snapshot], bytes }
+  }
+}
+
+const isAdmin = ({ users }: State, name: string) => users.get(name)?.role === 'admin'
+
+/** A backup without files restores the row, but not its upload. */
+export const isStored = ({ blobs }: State, { upload }: MirrorImportRow): boolean => blobs.has(upload)

@@ -1,0 +1,256 @@
+import { hash } from 'node:crypto'
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { mirrorKeyOf } from '../../agent/api/access/mirror-key.ts'
+import { serve, type Served } from '../../agent/http/testing/served.ts'
+import { addVersion, contentOf } from '../../agent/kinds/model/register.ts'
+import { unusedUploads } from '../../agent/state/rules/blobs.ts'
+import { limits, type UserActor } from '../../contract/index.ts'
+import { hubDirectory, type HubSnapshot } from '../../contract/mirror/content.ts'
+
+type User = 'admin' | 'ana' | 'bob'
+const actorOf = (name: User): UserActor => ({
+  kind: 'user',
+  name,
+  role: name === 'admin' ? 'admin' : 'member',
+})
+const commit = 'a'.repeat(40)
+const numpy = 'numpy-2.3.0-py3-none-any.whl'
+const pip = 'pip/25.0 {"cpu":"aarch64","python":"3.12.4"}'
+
+let served: Served
+let keys: Record<User, string>
+beforeAll(async () => void (served = await serve({ nodes: 2 })))
+afterAll(() => served.close())
+beforeEach(async () => {
+  await served.reset()
+  const { world } = served
+  for (const node of ['node-1', 'node-2']) world.report(node, { state_level: 2 })
+  for (const name of ['ana', 'bob']) world.addUser(name)
+  const keyOf = (owner: User) => {
+    world.submit(`exp-${owner}`, { owner })
+    return mirrorKeyOf(world.run(`exp-${owner}`)[0] ?? '')
+  }
+  keys = { admin: keyOf('admin'), ana: keyOf('ana'), bob: keyOf('bob') }
+})
+
+const upload = (user: User, files: Record<string, string>) => served.world.uploadTree(files, `user:${user}`)
+const add = (user: User, files: Record<string, string>, requested: string[] = []) =>
+  served.services.mirror.import(actorOf(user), { upload: upload(user, files), requested })
+const mirrorOf = (user: User) => served.services.mirror.get(actorOf(user), { consistency: 'strong' })
+const missesOf = async (user: User) => (await mirrorOf(user)).misses.map(({ name }) => name)
+const approve = (id: string, approved = true) =>
+  served.services.mirror.approve(actorOf('admin'), id, approved)
+
+function repository(files: Record<string, string>, fields: Partial<HubSnapshot> = {}) {
+  const snapshot: HubSnapshot = {
+    ...{ type: 'model', name: 'google-bert/bert', aliases: ['bert'], commit, refs: ['main'] },
+    ...{ private: false, omitted: [], ...fields },
+  }
+  const paths = Object.entries(files).map(
+    ([path, text]) => [`${hubDirectory(snapshot)}/${path}`, text] as const,
+  )
+  return { 'hub.json': JSON.stringify([snapshot]), ...Object.fromEntries(paths) }
+}
+
+const hub = (user: User, path: string, init?: RequestInit) =>
+  served.fetch(`/mirror/hub/~${keys[user]}/${path}`, init)
+const index = (user: User, path: string, headers = {}) =>
+  served.fetch(`/mirror/${path}`, {
+    headers: { authorization: `Basic ${btoa(`task:${keys[user]}`)}`, 'user-agent': pip, ...headers },
+  })
+const textOf = async (answer: Promise<Response>) =>
+  (await answer).ok ? (await answer).text() : (await answer).status
+const configOf = (user: User) => textOf(hub(user, 'bert/resolve/main/config.json'))
+const numpyOf = (user: User) => textOf(index(user, `pypi/files/${numpy}`))
+
+describe('access to the mirror', () => {
+  it("gives a member's import to other users, also to admins, only while it is approved", async () => {
+    const { id } = await add('ana', { [`wheels/${numpy}`]: 'fake', ...repository({ 'config.json': 'fake' }) })
+    const seenBy = async (user: User) => [await numpyOf(user), await configOf(user)]
+    expect(await seenBy('ana')).toEqual(['fake', 'fake'])
+    for (const user of ['bob', 'admin'] as const) expect(await seenBy(user)).toEqual([404, 404])
+    expect((await mirrorOf('bob')).imports).toEqual([])
+    await approve(id)
+    expect(await seenBy('bob')).toEqual(['fake', 'fake'])
+    await approve(id, false)
+    expect(await seenBy('bob')).toEqual([404, 404])
+  })
+
+  it("prefers a user's own file to an approved one, for that user only", async () => {
+    await add('ana', { [`wheels/${numpy}`]: 'patched' })
+    await add('admin', { [`wheels/${numpy}`]: 'real' })
+    expect([await numpyOf('ana'), await numpyOf('bob')]).toEqual(['patched', 'real'])
+  })
+
+  it('hides a gated model from other users after approval', async () => {
+    const { id } = await add('ana', repository({ 'config.json': '{}' }, { private: true }), [
+      'hf://google-bert/bert',
+    ])
+    await approve(id)
+    expect([await configOf('ana'), await configOf('bob'), await configOf('admin')]).toEqual(['{}', 404, 404])
+    const content = served.services.mirror.list(actorOf('bob'), {
+      import: id,
+      files: false,
+      consistency: 'strong',
+    })
+    expect((await content).items).toEqual([])
+    expect((await mirrorOf('bob')).imports).toMatchObject([{ id, requested: [] }])
+  })
+
+  it("serves the pack of an environment to its owner, and an admin's shared pack to all users", async () => {
+    const environments = served.services.resources('environment')
+    for (const user of ['ana', 'admin'] as const) {
+      const packages = upload(user, { [`wheels/${numpy}`]: user })
+      await environments.put(actorOf(user), 'ml', { 'docker-image': 'python:3.12', packages })
+    }
+    await environments.share(actorOf('ana'), 'ml', { visibility: 'everyone', shares: [] })
+    expect([await numpyOf('ana'), await numpyOf('bob')]).toEqual(['ana', 404])
+    await environments.share(actorOf('admin'), 'ml', { visibility: 'everyone', shares: [] })
+    expect(await numpyOf('bob')).toBe('admin')
+  })
+
+  it("serves a registered model from the hub to its importer, and an admin's to its readers", async () => {
+    const deps = served.world.deps(served.world.cluster)
+    const source = { kind: 'hub', repository: 'org/tiny', commit, path: null } as const
+    const get = (user: User) => textOf(hub(user, 'org/tiny/resolve/main/vocab.txt'))
+    for (const user of ['ana', 'admin'] as const) {
+      const { tree } = await contentOf(deps, actorOf(user), { upload: upload(user, { 'vocab.txt': user }) })
+      await addVersion(deps, actorOf(user), 'tiny', { tree, source })
+      expect([await get(user), await get('bob')]).toEqual([user, 404])
+      await served.services
+        .resources('model')
+        .share(actorOf(user), 'tiny', { visibility: 'everyone', shares: [] })
+    }
+    expect(await get('bob')).toBe('admin')
+  })
+
+  it('refuses requests without a valid key, with a login cookie, or with a token of another scope', async () => {
+    await add('admin', { [`wheels/${numpy}`]: 'real' })
+    const status = async (headers: Record<string, string>) =>
+      (await served.fetch('/mirror/pypi/simple/numpy/', { headers })).status
+    const narrow = served.world.apiToken('ana', { id: 'tok-1', scopes: ['node:read'] })
+    expect(await status({})).toBe(401)
+    expect(await status({ cookie: `submarine_login=${served.world.logIn('ana')}` })).toBe(401)
+    expect(await status({ authorization: `Bearer ${narrow}` })).toBe(403)
+    expect(await status({ authorization: `Bearer ${served.world.logIn('ana')}` })).toBe(200)
+    expect((await served.fetch('/mirror/hub/~wrong/api/whoami-v2')).status).toBe(401)
+  })
+
+  it("retains a deleted user's approved imports and their files, and drops the others", async () => {
+    const { id } = await add('ana', { [`wheels/${numpy}`]: 'real' })
+    await add('ana', repository({ 'config.json': '{}' }))
+    await approve(id)
+    served.world.log.propose({ type: 'user.delete', name: 'ana' }, actorOf('admin'))
+    expect((await mirrorOf('admin')).imports).toMatchObject([{ id, owner: 'admin' }])
+    const { state } = served.world.log
+    expect(unusedUploads(state, '9999')).toHaveLength(1)
+    expect(unusedUploads(state, '9999')).not.toContain(state.mirrorImports.get(id)?.upload)
+  })
+})
+
+describe('imports into the mirror', () => {
+  it.each([
+    ['no content', { 'notes.txt': 'x' }, /no packages/],
+    ['a truncated hub.json', { [`wheels/${numpy}`]: 'x', 'hub.json': '[{' }, /hub.json is not JSON/],
+    ['files of an unlisted repository', { [`hub/models/a/b/${commit}/c`]: 'x' }, /no entry for/],
+    [
+      'a conda record without its file',
+      { 'conda/noarch/repodata.json': '{"packages": {"a-1-0.tar.bz2": {"name": "a", "version": "1"}}}' },
+      /a-1-0.tar.bz2 is missing/,
+    ],
+  ])('refuses an import with %s', async (_, files, message) => {
+    await expect(add('ana', files)).rejects.toThrow(message)
+    expect((await mirrorOf('ana')).imports).toEqual([])
+  })
+
+  it("refuses another user's upload", async () => {
+    const input = { upload: upload('ana', { [`wheels/${numpy}`]: 'secret' }), requested: [] }
+    await expect(served.services.mirror.import(actorOf('bob'), input)).rejects.toThrow(/not found among/)
+  })
+
+  it('merges the files of one commit from several imports', async () => {
+    await add('admin', repository({ 'config.json': '{}' }, { omitted: ['model.safetensors', 'tf_model.h5'] }))
+    const listed = async () => {
+      const entries = (await (await hub('bob', `api/models/bert/tree/${commit}`)).json()) as {
+        path: string
+      }[]
+      return entries.map(({ path }) => path)
+    }
+    // The missing weights are listed, so that a download of the whole model fails. Their copy is not.
+    expect(await listed()).toEqual(['config.json', 'model.safetensors'])
+    const miss = await hub('bob', 'google-bert/bert/resolve/main/model.safetensors', { method: 'HEAD' })
+    expect([miss.status, miss.headers.get('x-repo-commit')]).toEqual([404, null])
+    expect((await hub('bob', 'google-bert/bert/resolve/main/adapter_config.json')).status).toBe(404)
+    expect(await missesOf('bob')).toEqual(['hf://google-bert/bert/model.safetensors'])
+
+    await add(
+      'admin',
+      repository({ 'model.safetensors': 'weights' }, { omitted: ['config.json', 'tf_model.h5'] }),
+    )
+    const part = hub('bob', `Google-Bert/BERT/resolve/${commit}/model.safetensors`, {
+      headers: { range: 'bytes=1-3' },
+    })
+    expect([await textOf(part), await configOf('bob'), await missesOf('bob')]).toEqual(['eig', '{}', []])
+  })
+})
+
+describe('misses of the mirror', () => {
+  it('answers a miss with the command that fixes it, and records it until an import fills it', async () => {
+    const [ofPip, ofHub] = await Promise.all([
+      index('bob', 'pypi/simple/NumPy/'),
+      hub('bob', 'datasets/org/texts/resolve/v2/README.md', { method: 'HEAD' }),
+    ])
+    expect(await ofPip.text()).toContain('submarine mirror add numpy --python 3.12 --arch arm64')
+    expect(ofHub.headers.get('x-error-code')).toBe('RepoNotFound')
+    expect(ofHub.headers.get('x-error-message')).toContain('submarine mirror add hf://datasets/org/texts@v2')
+    expect(await missesOf('ana')).toEqual([])
+    const { id } = await add('ana', { [`wheels/${numpy}`]: 'real' })
+    expect(await missesOf('admin')).toHaveLength(2)
+    await approve(id)
+    expect((await mirrorOf('bob')).misses).toMatchObject([
+      { name: 'hf://datasets/org/texts@v2', workload: 'exp-bob' },
+    ])
+  })
+
+  it('does not record a name that could be an option or shell syntax', async () => {
+    for (const name of ['--index-url', "a';id;'"])
+      await index('bob', `pypi/simple/${encodeURIComponent(name)}/`)
+    expect(await missesOf('bob')).toEqual([])
+  })
+
+  it("drops a user's oldest misses at the limit", async () => {
+    const report = (user: User, names: string[]) =>
+      served.services.mirror.report(
+        actorOf(user),
+        names.map((name) => ({ type: 'pip', name })),
+      )
+    await report('ana', ['einops'])
+    await report('bob', ['oldest'])
+    await report(
+      'bob',
+      Array.from({ length: limits.mirrorMisses }, (_, at) => `name-${at}`),
+    )
+    expect(await missesOf('bob')).toHaveLength(limits.mirrorMisses)
+    expect(await missesOf('bob')).not.toContain('oldest')
+    expect(await missesOf('ana')).toEqual(['einops'])
+  })
+})
+
+it('lists the files of a package as HTML and JSON, and those of a conda channel', async () => {
+  const record = { name: 'a', version: '1', depends: [] }
+  await add('admin', {
+    [`wheels/${numpy}`]: 'real',
+    'wheels.json': JSON.stringify({ [numpy]: '>=3.11"<script>' }),
+    'conda/noarch/a-1-0.conda': 'conda',
+    'conda/noarch/repodata.json': JSON.stringify({ 'packages.conda': { 'a-1-0.conda': record } }),
+  })
+  const sha256 = hash('sha256', 'real')
+  expect(await textOf(index('bob', 'pypi/simple/numpy/'))).toContain(
+    `href="../../files/${numpy}#sha256=${sha256}" data-requires-python="&#62;=3.11&#34;&#60;script&#62;"`,
+  )
+  const json = await index('bob', 'pypi/simple/numpy/', { accept: 'application/vnd.pypi.simple.v1+json' })
+  expect(await json.json()).toMatchObject({ versions: ['2.3.0'], files: [{ hashes: { sha256 }, size: 4 }] })
+  const channel = await index('bob', 'conda/conda-forge/noarch/repodata.json')
+  expect(await channel.json()).toMatchObject({ 'packages.conda': { 'a-1-0.conda': record } })
+  expect(await textOf(index('bob', 'conda/other/noarch/a-1-0.conda'))).toBe('conda')
+})
