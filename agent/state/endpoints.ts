@@ -19,12 +19,14 @@ export const allEndpoints = ({ resources }: Pick<State, 'resources'>) =>
 export const revisionOf = ({ status }: EndpointRow, number: number | null): Revision | undefined =>
   status.revisions.find(({ revision }) => revision === number)
 
-/** Returns the endpoints whose stable or target revision serves a model, or one version of it. */
+/** Returns the endpoints whose stable or target revision serves a model or one version of it, also as a base model. */
 export const endpointsServing = (state: Pick<State, 'resources'>, model: string, version?: number) =>
   allEndpoints(state).filter((row) =>
     [row.status.stable, row.status.target].some((number) => {
-      const used = revisionOf(row, number)?.model
-      return used?.id === model && (version ?? used.version) === used.version
+      const { model: used, template } = revisionOf(row, number) ?? {}
+      return [used && `${used.id}@${used.version}`, template?.base?.ref].some((ref) =>
+        version === undefined ? ref?.startsWith(`${model}@`) : ref === `${model}@${version}`,
+      )
     }),
   )
 

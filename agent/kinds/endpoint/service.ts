@@ -1,4 +1,4 @@
-import { type Actor, formatBytes, jsonBytes, permits, ProblemError } from '../../../contract/index.ts'
+import { type Actor, formatBytes, jsonBytes, ProblemError } from '../../../contract/index.ts'
 import {
   defaultSettings,
   Deployment,
@@ -8,16 +8,14 @@ import {
   EndpointPatch,
   type EndpointSettings,
 } from '../../../contract/kinds/endpoint.ts'
-import { authorize, authorizeOwn } from '../../api/access/authorize.ts'
+import { authorize } from '../../api/access/authorize.ts'
 import type { ServiceDeps } from '../../api/context.ts'
-import { findResource, type PutRequest, ResourceService } from '../../api/resources.ts'
+import { type PutRequest, ResourceService } from '../../api/resources.ts'
 import type { EndpointCommand } from './commands.ts'
-import { type ResolvedModel, readableVersion, resolveModel } from '../../state/models.ts'
-import { missingData } from '../../../contract/cluster/backup.ts'
-import { resourceTarget } from '../../state/references.ts'
+import type { ResolvedModel } from '../../state/models.ts'
+import { findModel } from './find-model.ts'
 import { checkDelegated, type Release } from './rules/revisions.ts'
-import type { State } from '../../state/state.ts'
-import { userActorOf } from '../../state/user-ids.ts'
+import { inspectModel } from './served-model.ts'
 import { templateOf } from './template.ts'
 
 /** A command that a user sends, without the endpoint's ID. */
@@ -55,11 +53,16 @@ export class EndpointService extends ResourceService<'endpoint'> {
     authorize(actor, 'experiment:create')
     if (before && !(actor.kind === 'user' && actor.name === owner))
       checkDelegated(requested, before.spec, owner)
-    const model =
+    const found =
       requested.model === undefined
         ? undefined
         : findModel(actor, this.#deps.cluster.state(), owner, requested.model)
-    const source = { ...requested, ...(model && { model: `${model.id}@${selectorOf(requested, model)}` }) }
+    const model = found && (await inspectModel(this.#deps, actor, owner, requested, found))
+    const source = {
+      ...requested,
+      ...(model && { model: `${model.id}@${selectorOf(requested, model)}` }),
+      ...(requested.base_model && model?.base && { base_model: model.base.ref }),
+    }
     const template = await templateOf(this.#deps, actor, { name, owner, team, source, model })
     const data: Release = {
       template,
@@ -71,25 +74,6 @@ export class EndpointService extends ResourceService<'endpoint'> {
 
 const selectorOf = (deployment: Deployment, { version }: ResolvedModel) =>
   deployment.model?.split('@')[1] ?? version
-
-/** Returns a model version that both the actor and the endpoint's owner may read. */
-function findModel(actor: Actor, state: State, owner: string, ref: string): ResolvedModel {
-  const [name = '', selector] = ref.split('@')
-  authorizeOwn(actor, 'model:read')
-  const row = findResource(actor, state, 'model', name)
-  const user = userActorOf(state, owner)
-  if (!user || !permits(user, 'model:read', resourceTarget(row)))
-    throw new ProblemError('forbidden', `Model ${row.id} is not shared with the endpoint's owner, ${owner}.`)
-  const found = resolveModel(state, ref.replace(name, row.id))
-  if (readableVersion(state, owner, ref.replace(name, row.id))?.tree.holders.length === 0)
-    throw missingData(`Model ${ref}`, 'Register its files again.')
-  if (found) return found
-  throw new ProblemError(
-    'not_found',
-    selector ? `Model ${row.id} has no version or alias ${selector}.` : `Model ${row.id} has no versions.`,
-    { hint: `Run \`submarine model versions ${row.id}\` to see its versions and aliases.` },
-  )
-}
 
 function settingsOf(fields: EndpointInput, before: EndpointSettings = defaultSettings): EndpointSettings {
   const from = (values: object) => EndpointPatch.strip().parse(values) as Partial<EndpointSettings>

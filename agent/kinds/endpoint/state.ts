@@ -47,6 +47,7 @@ function statusView(state: State, row: EndpointRow) {
     path: `/endpoints/${row.id}`,
     protocols: [...(servingRevision(row)?.template.protocols ?? [])],
     model_task: servingRevision(row)?.template.task ?? null,
+    context_tokens: servingRevision(row)?.template.context ?? null,
     revision: row.status.target,
     stable_revision: row.status.stable,
     ready_replicas: replicas.filter((one) => one.state === 'ready').length,
@@ -99,6 +100,7 @@ function revisionView(row: EndpointRow, { revision, model, template, failure, cr
   return {
     revision,
     model: model && `${model.id}@${model.version}`,
+    base: template.base?.ref,
     runtime: template.runtime,
     image,
     resources,

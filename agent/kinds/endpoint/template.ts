@@ -13,7 +13,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { checkCode, checkTeam, withImportedImages, withSecrets } from '../../api/workloads/submit.ts'
 import { endpointOf, mainRevision } from '../../state/endpoints.ts'
-import { readableVersion, type ResolvedModel } from '../../state/models.ts'
+import { readableVersion } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
 import { checkCallEndpoints } from './call-endpoints.ts'
@@ -24,9 +24,12 @@ import { defaultQueue, queueOf } from '../../state/workloads.ts'
 import { defaultHasPackage, withEnvironments } from '../environment/service.ts'
 import { withDefaultImage } from '../environment/default-image.ts'
 import { withKernels } from '../environment/kernels.ts'
-import { chooseRuntime, refusal } from './choose-runtime.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
+import { checkSupport, chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
 import { withPreset } from './preset.ts'
+import { protocolsOf, withModelOptions } from './model-options.ts'
+import { fingerprintOf, type ServedModel, usesRuntime } from './served-model.ts'
 import { withDownloads } from '../../api/data/downloads.ts'
 import { checkRunnable, chooseCluster } from '../../api/workloads/compute.ts'
 import { withDefaultResources } from '../../api/workloads/default-resources.ts'
@@ -38,7 +41,41 @@ export interface DeployRequest {
   readonly team: string | null
   readonly source: Deployment
   /** The actor and the owner may both read it. */
-  readonly model: ResolvedModel | undefined
+  readonly model: ServedModel | undefined
+}
+
+/**
+ * Chooses the runtime, the resources and the context, and changes nothing. Throws ProblemError `invalid_spec` or
+ * `never_fits`.
+ */
+export function planOf(state: State, actor: Actor, request: DeployRequest) {
+  const { owner, source, model } = request
+  if (source.base_model && !model?.base && !model?.title)
+    throw refusal('/base_model', 'the model is not an adapter, and has a tokenizer', 'Omit --base-model.')
+  if ((source.task ?? source.trust_remote_code ?? model?.base) !== undefined && !supportsLevel(state, 2))
+    throw new ProblemError('conflict', 'Base models, --task and --trust-remote-code need version 0.3 on every node.', {
+      hint: 'Finish the upgrade of the cluster first.',
+    })
+  const chosen = chooseRuntime(state, source, model, gpusOf(source))
+  const compute = clusterOf(state, actor, request)
+  // An MLflow model needs the packages that it was trained with, which MLflow's own image may lack.
+  const prefersDefault =
+    chosen.name === 'mlflow' && chosen.origin === 'built-in' && !source.environment && !compute
+  const runtime =
+    prefersDefault && defaultHasPackage(state, actor, 'mlflow') ? { ...chosen, image: null } : chosen
+  if (model && usesRuntime(source)) checkSupport(runtime, source, model)
+  const spec = specOf(state, request, runtime, compute)
+  if (!model) return { runtime, spec, task: source.task }
+  const task = source.task ?? (usesRuntime(source) ? model.profile?.task : undefined)
+  const { role, context } = sizedFor({ state, spec, owner, source, runtime, model, task })
+  const server = withModelOptions(role, { source, runtime, model, task, context })
+  return { runtime, spec: { ...spec, roles: { server } }, task, context }
+}
+
+/** Returns 0 for invalid resources, which `specOf` reports. */
+function gpusOf({ resources }: Deployment): number {
+  const parsed = parseSpec(present({ name: 'server', command: 'serve', resources }))
+  return 'errors' in parsed ? 0 : (parsed.spec.roles['worker']?.resources.gpu ?? 0)
 }
 
 /** Resolves a deployment to what its replicas run. Throws ProblemError `invalid_spec` or `never_fits`. */
@@ -47,14 +84,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   const { name, owner, source, model } = request
   await cluster.barrier()
   const state = cluster.state()
-  const chosen = chooseRuntime(state, source, model)
-  const compute = clusterOf(state, actor, request)
-  // An MLflow model needs the packages that it was trained with, which MLflow's own image may lack.
-  const prefersDefault =
-    chosen.name === 'mlflow' && chosen.origin === 'built-in' && !source.environment && !compute
-  const runtime =
-    prefersDefault && defaultHasPackage(state, actor, 'mlflow') ? { ...chosen, image: null } : chosen
-  const requested = specOf(state, request, runtime, compute)
+  const { runtime, spec: requested, task, context } = planOf(state, actor, request)
   // A user who may edit the endpoint may keep its code.
   const revisions = endpointOf(state, `${owner}/${name}`)?.status.revisions ?? []
   if (!revisions.some(({ template }) => template.spec.code?.upload === requested.code?.upload))
@@ -70,14 +100,7 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
     (source.code ?? source.kernel) ? await withDefaultImage(deps, actor, named, owner) : named,
   )
   const resolved = await withSecrets(deps, actor, withImage, owner)
-  const role = resolved.roles['server'] as RoleSpec
-  const sized = model
-    ? {
-        ...resolved,
-        roles: { server: sizedFor(resolved.cluster ? undefined : state, role, source, runtime, model) },
-      }
-    : resolved
-  const spec = await withDefaultResources(deps, actor, sized, owner)
+  const spec = await withDefaultResources(deps, actor, resolved, owner)
   checkSecrets(state, spec.secrets, owner)
   await checkCallEndpoints(deps, actor, spec)
   checkQueue(state, spec)
@@ -98,8 +121,9 @@ export async function templateOf(deps: ServiceDeps, actor: Actor, request: Deplo
   return {
     source: { ...source, ...present({ code: fetched.code }) },
     runtime: runtime.name,
-    protocols: source.protocol ? [source.protocol] : runtime.protocols,
-    ...present({ port: source.port }),
+    protocols: source.protocol ? [source.protocol] : protocolsOf(runtime, task),
+    ...present({ port: source.port, task, context, base: model?.base }),
+    ...(model?.profile && usesRuntime(source) && { fingerprint: fingerprintOf(model) }),
     health_path: source.health_path ?? runtime.health_path,
     spec: await withKernels(deps, actor, withModelPackages(state, request, runtime, fetched), owner, preset),
   }
@@ -141,7 +165,7 @@ function specOf(
     throw refusal(
       '/resources',
       `runtime ${runtime.name} needs a GPU`,
-      'Add --gpu 1. To serve a language model on CPUs, use a GGUF file of it.',
+      'Add --gpu 1, or omit --runtime.',
     )
   const own = (role.resources.gpu > 0 && runtime.gpu_image) || image
   const server = {

@@ -36,7 +36,7 @@ export async function detectFormat(view: TreeView): Promise<Detected> {
 }
 
 /** Returns the files nearest to the top level, best candidates first. */
-async function filesOf(view: TreeView): Promise<TreeEntry[]> {
+export async function filesOf(view: TreeView): Promise<TreeEntry[]> {
   const files: TreeEntry[] = []
   const directories = ['']
   let [entries, symlinks] = [0, 0]
@@ -83,6 +83,10 @@ async function recognize(view: TreeView, files: readonly TreeEntry[]): Promise<C
     .find((all) => all.length)
   if (tensors && matching(/^config\.json$/).length)
     return { format: 'transformers', file: null, weights: tensors }
+
+  const adapter = matching(/^adapter_model\.(safetensors|bin)$/)
+  if (adapter.length && matching(/^adapter_config\.json$/).length)
+    return { format: 'transformers', file: null, weights: adapter }
 
   const [onnx] = matching(/\.onnx$/i)
   if (onnx) return single('onnx', onnx)

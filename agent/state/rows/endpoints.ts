@@ -10,6 +10,12 @@ export interface Template {
   readonly runtime: string
   readonly protocols: readonly ServingProtocol[]
   readonly task?: ModelTask
+  /** The longest sequence of a request, in tokens. */
+  readonly context?: number
+  /** The base model as `OWNER/NAME@VERSION`, and its subdirectory to load. */
+  readonly base?: { readonly ref: string; readonly file: string | null }
+  /** Set if the options depend on the model's files. A version with another fingerprint needs another template. */
+  readonly fingerprint?: string
   readonly port?: number
   readonly health_path: string
   /** Has one role, `server`. Its command and variables still contain their placeholders. */

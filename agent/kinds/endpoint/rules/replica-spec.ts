@@ -8,7 +8,7 @@ import {
 import type { EndpointRow } from '../../../state/endpoints.ts'
 import type { Revision } from '../../../state/state.ts'
 
-const placeholder = /(?<!\$)\{(model|model_dir|name|owner|script|cpus|gpus)\}/g
+const placeholder = /(?<!\$)\{(model|model_dir|base_model|name|owner|script|cpus|gpus)\}/g
 type Values = Readonly<Record<string, string>>
 
 /**
@@ -16,16 +16,19 @@ type Values = Readonly<Record<string, string>>
  * Throws ProblemError `too_large` if the placeholders expand to too much text.
  */
 export function replicaSpec(endpoint: EndpointRow, { template, model }: Revision): WorkloadSpec {
-  const { spec, port, health_path } = template
+  const { spec, port, health_path, base } = template
   const { start_seconds, drain_seconds } = endpoint.spec
   const role = spec.roles['server'] as RoleSpec
   // A task without an image may run as a process, which has only its working directory.
   const workdir = spec.code?.directory ? `/code/${spec.code.directory}` : '/code'
-  const [target, directory] = role.image ? ['/model', '/model'] : [`${workdir}/.model`, '.model']
-  const path = !model ? '' : model.file === null ? directory : `${directory}/${model.file}`
+  const directoryOf = (name: string) => (role.image ? `/${name}` : `.${name}`)
+  const targetOf = (name: string) => (role.image ? '' : `${workdir}/`) + directoryOf(name)
+  const pathOf = (name: string, file: string | null) => directoryOf(name) + (file === null ? '' : `/${file}`)
+  const path = model ? pathOf('model', model.file) : ''
   const values: Values = {
     model: path,
-    model_dir: model ? directory : '',
+    model_dir: model ? directoryOf('model') : '',
+    ...(base && { base_model: pathOf('base-model', base.file) }),
     name: spec.name,
     owner: endpoint.owner,
     script: template.source.script ?? '',
@@ -43,9 +46,10 @@ export function replicaSpec(endpoint: EndpointRow, { template, model }: Revision
     env: { ...Object.fromEntries(env), ...(model && { SUBMARINE_MODEL_PATH: path }) },
     server: { ...(port === undefined ? {} : { port }), health_path, start_seconds, drain_seconds },
   }
+  const bases = base ? [{ model: base.ref, target: targetOf('base-model') }] : []
   return {
     ...spec,
-    ...(model && { models: [{ model: `${model.id}@${model.version}`, target }] }),
+    ...(model && { models: [{ model: `${model.id}@${model.version}`, target: targetOf('model') }, ...bases] }),
     loss_policy: { kind: 'replace-now' },
     roles: { server },
   }
@@ -63,7 +67,7 @@ function checkExpansion(texts: readonly string[], values: Values): void {
 }
 
 const filled = (text: string, values: Values) =>
-  text.replace(placeholder, (_, key: string) => values[key] ?? '')
+  text.replace(placeholder, (whole, key: string) => values[key] ?? whole)
 
 /** Whether a word of a command may be code, as after `sh -c`. */
 const isScript = (command: readonly string[], at: number) =>

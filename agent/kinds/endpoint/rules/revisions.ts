@@ -132,6 +132,9 @@ function checkRestorable({ state, who }: Transaction, row: EndpointRow, { templa
   const isCurrent = model?.id === revisionOf(row, row.status.target)?.model?.id
   if (model && !isCurrent && !readableVersion(state, who, `${model.id}@${model.version}`))
     throw new ProblemError('forbidden', `Model ${model.id} was deleted, or is not shared with you.`)
+  const base = template.base?.ref
+  if (base && base !== revisionOf(row, row.status.target)?.template.base?.ref && !readableVersion(state, who, base))
+    throw new ProblemError('forbidden', `Model ${base} was deleted, or is not shared with you.`)
 }
 
 /** Restores the fields of an earlier revision. Its model version is pinned, or an alias would undo the rollback. */

@@ -39,10 +39,9 @@ export const builtInRuntimes = new Map(
       command: words(
         'llama-server --model {model} --alias {name},{owner}/{name} --host {host} --port {port}',
       ),
-      // Its defaults ignore a container's limits: the host's CPUs, the model's full context, and 8 GiB of cached prompts.
+      // Its defaults ignore a container's limits: the host's CPUs, and 8 GiB of cached prompts.
       env: {
         LLAMA_ARG_THREADS: '{cpus}',
-        LLAMA_ARG_CTX_SIZE: '4096',
         LLAMA_ARG_CACHE_RAM: '0',
         LLAMA_ARG_CTX_CHECKPOINTS: '2',
         // Each open connection occupies a thread, and the health check needs one too.

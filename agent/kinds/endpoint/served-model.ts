@@ -1,0 +1,80 @@
+import { hash } from 'node:crypto'
+import type { Actor } from '../../../contract/index.ts'
+import type { Deployment } from '../../../contract/kinds/endpoint.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { modelOf, type ResolvedModel, selectVersion } from '../../state/models.ts'
+import { TreeView } from '../../store/trees/view.ts'
+import { readDirectory } from '../model/inspect/directory.ts'
+import { type ModelFiles, storedFiles } from '../model/inspect/files.ts'
+import { inspectGguf } from '../model/inspect/gguf.ts'
+import { profileOf } from '../model/inspect/hugging-face.ts'
+import type { ModelProfile } from '../model/inspect/profile.ts'
+import { refusal } from './choose-runtime.ts'
+import { findBase, findModel } from './find-model.ts'
+
+/** A model version with what its files say. `format`, `file` and `bytes` describe the part that is loaded. */
+export interface ServedModel extends ResolvedModel {
+  /** Undefined for other formats than GGUF and Hugging Face's, and if the user's own program loads the model. */
+  readonly profile?: ModelProfile
+  /** `OWNER/NAME@VERSION`, and the subdirectory to load. */
+  readonly base?: { readonly ref: string; readonly file: string | null }
+  /** The hf:// source, if the model is not downloaded yet. */
+  readonly title?: string
+}
+
+type Deps = Pick<ServiceDeps, 'cluster' | 'blobs'>
+
+async function filesOf({ cluster, blobs }: Deps, { id, version }: ResolvedModel): Promise<ModelFiles> {
+  const row = modelOf(cluster.state(), id)
+  const stored = row && selectVersion(row, String(version))
+  if (!stored) throw refusal('/model', `model ${id}@${version} was deleted`, 'See `submarine model list`.')
+  return storedFiles(await TreeView.open(blobs, stored.tree))
+}
+
+/** Whether a deployment leaves it to a runtime to load the model. */
+export const usesRuntime = ({ script, command, runtime }: Deployment): boolean =>
+  !script && command === undefined && runtime !== 'container'
+
+export const withProfile = (model: ServedModel, profile: ModelProfile | undefined): ServedModel =>
+  profile ? { ...model, profile, file: profile.file, bytes: profile.bytes } : model
+
+/**
+ * Inspects a registered model, and finds its base model if it needs one. The actor and the endpoint's owner must be able
+ * to read that too. Throws ProblemError `invalid_spec` if the files are unusable or the base model is missing.
+ */
+export async function inspectModel(
+  deps: Deps,
+  actor: Actor,
+  owner: string,
+  source: Deployment,
+  model: ResolvedModel,
+): Promise<ServedModel> {
+  if (model.format === 'gguf' && model.file !== null)
+    return withProfile(model, await inspectGguf(await filesOf(deps, model), model.file))
+  // A directory of checkpoints has the format `other`, and so has an adapter that version 0.2 registered.
+  const isCandidate = usesRuntime(source) && (model.format === 'transformers' || model.format === 'other')
+  const own = isCandidate && (await readDirectory(await filesOf(deps, model)))
+  if (!own) return model
+  const served = { ...model, format: 'transformers' as const }
+  // A runtime that an admin has added may need no tokenizer.
+  const isComplete = own.hasProcessor || !['transformers', 'vllm'].includes(source.runtime ?? 'vllm')
+  if (!own.adapter && isComplete) return withProfile(served, profileOf(own))
+  const state = deps.cluster.state()
+  const found = source.base_model
+    ? findModel(actor, state, owner, source.base_model)
+    : findBase(actor, state, owner, model, own)
+  const ref = `${found.id}@${found.version}`
+  const base = await readDirectory(await filesOf(deps, found))
+  if (!base || base.adapter || !(own.hasProcessor || base.hasProcessor))
+    throw refusal(
+      '/base_model',
+      `${ref} is not a complete Hugging Face model with a tokenizer or processor`,
+      'Use --base-model with the model that you trained from.',
+    )
+  return withProfile({ ...served, base: { ref, file: base.path || null } }, profileOf(own, base))
+}
+
+/** Two versions with the same fingerprint are served with the same options. */
+export function fingerprintOf({ profile, base }: ServedModel): string {
+  return hash('sha256', JSON.stringify([{ ...profile, file: null, bytes: null }, base])).slice(0, 16)
+}
