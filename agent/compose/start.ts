@@ -148,7 +148,7 @@ function startServerWork(
     services.backups.controller,
     volumeController,
     buildController,
-    endpointController(loads),
+    endpointController(loads, services.endpoints.follow),
     scheduleController(cluster, services.experiments),
     notificationController(services.notifications),
     upgradeController(cluster, log),

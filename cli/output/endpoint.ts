@@ -36,6 +36,18 @@ export function urlLines({ id, path, protocols }: Endpoint, gateway: string): [s
   return [['URL', gateway + path], ...(protocols.includes('openai') ? [shared] : [])]
 }
 
+/** Formats what the cluster has read from the model's files. */
+export function modelLines({ model_task, context_tokens, revisions, stable_revision, revision }: Endpoint): [string, string][] {
+  const { runtime, base, file } = revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
+  const lines = {
+    Task: model_task && `${model_task} (runtime ${runtime})`,
+    Directory: runtime !== 'llama.cpp' && model_task && file,
+    'Base model': base,
+    Context: context_tokens && `${runtime === 'vllm' ? 'up to ' : ''}${context_tokens} tokens`,
+  }
+  return Object.entries(lines).flatMap(([label, text]) => (text ? [[label, plain(text)]] : []))
+}
+
 /** Formats an endpoint with its revisions, its replicas and example client code. */
 export function endpointDetails(endpoint: Endpoint, access: ExampleAccess, stats?: EndpointStats): string {
   const requests = stats?.points.reduce((sum, one) => sum + one.requests_per_second * stats.step_seconds, 0)
@@ -45,6 +57,7 @@ export function endpointDetails(endpoint: Endpoint, access: ExampleAccess, stats
       ['Name', id],
       ['State', reason ? `${state}: ${plain(reason.message)}` : state],
       ['Model', plain(model ?? '-')],
+      ...modelLines(endpoint),
       ['Ready', replicaCount(endpoint)],
       [
         'Requests',

@@ -3,6 +3,7 @@ import { realpath } from 'node:fs/promises'
 import path from 'node:path'
 import type { Client } from '../../contract/api/client.ts'
 import { ModelRef, splitModelRef } from '../../contract/kinds/model.ts'
+import { parseHubSource } from '../../contract/serving/hub.ts'
 import { encodeName } from '../../contract/trees/path.ts'
 import { UsageError, ifMissing } from '../failure.ts'
 import { isLocalPath, loggedModelPrefix } from '../kinds/register-model.ts'
@@ -25,7 +26,7 @@ export async function findModelSource(
   endpoint?: string,
 ): Promise<ModelSource> {
   if (given.startsWith('hf://'))
-    return { name: nameFrom(given.slice(5).split(/[/@:]/)[1] ?? 'model'), from: given }
+    return { name: nameFrom(parseHubSource(given).repository), from: given }
   if (loggedModelPrefix.test(given))
     return {
       name:
@@ -48,7 +49,9 @@ export async function findModelSource(
     )
   if (isLocal) {
     const isFile = statSync(local, { throwIfNoEntry: false })?.isFile()
-    return { name: nameFrom(isFile ? path.parse(local).name : local), from: local }
+    // Every Trainer run has checkpoints of these names.
+    const named = isFile ? path.parse(local).name : local.replace(/[/\\]checkpoint-\d+$/, '')
+    return { name: nameFrom(named), from: local }
   }
   const isOutput = !isRegistered && given.includes('/') && !(isRef && given.includes('@'))
   if (isOutput) return { name: endpoint ?? nameFrom(given.split('/')[0] ?? ''), from: given }

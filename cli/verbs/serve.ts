@@ -5,17 +5,18 @@ import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { type Endpoint, endpointKind } from '../../contract/kinds/endpoint.ts'
 import { curlExample, exampleRequest } from '../../contract/serving/examples.ts'
 import { servingProtocols } from '../../contract/serving/protocols.ts'
+import { modelTasks } from '../../contract/serving/tasks.ts'
 import type { Connection } from '../connection/open.ts'
 import { UsageError } from '../failure.ts'
 import { kernelField, type KernelOptions, kernelOptions } from '../kernels/options.ts'
 import { previewProject } from '../kernels/preview.ts'
 import { chosenFilesText } from '../output/chosen-files.ts'
-import { registerModel } from '../kinds/register-model.ts'
-import { urlLines } from '../output/endpoint.ts'
+import { modelLines, urlLines } from '../output/endpoint.ts'
 import { defaultsNote } from '../output/defaults.ts'
 import { print } from '../output/print.ts'
 import { properties } from '../output/table.ts'
 import { uploadDirectory } from '../pack/upload.ts'
+import { baseSourceOf, deploy, modelFor } from '../serving/deploy.ts'
 import { exampleAccess, exampleInputs } from '../serving/gateway.ts'
 import { awaitRollout, isCanary } from '../serving/rollout.ts'
 import { settingOptions, settingsOf } from '../serving/settings.ts'
@@ -32,6 +33,9 @@ import { codeOf, codeOptions, type DataOptions, download } from './data-options.
 interface ServeOptions extends CommonOptions, TaskOptions, KernelOptions, SchedulingOptions, DataOptions {
   name?: string
   runtime?: string
+  task?: string
+  baseModel?: string
+  trustRemoteCode?: boolean
   script?: string
   code?: string
   forceUpload?: boolean
@@ -47,6 +51,8 @@ Arguments after -- are added to the runtime's command if the first one starts
 with "-". Otherwise they replace the command.
 
 Examples:
+  submarine serve hf://sentence-transformers/all-MiniLM-L6-v2
+  submarine serve my-finetune/checkpoint-500
   submarine serve ./smol.gguf --name chat --gpu 1 -- --ctx-size 8192
   submarine serve resnet@champion --script serve.py --environment vision
   submarine serve --name web --image python:3.12 --port 8000 -- python -m http.server`
@@ -65,6 +71,11 @@ export function serveVerb(program: Command, tool: Tool): void {
     .usage('[options] [MODEL] [-- ARG…]')
     .option('--name <name>', 'Endpoint name (default: the name of the model or image)')
     .option('--runtime <name>', "Serving runtime (default: chosen from the model's files)")
+    .addOption(
+      new Option('--task <task>', "What the model does (default: read from the model's files)").choices(Object.keys(modelTasks)),
+    )
+    .option('--base-model <model>', 'Base of an adapter, or of a checkpoint without a tokenizer (default: the one that it names)')
+    .option('--trust-remote-code', "Run Python code from the model's files")
     .option('--script <file>', 'Python file that defines load() and predict(); uploads the working directory')
     .option('--code <dir>', 'Upload this directory to /code')
     .option('--force-upload', 'Upload the directory even if it is your home directory or /')
@@ -114,17 +125,18 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     const replica = { name: 'server', kernel: body.kernel, command: script ? [script] : body.command }
     const isPreviewed = listing && replica.command
     if (isPreviewed) await previewProject(terminal, listing, replica, { print: true })
-    if (source) body.model = source.ref
-    if (source?.from) {
-      const version = await registerModel({ terminal, connection }, source.name, source.from)
-      body.model = `${version.model}@${version.version}`
-      terminal.err(`Using model ${body.model} (${version.format}).\n`)
+    const context = { terminal, connection }
+    const name = options.name ?? source?.name ?? nameFrom(options.image?.replace(/[:@][^/]*$/, '') ?? code)
+    if (source) body.model = await modelFor(context, name, body, source)
+    const base = options.baseModel
+    if (base) {
+      const from = base.startsWith('hf://') ? baseSourceOf(base) : await findModelSource(terminal, connection.client, base)
+      // Two directories are often both named "model", and the base must not become a version of the adapter.
+      const own = from.from && from.name === source?.name ? { ...from, name: nameFrom(`base-${from.name}`) } : from
+      body.base_model = await modelFor(context, name, body, own)
     }
     if (listing) body.code = await uploadDirectory(terminal, connection, listing)
-    const params = {
-      endpoint: options.name ?? source?.name ?? nameFrom(options.image?.replace(/[:@][^/]*$/, '') ?? code),
-    }
-    const deployed = await connection.client.call('endpoints.put', { params, body })
+    const deployed = await deploy(context, name, body)
     const server = deployed.revisions.find(({ revision }) => revision === deployed.revision) ?? {}
     terminal.err(defaultsNote({ server }))
     if (options.detach) return print(terminal, options.output, deployed, () => `${deployed.id}\n`)
@@ -150,6 +162,7 @@ function fieldsOf(terminal: Terminal, command: Command, args: string[]) {
   const words = args.length > 1 || /^\S+$/.test(args[0] ?? '') ? args : args[0]
   return {
     ...{ runtime, port, health_path, protocol, canary_percent },
+    ...{ task: options.task, trust_remote_code: options.trustRemoteCode },
     ...(args[0]?.startsWith('-') ? { args } : { command: words }),
     ...taskFieldsOf(terminal, options),
     ...schedulingOf(options),
@@ -167,7 +180,7 @@ async function howToCall(terminal: Terminal, connection: Connection, endpoint: E
     isCanary(endpoint)
       ? `Revision ${revision} of ${id} gets ${canary_percent}% of the requests.\n`
       : `Endpoint ${id} is ${state} (revision ${revision}).\n`,
-    properties(urlLines(endpoint, access.gateway)),
+    properties([...(isCanary(endpoint) ? [] : modelLines(endpoint)), ...urlLines(endpoint, access.gateway)]),
     `${curlExample(endpoint, { ...access, inputs, key: key?.token })}\n`,
     `${isPlaceholder ? 'Replace "inputs" with values for your model. ' : ''}${key ? `This key expires on ${key.expires_at?.slice(0, 10)}. ` : ''}To create a key: submarine endpoint api-key create NAME\n`,
   ].join('\n')

@@ -18,7 +18,7 @@ describe('hf:// sources', () => {
     })
   })
 
-  it.each(['hf://a', 'hf://../b', 'hf://a/..', 'hf://a/b@..', 'hf://a/b?x', 'hf://a:1/b', 'http://a/b'])(
+  it.each(['hf://', 'hf://../b', 'hf://a/..', 'hf://a/b@..', 'hf://a/b?x', 'hf://a:1/b', 'http://a/b'])(
     'rejects the invalid Hugging Face model reference %s',
     (source) => expect(HubSource.safeParse(source).success).toBe(false),
   )

@@ -6,10 +6,10 @@ interface Named {
 }
 
 /** Weight formats of a Transformers model, best first. */
-const preferred = [/\.safetensors$/, /^pytorch_model.*\.bin$/]
+const preferred = [/\.safetensors$/, /^(pytorch|adapter)_model.*\.bin$/]
 const anyWeights = /\.(safetensors|bin|pt|pth|ckpt|h5|msgpack|ot|onnx|onnx_data|gguf|tflite)(\.index\.json)?$/
-/** Directories that hold the same model for other programs, and training logs. */
-const exports = /^(onnx|openvino|coreml|original|metal|runs)\//
+/** Directories that hold the same model for other programs, and the logs and checkpoints of its training. */
+const exports = /^(onnx|openvino|coreml|original|metal|runs|checkpoint-\d+|last-checkpoint)\//
 
 /** Matches the end of a split GGUF file's name, with the shard's number and the number of shards. */
 export const ggufShard = /-(\d{5})-of-(\d{5})\.gguf$/i
@@ -50,15 +50,24 @@ export function selectFiles<File extends Named>(
 function withoutCopies<File extends Named>(files: File[], directory: string): File[] {
   const top = files.filter(({ path }) => parentOf(path) === directory).map(({ path }) => nameOf(path))
   const best = preferred.find((format) => top.some((name) => format.test(name)))
-  if (!best || !top.includes('config.json')) return files
+  if (!best || !top.some((name) => /^((adapter_)?config|modules)\.json$/.test(name))) return files
   // Mistral's repositories also have all weights in one file, for their own loader.
   const hasShards = top.includes('model.safetensors.index.json')
+  const paths = new Set(files.map(({ path }) => path))
   return files.filter(({ path }) => {
+    if (isCopy(path, paths)) return false
     const name = path.slice(directory ? directory.length + 1 : 0)
     if (name.includes('/')) return !exports.test(name) && !name.endsWith('.gguf')
     if (hasShards && name.startsWith('consolidated')) return false
     return !anyWeights.test(name) || best.test(name.replace(/\.index\.json$/, ''))
   })
+}
+
+/** Whether a file repeats weights in another precision, or those of a sentence-transformers module as a pickle. */
+function isCopy(path: string, all: ReadonlySet<string>): boolean {
+  const hasMain = (name: string) => all.has(path.slice(0, -nameOf(path).length) + name)
+  if (!hasMain('model.safetensors') && !hasMain('model.safetensors.index.json')) return false
+  return /^pytorch_model\.bin$|^(pytorch_)?model\.(.*\.)?(fp16|bf16|fp32)[.-]/.test(nameOf(path))
 }
 
 /** `*` also matches "/", as in the hub's own clients. A regular expression could take very long on hostile input. */

@@ -141,6 +141,7 @@ const Replica = z.object({
 const Revision = z.object({
   revision: z.int(),
   model: z.string().nullable().describe('OWNER/NAME@VERSION.'),
+  file: z.string().optional().describe('The file or subdirectory of the model that is loaded.'),
   base: z.string().optional().describe('The base model, as OWNER/NAME@VERSION.'),
   runtime: z.string(),
   image: z.string().nullable(),

@@ -2,7 +2,10 @@ import type { StoredReason } from '../../../contract/index.ts'
 import type { EndpointPatch } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntimeSettings } from '../../../contract/serving/runtimes.ts'
 import type { Nomination } from '../../state/rows/workloads.ts'
-import type { Calls } from '../../state/state.ts'
+import type { Calls, Template } from '../../state/state.ts'
+
+/** How to serve a model's `version` after revision `from`, or why that is not possible. */
+type Inspected = { from: number; version: number } & ({ template: Template; file: string | null } | { refused: string })
 
 /** `id` is the endpoint's `OWNER/NAME`. */
 export type EndpointCommand =
@@ -10,7 +13,7 @@ export type EndpointCommand =
   | { type: 'endpoint.rollback'; id: string; revision?: number | undefined }
   | { type: 'endpoint.restart'; id: string }
   /** Deploys the model version that the endpoint's alias now points to. */
-  | { type: 'endpoint.follow'; id: string }
+  | { type: 'endpoint.follow'; id: string; inspected?: Inspected }
   | { type: 'endpoint.scale'; id: string; size: number }
   /** `created` is the endpoint's count of replicas before this one, so a repeated command is refused. */
   | { type: 'endpoint.add_replica'; id: string; revision: number; created: number }

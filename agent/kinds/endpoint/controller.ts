@@ -17,6 +17,7 @@ import {
   scaledDown,
   trafficOf,
 } from '../../state/endpoints.ts'
+import { supportsLevel } from '../../state/rules/upgrade.ts'
 import type { State } from '../../state/state.ts'
 
 /** The leader's knowledge of an endpoint's requests on all gateways. Times are wall-clock ms. */
@@ -39,7 +40,7 @@ export interface Loads {
 const endedRetained = 5
 
 /** Scales endpoints, rolls out their revisions, and replaces failed replicas. The IDs are endpoint IDs. */
-export const endpointController = (loads: Loads): Controller => ({
+export const endpointController = (loads: Loads, follow: (id: string) => Promise<void>): Controller => ({
   name: 'endpoint',
   subscribe: (enqueue) => loads.onChange(enqueue),
   all: (state) =>
@@ -67,7 +68,8 @@ export const endpointController = (loads: Loads): Controller => ({
     if (!row) return { commands: replicas.filter(hasEnded).map(deletion) }
     // The replicas are decided in the next round, which the change of the status triggers.
     const update = statusUpdate(state, row, replicas)
-    if (update) return { commands: [update] }
+    const isInspected = update?.type === 'endpoint.follow' && needsInspection(state, row)
+    if (update && !isInspected) return { commands: [update] }
     const load = loads.of(id)
     const live = replicas.filter(isLive)
     const { size, runAt: shrinkAt } = sizeOf(row, live, load, now)
@@ -82,9 +84,12 @@ export const endpointController = (loads: Loads): Controller => ({
       ...expired(replicas).map(deletion),
     ]
     const runAt = Math.min(shrinkAt, ...starts.map((one) => one.runAt ?? Infinity))
-    return runAt === Infinity ? { commands } : { commands, runAt }
+    return { commands, ...(runAt < Infinity && { runAt }), ...(isInspected && { effect: () => follow(id) }) }
   },
 })
+
+const needsInspection = (state: State, row: EndpointRow) =>
+  !!revisionOf(row, row.status.target)?.template.fingerprint && supportsLevel(state, 2)
 
 const hasEnded = ({ state }: Replica) => state === 'failed' || state === 'stopped'
 const isReady = ({ state }: Replica) => state === 'ready'

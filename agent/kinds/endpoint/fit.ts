@@ -5,7 +5,6 @@ import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import type { ModelTask } from '../../../contract/serving/tasks.ts'
 import { suitableNodes } from '../../api/workloads/default-resources.ts'
 import { subjectsOf } from '../../state/rules/billing.ts'
-import { isKind } from '../../state/rules/capacity.ts'
 import { quotaOf } from '../../state/rules/fair-share.ts'
 import type { State } from '../../state/state.ts'
 import { isLanguageTask } from '../model/inspect/profile.ts'
@@ -84,7 +83,7 @@ function needsOf({ state, spec, source: { resources }, runtime, model }: Sizing,
   }
   const devices = rows.flatMap(({ name, inventory }) =>
     (inventory?.gpus ?? [])
-      .filter((gpu) => isKind(gpu, role.gpu ?? {}) || role.gpu?.share !== undefined || role.gpu?.memory !== undefined)
+      .filter((gpu) => gpu.model.toLowerCase().includes(role.gpu?.model?.toLowerCase() ?? ''))
       .map((gpu) => ({ name: `${gpu.model} on ${name}`, bytes: gpu.memory ?? 0 })),
   )
   // A MIG profile has a fixed size, and a GPU that uses the host's memory reports none.

@@ -15,6 +15,7 @@ import type { EndpointCommand } from './commands.ts'
 import type { ResolvedModel } from '../../state/models.ts'
 import { findModel } from './find-model.ts'
 import { checkDelegated, type Release } from './rules/revisions.ts'
+import { followAlias } from './follow.ts'
 import { inspectModel } from './served-model.ts'
 import { templateOf } from './template.ts'
 
@@ -37,6 +38,9 @@ export class EndpointService extends ResourceService<'endpoint'> {
     await this.#deps.cluster.propose({ ...change, id }, actor)
     return this.written(actor, id)
   }
+
+  /** Deploys the version that the endpoint's alias has moved to. */
+  follow = (id: string): Promise<void> => followAlias(this.#deps, id)
 
   protected override async prepare(actor: Actor, { id, team, fields, before }: PutRequest<'endpoint'>) {
     const [owner = '', name = ''] = id.split('/')

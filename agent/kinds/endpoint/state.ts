@@ -100,6 +100,7 @@ function revisionView(row: EndpointRow, { revision, model, template, failure, cr
   return {
     revision,
     model: model && `${model.id}@${model.version}`,
+    file: model?.file ?? undefined,
     base: template.base?.ref,
     runtime: template.runtime,
     image,

@@ -78,7 +78,7 @@ describe('runtime selection', () => {
     [{ runtime: 'llama.cpp' }, null, '/model'],
     [{ runtime: 'constructor' }, 'gguf', '/runtime'],
     [{ runtime: 'llama.cpp' }, 'transformers', '/runtime'],
-    [{}, 'transformers', '/resources'],
+    [{ runtime: 'vllm' }, 'transformers', '/resources'],
     [{}, 'onnx', '/environment'],
     [{}, null, '/command'],
     [{ script: 'serve.py' }, null, '/code'],
@@ -98,7 +98,7 @@ describe('runtime selection', () => {
 
 test.each([
   ['mlflow>=3', /^ml:1$/],
-  ['mlflow-skinny', /latest-full$/],
+  ['mlflow-skinny', /:v[\d.]+-full$/],
 ])(
   'with the package %s in the default environment, serves an MLflow model in the image %s',
   async (requirement, image) => {
@@ -114,8 +114,8 @@ test("serves a model in the default environment's image if the runtime specifies
   await services.resources('environment').put(ana, 'torch', { 'docker-image': 'torch:1' })
   await services.environmentDefaults.set(ana, 'user', 'torch')
   expect((await roleOf({}, model('onnx')))?.image).toBe('torch:1')
-  expect((await roleOf({}, model('gguf')))?.image).toMatch(/llama.cpp:server$/)
-  expect((await roleOf({ resources: 'gpu=1' }, model('gguf')))?.image).toMatch(/server-cuda$/)
+  expect((await roleOf({}, model('gguf')))?.image).toMatch(/llama.cpp:server-b\d+$/)
+  expect((await roleOf({ resources: 'gpu=1' }, model('gguf')))?.image).toMatch(/server-cuda-b\d+$/)
   expect((await roleOf({ environment: 'torch', resources: 'gpu=1' }, model('gguf')))?.image).toBe('torch:1')
   report(['process'])
   onTestFinished(() => report(['docker']))

@@ -13,6 +13,7 @@ import type { ServiceDeps } from '../../api/context.ts'
 import { present } from '../../api/present.ts'
 import { checkCode, checkTeam, withImportedImages, withSecrets } from '../../api/workloads/submit.ts'
 import { endpointOf, mainRevision } from '../../state/endpoints.ts'
+import { imageFor } from '../../state/images.ts'
 import { readableVersion } from '../../state/models.ts'
 import { checkQueue } from '../../state/rules/admission.ts'
 import { checkContainer } from '../../state/rules/policy.ts'
@@ -27,6 +28,7 @@ import { withKernels } from '../environment/kernels.ts'
 import { supportsLevel } from '../../state/rules/upgrade.ts'
 import { checkSupport, chooseRuntime, refusal } from './choose-runtime.ts'
 import { sizedFor } from './fit.ts'
+import { earlierImage } from './rules/runtime-catalog.ts'
 import { withPreset } from './preset.ts'
 import { protocolsOf, withModelOptions } from './model-options.ts'
 import { fingerprintOf, type ServedModel, usesRuntime } from './served-model.ts'
@@ -167,7 +169,10 @@ function specOf(
       `runtime ${runtime.name} needs a GPU`,
       'Add --gpu 1, or omit --runtime.',
     )
-  const own = (role.resources.gpu > 0 && runtime.gpu_image) || image
+  const pinned = (role.resources.gpu > 0 && runtime.gpu_image) || image
+  // A cluster without internet access may have imported only the tag of version 0.2.
+  const earlier = pinned && !imageFor(state, pinned) && earlierImage(pinned)
+  const own = earlier && imageFor(state, earlier) ? earlier : pinned
   const server = {
     ...role,
     ...present({ image: environment ? image : !cluster && hasOnlyProcesses(state) ? undefined : own }),

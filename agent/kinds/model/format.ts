@@ -7,7 +7,8 @@ import type { TreeView } from '../../store/trees/view.ts'
 
 type Detected = Pick<ModelVersion, 'format' | 'file'>
 /** A format, and the files that hold the weights. */
-type Candidate = Detected & { readonly weights: readonly TreeEntry[] }
+type Candidate<File> = Detected & { readonly weights: readonly File[] }
+type Sized = Pick<TreeEntry, 'path' | 'bytes'>
 
 const mostEntries = 2000
 const mostSymlinks = 200
@@ -21,7 +22,7 @@ const invalid = (detail: string, hint: string) => new ProblemError('invalid_requ
  * Throws ProblemError `invalid_request` if the model is empty or its weights are evidently unusable.
  */
 export async function detectFormat(view: TreeView): Promise<Detected> {
-  const { weights, ...detected } = await recognize(view, await filesOf(view))
+  const { weights, ...detected } = await recognize(await filesOf(view), (entry) => isTorchScript(view, entry))
   // Only an empty or tiny file is read, so large models cost nothing here.
   for (const entry of weights.filter(({ bytes }) => bytes < 1024).slice(0, 16)) {
     if (entry.bytes === 0) throw invalid(`${entry.path} is empty.`, 'Save or download the model again.')
@@ -35,35 +36,37 @@ export async function detectFormat(view: TreeView): Promise<Detected> {
   return detected
 }
 
-/** Returns the files nearest to the top level, best candidates first. */
+/** Returns the files nearest to the top level. */
 export async function filesOf(view: TreeView): Promise<TreeEntry[]> {
   const files: TreeEntry[] = []
   const directories = ['']
   let [entries, symlinks] = [0, 0]
   for (const directory of directories)
     for await (const { entry } of view.list(directory, { childrenOnly: true })) {
-      if (++entries > mostEntries) return ranked(files)
+      if (++entries > mostEntries) return files
       if (nameOf(entry.path).startsWith('.')) continue
       if (entry.type === 'directory') directories.push(entry.path)
       const file =
         entry.type === 'symlink' && ++symlinks <= mostSymlinks ? await view.find(entry.path) : entry
       if (file?.type === 'file') files.push(file)
     }
-  if (files.some(({ bytes }) => bytes > 0)) return ranked(files)
+  if (files.some(({ bytes }) => bytes > 0)) return files
   throw invalid(
     'The model is empty.',
     symlinks ? 'Its symlinks point outside its directory. Copy it with `cp -rL` first.' : 'Check the path.',
   )
 }
 
-function ranked(files: TreeEntry[]): TreeEntry[] {
-  const rank = ({ path }: TreeEntry) => 2 * path.split('/').length - Number(/^model\.\w+$/.test(nameOf(path)))
-  return files.sort((a, b) => rank(a) - rank(b) || b.bytes - a.bytes)
+function ranked<File extends Sized>(files: readonly File[]): File[] {
+  const rank = ({ path }: File) => 2 * path.split('/').length - Number(/^model\.\w+$/.test(nameOf(path)))
+  return files.toSorted((a, b) => rank(a) - rank(b) || b.bytes - a.bytes)
 }
 
-async function recognize(view: TreeView, files: readonly TreeEntry[]): Promise<Candidate> {
+/** Returns the format that the names of the files suggest. */
+export async function recognize<File extends Sized>(all: readonly File[], isScripted: (file: File) => Promise<boolean>): Promise<Candidate<File>> {
+  const files = ranked(all)
   const matching = (pattern: RegExp) => files.filter(({ path }) => pattern.test(path))
-  const single = (format: Detected['format'], entry: TreeEntry) => ({
+  const single = (format: Detected['format'], entry: File) => ({
     format,
     file: entry.path,
     weights: [entry],
@@ -96,7 +99,7 @@ async function recognize(view: TreeView, files: readonly TreeEntry[]): Promise<C
   if (pickle) return single('sklearn', pickle)
   const only = files.length === 1 ? files[0] : undefined
   for (const entry of only ? [only] : matching(/\.(pt|pth|torchscript)$/i).slice(0, 16))
-    if (await isTorchScript(view, entry)) return single('torchscript', entry)
+    if (await isScripted(entry)) return single('torchscript', entry)
   return only ? single('other', only) : { format: 'other', file: null, weights }
 }
 

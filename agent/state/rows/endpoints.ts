@@ -26,6 +26,8 @@ export interface Revision {
   readonly revision: number
   readonly template: Template
   readonly model: { readonly id: string; readonly version: number; readonly file: string | null } | null
+  /** Why the model version that an alias has moved to cannot be served. Such a revision fails without a replica. */
+  readonly refused?: string
   readonly created_at: string
   /** Whether its rollout has ever completed. */
   readonly served: boolean

@@ -28,7 +28,8 @@ def generators():
             print(f"{name}: {error!r}", file=sys.stderr)
             yield name, None
             continue
-        if interfaces_base.is_text_generation_model(model) and not getattr(model, "supports_transcription_only", False):
+        # Without a GPU, some generators are only stubs, so the others are excluded by what they are.
+        if not interfaces_base.is_pooling_model(model) and not getattr(model, "supports_transcription_only", False):
             yield name, model
 
 

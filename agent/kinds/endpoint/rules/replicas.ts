@@ -48,7 +48,9 @@ export function addReplica(
   const user = userActorOf(tx.state, owner)
   if (!user || !permits(user, 'endpoint:create'))
     throw new ProblemError('forbidden', `The endpoint's owner, ${owner}, can no longer run workloads.`)
-  const spec = replicaSpec(row, getRevision(row, revision))
+  const wanted = getRevision(row, revision)
+  if (wanted.refused) throw new ProblemError('invalid_spec', wanted.refused)
+  const spec = replicaSpec(row, wanted)
   checkActive(tx.state, owner, sizeOfSpec(spec))
   const replica = `rep-${Date.parse(tx.at).toString(36)}-${tx.index.toString(36)}`
   create(tx, { type: 'workload.create', kind: 'replica', id: replica, spec, owner })

@@ -16,7 +16,7 @@ import type { Transaction } from '../../../state/transaction.ts'
 import { recheckAccess } from '../../../state/rules/sharing.ts'
 
 /** The part of a revision that decides what its replicas run. */
-export type Release = Pick<Revision, 'template' | 'model'>
+export type Release = Pick<Revision, 'template' | 'model' | 'refused'>
 
 export function getEndpoint(tx: Transaction, id: string): EndpointRow {
   const row = endpointOf(tx.state, id)
@@ -47,7 +47,7 @@ export const withRevision = ({ status }: EndpointRow, next: Revision): Revision[
 export function deploy(tx: Transaction, row: EndpointRow, release: Release): void {
   const same = [row.status.target, row.status.stable]
     .map((number) => revisionOf(row, number))
-    .find((one) => one && isSame(one, release))
+    .find((one) => one && !one.refused && isSame(one, release))
   rollOut(tx, row, same ? { ...same, template: release.template } : newRevision(tx, row, release))
 }
 
@@ -57,9 +57,9 @@ function isSame(a: Release, b: Release): boolean {
   return x === y
 }
 
-function newRevision(tx: Transaction, { status }: EndpointRow, { template, model }: Release): Revision {
+function newRevision(tx: Transaction, { status }: EndpointRow, { template, model, refused }: Release): Revision {
   const revision = (status.revisions.at(-1)?.revision ?? 0) + 1
-  return { revision, template, model, created_at: tx.at, served: false, failure: null }
+  return { revision, template, model, created_at: tx.at, served: false, failure: null, ...(refused && { refused }) }
 }
 
 function rollOut(tx: Transaction, row: EndpointRow, next: Revision): void {
@@ -79,10 +79,15 @@ function rollOut(tx: Transaction, row: EndpointRow, next: Revision): void {
   tx.record('endpoint.deployed', { kind: 'endpoint', id: row.id }, { name: row.id, revision })
 }
 
-export function follow(tx: Transaction, { id }: CommandOf<'endpoint.follow'>): void {
+export function follow(tx: Transaction, { id, inspected }: CommandOf<'endpoint.follow'>): void {
   const row = getEndpoint(tx, id)
   const [target, model] = [revisionOf(row, row.status.target), movedModel(tx.state, row)]
-  if (target && model) deploy(tx, row, { template: target.template, model })
+  if (!target || !model) return
+  if (!inspected) return deploy(tx, row, { template: target.template, model })
+  if (inspected.from !== target.revision || inspected.version !== model.version) return
+  if ('template' in inspected)
+    return deploy(tx, row, { template: inspected.template, model: { ...model, file: inspected.file } })
+  rollOut(tx, row, newRevision(tx, row, { template: target.template, model, refused: inspected.refused }))
 }
 
 /** Returns the endpoint with a changed spec, after checking the actor's access again. */

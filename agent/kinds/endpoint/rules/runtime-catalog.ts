@@ -27,8 +27,8 @@ export const builtInRuntimes = new Map(
   Object.entries<Partial<ServingRuntimeSettings>>({
     'llama.cpp': {
       description: 'Language models in GGUF format, on CPUs or GPUs',
-      image: 'ghcr.io/ggml-org/llama.cpp:server',
-      gpu_image: 'ghcr.io/ggml-org/llama.cpp:server-cuda',
+      image: 'ghcr.io/ggml-org/llama.cpp:server-b11960',
+      gpu_image: 'ghcr.io/ggml-org/llama.cpp:server-cuda-b11960',
       // The official images have the program and its libraries in /app, which is in no search path.
       entrypoint: [
         '/bin/sh',
@@ -58,7 +58,7 @@ export const builtInRuntimes = new Map(
     },
     vllm: {
       description: 'Language models in Hugging Face format, on GPUs',
-      image: 'vllm/vllm-openai:latest',
+      image: 'vllm/vllm-openai:v0.36.0',
       entrypoint: [],
       command: words(
         'vllm serve {model} --served-model-name {name} {owner}/{name} --host {host} --port {port} --tensor-parallel-size {gpus} --max-model-len auto',
@@ -73,7 +73,7 @@ export const builtInRuntimes = new Map(
     transformers: {
       description: 'Transformers, sentence-transformers, timm and PEFT models, on CPUs or GPUs',
       command: words(
-        'python3 {transformers_server} --host={host} --port={port} --name={name} --model={model_dir} --gpus={gpus}',
+        'python3 {transformers_server} --host={host} --port={port} --name={name} --model={model} --gpus={gpus}',
       ),
       health_path: '/health',
       protocols: ['openai', 'mlflow'],
@@ -82,7 +82,7 @@ export const builtInRuntimes = new Map(
     },
     mlflow: {
       description: "Models saved by MLflow, with MLflow's scoring server",
-      image: 'ghcr.io/mlflow/mlflow:latest-full',
+      image: 'ghcr.io/mlflow/mlflow:v3.18.2-full',
       command: words(
         'mlflow models serve --model-uri {model} --env-manager local --host {host} --port {port}',
       ),
@@ -114,6 +114,12 @@ export const builtInRuntimes = new Map(
     container: { description: 'Any program that serves HTTP on a port', partial_load: true },
   }),
 )
+
+/** Returns the tag that version 0.2 used instead of a built-in image, or undefined for other images. */
+export const earlierImage = (image: string): string | undefined =>
+  [...builtInRuntimes.values()].some((one) => one.image === image || one.gpu_image === image)
+    ? image.replace(/-b\d+$/, '').replace(/:v[\d.]+/, ':latest')
+    : undefined
 
 type Table = Pick<State, 'runtimes'>
 

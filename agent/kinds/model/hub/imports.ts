@@ -15,6 +15,8 @@ import type { ServiceDeps } from '../../../api/context.ts'
 import { authorizePut } from '../../../api/resources.ts'
 import { guarded } from '../../../net/link-local-guard.ts'
 import { allModels } from '../../../state/models.ts'
+import { checkBeforeDownload } from '../../endpoint/hub-check.ts'
+import { hubFiles } from '../inspect/files.ts'
 import { addVersion, contentOf } from '../register.ts'
 import { sizeOf, storeFiles } from './download.ts'
 import { type HubFile, HubRepository, offlineHint } from '../../../../contract/hub/repository.ts'
@@ -60,7 +62,7 @@ export class HubImports {
   }
 
   async #run(actor: Actor, model: string, request: HubImport, progress: Progress, signal: AbortSignal) {
-    const { source: text, token, hub: expected, ...fields } = request
+    const { source: text, token, hub: expected, endpoint: _, ...fields } = request
     const { url, retryMs } = this.#options
     if (expected !== undefined && withoutSlash(expected) !== url)
       throw new ProblemError(
@@ -85,6 +87,7 @@ export class HubImports {
     const source: ModelSource = { kind: 'hub', repository, commit, path: pattern || null }
     const download = async () => {
       const read = (file: HubFile) => hub.download(commit, file)
+      await checkBeforeDownload(this.#deps.cluster, actor, request, hubFiles(files, prefix, read))
       const onBytes = (bytes: number) => (progress.bytes += bytes)
       const upload = await storeFiles(this.#deps, this.#uploads, actor, { files, prefix, read, onBytes })
       return (await contentOf(this.#deps, actor, { upload })).tree

@@ -1,0 +1,36 @@
+import { ProblemError } from '../../../contract/index.ts'
+import type { ServiceDeps } from '../../api/context.ts'
+import { endpointOf, movedModel, revisionOf } from '../../state/endpoints.ts'
+import { userActorOf } from '../../state/user-ids.ts'
+import { findModel } from './find-model.ts'
+import { fingerprintOf, inspectModel } from './served-model.ts'
+import { templateOf } from './template.ts'
+
+/**
+ * Deploys the version that an endpoint's alias now points to. The template stays, unless the version has another task,
+ * architecture or base model. If it cannot be served, its revision fails, and the stable one keeps serving.
+ */
+export async function followAlias(deps: ServiceDeps, id: string): Promise<void> {
+  const state = deps.cluster.state()
+  const row = endpointOf(state, id)
+  const [target, actor] = row ? [revisionOf(row, row.status.target), userActorOf(state, row.owner)] : []
+  const moved = row && movedModel(state, row)
+  if (!row || !moved || !target || !actor) return
+  const { owner, team } = row
+  const source = { ...target.template.source, model: row.spec.model }
+  const resolve = async () => {
+    const found = findModel(actor, state, owner, `${moved.id}@${moved.version}`)
+    const model = await inspectModel(deps, actor, owner, source, found)
+    const template =
+      fingerprintOf(model) === target.template.fingerprint
+        ? target.template
+        : await templateOf(deps, actor, { name: id.slice(owner.length + 1), owner, team, source, model })
+    return { template, file: model.file }
+  }
+  const outcome = await resolve().catch((error: unknown) => {
+    if (!(error instanceof ProblemError) || error.status >= 500 || error.status === 429) throw error
+    return { refused: `${error.errors?.[0]?.message ?? error.message.replace(/\.$/, '')}. ${error.hint}`.slice(0, 800) }
+  })
+  const inspected = { from: target.revision, version: moved.version, ...outcome }
+  await deps.cluster.propose({ type: 'endpoint.follow', id, inspected }, { kind: 'system' })
+}

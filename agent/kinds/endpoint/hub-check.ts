@@ -1,0 +1,43 @@
+import { type Actor, ProblemError } from '../../../contract/index.ts'
+import type { HubImport } from '../../../contract/serving/hub.ts'
+import { authorizePut } from '../../api/resources.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { recognize } from '../model/format.ts'
+import { readDirectory } from '../model/inspect/directory.ts'
+import type { ModelFiles } from '../model/inspect/files.ts'
+import { inspectGguf } from '../model/inspect/gguf.ts'
+import { profileOf } from '../model/inspect/hugging-face.ts'
+import { type ServedModel, usesRuntime, withProfile } from './served-model.ts'
+import { planOf } from './template.ts'
+
+/**
+ * Reads a model's small files on the hub, and throws the ProblemError that its deployment would throw after the download.
+ * An adapter passes, because it is small and its base model is checked when that is imported.
+ */
+export async function checkBeforeDownload(
+  cluster: Cluster,
+  actor: Actor,
+  { source: title, endpoint }: HubImport,
+  files: ModelFiles,
+): Promise<void> {
+  if (!endpoint || !usesRuntime(endpoint)) return
+  const { name: ref, ...source } = endpoint
+  const [owner = '', name = ''] = (await authorizePut(cluster, actor, 'endpoint', ref, null)).id.split('/')
+  const entries = [...files.sizes].map(([path, bytes]) => ({ path, bytes }))
+  // Only the end of a .pt file shows whether it is TorchScript.
+  const { format, file } = await recognize(entries, () => Promise.resolve(true))
+  const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
+  let model: ServedModel = { id: title, title, version: 0, format, file, bytes }
+  if (format === 'gguf' && file !== null) model = withProfile(model, await inspectGguf(files, file))
+  const isCandidate = ['transformers', 'torchscript', 'other'].includes(format) || files.sizes.has('model_index.json')
+  const directory = isCandidate && (await readDirectory(files))
+  if (directory && directory.adapter) return
+  if (directory) model = withProfile({ ...model, format: 'transformers' }, profileOf(directory))
+  try {
+    planOf(cluster.state(), actor, { name, owner, team: null, source, model })
+  } catch (error) {
+    if (!(error instanceof ProblemError)) throw error
+    const { code, message, errors, hint } = error
+    throw new ProblemError(code, message, { ...(errors && { errors }), hint: `${hint} No weights were downloaded.` })
+  }
+}
