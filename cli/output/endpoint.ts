@@ -37,8 +37,15 @@ export function urlLines({ id, path, protocols }: Endpoint, gateway: string): [s
 }
 
 /** Formats what the cluster has read from the model's files. */
-export function modelLines({ model_task, context_tokens, revisions, stable_revision, revision }: Endpoint): [string, string][] {
-  const { runtime, base, file } = revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
+export function modelLines({
+  model_task,
+  context_tokens,
+  revisions,
+  stable_revision,
+  revision,
+}: Endpoint): [string, string][] {
+  const { runtime, base, file } =
+    revisions.find((one) => one.revision === (stable_revision ?? revision)) ?? {}
   const lines = {
     Task: model_task && `${model_task} (runtime ${runtime})`,
     Directory: runtime !== 'llama.cpp' && model_task && file,

@@ -32,22 +32,29 @@ export const baseSourceOf = (from: string): ModelSource => ({
 })
 
 /** Creates or updates an endpoint. If the agent misses a base model that is on the hub, it is imported first. */
-export async function deploy(context: RegisterContext, endpoint: string, body: EndpointInput): Promise<Endpoint> {
+export async function deploy(
+  context: RegisterContext,
+  endpoint: string,
+  body: EndpointInput,
+): Promise<Endpoint> {
   const put = (more = {}) =>
     context.connection.client.call('endpoints.put', { params: { endpoint }, body: { ...body, ...more } })
   try {
     return await put()
   } catch (error) {
-    const missing = error instanceof ProblemError && error.errors?.find(({ pointer }) => pointer === '/base_model')
+    const missing =
+      error instanceof ProblemError && error.errors?.find(({ pointer }) => pointer === '/base_model')
     const source = missing ? /hf:\/\/\S+/.exec(missing.message)?.[0] : undefined
     if (!source) throw error
     context.terminal.err(`Importing the base model ${source}.\n`)
-    const base_model = await modelFor(context, endpoint, body, baseSourceOf(source)).catch((cause: unknown) => {
-      if (!(cause instanceof ProblemError) || cause.code === 'never_fits' || cause.errors) throw cause
-      throw new ProblemError(cause.code, `Cannot import the base model ${source}. ${cause.message}`, {
-        hint: `If you have its files, add --base-model ./DIRECTORY or --base-model NAME. ${cause.hint}`,
-      })
-    })
+    const base_model = await modelFor(context, endpoint, body, baseSourceOf(source)).catch(
+      (cause: unknown) => {
+        if (!(cause instanceof ProblemError) || cause.code === 'never_fits' || cause.errors) throw cause
+        throw new ProblemError(cause.code, `Cannot import the base model ${source}. ${cause.message}`, {
+          hint: `If you have its files, add --base-model ./DIRECTORY or --base-model NAME. ${cause.hint}`,
+        })
+      },
+    )
     // The registry does not record branches and tags, so the agent would not find such an import by itself.
     return put(source.includes('@') ? { base_model } : {})
   }

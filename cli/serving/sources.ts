@@ -25,8 +25,7 @@ export async function findModelSource(
   given: string,
   endpoint?: string,
 ): Promise<ModelSource> {
-  if (given.startsWith('hf://'))
-    return { name: nameFrom(parseHubSource(given).repository), from: given }
+  if (given.startsWith('hf://')) return { name: nameFrom(parseHubSource(given).repository), from: given }
   if (loggedModelPrefix.test(given))
     return {
       name:

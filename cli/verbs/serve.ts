@@ -72,9 +72,14 @@ export function serveVerb(program: Command, tool: Tool): void {
     .option('--name <name>', 'Endpoint name (default: the name of the model or image)')
     .option('--runtime <name>', "Serving runtime (default: chosen from the model's files)")
     .addOption(
-      new Option('--task <task>', "What the model does (default: read from the model's files)").choices(Object.keys(modelTasks)),
+      new Option('--task <task>', "What the model does (default: read from the model's files)").choices(
+        Object.keys(modelTasks),
+      ),
     )
-    .option('--base-model <model>', 'Base of an adapter, or of a checkpoint without a tokenizer (default: the one that it names)')
+    .option(
+      '--base-model <model>',
+      'Base of an adapter, or of a checkpoint without a tokenizer (default: the one that it names)',
+    )
     .option('--trust-remote-code', "Run Python code from the model's files")
     .option('--script <file>', 'Python file that defines load() and predict(); uploads the working directory')
     .option('--code <dir>', 'Upload this directory to /code')
@@ -130,9 +135,12 @@ async function serve(tool: Tool, command: Command, model: string | undefined, ar
     if (source) body.model = await modelFor(context, name, body, source)
     const base = options.baseModel
     if (base) {
-      const from = base.startsWith('hf://') ? baseSourceOf(base) : await findModelSource(terminal, connection.client, base)
+      const from = base.startsWith('hf://')
+        ? baseSourceOf(base)
+        : await findModelSource(terminal, connection.client, base)
       // Two directories are often both named "model", and the base must not become a version of the adapter.
-      const own = from.from && from.name === source?.name ? { ...from, name: nameFrom(`base-${from.name}`) } : from
+      const own =
+        from.from && from.name === source?.name ? { ...from, name: nameFrom(`base-${from.name}`) } : from
       body.base_model = await modelFor(context, name, body, own)
     }
     if (listing) body.code = await uploadDirectory(terminal, connection, listing)

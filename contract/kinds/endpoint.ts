@@ -29,7 +29,10 @@ export const Deployment = z.object({
     "The base of a PEFT adapter, or of a checkpoint without a tokenizer. Default: your or an admin's import of the model that the files name.",
   ),
   task: ModelTask.optional().describe("What the model does. Default: read from the model's files."),
-  trust_remote_code: z.boolean().optional().describe("Allows the runtime to run Python code from the model's files."),
+  trust_remote_code: z
+    .boolean()
+    .optional()
+    .describe("Allows the runtime to run Python code from the model's files."),
   runtime: Name.optional().describe(
     "Serving runtime. Default: chosen from the model's files, or from `script` or `command`.",
   ),
@@ -167,7 +170,10 @@ export const endpointKind = defineKind({
     path: z.string().describe("The endpoint's path on the gateway of every node."),
     protocols: z.array(z.enum(servingProtocols)),
     model_task: ModelTask.nullable().describe('What the model does, if that is known.'),
-    context_tokens: z.int().nullable().describe('The context length, if it is known. vLLM lowers it if the GPUs have too little memory.'),
+    context_tokens: z
+      .int()
+      .nullable()
+      .describe('The context length, if it is known. vLLM lowers it if the GPUs have too little memory.'),
     revision: z.int().describe('The revision that was deployed last.'),
     stable_revision: z.int().nullable().describe('The last revision whose rollout completed.'),
     ready_replicas: z.int(),

@@ -6,7 +6,9 @@ import { ModelVersion, ModelVersionFields } from '../kinds/model.ts'
 export const defaultHub = 'https://huggingface.co'
 
 const name = '\\w[\\w.-]{0,95}'
-const source = new RegExp(`^hf://(${name}/${name}|${name}(?=@|$))(?:@(refs/pr/\\d+|\\w[\\w.+-]{0,99}))?(?:/(.*))?$`)
+const source = new RegExp(
+  `^hf://(${name}/${name}|${name}(?=@|$))(?:@(refs/pr/\\d+|\\w[\\w.+-]{0,99}))?(?:/(.*))?$`,
+)
 
 /** Files of a model repository on the Hugging Face Hub. */
 export const HubSource = line(500)
@@ -31,7 +33,9 @@ export const HubImport = ModelVersionFields.extend({
     .describe("The hub that you expect. If the agent's HF_ENDPOINT is another, the import is refused."),
   endpoint: Deployment.extend({ name: line(127) })
     .optional()
-    .describe('The endpoint that the model is meant for. If it could not serve the model, no weights are downloaded.'),
+    .describe(
+      'The endpoint that the model is meant for. If it could not serve the model, no weights are downloaded.',
+    ),
 }).meta({ id: 'HubImport' })
 export type HubImport = z.output<typeof HubImport>
 

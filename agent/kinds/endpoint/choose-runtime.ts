@@ -24,7 +24,8 @@ export function chooseRuntime(
   const { script, command } = source
   const loader = model && loaderOf(state, source, model, gpus)
   const name = source.runtime ?? (script ? 'python' : command !== undefined || !model ? 'container' : loader)
-  if (name === undefined) throw refusal('/model', `no runtime can load ${model?.title ?? model?.id} by itself`, useScript)
+  if (name === undefined)
+    throw refusal('/model', `no runtime can load ${model?.title ?? model?.id} by itself`, useScript)
   const runtime = servingRuntimeOf(state, name)
   if (!runtime)
     throw refusal('/runtime', `runtime ${name} not found`, 'See `submarine endpoint runtime list`.')
@@ -53,14 +54,17 @@ export function chooseRuntime(
 }
 
 function loaderOf(state: State, source: Deployment, model: ServedModel, gpus: number): string | undefined {
-  const names = servingRuntimes(state).flatMap(({ name, formats }) => (formats.includes(model.format) ? name : []))
+  const names = servingRuntimes(state).flatMap(({ name, formats }) =>
+    formats.includes(model.format) ? name : [],
+  )
   const { profile } = model
   // The user's own image may have a newer vLLM, whose architectures neither list has yet.
   const isNew = !!source.environment && !!profile?.type && !transformersHas('all', profile.type)
   const prefersVllm = gpus > 0 && (!profile || isNew || vllmServes(profile, source.task ?? profile.task))
   // An admin who has taken the format from vLLM prefers the runtime that they added.
   const added = names.find((name) => name !== 'vllm' && name !== 'transformers')
-  if (!names.includes('vllm') && added && (prefersVllm || !servingRuntimeOf(state, added)?.needs_gpu)) return added
+  if (!names.includes('vllm') && added && (prefersVllm || !servingRuntimeOf(state, added)?.needs_gpu))
+    return added
   const preferred = prefersVllm ? 'vllm' : 'transformers'
   return names.includes(preferred) ? preferred : (added ?? names[0])
 }
@@ -69,9 +73,13 @@ function loaderOf(state: State, source: Deployment, model: ServedModel, gpus: nu
 function vllmServes(profile: ModelProfile, task: ModelTask | undefined): boolean {
   const { architecture, quantization, adapter } = profile
   if (quantization && !vllmHas('quantization', quantization)) return false
-  if (isLanguageTask(task)) return vllmHas(adapter ? 'lora' : 'generation', architecture) && vllmLoads(adapter)
+  if (isLanguageTask(task))
+    return vllmHas(adapter ? 'lora' : 'generation', architecture) && vllmLoads(adapter)
   // vLLM turns its language models into embedding models and classifiers.
-  const isConverted = vllmHas('generation', architecture.replace(/(Model|ForSequenceClassification)$/, 'ForCausalLM'))
+  const isConverted = vllmHas(
+    'generation',
+    architecture.replace(/(Model|ForSequenceClassification)$/, 'ForCausalLM'),
+  )
   if (adapter || architecture.endsWith('ForMaskedLM')) return false
   if (task === 'embedding') return vllmHas('embedding', architecture) || isConverted
   if (task !== 'reranking' || !architecture.endsWith('ForSequenceClassification')) return false
@@ -106,7 +114,8 @@ export function checkSupport(
   // Other packages than the built-in ones may support more.
   const isPinned = origin === 'built-in' && !source.environment && !source.kernel
   const isVllmOnly = vllmServes(profile, task)
-  const isKnown = !type || profile.needsRemoteCode || transformersHas('all', type) || (name === 'vllm' && isVllmOnly)
+  const isKnown =
+    !type || profile.needsRemoteCode || transformersHas('all', type) || (name === 'vllm' && isVllmOnly)
   const ownPackages = 'use --environment or --image with packages that support it.'
   if (isPinned && !isKnown)
     throw isVllmOnly

@@ -5,7 +5,9 @@ import type { Nomination } from '../../state/rows/workloads.ts'
 import type { Calls, Template } from '../../state/state.ts'
 
 /** How to serve a model's `version` after revision `from`, or why that is not possible. */
-type Inspected = { from: number; version: number } & ({ template: Template; file: string | null } | { refused: string })
+type Inspected = { from: number; version: number } & (
+  { template: Template; file: string | null } | { refused: string }
+)
 
 /** `id` is the endpoint's `OWNER/NAME`. */
 export type EndpointCommand =

@@ -4,7 +4,13 @@ import { modelTarget } from '../../../contract/kinds/model.ts'
 import { HubSource, parseHubSource } from '../../../contract/serving/hub.ts'
 import { authorizeOwn } from '../../api/access/authorize.ts'
 import { findResource } from '../../api/resources.ts'
-import { allModels, mayReadModel, readableVersion, type ResolvedModel, resolveModel } from '../../state/models.ts'
+import {
+  allModels,
+  mayReadModel,
+  readableVersion,
+  type ResolvedModel,
+  resolveModel,
+} from '../../state/models.ts'
 import { resourceTarget } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'

@@ -60,15 +60,20 @@ export function sizedFor(sizing: Sizing): { role: RoleSpec; context: number | un
     settle(sizing, { ...need, estimate: roundedUp(need.estimate + bytes), ...(bytes && { context }) })
   const perGpu = device && sized(device, cache / gpus)
   const memory = sized(host, gpus ? 0 : cache)
-  const cpu = gpus || !role.defaulted?.includes('cpu') ? role.resources.cpu : defaultCpus(sizing, role, memory)
+  const cpu =
+    gpus || !role.defaulted?.includes('cpu') ? role.resources.cpu : defaultCpus(sizing, role, memory)
   const gpu = perGpu && device.given === undefined ? { gpu: { ...role.gpu, memory: perGpu } } : {}
   // vLLM measures the free memory itself, and uses the longest context that fits.
-  const shown = sizing.runtime.name === 'vllm' && context ? givenContext(role) || sizing.model.profile?.context : context
+  const shown =
+    sizing.runtime.name === 'vllm' && context ? givenContext(role) || sizing.model.profile?.context : context
   return { role: { ...role, resources: { ...role.resources, cpu, memory }, ...gpu }, context: shown }
 }
 
 /** Returns the needs without the KV cache: of the host, and of each GPU if their sizes are known. */
-function needsOf({ state, spec, source: { resources }, runtime, model }: Sizing, role: RoleSpec): [Need, Need?] {
+function needsOf(
+  { state, spec, source: { resources }, runtime, model }: Sizing,
+  role: RoleSpec,
+): [Need, Need?] {
   const rows = spec.cluster ? [] : [...state.nodes.values()]
   const gpus = role.resources.gpu
   const loaded = model.bytes * runtime.memory_factor
@@ -79,7 +84,9 @@ function needsOf({ state, spec, source: { resources }, runtime, model }: Sizing,
     given: keys.some((key) => resourceOf(key.trim()) === 'memory') ? role.resources.memory : undefined,
     weights: gpus ? 0 : model.bytes,
     estimate: loaded + runtime.memory_overhead + gpus * gpuOverhead,
-    available: rows.flatMap(({ name, allocatable }) => (allocatable ? [{ name, bytes: allocatable.memory }] : [])),
+    available: rows.flatMap(({ name, allocatable }) =>
+      allocatable ? [{ name, bytes: allocatable.memory }] : [],
+    ),
   }
   const devices = rows.flatMap(({ name, inventory }) =>
     (inventory?.gpus ?? [])
@@ -111,7 +118,10 @@ function cacheBudget(sizing: Sizing, { resources: { gpu } }: RoleSpec, need: Nee
     return fitting.length ? (Math.min(...fitting) * 0.9 - need.estimate) * gpu : 0
   }
   // During an update, the old and the new replica run side by side.
-  return Math.min(defaultCache.host, Math.min(Math.max(...sizes), quotaFor(sizing, 'memory')) / 2 - need.estimate - step)
+  return Math.min(
+    defaultCache.host,
+    Math.min(Math.max(...sizes), quotaFor(sizing, 'memory')) / 2 - need.estimate - step,
+  )
 }
 
 /** Returns the context, and the size of its KV cache in bytes. */
@@ -128,7 +138,11 @@ function contextOf({ runtime, model: { profile }, task }: Sizing, role: RoleSpec
 }
 
 const quotaFor = ({ state, spec, owner }: Sizing, kind: 'cpu' | 'memory') =>
-  Math.min(...subjectsOf({ owner, team: spec.team ?? null }).map((one) => quotaOf(state, one)?.limits[kind] ?? Infinity))
+  Math.min(
+    ...subjectsOf({ owner, team: spec.team ?? null }).map(
+      (one) => quotaOf(state, one)?.limits[kind] ?? Infinity,
+    ),
+  )
 
 /** A neural network gets 4 CPUs, or 8 if it is large, but at most half of a node or of a quota. */
 function defaultCpus(sizing: Sizing, role: RoleSpec, memory: number): number {

@@ -29,7 +29,12 @@ export async function followAlias(deps: ServiceDeps, id: string): Promise<void> 
   }
   const outcome = await resolve().catch((error: unknown) => {
     if (!(error instanceof ProblemError) || error.status >= 500 || error.status === 429) throw error
-    return { refused: `${error.errors?.[0]?.message ?? error.message.replace(/\.$/, '')}. ${error.hint}`.slice(0, 800) }
+    return {
+      refused: `${error.errors?.[0]?.message ?? error.message.replace(/\.$/, '')}. ${error.hint}`.slice(
+        0,
+        800,
+      ),
+    }
   })
   const inspected = { from: target.revision, version: moved.version, ...outcome }
   await deps.cluster.propose({ type: 'endpoint.follow', id, inspected }, { kind: 'system' })

@@ -29,7 +29,8 @@ export async function checkBeforeDownload(
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   let model: ServedModel = { id: title, title, version: 0, format, file, bytes }
   if (format === 'gguf' && file !== null) model = withProfile(model, await inspectGguf(files, file))
-  const isCandidate = ['transformers', 'torchscript', 'other'].includes(format) || files.sizes.has('model_index.json')
+  const isCandidate =
+    ['transformers', 'torchscript', 'other'].includes(format) || files.sizes.has('model_index.json')
   const directory = isCandidate && (await readDirectory(files))
   if (directory && directory.adapter) return
   if (directory) model = withProfile({ ...model, format: 'transformers' }, profileOf(directory))
@@ -38,6 +39,9 @@ export async function checkBeforeDownload(
   } catch (error) {
     if (!(error instanceof ProblemError)) throw error
     const { code, message, errors, hint } = error
-    throw new ProblemError(code, message, { ...(errors && { errors }), hint: `${hint} No weights were downloaded.` })
+    throw new ProblemError(code, message, {
+      ...(errors && { errors }),
+      hint: `${hint} No weights were downloaded.`,
+    })
   }
 }

@@ -37,7 +37,10 @@ export const toolParsers: readonly (readonly [type: RegExp, marker: string, pars
 ]
 
 /** The transformers runtime speaks one API for each task. */
-export function protocolsOf({ name, protocols }: ServingRuntime, task: ModelTask | undefined): readonly ServingProtocol[] {
+export function protocolsOf(
+  { name, protocols }: ServingRuntime,
+  task: ModelTask | undefined,
+): readonly ServingProtocol[] {
   if (name !== 'transformers' || !task) return protocols
   return [modelTasks[task].path.startsWith('/v1/') ? 'openai' : 'mlflow']
 }
@@ -65,8 +68,12 @@ export function withModelOptions(role: RoleSpec, choice: Choice): RoleSpec {
   }
   const { profile } = model
   if (runtime.name !== 'vllm' || !profile || !usesRuntime(source)) return { ...role, env }
-  const own = runtime.command.map((word) => (profile.adapter ? word.replace('{model}', '{base_model}') : word))
-  const added = vllmArguments(choice, profile).filter(([name = '']) => !own.includes(name) || name === '--served-model-name')
+  const own = runtime.command.map((word) =>
+    profile.adapter ? word.replace('{model}', '{base_model}') : word,
+  )
+  const added = vllmArguments(choice, profile).filter(
+    ([name = '']) => !own.includes(name) || name === '--served-model-name',
+  )
   return { ...role, env, command: [...own, ...added.flat(), ...(source.args ?? [])] }
 }
 
@@ -96,6 +103,7 @@ function vllmArguments({ source, model, task }: Choice, profile: ModelProfile): 
       ['--max-lora-rank', String(loraRanks.find((rank) => rank >= adapter.rank))],
     )
   const parser = toolParsers.find(([family, marker]) => family.test(type) && chatTemplate.includes(marker))
-  if (parser && isLanguageTask(task)) options.push(['--enable-auto-tool-choice'], ['--tool-call-parser', parser[2]])
+  if (parser && isLanguageTask(task))
+    options.push(['--enable-auto-tool-choice'], ['--tool-call-parser', parser[2]])
   return options
 }

@@ -4,7 +4,7 @@ import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServiceDeps } from '../../api/context.ts'
 import { modelOf, type ResolvedModel, selectVersion } from '../../state/models.ts'
 import { TreeView } from '../../store/trees/view.ts'
-import { readDirectory } from '../model/inspect/directory.ts'
+import { nameIn, readDirectory } from '../model/inspect/directory.ts'
 import { type ModelFiles, storedFiles } from '../model/inspect/files.ts'
 import { inspectGguf } from '../model/inspect/gguf.ts'
 import { profileOf } from '../model/inspect/hugging-face.ts'
@@ -65,7 +65,8 @@ export async function inspectModel(
     : findBase(actor, state, owner, model, own)
   const ref = `${found.id}@${found.version}`
   const base = await readDirectory(await filesOf(deps, found))
-  if (!base || base.adapter || !(own.hasProcessor || base.hasProcessor))
+  // The path may become part of a shell command.
+  if (!base || base.path !== nameIn(base.path) || base.adapter || !(own.hasProcessor || base.hasProcessor))
     throw refusal(
       '/base_model',
       `${ref} is not a complete Hugging Face model with a tokenizer or processor`,

@@ -55,9 +55,13 @@ export function planOf(state: State, actor: Actor, request: DeployRequest) {
   if (source.base_model && !model?.base && !model?.title)
     throw refusal('/base_model', 'the model is not an adapter, and has a tokenizer', 'Omit --base-model.')
   if ((source.task ?? source.trust_remote_code ?? model?.base) !== undefined && !supportsLevel(state, 2))
-    throw new ProblemError('conflict', 'Base models, --task and --trust-remote-code need version 0.3 on every node.', {
-      hint: 'Finish the upgrade of the cluster first.',
-    })
+    throw new ProblemError(
+      'conflict',
+      'Base models, --task and --trust-remote-code need version 0.3 on every node.',
+      {
+        hint: 'Finish the upgrade of the cluster first.',
+      },
+    )
   const chosen = chooseRuntime(state, source, model, gpusOf(source))
   const compute = clusterOf(state, actor, request)
   // An MLflow model needs the packages that it was trained with, which MLflow's own image may lack.
@@ -164,11 +168,7 @@ function specOf(
   if ('errors' in parsed) throw new ProblemError('invalid_spec', undefined, { errors: parsed.errors })
   const { image, ...role } = parsed.spec.roles['worker'] as RoleSpec
   if (runtime.needs_gpu && !role.resources.gpu)
-    throw refusal(
-      '/resources',
-      `runtime ${runtime.name} needs a GPU`,
-      'Add --gpu 1, or omit --runtime.',
-    )
+    throw refusal('/resources', `runtime ${runtime.name} needs a GPU`, 'Add --gpu 1, or omit --runtime.')
   const pinned = (role.resources.gpu > 0 && runtime.gpu_image) || image
   // A cluster without internet access may have imported only the tag of version 0.2.
   const earlier = pinned && !imageFor(state, pinned) && earlierImage(pinned)

@@ -63,7 +63,10 @@ function ranked<File extends Sized>(files: readonly File[]): File[] {
 }
 
 /** Returns the format that the names of the files suggest. */
-export async function recognize<File extends Sized>(all: readonly File[], isScripted: (file: File) => Promise<boolean>): Promise<Candidate<File>> {
+export async function recognize<File extends Sized>(
+  all: readonly File[],
+  isScripted: (file: File) => Promise<boolean>,
+): Promise<Candidate<File>> {
   const files = ranked(all)
   const matching = (pattern: RegExp) => files.filter(({ path }) => pattern.test(path))
   const single = (format: Detected['format'], entry: File) => ({

@@ -49,7 +49,9 @@ export function replicaSpec(endpoint: EndpointRow, { template, model }: Revision
   const bases = base ? [{ model: base.ref, target: targetOf('base-model') }] : []
   return {
     ...spec,
-    ...(model && { models: [{ model: `${model.id}@${model.version}`, target: targetOf('model') }, ...bases] }),
+    ...(model && {
+      models: [{ model: `${model.id}@${model.version}`, target: targetOf('model') }, ...bases],
+    }),
     loss_policy: { kind: 'replace-now' },
     roles: { server },
   }

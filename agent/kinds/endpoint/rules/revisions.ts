@@ -57,9 +57,21 @@ function isSame(a: Release, b: Release): boolean {
   return x === y
 }
 
-function newRevision(tx: Transaction, { status }: EndpointRow, { template, model, refused }: Release): Revision {
+function newRevision(
+  tx: Transaction,
+  { status }: EndpointRow,
+  { template, model, refused }: Release,
+): Revision {
   const revision = (status.revisions.at(-1)?.revision ?? 0) + 1
-  return { revision, template, model, created_at: tx.at, served: false, failure: null, ...(refused && { refused }) }
+  return {
+    revision,
+    template,
+    model,
+    created_at: tx.at,
+    served: false,
+    failure: null,
+    ...(refused && { refused }),
+  }
 }
 
 function rollOut(tx: Transaction, row: EndpointRow, next: Revision): void {
@@ -138,7 +150,11 @@ function checkRestorable({ state, who }: Transaction, row: EndpointRow, { templa
   if (model && !isCurrent && !readableVersion(state, who, `${model.id}@${model.version}`))
     throw new ProblemError('forbidden', `Model ${model.id} was deleted, or is not shared with you.`)
   const base = template.base?.ref
-  if (base && base !== revisionOf(row, row.status.target)?.template.base?.ref && !readableVersion(state, who, base))
+  if (
+    base &&
+    base !== revisionOf(row, row.status.target)?.template.base?.ref &&
+    !readableVersion(state, who, base)
+  )
     throw new ProblemError('forbidden', `Model ${base} was deleted, or is not shared with you.`)
 }
 

@@ -36,7 +36,8 @@ export class Simulation {
     world.log.clock = () => world.now
     this.changeLeader()
     world.cluster.onApplied((applied) => {
-      for (const id of endpointController(this.#loads, this.service.follow).affected(applied, this.state)) this.#due.set(id, 0)
+      for (const id of endpointController(this.#loads, this.service.follow).affected(applied, this.state))
+        this.#due.set(id, 0)
     })
   }
 
@@ -115,7 +116,11 @@ export class Simulation {
     for (const [id, at] of this.#due) {
       if (at > now) continue
       this.#due.delete(id)
-      const { commands = [], runAt } = endpointController(this.#loads, this.service.follow).reconcile(this.state, id, now)
+      const { commands = [], runAt } = endpointController(this.#loads, this.service.follow).reconcile(
+        this.state,
+        id,
+        now,
+      )
       if (++rounds > 200) throw new Error(`The controller loops: ${JSON.stringify(commands)}`)
       if (runAt !== undefined) this.#due.set(id, runAt)
       for (const command of commands) this.propose(command)

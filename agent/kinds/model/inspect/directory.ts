@@ -38,7 +38,8 @@ const weightFiles = [
 const processorFile =
   /^((pre)?processor_config\.json|tokenizer\.json|tekken\.json|vocab\.(txt|json)|tokenizer_config\.json|.*\.model)$/
 
-export const fieldsOf = (value: unknown): Fields => (value && typeof value === 'object' ? (value as Fields) : {})
+export const fieldsOf = (value: unknown): Fields =>
+  value && typeof value === 'object' ? (value as Fields) : {}
 /** Returns a name that is safe to show and to compare, or an empty string. */
 export const nameIn = (value: unknown): string =>
   typeof value === 'string' && /^[\w./@+~-]{1,250}$/.test(value) ? value : ''
@@ -57,8 +58,8 @@ function findDirectory(paths: readonly string[]): string | undefined {
         : [],
   )
   const stepOf = (path: string) => Number(/(?:^|\/)checkpoint-(\d+)(\/|$)/.exec(path)?.[1] ?? 2 ** 50)
-  const order = (a: string, b: string) =>
-    Math.sign(stepOf(b) - stepOf(a)) || (a && a.split('/').length) - (b && b.split('/').length)
+  const depthOf = (path: string) => (path ? path.split('/').length : 0)
+  const order = (a: string, b: string) => Math.sign(stepOf(b) - stepOf(a)) || depthOf(a) - depthOf(b)
   const [first, second] = [...new Set(all)].sort(order)
   if (first === undefined || second === undefined || order(first, second)) return first
   throw invalid(
@@ -95,20 +96,29 @@ export async function readDirectory(files: ModelFiles): Promise<ModelDirectory |
   const at = (...parts: string[]) => [path, ...parts].filter(Boolean).join('/')
   const json = (...parts: string[]) => readJson(files, at(...parts))
   const text = async (name: string) => (await files.read(at(name), mostTextBytes)).toString()
-  const modules = Object.values(fieldsOf(await json('modules.json'))).slice(0, 16).map(fieldsOf)
+  const modules = Object.values(fieldsOf(await json('modules.json')))
+    .slice(0, 16)
+    .map(fieldsOf)
   const main = nameIn(modules[0]?.['path'])
   const config = fieldsOf(await json(main, 'config.json'))
-  const adapter = await json(main, 'adapter_config.json').then((found) => (found ? fieldsOf(found) : undefined))
+  const adapter = await json(main, 'adapter_config.json').then((found) =>
+    found ? fieldsOf(found) : undefined,
+  )
   const readme = await text('README.md')
   const template =
     (await text('chat_template.jinja')) ||
     (await text('chat_template.json')) ||
     fieldsOf(await json(main, 'tokenizer_config.json'))['chat_template']
   const namesIn = (directory: string) =>
-    [...files.sizes].flatMap(([file, size]) => (parentOf(file) === directory ? [{ name: nameOf(file), size }] : []))
+    [...files.sizes].flatMap(([file, size]) =>
+      parentOf(file) === directory ? [{ name: nameOf(file), size }] : [],
+    )
   const weights = [...new Set([path, ...modules.map((one) => at(nameIn(one['path'])))])]
     .map(namesIn)
-    .flatMap((all) => weightFiles.map((kind) => all.filter(({ name }) => kind.test(name))).find((one) => one.length) ?? [])
+    .flatMap(
+      (all) =>
+        weightFiles.map((kind) => all.filter(({ name }) => kind.test(name))).find((one) => one.length) ?? [],
+    )
   const revision = nameIn(adapter?.['revision'])
   const base = nameIn(adapter ? adapter['base_model_name_or_path'] : config['_name_or_path'])
   return {
@@ -120,7 +130,11 @@ export async function readDirectory(files: ModelFiles): Promise<ModelDirectory |
     encoder: nameIn(fieldsOf(await json('config_sentence_transformers.json'))['model_type']),
     pipelineTag: cardValue(readme, 'pipeline_tag'),
     chatTemplate: template ? JSON.stringify(template).slice(0, mostTextBytes) : '',
-    hasProcessor: 'pretrained_cfg' in config || namesIn(at(main)).some(({ name }) => processorFile.test(name)),
-    base: base && revision && revision !== 'main' ? `${base}@${revision}` : base || cardValue(readme, 'base_model'),
+    hasProcessor:
+      'pretrained_cfg' in config || namesIn(at(main)).some(({ name }) => processorFile.test(name)),
+    base:
+      base && revision && revision !== 'main'
+        ? `${base}@${revision}`
+        : base || cardValue(readme, 'base_model'),
   }
 }

@@ -89,7 +89,9 @@ export async function inspectGguf(files: ModelFiles, file: string): Promise<Mode
     file,
     task: isReranker ? 'reranking' : pooling || isEncoder ? 'embedding' : generation,
     architecture,
-    bytes: files.sizes.entries().reduce((sum, [path, size]) => sum + (stem(path) === stem(file) ? size : 0), 0),
+    bytes: files.sizes
+      .entries()
+      .reduce((sum, [path, size]) => sum + (stem(path) === stem(file) ? size : 0), 0),
     context: count('context_length'),
     tokenBytes: 2 * (count('block_count') ?? 0) * (count('attention.head_count_kv') ?? heads) * perHead,
     pooling: pooling ? undefined : isEncoder ? 'mean' : 'last',

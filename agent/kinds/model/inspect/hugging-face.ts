@@ -46,15 +46,19 @@ function tokenBytesOf(config: Fields): number {
   const heads = count('num_attention_heads', 'n_head', 'n_heads') ?? 1
   const size = count('head_dim') ?? (count('hidden_size', 'n_embd', 'd_model') ?? 0) / heads
   const latent = count('kv_lora_rank')
-  const values = latent ? latent + (count('qk_rope_head_dim') ?? 0) : 2 * size * (count('num_key_value_heads') ?? heads)
+  const values = latent
+    ? latent + (count('qk_rope_head_dim') ?? 0)
+    : 2 * size * (count('num_key_value_heads') ?? heads)
   // The cache of the other kinds of layer does not grow with the context.
   const full = Object.values(fieldsOf(config['layer_types'])).filter((kind) => kind === 'full_attention')
   return 2 * values * (full.length || (count('num_hidden_layers', 'n_layer', 'n_layers', 'num_layers') ?? 0))
 }
 
 function adapterOf(config: Fields): ModelProfile['adapter'] {
-  const isSet = (value: unknown) => (typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : !!value)
-  const extras = 'use_dora modules_to_save lora_bias rank_pattern alpha_pattern trainable_token_indices layer_replication alora_invocation_tokens'
+  const isSet = (value: unknown) =>
+    typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : !!value
+  const extras =
+    'use_dora modules_to_save lora_bias rank_pattern alpha_pattern trainable_token_indices layer_replication alora_invocation_tokens'
   return {
     rank: firstCount(config['r']) ?? 8,
     isPlain:

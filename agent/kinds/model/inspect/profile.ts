@@ -28,7 +28,8 @@ export interface ModelProfile {
   readonly pooling?: 'mean' | 'last' | undefined
 }
 
-export const isLanguageTask = (task: ModelTask | undefined): boolean => task === 'chat' || task === 'completion'
+export const isLanguageTask = (task: ModelTask | undefined): boolean =>
+  task === 'chat' || task === 'completion'
 
 /** Returns the first value that is a plausible size. */
 export const firstCount = (...values: unknown[]): number | undefined =>
