@@ -12,7 +12,7 @@ const heads: readonly (readonly [RegExp, ModelTask])[] = [
   [/For(CTC|TDT|RNNT|SpeechToText)$/, 'transcription'],
   [/ForAudioClassification$/, 'audio-classification'],
   [/ForImageClassification(WithTeacher)?$/, 'image-classification'],
-  [/(?<!Owl\w+|GroundingDino|OmDetTurbo)ForObjectDetection$/, 'object-detection'],
+  [/(?<!OwlViT|Owlv2|GroundingDino|OmDetTurbo)ForObjectDetection$/, 'object-detection'],
   [/For(Semantic|Instance|Universal)?Segmentation$/, 'image-segmentation'],
   [/ForDepthEstimation$/, 'depth-estimation'],
 ]
