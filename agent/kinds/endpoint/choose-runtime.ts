@@ -1,15 +1,12 @@
-import { ProblemError } from '../../../contract/index.ts'
 import type { Deployment } from '../../../contract/kinds/endpoint.ts'
 import type { ServingRuntime } from '../../../contract/serving/runtimes.ts'
 import { type ModelTask, modelTasks } from '../../../contract/serving/tasks.ts'
 import { isLanguageTask, type ModelProfile } from '../model/inspect/profile.ts'
 import { transformersHas, transformersVersion, vllmHas, vllmVersion } from '../model/inspect/supported.ts'
+import { refusal } from './refusal.ts'
 import type { ServedModel } from './served-model.ts'
 import { servingRuntimeOf, servingRuntimes } from './rules/runtime-catalog.ts'
 import type { State } from '../../state/state.ts'
-
-export const refusal = (pointer: string, message: string, hint: string) =>
-  new ProblemError('invalid_spec', undefined, { errors: [{ pointer, message }], hint })
 
 const useScript =
   'Use --script with a Python file that defines load() and predict(), as a PyTorch state_dict or checkpoint requires. To run your own server, use --runtime container.'

@@ -15,7 +15,7 @@ import { resourceTarget } from '../../state/references.ts'
 import type { State } from '../../state/state.ts'
 import { userActorOf } from '../../state/user-ids.ts'
 import type { ModelDirectory } from '../model/inspect/directory.ts'
-import { refusal } from './choose-runtime.ts'
+import { refusal } from './refusal.ts'
 
 /** Returns a model version that both the actor and the endpoint's owner may read. */
 export function findModel(actor: Actor, state: State, owner: string, ref: string): ResolvedModel {

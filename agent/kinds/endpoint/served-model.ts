@@ -9,7 +9,7 @@ import { type ModelFiles, storedFiles } from '../model/inspect/files.ts'
 import { inspectGguf } from '../model/inspect/gguf.ts'
 import { profileOf } from '../model/inspect/hugging-face.ts'
 import type { ModelProfile } from '../model/inspect/profile.ts'
-import { refusal } from './choose-runtime.ts'
+import { refusal } from './refusal.ts'
 import { findBase, findModel } from './find-model.ts'
 
 /** A model version with what its files say. `format`, `file` and `bytes` describe the part that is loaded. */
