@@ -47,6 +47,7 @@ beforeEach(async () => {
   for (const node of ['node-1', 'node-2'])
     sim.world.report(node, {
       state_level: 2,
+      default_image: null,
       runtimes: ['docker'],
       gpus: [{ uuid: node, index: 0, vendor: 'nvidia', model: 'L4', memory: 24 * GiB }],
       gpuIds: [node],

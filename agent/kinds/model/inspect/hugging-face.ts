@@ -7,7 +7,7 @@ import { taskOf } from './task.ts'
 export function profileOf(own: ModelDirectory, base?: ModelDirectory): ModelProfile {
   const { adapter, modules, hasProcessor } = own
   const config = adapter && base ? base.config : own.config
-  const chatTemplate = own.chatTemplate || (base?.chatTemplate ?? '')
+  const chatTemplate = own.chatTemplate || (base && !hasProcessor ? base.chatTemplate : '')
   const architecture = nameIn(fieldsOf(config['architectures'])[0])
   // A static embedding model has a config.json that Transformers never reads.
   const usesTransformers = modules[0]?.endsWith('.Transformer') ?? true
