@@ -51,7 +51,7 @@ export function createServices(given: ServiceDeps) {
   const models = new ModelService(deps, runFiles)
   const sessions = new SessionService(deps, audit)
   const mirror = new MirrorService(deps)
-  const hubImports = new HubImports(deps, blobs)
+  const hubImports = new HubImports(deps, blobs, mirror)
   return {
     ...core,
     resources: <K extends KindName>(kind: K) =>

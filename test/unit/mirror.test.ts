@@ -194,6 +194,29 @@ describe('imports into the mirror', () => {
   })
 })
 
+it('registers an hf:// model from the mirror when offline, and never serves that version to other users', async () => {
+  const { hubImports, resources } = served.services
+  served.world.log.propose({ type: 'environment.settings', settings: { offline: true } }, actorOf('admin'))
+  const register = (user: User) => hubImports.import(actorOf(user), 'bert', { source: 'hf://bert' })
+  const files = { 'config.json': '{}', 'model.safetensors': 'weights', 'tf_model.h5': 'copy' }
+  const { id } = await add('ana', repository(files))
+  await expect(register('bob')).rejects.toMatchObject({
+    hint: expect.stringContaining('mirror add hf://bert') as string,
+  })
+  expect(await missesOf('bob')).toEqual(['hf://bert'])
+  await approve(id)
+  const source = { kind: 'hub', repository: 'google-bert/bert', commit, from_mirror: true }
+  expect((await register('admin')).version).toMatchObject({
+    source,
+    files: 2,
+    bytes: 9,
+    format: 'transformers',
+  })
+  await resources('model').share(actorOf('admin'), 'bert', { visibility: 'everyone', shares: [] })
+  await approve(id, false)
+  expect(await textOf(hub('bob', 'google-bert/bert/resolve/main/config.json'))).toBe(404)
+})
+
 describe('misses of the mirror', () => {
   it('answers a miss with the command that fixes it, and records it until an import fills it', async () => {
     const [ofPip, ofHub] = await Promise.all([

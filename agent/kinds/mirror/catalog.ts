@@ -13,7 +13,7 @@ import {
   wheelsDirectory,
   wheelsFile,
 } from '../../../contract/mirror/content.ts'
-import { decodeName } from '../../../contract/trees/path.ts'
+import { decodeName, parentOf } from '../../../contract/trees/path.ts'
 import { awaitTurn } from '../../daemon/event-loop.ts'
 import type { Blobs } from '../../store/store.ts'
 import { TreeContent } from '../../store/trees/content.ts'
@@ -54,7 +54,8 @@ export interface Catalog {
 type Store = Pick<Blobs, 'open'>
 type Files = ReadonlyMap<string, StoredFile>
 
-const mostValues = 200_000
+const mostValues = 60_000
+const mostDirectories = 10_000
 const Wheels = z.record(z.string(), line(200))
 const CondaRecords = z.record(z.string(), z.looseObject({ name: line(200), version: line(100) })).default({})
 const Repodata = z.object({ packages: CondaRecords, 'packages.conda': CondaRecords })
@@ -146,6 +147,12 @@ function wheelsOf(files: Files, requiresPython: Record<string, string>): Package
 function snapshotsOf(files: Files, listed: readonly HubSnapshot[]): Snapshot[] {
   const byDirectory = new Map(listed.map((one) => [hubDirectory(one), new Map<string, StoredFile>()]))
   if (byDirectory.size < listed.length) throw invalid(`${hubFile} lists a commit twice`)
+  // Each file list that the mirror serves also names the directories.
+  const directories = new Set<string>()
+  for (const path of listed.flatMap(({ omitted }) => omitted))
+    for (let at = parentOf(path); at && !directories.has(at); at = parentOf(at))
+      if (directories.add(at).size > mostDirectories)
+        throw invalid(`${hubFile} names more than ${mostDirectories} directories`)
   for (const [path, stored] of files) {
     if (!path.startsWith('hub/')) continue
     const [, directory = '', rest = ''] = /^(hub(?:\/[^/]+){2,3}?\/[0-9a-f]{40})\/(.+)$/s.exec(path) ?? []

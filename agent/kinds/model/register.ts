@@ -82,15 +82,22 @@ async function uploaded({ cluster }: ServiceDeps, actor: Actor, sha256: string) 
     throw new ProblemError('not_found', `Tree ${sha256} not found among your uploads.`, {
       hint: 'Unused uploads are deleted after a day. Upload the files again.',
     })
-  const rows = [sha256, ...tree.blobs].flatMap((blob) => blobs.get(blob) ?? [])
+  return {
+    tree: { sha256, ...storageOf(cluster, [sha256, ...tree.blobs]) },
+    source: { kind: 'upload' as const },
+  }
+}
+
+/** Returns the nodes to record for a tree that consists of these uploaded blobs, and their size in bytes. */
+export function storageOf(cluster: ServiceDeps['cluster'], blobs: Iterable<string>) {
+  const rows = [...blobs].flatMap((blob) => cluster.state().blobs.get(blob) ?? [])
   const common = rows.reduce<readonly string[]>(
     (nodes, { holders }) => nodes.filter((node) => holders.includes(node)),
     [...cluster.state().nodes.keys()],
   )
   // Every blob has two replicas already. If they are on different nodes, the repair loop collects them on two.
   const holders = common.length ? common.toSorted() : [cluster.self.node]
-  const stored = rows.reduce((sum, { bytes }) => sum + bytes, 0)
-  return { tree: { sha256, holders, stored }, source: { kind: 'upload' as const } }
+  return { holders, stored: rows.reduce((sum, { bytes }) => sum + bytes, 0) }
 }
 
 async function fromExperiment(deps: ServiceDeps, actor: Actor, from: Extract<From, { experiment: string }>) {

@@ -62,17 +62,29 @@ export async function storeFiles(
 
 async function* manifestOf(digests: ReadonlyMap<HubFile, string>, prefix: string): AsyncGenerator<Buffer> {
   const entries: TreeEntry[] = []
-  const directories = new Set<string>()
   for (const [file, sha256] of digests) {
     // Such a path would also lead to another URL of the hub.
     if (!isInside(file.path)) throw new Error('The path leaves the repository.')
     const path = encodeName(file.path.slice(prefix.length))
     entries.push({ path, type: 'file', mode: 0o644, mtime_us: 0, bytes: file.size, sha256 })
+  }
+  yield manifestWithDirectories(entries)
+}
+
+/** Returns the manifest of a tree with these files. */
+export function manifestWithDirectories(files: readonly TreeEntry[]): Buffer {
+  const entries = [...files]
+  const directories = new Set<string>()
+  for (const { path } of files) {
     for (let parent = parentOf(path); parent; parent = parentOf(parent)) directories.add(parent)
-    if (directories.size > limits.hubFiles) throw new Error('There are too many directories.')
+    if (directories.size > limits.hubFiles)
+      throw new ProblemError(
+        'too_large',
+        `A model from the hub can have at most ${limits.hubFiles} directories.`,
+      )
   }
   for (const path of directories)
     entries.push({ path, type: 'directory', mode: 0o755, mtime_us: 0, bytes: 0 })
   entries.sort((a, b) => comparePaths(a.path, b.path))
-  yield Buffer.from(entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''))
+  return Buffer.from(entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''))
 }

@@ -8,6 +8,7 @@ import type { HubImport } from '../../../../contract/serving/hub.ts'
 import { createBlobs } from '../../../api/blobs.ts'
 import { admin, World } from '../../../api/testing/world.ts'
 import { storageOf } from '../../../state/rules/storage.ts'
+import { MirrorService } from '../../mirror/service.ts'
 import { HubImports } from './imports.ts'
 
 const commit = 'c'.repeat(40)
@@ -71,7 +72,7 @@ describe('importing a model from the hub', () => {
 
   async function start(options: { url?: string; leaseMs?: number } = {}) {
     const url = options.url ?? (await hub.start())
-    imports = new HubImports(world.deps(), createBlobs(world.deps()), {
+    imports = new HubImports(world.deps(), createBlobs(world.deps()), new MirrorService(world.deps()), {
       retryMs: 1,
       leaseMs: 60_000,
       ...options,

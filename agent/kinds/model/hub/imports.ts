@@ -14,33 +14,39 @@ import type { BlobService } from '../../../api/blobs.ts'
 import type { ServiceDeps } from '../../../api/context.ts'
 import { authorizePut } from '../../../api/resources.ts'
 import { guarded } from '../../../net/link-local-guard.ts'
+import { environmentSettingsOf } from '../../../state/kernels.ts'
 import { allModels } from '../../../state/models.ts'
 import { checkBeforeDownload } from '../../endpoint/hub-check.ts'
 import { hubFiles } from '../inspect/files.ts'
+import type { MirrorService } from '../../mirror/service.ts'
 import { addVersion, contentOf } from '../register.ts'
 import { sizeOf, storeFiles } from './download.ts'
+import { contentFromMirror } from './from-mirror.ts'
 import { type HubFile, HubRepository, offlineHint } from '../../../../contract/hub/repository.ts'
 import { selectFiles } from '../../../../contract/hub/selection.ts'
 import { PolledJobs } from '../../../api/polled-jobs.ts'
 
+type HubOrigin = Extract<ModelSource, { kind: 'hub' }>
 type Progress = Omit<HubProgress, 'version'>
 
 const defaults = { url: process.env['HF_ENDPOINT'] || defaultHub, retryMs: 1000, leaseMs: 120_000 }
 const withoutSlash = (url: string) => url.replace(/\/$/, '')
 
-/** Imports models from the agent's hub. An import runs on this agent while its client repeats the request. */
+/** Imports models from the agent's hub, or offline from the mirror. An import runs on this agent while its client repeats the request. */
 export class HubImports {
   readonly #deps: ServiceDeps
   readonly #uploads: BlobService
+  readonly #mirror: MirrorService
   readonly #options: typeof defaults
   readonly #slots = new UserSlots(limits.hubImportsPerUser, 'model imports in progress on one agent')
   readonly #jobs: PolledJobs<Progress, ModelVersion>
   /** The last import of each selection of files. The next one waits for it, and then finds its files. */
   readonly #latest = new Map<string, Promise<unknown>>()
 
-  constructor(deps: ServiceDeps, uploads: BlobService, options = defaults) {
+  constructor(deps: ServiceDeps, uploads: BlobService, mirror: MirrorService, options = defaults) {
     this.#deps = deps
     this.#uploads = uploads
+    this.#mirror = mirror
     this.#jobs = new PolledJobs(options.leaseMs)
     this.#options = { ...options, url: withoutSlash(options.url) }
   }
@@ -64,6 +70,15 @@ export class HubImports {
   async #run(actor: Actor, model: string, request: HubImport, progress: Progress, signal: AbortSignal) {
     const { source: text, token, hub: expected, endpoint: _, ...fields } = request
     const { url, retryMs } = this.#options
+    // A site with a hub of its own keeps using it.
+    if (environmentSettingsOf(this.#deps.cluster.state()).offline && url === defaultHub)
+      return addVersion(
+        this.#deps,
+        actor,
+        model,
+        await contentFromMirror(this.#deps, this.#mirror, actor, text),
+        fields,
+      )
     if (expected !== undefined && withoutSlash(expected) !== url)
       throw new ProblemError(
         'conflict',
@@ -84,7 +99,7 @@ export class HubImports {
       commit,
       files.reduce((a, b) => (b.size > a.size ? b : a)),
     )
-    const source: ModelSource = { kind: 'hub', repository, commit, path: pattern || null }
+    const source: HubOrigin = { kind: 'hub', repository, commit, path: pattern || null }
     const download = async () => {
       const read = (file: HubFile) => hub.download(commit, file)
       await checkBeforeDownload(this.#deps.cluster, actor, request, hubFiles(files, prefix, read))
@@ -95,14 +110,23 @@ export class HubImports {
     return this.#inTurn(JSON.stringify(source), async () => {
       signal.throwIfAborted()
       const tree = (await this.#storedTreeOf(source)) ?? (await download())
-      return addVersion(this.#deps, actor, model, { tree, source }, fields)
+      return addVersion(
+        this.#deps,
+        actor,
+        model,
+        { tree, source: { ...source, ...(revision !== 'main' && { revision }) } },
+        fields,
+      )
     })
   }
 
   /** A version can outlive its files, because backups do not include them. */
-  async #storedTreeOf(source: ModelSource) {
+  async #storedTreeOf(source: HubOrigin) {
     const versions = allModels(this.#deps.cluster.state()).flatMap(({ status }) => status.versions)
-    const { tree } = versions.find((version) => isDeepStrictEqual(version.source, source)) ?? {}
+    // A version from the mirror never matches, because its files were not checked against the hub.
+    const isSame = (other: ModelSource) =>
+      isDeepStrictEqual({ ...other, revision: '' }, { ...source, revision: '' })
+    const { tree } = versions.find((version) => isSame(version.source)) ?? {}
     const manifest = tree && (await this.#deps.blobs.open(tree.sha256, tree.holders).catch(() => undefined))
     manifest?.body.destroy()
     return manifest && tree
