@@ -68,6 +68,7 @@ export const commandTable: Record<string, Record<string, () => Promise<AddComman
     'environment kernel': async () => (await import('./verbs/kernel.ts')).kernelVerbs,
     image: async () => (await import('./verbs/image.ts')).imageVerbs,
     'image registry': async () => (await import('./verbs/registry.ts')).registryVerbs,
+    mirror: async () => (await import('./verbs/mirror.ts')).mirrorVerbs,
   },
   Cluster: {
     cluster: async () => (await import('./verbs/cluster.ts')).clusterVerbs,

@@ -21,7 +21,7 @@ it('uses consistent verbs for CLI subcommands', () => {
   const others = named('ls show describe inspect new put update rm revoke destroy kill log artifacts')
   expect(others.map(pathOf)).toEqual([])
   expect(named('remove').map(pathOf)).toEqual(['node remove', 'team remove'])
-  expect(named('add').map(pathOf)).toEqual(['context add', 'cluster compute add', 'team add'])
+  expect(named('add').map(pathOf)).toEqual(['context add', 'mirror add', 'cluster compute add', 'team add'])
   expect(commands.flatMap((command) => command.aliases())).toEqual([])
 })
 
@@ -104,8 +104,8 @@ it.each([
   expect(withoutSynonyms(program, typed.split(' ')).join(' ')).toBe(meant)
 })
 
-it('the CLI help fits on one screen, with at most 40 top-level commands', () => {
-  expect(program.commands.length).toBeLessThanOrEqual(40)
+it('the CLI help fits on one screen, with at most 41 top-level commands', () => {
+  expect(program.commands.length).toBeLessThanOrEqual(41)
   const lines = program.helpInformation().trimEnd().split('\n')
   expect(lines.length).toBeLessThanOrEqual(45)
   expect(lines.filter((line) => line.length > 80)).toEqual([])

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander'
+import { type Command, type CommandOptions, Option } from 'commander'
 import { formatDuration } from '../contract/grammar/duration.ts'
 import { refreshCa } from './connection/refresh-ca.ts'
 import { refreshMembers } from './connection/refresh-members.ts'
@@ -22,8 +22,8 @@ export interface CommonOptions {
 }
 
 /** Adds a command that calls the cluster, with --output and --context. */
-export function verb(parent: Command, usage: string, summary: string): Command {
-  return withOutput(parent.command(usage).description(summary)).option(
+export function verb(parent: Command, usage: string, summary: string, options?: CommandOptions): Command {
+  return withOutput(parent.command(usage, options).description(summary)).option(
     '--context <name>',
     'Context to use (default: the current context)',
   )

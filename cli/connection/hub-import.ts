@@ -28,7 +28,7 @@ export async function importFromHub(
 }
 
 /** Looks where huggingface_hub does: https://huggingface.co/docs/huggingface_hub/package_reference/environment_variables */
-async function hubToken({ env }: Terminal): Promise<string | undefined> {
+export async function hubToken({ env }: Terminal): Promise<string | undefined> {
   const cache = env.XDG_CACHE_HOME || path.join(env.HOME ?? os.homedir(), '.cache')
   const file = env.HF_TOKEN_PATH || path.join(env.HF_HOME || path.join(cache, 'huggingface'), 'token')
   return (env.HF_TOKEN || (await readFile(file, 'utf8').catch(() => ''))).trim() || undefined

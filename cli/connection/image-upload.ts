@@ -16,14 +16,19 @@ const uploadTimeoutMs = 60_000
 const probeMs = 3000
 const unpacking = 'Upload complete. Unpacking the image and storing a replica …'
 
-/** Imports an archive through one agent, continuing an earlier upload of the same file. Shows progress on stderr. */
+/**
+ * Imports an archive through one agent, continuing an earlier upload of the same file. Shows progress on stderr.
+ * `part` selects an archive inside the file.
+ */
 export async function importImageFile(
   terminal: Terminal,
   transport: Transport,
   path: string,
   name: string | undefined,
+  part?: { offset?: number; bytes: number },
 ): Promise<Image[]> {
-  const file = await openAsBlob(path)
+  const [whole, start] = [await openAsBlob(path), part?.offset ?? 0]
+  const file = part ? whole.slice(start, start + part.bytes) : whole
   const id = await imageUploadId(file, (await stat(path)).mtimeMs)
   let line = new ProgressLine(terminal, 'Uploading')
   const printLine = (text: string) => {

@@ -66,7 +66,7 @@ async function requirementsIn(terminal: Terminal, file: string, text: string): P
 }
 
 /** `pip freeze > requirements.txt` writes UTF-16 in PowerShell. */
-async function readText(terminal: Terminal, file: string): Promise<string> {
+export async function readText(terminal: Terminal, file: string): Promise<string> {
   const bytes = await readInputFile(terminal, file)
   return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)
 }

@@ -11,9 +11,9 @@ import { UsageError } from '../failure.ts'
 import { plain } from '../output/table.ts'
 import type { Terminal } from '../terminal.ts'
 
-const valueAt = (table: unknown, keys: string) =>
+export const valueAt = (table: unknown, keys: string): unknown =>
   keys.split('.').reduce((at, key) => (at as Record<string, unknown> | undefined)?.[key], table)
-const listAt = (table: unknown, keys: string): unknown[] => [valueAt(table, keys) ?? []].flat()
+export const listAt = (table: unknown, keys: string): unknown[] => [valueAt(table, keys) ?? []].flat()
 
 /** Returns the name in a requirement, normalized as in PEP 503. */
 export const packageName = (requirement: string): string =>
@@ -93,8 +93,12 @@ export async function lockedRequirements({ env }: Terminal, file: string): Promi
 }
 
 /** Returns the packages that an editable installation of a project needs (PEP 518 and PEP 660). */
-export function buildRequirements(directory: string): string[] {
-  const lines = listAt(readToml(path.join(directory, 'pyproject.toml')), 'build-system.requires').map(String)
+export const buildRequirements = (directory: string): string[] =>
+  backendRequirements(readToml(path.join(directory, 'pyproject.toml')))
+
+/** Like `buildRequirements`, for a parsed pyproject.toml. */
+export function backendRequirements(project: unknown): string[] {
+  const lines = listAt(project, 'build-system.requires').map(String)
   if (!lines.length) return ['setuptools', 'wheel']
   return lines.map(packageName).includes('hatchling') ? [...lines, 'editables'] : lines
 }
@@ -120,7 +124,7 @@ export function workspaceOf(directory: string): string | undefined {
   return isIn('members') && !isIn('exclude') ? root : undefined
 }
 
-function readToml(file: string): unknown {
+export function readToml(file: string): unknown {
   try {
     return existsSync(file) ? parse(readFileSync(file, 'utf8')) : {}
   } catch (error) {

@@ -181,10 +181,9 @@ async function build(
 
 function packVerbs(group: Command, tool: Tool, show: Show): void {
   const { terminal } = tool
-  const load = () => import('../kernels/pack.ts')
   definitionOptions(group.command('pack'))
     .description(
-      'Download an environment into one file, for an offline cluster\n\nRun it on a machine with internet access, micromamba and Docker. It needs no cluster.',
+      'Download an environment into one file, for an offline cluster\n\nRun it on a machine with internet access and Docker. Conda packages also need micromamba. It needs no cluster.',
     )
     .option('--to <file>', 'File to write (default: NAME.pack.tar)')
     .option('--without-image', 'Leave out the image, which the cluster must then have; Docker is not needed')
@@ -199,7 +198,7 @@ function packVerbs(group: Command, tool: Tool, show: Show): void {
       const definition = await definitionOf(terminal, given, options, readPackDefinition)
       requireImage(definition)
       const file = path.resolve(terminal.cwd, options.to ?? `${definition.name}.pack.tar`)
-      await (await load()).writePack(terminal, definition, file, options)
+      await (await import('../kernels/pack.ts')).writePack(terminal, definition, file, options)
       terminal.out(
         `Saved ${file} (${formatBytes((await stat(file)).size)}).\nTo use it: submarine environment import ${path.basename(file)}\n`,
       )
@@ -211,9 +210,10 @@ function packVerbs(group: Command, tool: Tool, show: Show): void {
     .option(...yesOption)
     .action((file: string, options: CommonOptions & { name?: string; build: boolean; yes?: boolean }) =>
       connected(tool, { ...options, wait: true }, async (connection) => {
-        const imported = await (
-          await load()
-        ).importPack(terminal, connection, path.resolve(terminal.cwd, file), options)
+        const { readMirrorFile } = await import('../mirror/mirror-file.ts')
+        const { importPack } = await import('../mirror/import.ts')
+        const content = await readMirrorFile(terminal, path.resolve(terminal.cwd, file))
+        const imported = await importPack(terminal, connection, content, options)
         if (options.build) await build(terminal, connection, imported.id)
         show(imported, options)
       }),

@@ -16,6 +16,8 @@ const timestampStepMs = 2000
 export interface LocalEntry extends TreeEntry {
   /** The absolute path. */
   readonly location: Buffer
+  /** Set if the content is the `bytes` at this offset of `location`. The entry's other fields are then final. */
+  readonly offset?: number
   /** Changes whenever the file does. Absent if the file is so new that another write might not change it. */
   stamp?: string | undefined
   /** The content of a file that is not on disk. */

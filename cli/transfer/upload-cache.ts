@@ -16,6 +16,11 @@ export interface CachedFile {
   readonly parts?: Part[] | undefined
 }
 
+export function cacheDirectory(env: Terminal['env'], name: string): string {
+  const base = env.XDG_CACHE_HOME || env.LOCALAPPDATA || path.join(env.HOME || os.homedir(), '.cache')
+  return path.join(base, 'submarine', name)
+}
+
 const shortHash = (text: string) => hash('sha256', text).slice(0, 24)
 
 /**
@@ -29,8 +34,7 @@ export class UploadCache {
 
   /** `source` identifies what is uploaded: the directory, and the rules that select its files. */
   constructor(env: Terminal['env'], source: string) {
-    const base = env.XDG_CACHE_HOME || env.LOCALAPPDATA || path.join(env.HOME || os.homedir(), '.cache')
-    this.#directory = path.join(base, 'submarine', 'uploads')
+    this.#directory = cacheDirectory(env, 'uploads')
     this.#prefix = `${shortHash(source)}-`
   }
 

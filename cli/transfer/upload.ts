@@ -65,11 +65,12 @@ async function* readPieces(
   const fd = reading(file.path, () => openSync(file.location, flags))
   try {
     const before = fstatSync(fd)
-    Object.assign(file, metadataOf(before))
-    for (let at = 0; at < before.size; at += pieceBytes) {
+    if (file.offset === undefined) Object.assign(file, metadataOf(before))
+    const size = file.offset === undefined ? before.size : file.bytes
+    for (let at = 0; at < size; at += pieceBytes) {
       signal.throwIfAborted()
-      const piece = Buffer.allocUnsafe(Math.min(pieceBytes, before.size - at))
-      const isWhole = reading(file.path, () => fill(fd, piece, at))
+      const piece = Buffer.allocUnsafe(Math.min(pieceBytes, size - at))
+      const isWhole = reading(file.path, () => fill(fd, piece, (file.offset ?? 0) + at))
       if (!isWhole || stampOf(fstatSync(fd)) !== stampOf(before))
         throw new FileChanged(
           `${plain(file.path)} keeps changing during the upload. Stop the program that writes it, or list it in .submarineignore.`,

@@ -33,7 +33,6 @@ export function overview({ commands }: Command): string {
     return section.padEnd(10) + command.name().padEnd(14) + summaryOf(command)
   })
   return `Usage: submarine [--version] <command> [--help]
-
 ${lines.join('\n')}
 
 Example: submarine run --gpu 1 --image pytorch/pytorch -- python train.py

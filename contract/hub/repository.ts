@@ -6,6 +6,7 @@ import { z } from 'zod'
 import { retryDelay } from '../api/retry-delay.ts'
 import { ProblemError } from '../api/problem.ts'
 import { line, Sha256 } from '../grammar/text.ts'
+import { HubName, type HubSnapshot, type HubType } from '../mirror/content.ts'
 import { parseUntrustedJson } from '../api/untrusted-json.ts'
 
 const GitId = z.string().regex(/^[0-9a-f]{40}$/)
@@ -17,6 +18,14 @@ const Entry = z.object({
   lfs: z.object({ oid: z.string() }).nullish(),
 })
 export type HubFile = z.output<typeof Entry>
+
+const Info = z.object({
+  id: HubName.optional(),
+  sha: GitId,
+  private: z.unknown().optional(),
+  gated: z.unknown().optional(),
+  pipeline_tag: line(100).nullish(),
+})
 
 export interface Hub {
   /** The URL, without a trailing slash. */
@@ -39,23 +48,54 @@ const failed = (detail: string, hint = `Try again. ${offlineHint}`) =>
 /** Returns the SHA-256 of a large file. The hub hides it from users who have no access to a gated model. */
 export const sha256Of = ({ lfs }: HubFile): string | undefined => Sha256.safeParse(lfs?.oid).data
 
+/** Yields the content of a response from the offset that the request asked for. A server may ignore the range. */
+export async function* bodyFrom({ status, body }: Response, start: number): AsyncGenerator<Buffer, void> {
+  let skip = status === 206 ? 0 : start
+  for await (const chunk of (body ?? []) as AsyncIterable<Uint8Array>) {
+    if (skip < chunk.length) yield Buffer.from(chunk.buffer, chunk.byteOffset + skip, chunk.length - skip)
+    skip = Math.max(0, skip - chunk.length)
+  }
+}
+
 /** Reads one repository with one user's token. Its methods throw ProblemError `forbidden`, `not_found` or `hub_failed`. */
 export class HubRepository {
   readonly #hub: Hub
   readonly #name: string
   readonly #token: string | undefined
   readonly #signal: AbortSignal
+  readonly #type: HubType
 
-  constructor(hub: Hub, name: string, token: string | undefined, signal: AbortSignal) {
+  constructor(
+    hub: Hub,
+    name: string,
+    token: string | undefined,
+    signal: AbortSignal,
+    type: HubType = 'model',
+  ) {
+    this.#type = type
     this.#hub = hub
     this.#name = name
     this.#token = token
     this.#signal = signal
   }
 
+  /** Returns the name that the hub redirects to, and a revision's commit. A gated repository counts as private. */
+  async describe(
+    revision: string,
+  ): Promise<Pick<HubSnapshot, 'name' | 'commit' | 'private' | 'pipeline_tag'>> {
+    const path = `api/${this.#type}s/${this.#name}/revision/${encodeURIComponent(revision)}`
+    const info = await this.#parse(await this.#request(path, `Revision ${revision}`), Info)
+    return {
+      name: info.id ?? this.#name,
+      commit: info.sha,
+      private: Boolean(info.private || info.gated),
+      pipeline_tag: info.pipeline_tag ?? undefined,
+    }
+  }
+
   /** Resolves a branch or tag to its commit, and lists the files of that commit. */
   async list(revision: string): Promise<{ commit: string; files: HubFile[] }> {
-    const api = `api/models/${this.#name}`
+    const api = `api/${this.#type}s/${this.#name}`
     const info = await this.#request(
       `${api}/revision/${encodeURIComponent(revision)}`,
       `Revision ${revision}`,
@@ -86,7 +126,7 @@ export class HubRepository {
       const before = at
       let problem = failed(`The download of ${file.path} was interrupted.`)
       try {
-        for await (const chunk of this.#from(at, commit, file)) {
+        for await (const chunk of this.read(commit, file, at)) {
           if ((at += chunk.length) > file.size) break
           hash.update(chunk)
           yield chunk
@@ -104,19 +144,14 @@ export class HubRepository {
       throw failed(`${file.path} does not have the size and checksum that the hub lists for it.`)
   }
 
-  async *#from(start: number, commit: string, file: HubFile): AsyncGenerator<Buffer> {
+  /** Yields a file from an offset, without retries or checks. */
+  async *read(commit: string, file: HubFile, start: number): AsyncGenerator<Buffer> {
     const headers: Record<string, string> = start ? { range: `bytes=${start}-` } : {}
-    const { status, body } = await this.#request(this.#pathOf(commit, file), file.path, { headers })
-    // A mirror may ignore the range.
-    let skip = status === 206 ? 0 : start
-    for await (const chunk of (body ?? []) as AsyncIterable<Uint8Array>) {
-      if (skip < chunk.length) yield Buffer.from(chunk.buffer, chunk.byteOffset + skip, chunk.length - skip)
-      skip = Math.max(0, skip - chunk.length)
-    }
+    yield* bodyFrom(await this.#request(this.#pathOf(commit, file), file.path, { headers }), start)
   }
 
   #pathOf(commit: string, { path }: HubFile): string {
-    return `${this.#name}/resolve/${commit}/${path.split('/').map(encodeURIComponent).join('/')}`
+    return `${this.#type === 'dataset' ? 'datasets/' : ''}${this.#name}/resolve/${commit}/${path.split('/').map(encodeURIComponent).join('/')}`
   }
 
   /** `fetch` removes the token when it follows a redirect to another origin. */

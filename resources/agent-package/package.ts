@@ -5,7 +5,7 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { demoFiles } from '../../agent/api/workloads/demo.ts'
 import manifest from '../../package.json' with { type: 'json' }
-import { Downloader } from '../../cli/kernels/download.ts'
+import { downloadMicromamba } from '../../cli/mirror/conda.ts'
 import { namesBelow, writeAr, writeTar } from './archive.ts'
 import { bundleCode, bundleConsole, bundleStandaloneCli, modules, root } from './code.ts'
 import { licencesOf } from './licences.ts'
@@ -130,8 +130,7 @@ async function stageCommon(
 /** Adds conda-forge's micromamba and its licences. The micromamba on this machine's PATH downloads it. */
 async function stageMicromamba(tree: string, { name: arch }: Architecture): Promise<void> {
   await mkdir(`${tree}-micromamba`)
-  const terminal = { env: process.env, err: console.error }
-  const unpacked = await new Downloader(terminal, `${tree}-micromamba`, { arch, glibc: '2.17' }).micromamba()
+  const unpacked = await downloadMicromamba(process.env, `${tree}-micromamba`, { arch, glibc: '2.17' })
   await cp(path.join(unpacked, 'info/licenses'), path.join(tree, 'docs/micromamba-licences'), {
     recursive: true,
   })

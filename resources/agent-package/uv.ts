@@ -6,22 +6,13 @@ import { chmod, copyFile, cp, mkdir, mkdtemp, rename, rm, writeFile } from 'node
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { shippedFiles } from '../../agent/daemon/shipped-files.ts'
+import { uvVersion as version, uvWheels } from '../../cli/mirror/uv.ts'
 
 const exec = promisify(execFile)
 const cache = path.join(import.meta.dirname, '../../node_modules/.cache/uv')
 
-const version = '0.13.15'
-/** The wheels that uv's makers publish on PyPI, by Node's name of the architecture. */
-const wheels: Record<string, { platform: string; sha256: string }> = {
-  x64: {
-    platform: 'musllinux_1_1_x86_64',
-    sha256: 'cbcd4a8fac06e9877de0351aca0dc0a5960cbf4fb56a4033cdc294ffa5e63a18',
-  },
-  arm64: {
-    platform: 'musllinux_1_1_aarch64',
-    sha256: '90cdd39dec3db716a6cfcc3b90747c380c47ec5b5996f3c68df472f58ec34e77',
-  },
-}
+/** The platform tags of uv's wheels, by Node's name of the architecture. */
+const platforms: Record<string, string> = { x64: 'musllinux_1_1_x86_64', arm64: 'musllinux_1_1_aarch64' }
 
 /**
  * Returns the paths of uv for Linux and of the directory with its licences. The first call needs Python with `venv`,
@@ -46,15 +37,15 @@ export async function stageUv(tree: string, arch: string): Promise<void> {
 }
 
 async function unpackWheel(arch: string, directory: string): Promise<void> {
-  const wheel = wheels[arch]
-  if (!wheel) throw new Error(`The agent does not run on ${arch}. Use x64 or arm64.`)
+  const platform = platforms[arch]
+  if (!platform) throw new Error(`The agent does not run on ${arch}. Use x64 or arm64.`)
   await mkdir(cache, { recursive: true })
   const work = await mkdtemp(`${directory}-`)
   try {
-    await writeFile(path.join(work, 'pin.txt'), `uv==${version} --hash=sha256:${wheel.sha256}\n`)
+    await writeFile(path.join(work, 'pin.txt'), `uv==${version} --hash=sha256:${uvWheels[`linux-${arch}`]}\n`)
     // Debian's Python has pip only in a virtual environment.
     await exec('python3', ['-m', 'venv', path.join(work, 'venv')])
-    const install = `-m pip install --quiet --retries 2 --no-deps --platform ${wheel.platform} --target wheel -r pin.txt`
+    const install = `-m pip install --quiet --retries 2 --no-deps --platform ${platform} --target wheel -r pin.txt`
     await exec(path.join(work, 'venv/bin/python'), install.split(' '), { cwd: work })
     await chmod(path.join(work, 'wheel/bin/uv'), 0o755)
     // Another process may have finished the same download meanwhile.

@@ -55,10 +55,19 @@ export class MirrorService {
   }
 
   /** Lists what the actor gets, or the content of one import. Throws ProblemError `not_found`. */
-  async list(actor: Actor, query: ReadQuery & { import?: string | undefined; files: boolean }) {
+  async list(
+    actor: Actor,
+    query: ReadQuery & { import?: string | undefined; files: boolean; shared?: boolean },
+  ) {
     const user = this.userOf(actor, 'mirror:read')
     if (actor.kind === 'task' && query.import !== undefined) throw importNotFound(query.import)
     await awaitConsistency(this.#deps.cluster, query.consistency)
+    if (query.import === undefined && query.shared) {
+      // No user has this name, so it owns nothing and is in no team.
+      const anyone = { kind: 'user', name: '', role: 'member' } as const
+      const catalogs = await this.#sources.forUser(this.#deps.cluster.state(), anyone)
+      return { items: new MirrorContent(catalogs).items(query.files) }
+    }
     if (query.import === undefined) return { items: (await this.content(actor)).items(query.files) }
     const row = this.#find(user, query.import)
     const catalog = await this.#catalogOf(row)

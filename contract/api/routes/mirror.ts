@@ -7,6 +7,7 @@ import { consistency, flag, type Route } from '../route.ts'
 const ContentQuery = z.object({
   ...consistency,
   import: line(100).optional().describe('ID of an import. Default: all content that you get.'),
+  shared: flag.describe('Without `import`: list only the content that all users get.'),
   files: flag.describe('Include the files of each item.'),
 })
 const Misses = z.strictObject({ misses: z.array(MirrorMissInput).max(200) })

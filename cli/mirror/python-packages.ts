@@ -1,0 +1,215 @@
+// Chooses the files of pip packages. uv resolves them, because pip would evaluate markers for this computer.
+import { copyFile, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { parse, stringify } from 'smol-toml'
+import { parseDistribution, wheelsDirectory } from '../../contract/mirror/content.ts'
+import { nameOf, parentOf } from '../../contract/trees/path.ts'
+import { UsageError } from '../failure.ts'
+import { buildRequirements, packageName } from '../kernels/project-requirements.ts'
+import type { Collection } from './collection.ts'
+import { buildNeeds, fitsTarget, machineOf, type Target } from './distribution.ts'
+import { cachedDownload, describeFile, type RemoteFile } from './download-cache.ts'
+import { openUv, type Uv } from './uv.ts'
+
+export const hashOption = / --hash[= ][\w:]+/g
+
+/** Packages that are installed together. */
+export interface Requirements {
+  /** The lines of a requirements file. */
+  readonly lines: readonly string[]
+  /** A project's file, which uv reads instead of `lines`. Its local packages come with the code of a run. */
+  readonly file?: string
+  readonly constraints?: readonly string[]
+  /** Packages that are installed already. They and their own dependencies are left out. */
+  readonly provided?: readonly string[]
+  /** More arguments for `uv pip compile`. */
+  readonly options?: readonly string[]
+  /** Whether the code of source distributions may run on this computer. */
+  readonly mayBuild: boolean
+}
+
+/** The fields of pylock.toml (PEP 751) that we use. */
+type LockedFile = { url?: string; path?: string; size?: number; hashes?: { sha256?: string } }
+type Locked = {
+  name: string
+  version?: string
+  wheels?: LockedFile[]
+  directory?: { path: string }
+} & Partial<Record<'sdist' | 'archive', LockedFile>>
+
+export class PythonPackages {
+  readonly #collection: Collection
+  readonly #done = new Set<string>()
+  #uv: Promise<Uv> | undefined
+
+  constructor(collection: Collection) {
+    this.#collection = collection
+  }
+
+  readonly uv: Uv = async (args, options) => (await (this.#uv ??= openUv(this.#collection)))(args, options)
+
+  /** Adds the files that the mirror lacks. It prefers the versions that the mirror has. */
+  async add(wanted: Requirements, target: Target): Promise<void> {
+    const key = JSON.stringify([wanted, target])
+    if (!wanted.lines.length || this.#done.has(key)) return
+    const present = this.#present(target)
+    let packages = await this.#resolve(wanted, target, present)
+    // The mirror's torch 2.9.0+cpu satisfies torch 2.9.0, and does not need its CUDA packages.
+    const variants = packages
+      .filter(({ name, version }) =>
+        present.some((one) => one.name === name && one.version.startsWith(`${version}+`)),
+      )
+      .map(({ name }) => name)
+    if (variants.length && !wanted.lines.join().includes('--hash'))
+      packages = await this.#resolve(
+        { ...wanted, provided: [...(wanted.provided ?? []), ...variants] },
+        target,
+        present,
+      )
+    this.#done.add(key)
+    for (const one of packages) await this.#addPackage(one, wanted, target)
+  }
+
+  /** Returns the files for the target that the mirror has, or that were added before. */
+  #present(target: Target) {
+    const { inventory, files } = this.#collection
+    return [...inventory.keys(), ...files.keys()]
+      .filter((at) => parentOf(at) === wheelsDirectory && fitsTarget(nameOf(at), target))
+      .flatMap((at) => parseDistribution(nameOf(at)) ?? [])
+  }
+
+  async #resolve(wanted: Requirements, target: Target, preferred: { name: string; version: string }[]) {
+    const { work, settings } = this.#collection
+    const { lines, file, constraints = [], provided = [], options = [], mayBuild } = wanted
+    const write = async (name: string, content: readonly string[]) => {
+      await writeFile(path.join(work, name), content.join('\n'))
+      return path.join(work, name)
+    }
+    settings.learnLogins(lines)
+    // uv keeps the versions that it finds in its output file.
+    const packages = preferred.map(({ name, version }) => ({ name, version: version.split('+')[0] }))
+    const output = await write('pylock.toml', [
+      stringify({ 'lock-version': '1.0', 'created-by': 'submarine', packages }),
+    ])
+    const args = [
+      ...[
+        'pip',
+        'compile',
+        file ?? (await write('requirements.in', lines)),
+        '--quiet',
+        '--output-file',
+        output,
+      ],
+      ...[
+        '--constraints',
+        await write('constraints.txt', constraints),
+        '--excludes',
+        await write('excludes.txt', provided),
+      ],
+      // Many projects no longer publish wheels for a glibc before 2.28.
+      ...['--python-version', target.python, '--python-platform', `${machineOf(target.arch)}-manylinux_2_28`],
+      ...options,
+      ...(mayBuild ? [] : ['--no-build']),
+    ]
+    const hasIndex = lines.some((line) => /^(-i|--index-url|--no-index)/.test(line))
+    const env = {
+      UV_INDEX_URL: undefined,
+      UV_DEFAULT_INDEX: hasIndex ? undefined : settings.index,
+      UV_EXTRA_INDEX_URL: this.#collection.terminal.env.UV_EXTRA_INDEX_URL ?? settings.pip('extra-index-url'),
+    }
+    await this.uv(args, { cwd: file ? path.dirname(file) : work, env }).catch((error: Error) => {
+      if (!error.message.includes('--no-build')) throw error
+      throw new UsageError(
+        error.message.replace(/\s*hint: .*/s, ''),
+        'A package without a wheel runs its own code on this computer. If you trust it, add --allow-build.',
+      )
+    })
+    return (parse(await readFile(output, 'utf8'))['packages'] ?? []) as Locked[]
+  }
+
+  async #addPackage(locked: Locked, wanted: Requirements, target: Target): Promise<void> {
+    const { files, inventory, work, cache, terminal } = this.#collection
+    if (locked.directory) {
+      const directory = path.resolve(work, locked.directory.path)
+      if (wanted.file) return this.add({ lines: buildRequirements(directory), mayBuild: true }, target)
+      if (await this.#build(directory, (name) => fitsTarget(name, target))) return
+      throw new UsageError(
+        `The wheel of ${directory} does not fit Python ${target.python} on ${target.arch} Linux.`,
+        'Build the wheel on such a machine, and add that file.',
+      )
+    }
+    const { candidates, isPinned } = await this.#candidatesOf(locked, wanted)
+    const pathOf = ({ name }: RemoteFile) => `${wheelsDirectory}/${name}`
+    const isPresent = isPinned
+      ? candidates.some((one) => inventory.get(pathOf(one)) === one.checksum)
+      : this.#present(target).some(({ name, version }) => name === locked.name && version === locked.version)
+    const [best] = candidates
+    if (isPresent || !best) return
+    if (best.name.endsWith('.whl')) return void files.set(pathOf(best), best)
+
+    const stored = await cachedDownload(cache, best)
+    const { requirements, compiles } = await buildNeeds(stored.location, best.name)
+    // Compiled code would be for this computer. The source is added too, because a lock has only its hash.
+    if (!isPinned && !compiles && wanted.mayBuild) {
+      const source = path.join(await mkdtemp(path.join(work, 'source-')), best.name)
+      await copyFile(stored.location, source)
+      await this.#build(source, (name) => name.endsWith('-any.whl')).catch(() => false)
+    }
+    files.set(pathOf(best), stored)
+    if (compiles)
+      terminal.err(`warning: ${best.name} has no wheel. Installing it may need a compiler in the image.\n`)
+    await this.add({ lines: requirements, mayBuild: wanted.mayBuild }, target)
+  }
+
+  /** Returns the files that may be installed, best first. `isPinned` means that only their content will do. */
+  async #candidatesOf(
+    { name, version, wheels = [], sdist, archive }: Locked,
+    { lines, constraints = [] }: Requirements,
+  ) {
+    const own = [...lines, ...constraints].filter((line) => packageName(line) === name)
+    const hashes: string[] =
+      own
+        .join(' ')
+        .match(hashOption)
+        ?.map((option) => option.slice(-64)) ?? []
+    const isPure = (file: LockedFile) => Number((file.url ?? file.path)?.endsWith('-any.whl'))
+    const candidates: RemoteFile[] = []
+    for (const file of [
+      ...wheels.toSorted((a, b) => isPure(a) - isPure(b)),
+      archive ?? [],
+      sdist ?? [],
+    ].flat()) {
+      const url = file.url ?? pathToFileURL(path.resolve(this.#collection.work, file.path ?? '')).href
+      let remote = this.#collection.remote(url, file.size, file.hashes?.sha256)
+      // Not every index lists hashes.
+      if (hashes.length && !remote.checksum)
+        remote = { ...remote, checksum: (await cachedDownload(this.#collection.work, remote)).sha256 }
+      if (parseDistribution(remote.name) && (!hashes.length || hashes.includes(remote.checksum ?? '')))
+        candidates.push(remote)
+    }
+    if (candidates.length) return { candidates, isPinned: hashes.length > 0 || !!archive }
+    throw hashes.length
+      ? new UsageError(
+          `No file of ${name} ${version} for this platform has one of the required hashes.`,
+          'Check --python, --arch and the package index.',
+        )
+      : new UsageError(
+          `${name} does not come from an index or a wheel.`,
+          'Download its source, and run `submarine mirror add ./DIRECTORY`.',
+        )
+  }
+
+  /** Builds a wheel, and adds it if its name is accepted. */
+  async #build(source: string, accepts: (name: string) => boolean): Promise<boolean> {
+    const { work, files, terminal, settings } = this.#collection
+    terminal.err(`Building ${path.basename(source)} …\n`)
+    const output = await mkdtemp(path.join(work, 'wheel-'))
+    await this.uv(['build', '--wheel', '--out-dir', output, source], {
+      env: { UV_DEFAULT_INDEX: settings.index },
+    })
+    const name = (await readdir(output)).find((one) => one.endsWith('.whl') && accepts(one))
+    if (name) files.set(`${wheelsDirectory}/${name}`, await describeFile(path.join(output, name)))
+    return !!name
+  }
+}

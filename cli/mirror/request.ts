@@ -1,0 +1,65 @@
+// A request tells a connected computer what a cluster misses and what it has, so that only missing content is carried.
+import { z } from 'zod'
+import type { Client } from '../../contract/api/client.ts'
+import { limits } from '../../contract/api/limits.ts'
+import { packagesOf } from '../../contract/kernels/kernel.ts'
+import { MirrorMissInput } from '../../contract/mirror/mirror.ts'
+import { ifMissing, UsageError } from '../failure.ts'
+import { readInputFile } from '../input-file.ts'
+import type { Terminal } from '../terminal.ts'
+
+export const MirrorRequest = z.object({
+  format: z.literal(1),
+  /** The version of Python that the cluster's users most likely have. */
+  python: z
+    .string()
+    .regex(/^3\.\d{1,2}$/)
+    .optional(),
+  /** The misses of each workload. */
+  misses: z.array(z.array(MirrorMissInput).max(limits.mirrorMisses)).max(10_000),
+  /** The SHA-256 of each file in the mirror. */
+  files: z.record(z.string(), z.string()),
+})
+export type MirrorRequest = z.output<typeof MirrorRequest>
+
+export async function requestOf(client: Client): Promise<MirrorRequest> {
+  const { misses } = await client.call('mirror.get', {})
+  // An admin's import is for all users, so it must not depend on content that only the admin gets.
+  const shared = (await client.call('me.get', {})).role === 'admin' ? 'true' : 'false'
+  const { items } = await client.call('mirror.content', { query: { files: 'true', shared } })
+  return {
+    format: 1,
+    python: (await defaultPython(client)) ?? misses.find((miss) => miss.python)?.python,
+    misses: [...Map.groupBy(misses, ({ workload, owner }) => workload ?? owner).values()].map((group) =>
+      group.map(({ type, name, python, arch }) => ({ type, name, python, arch })),
+    ),
+    files: Object.fromEntries(
+      items.flatMap(({ files = [] }) => files.map(({ path, sha256 }) => [path, sha256])),
+    ),
+  }
+}
+
+/** Returns the version in the default environment's conda packages, or in the name of its image. */
+async function defaultPython(client: Client): Promise<string | undefined> {
+  const { user, cluster } = await client.call('environmentDefaults.get', {})
+  const environment = user ?? cluster
+  const found =
+    environment && (await client.call('environments.get', { params: { environment } }).catch(ifMissing))
+  if (!found) return undefined
+  return /\bpy(?:thon)?[ =:-]*(3\.\d{1,2})\b/.exec(
+    [...packagesOf(found.kernel ?? {}).conda, found['docker-image']].join(),
+  )?.[1]
+}
+
+/** Throws UsageError unless the file is a valid request. Other users write these, so they can hold only names. */
+export async function readRequest(terminal: Terminal, file: string): Promise<MirrorRequest> {
+  const content = await readInputFile(terminal, file)
+  try {
+    return MirrorRequest.parse(JSON.parse(String(content)))
+  } catch {
+    throw new UsageError(
+      `${file} is not a valid request file.`,
+      'Create one with `submarine mirror request`.',
+    )
+  }
+}
