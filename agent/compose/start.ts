@@ -114,6 +114,10 @@ export async function start(
       ? new ImageBuilder({ ...images, cluster, images: services.images, subjectOfName, log })
       : undefined,
     secretFor: (request) => sealer.forTask(request),
+    recordMisses: ({ id: task, workload, attempt }, misses) =>
+      services.mirror
+        .report({ kind: 'task', task, workload, attempt }, misses)
+        .catch((err: unknown) => log.warn({ err, task }, 'failed to record the misses of a build')),
     resultsOf: (task) => tracking.resultsOf(task),
     log,
   })

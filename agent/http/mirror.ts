@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { attachmentCsp } from '../../contract/api/csp.ts'
 import { type Actor, limits, ProblemError } from '../../contract/index.ts'
 import { normalPackageName, parseDistribution } from '../../contract/mirror/content.ts'
+import { nameOf } from '../../contract/trees/path.ts'
 import { isMirrorKey } from '../api/access/mirror-key.ts'
 import { UserSlots } from '../api/access/user-slots.ts'
 import { attachment } from '../api/handlers.ts'
@@ -36,7 +37,7 @@ export function mountMirror(app: FastifyInstance, services: MirrorServices): voi
       handler: (request, reply) => handle(request.actor as Actor, request, reply),
     })
   for (const url of ['/pypi/simple/:name/', '/pypi/simple/:name']) route(url, project(services))
-  route('/pypi/files/:name', distribution(services))
+  route('/pypi/files/*', distribution(services))
   route('/conda/*', conda(services))
   for (const url of ['/hub/~:key/*', '/hub/*']) route(url, hub(services), ['POST', 'PUT', 'DELETE'])
   // huggingface_hub shows this header, because it asks with HEAD. The other clients get the same text as JSON.
@@ -91,13 +92,18 @@ const project =
 const distribution =
   (services: MirrorServices): Handle =>
   async (actor, request, reply) => {
-    const { name } = request.params
-    const files = (await services.mirror.content(actor)).packageFiles(
-      'pip',
-      parseDistribution(name)?.name ?? '',
-    )
+    // uv takes the directories from a lock, and they can be any of PyPI's.
+    const name = nameOf(request.params['*'])
+    const wanted = parseDistribution(name)
+    if (!wanted) throw notFound()
+    const files = (await services.mirror.content(actor)).packageFiles('pip', wanted.name)
     const found = files.find(({ file }) => file === name)
-    if (!found) throw notFound()
+    if (!found)
+      throw await services.mirror.missing(actor, `The file ${name}`, {
+        type: 'pip',
+        name: `${wanted.name}==${wanted.version}`,
+        ...targetOf(request.headers['user-agent']),
+      })
     return sendFile(request, reply, attachment(services.mirror.download(found)))
   }
 

@@ -145,6 +145,16 @@ export interface Bind {
   readonly isShared?: boolean
 }
 
+/** The URLs that replace public services for a task. */
+export interface Mirrors {
+  /** The root of the cluster's own mirror, with the task's key. It is set if the cluster is offline. */
+  readonly cluster?: string
+  readonly hub?: string | undefined
+  /** A Python package index. */
+  readonly index?: string | undefined
+  readonly isBuild?: boolean
+}
+
 export interface Launch {
   readonly task: string
   readonly attempt: number
@@ -171,6 +181,7 @@ export interface Launch {
   readonly gang?: boolean
   /** The names and addresses that the task must reach without a proxy. */
   readonly clusterHosts?: readonly string[]
+  readonly mirrors?: Mirrors | undefined
   /** For a rank: its container's host name, and the `NAME:ADDRESS` entries of its gang for /etc/hosts. */
   readonly peers?: { readonly hostname: string; readonly hosts: readonly string[] }
   /** The number of processes that share its CPUs. Default: 1. */

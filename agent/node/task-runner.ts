@@ -12,6 +12,7 @@ import { endOnWrongDevices } from './task/devices.ts'
 import { watchDisk } from './task/disk.ts'
 import { finish } from './task/finish.ts'
 import { watchHealth } from './task/health.ts'
+import { withoutMirrorKeys } from '../pki/crypto/mirror-key.ts'
 import { causeOf } from './failure/cause.ts'
 import { renewTickets } from './task/ticket.ts'
 import { launched, Unwanted } from './task/launch.ts'
@@ -247,7 +248,8 @@ export class TaskRunner {
     // A remote task reaches the API through a loopback port that its helper chose.
     const relayIn = (line: string) =>
       this.#attempt.task.runtime === 'remote' ? /https:\/\/127\.0\.0\.1:\d+/.exec(line)?.[0] : undefined
-    const rewrite = (line: string) => withConsoleLinks(line, relayIn(line) ?? api.url, address)
+    const rewrite = (line: string) =>
+      withConsoleLinks(withoutMirrorKeys(line), relayIn(line) ?? api.url, address)
     let progressed = false
     const onProgress = () => (progressed = true)
     const collector = new LogCollector({ ...this.#context, retryMs: timing.retry, onProgress, rewrite })

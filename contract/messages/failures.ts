@@ -22,6 +22,15 @@ export const failures = templates({
     ({ module }) =>
       `如果软件包与该模块同名，请用 \`--with ${module}\` 添加。如果是你自己的模块，请确认它已上传。`,
   ],
+  'hint.mirror': [
+    ({ command }: Args<'command'>) =>
+      `The cluster's offline mirror lacks content. On a computer with internet access, run \`${command}\`.`,
+    ({ command }) => `集群的离线镜像源缺少所需内容。请在可联网的电脑上运行 \`${command}\`。`,
+  ],
+  'hint.mirror_many': [
+    "The cluster's offline mirror lacks many packages. The end of the log has the command that adds them.",
+    '集群的离线镜像源缺少多个软件包。日志末尾有添加它们的命令。',
+  ],
   'hint.own_module': [
     ({ module }: Args<'module'>) =>
       `${module} seems to be a part of your project. Check that it is in the uploaded directory, and that no ignore file excludes it.`,

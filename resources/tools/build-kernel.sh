@@ -25,6 +25,12 @@ if [ -f /run/secrets/netrc ]; then
   # Git reads only this path.
   ln -s "$NETRC" "$HOME/.netrc" 2>/dev/null || true
 fi
+if [ -n "$SUBMARINE_MIRROR" ] && [ -z "$KERNEL_MIRROR" ]; then
+  uses_cluster_mirror=1
+  export NETRC=$work/netrc
+  printf '%s\n' "$SUBMARINE_MIRROR" | sed 's/.*:\(.*\)@\(.*\):.*/machine \2 login task password \1/' >"$NETRC"
+  cat /run/secrets/netrc >>"$NETRC" 2>/dev/null || true
+fi
 uv=/run/submarine/uv
 subject=${KERNEL_FILE:+$KERNEL_FILE: }
 
@@ -34,12 +40,36 @@ fail() {
   exit 1
 }
 
+# say_missing pip|conda reads requirements, and prints them for agent/node/failure/mirror-misses.ts.
+say_missing() { sed -n "s/^ *[A-Za-z0-9_].*/Needed from the mirror ($1${version:+, Python $version}): &/p"; }
+
+# Conda packages must be solved together, so all are listed. Without Python, the pip packages cannot be checked either.
+list_needs() {
+  version=$(sed -n 's/^python\(-freethreading\)\{0,1\} *[=>~]*= *\(3\.[0-9]*\).*/\2/p' "$work/packages.txt" | head -n 1)
+  # The wheels must suit the Python that is fetched, so a range is narrowed to its first version.
+  sed "${version:+s/^python *[>~]=.*/python=$version/}" "$work/packages.txt" | say_missing conda
+  {
+    printf '%s\n' "$KERNEL_PIP"
+    case $KERNEL_FILE in
+    *.txt) cat "/code/$KERNEL_FILE" ;;
+    *uv.lock) (cd "$(dirname "/code/$KERNEL_FILE")" && $uv export --frozen --offline --no-hashes --no-emit-local) ;;
+    esac
+    case $KERNEL_FILE in *pyproject.toml | *uv.lock)
+      # These are the requirements of the project and of its build backend.
+      sed -En '/^(dependencies|requires) *= *\[/ { :more; p; /\] *(#.*)?$/! { n; b more; }; }' "$(dirname "/code/$KERNEL_FILE")/pyproject.toml" |
+        grep -o '"[^"]*"' | tr -d '"' | sed '/^uv.build/d; s/^hatchling.*/&\neditables/'
+      ;;
+    esac
+  } 2>/dev/null | say_missing pip
+}
+
 explain() {
   if grep -Eq 'Download error|resolve (host|proxy)|not loaded' "$work/log"; then
     fail "Cannot reach a conda channel. Check its name, ask your admin for a mirror," \
       "or use \`submarine environment pack\` on a connected machine."
   fi
   cause=$(grep -E 'does not exist|not installable|nothing provides' "$work/log" | head -n 1)
+  if [ -n "$cause" ] && [ -n "$uses_cluster_mirror" ]; then list_needs; fi
   [ -n "$cause" ] || cause=$(grep -Ei 'error|critical' "$work/log" | tail -n 1)
   cause=$(printf '%s' "$cause" | sed 's/^[^A-Za-z0-9_]*//; s/[.;]$//' | cut -c 1-300)
   fail "$cause.${KERNEL_PACK:+ Create the pack again for these packages.}"
@@ -69,6 +99,15 @@ conda_install() {
     # A pack has the packages of all channels in one.
     sed -i 's/^.*:://' "$work/packages.txt"
     set -- "$@" --offline --channel "file://$KERNEL_PACK/conda"
+  elif [ -n "$uses_cluster_mirror" ]; then
+    # The mirror has the packages of all public channels in one. The key stays out of the URLs, which conda saves.
+    sed -i 's/^[A-Za-z0-9_./-]*:://' "$work/packages.txt"
+    # Micromamba would wait for a DNS server to find an IPv6 address of the agent.
+    without_dns='env RES_OPTIONS=attempts:0'
+    for channel in $KERNEL_CHANNELS; do
+      case $channel in *.anaconda.org/* | *.anaconda.com/*) ;; *://*) set -- "$@" --channel "$channel" && without_dns='' ;; esac
+    done
+    set -- "$@" --channel "$SUBMARINE_API/mirror/conda/conda-forge"
   else
     if [ -n "$KERNEL_MIRROR" ]; then set -- "$@" --channel-alias "$KERNEL_MIRROR"; fi
     for channel in $KERNEL_CHANNELS; do
@@ -76,10 +115,12 @@ conda_install() {
       set -- "$@" --channel "$channel"
     done
   fi
-  if [ -x "$target/bin/python3" ] && "$target/bin/python3" -B "$steps/conda_update.py" "$micromamba" "$@"; then return; fi
+  if [ -x "$target/bin/python3" ] && $without_dns "$target/bin/python3" -B "$steps/conda_update.py" "$micromamba" "$@"; then
+    return
+  fi
   start_empty
   mkdir -p "$target/conda-meta"
-  logged "$micromamba" install --prefix "$target" "$@"
+  logged $without_dns "$micromamba" install --prefix "$target" "$@"
 }
 
 # Sets $python to an interpreter of the image that suits the project, or else to one from conda-forge.

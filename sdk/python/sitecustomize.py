@@ -5,7 +5,7 @@ import sys
 
 
 class _HookFinder(object):
-    """Calls a module of `_hooks` when its package has been imported."""
+    """Calls a module of `_hooks` when the module that it patches has been imported."""
 
     def find_spec(self, name, path=None, target=None):
         if name not in _hooks:
@@ -14,7 +14,7 @@ class _HookFinder(object):
         specs = (finder.find_spec(name, path, target) for finder in later if hasattr(finder, "find_spec"))
         spec = next(filter(None, specs), None)
         # If wandb is not installed, the directory of its runs is found as a package without a file.
-        if spec and (spec.origin or "").endswith("__init__.py") and hasattr(spec.loader, "exec_module"):
+        if spec and (spec.origin or "").endswith(".py") and hasattr(spec.loader, "exec_module"):
             execute = spec.loader.exec_module
 
             def exec_module(module):
@@ -57,8 +57,14 @@ _directory = os.path.dirname(os.path.abspath(__file__))
 _hooks = {"wandb": "submarine_wandb"}
 if "SUBMARINE_GATEWAY" in os.environ:
     _hooks.update(openai="submarine_openai", dotenv="submarine_openai")
+if "SUBMARINE_MIRROR" in os.environ:
+    _patched = "ssl", "huggingface_hub.utils", "datasets.config", "pip._internal.models.search_scope", "uv"
+    _hooks.update(dict.fromkeys(_patched, "submarine_mirror"))
 if sys.version_info >= (3, 6) and "SUBMARINE_API" in os.environ:
     sys.meta_path.insert(0, _HookFinder())
+    # A .pth file runs before this one.
+    if "ssl" in _hooks and "ssl" in sys.modules:
+        _connect(sys.modules["ssl"])
     # The agent's value would override the CAs that a program sets on a requests session, and the hook replaces it.
     if os.environ.get("REQUESTS_CA_BUNDLE", "").endswith("/submarine-cas.pem"):
         del os.environ["REQUESTS_CA_BUNDLE"]

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { mirrorKeyOf } from '../../agent/api/access/mirror-key.ts'
+import { mirrorKeyOf } from '../../agent/pki/crypto/mirror-key.ts'
 import { serve, type Served } from '../../agent/http/testing/served.ts'
 import { addVersion, contentOf } from '../../agent/kinds/model/register.ts'
 import { unusedUploads } from '../../agent/state/rules/blobs.ts'
@@ -269,7 +269,7 @@ it('lists the files of a package as HTML and JSON, and those of a conda channel'
   })
   const sha256 = hash('sha256', 'real')
   expect(await textOf(index('bob', 'pypi/simple/numpy/'))).toContain(
-    `href="../../files/${numpy}#sha256=${sha256}" data-requires-python="&#62;=3.11&#34;&#60;script&#62;"`,
+    `href="../../files/py3/n/numpy/${numpy}#sha256=${sha256}" data-requires-python="&#62;=3.11&#34;&#60;script&#62;"`,
   )
   const json = await index('bob', 'pypi/simple/numpy/', { accept: 'application/vnd.pypi.simple.v1+json' })
   expect(await json.json()).toMatchObject({ versions: ['2.3.0'], files: [{ hashes: { sha256 }, size: 4 }] })

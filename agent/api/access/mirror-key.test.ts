@@ -1,7 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest'
+import { mirrorKeyOf } from '../../pki/crypto/mirror-key.ts'
 import { World } from '../testing/world.ts'
 import { TokenReader } from './actors.ts'
-import { mirrorKeyOf, readMirrorKey } from './mirror-key.ts'
+import { readMirrorKey } from './mirror-key.ts'
 
 it('accepts a mirror key only for the mirror, and only while its attempt runs', async () => {
   const world = await World.create(1)

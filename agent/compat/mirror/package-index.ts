@@ -1,11 +1,18 @@
 // The simple repository API for pip, uv and Poetry (PEP 503, 691 and 700), and a conda channel's repodata.json.
 import { parseJson } from '../../../contract/grammar/json.ts'
+import { parseDistribution } from '../../../contract/mirror/content.ts'
 import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
 import type { PackageFile } from '../../kinds/mirror/catalog.ts'
 
 export const simpleJson = 'application/vnd.pypi.simple.v1+json'
 
-const urlOf = ({ file }: PackageFile) => `../../files/${encodeURIComponent(file)}`
+/** uv writes the part after `files` to locks as an address of PyPI, which redirects this form (https://docs.pypi.org/api/). */
+function urlOf({ file }: PackageFile): string {
+  const name = parseDistribution(file)?.name ?? ''
+  const pythonTag = file.endsWith('.whl') ? file.split('-').at(-3) : 'source'
+  return `../../files/${pythonTag}/${name[0]}/${name}/${encodeURIComponent(file)}`
+}
+
 const escaped = (text: string) => text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`)
 
 export function projectJson(name: string, files: readonly PackageFile[]): object {

@@ -161,7 +161,9 @@ export class MirrorService {
     const detail = `${what} is not in the cluster's offline mirror.`
     if (!MirrorMissInput.safeParse(miss).success)
       return new ProblemError('not_found', detail, { hint: 'See `submarine mirror --help`.' })
-    const recorded = this.report(actor, [miss]).catch(() => undefined)
+    // A build also asks for the packages that its image provides, and reports its real misses when it fails.
+    const isBuild = actor.kind === 'task' && this.#deps.cluster.state().workloads.get(actor.workload)?.build
+    const recorded = this.report(actor, isBuild && miss.type === 'pip' ? [] : [miss]).catch(() => undefined)
     await Promise.race([recorded, delay(recordMs, undefined, { ref: false })])
     return new ProblemError('not_found', detail, {
       hint: `On a computer with internet access, run \`${fillCommand([miss])}\`.`,

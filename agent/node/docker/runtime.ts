@@ -25,6 +25,7 @@ import {
   type TaskCounters,
   type TaskNetwork,
 } from '../runtime.ts'
+import { writeMirrorSettings } from '../task/mirror.ts'
 import { writeCaBundle } from '../task/tracking.ts'
 import { createWorkdir } from '../task/workdir.ts'
 import { linkHomeCache } from './cache.ts'
@@ -49,7 +50,7 @@ import { pauseContainer, signalProcesses } from './pause.ts'
 import { networkOf } from './task-network.ts'
 import { homeOf, makePerson, personFiles } from './task-user.ts'
 import { isAboutHolder, isHolder, ReadyNetworks } from './ready-networks.ts'
-import { containerName, containerSpec, type Host, labelFilter, mountTargets } from './spec.ts'
+import { caBundleMount, containerName, containerSpec, type Host, labelFilter, mountTargets } from './spec.ts'
 import type { Owner } from './owner.ts'
 import { giveDirectoriesTo, giveTo, openUp } from './workspace.ts'
 import { sandboxImageId } from './sandbox.ts'
@@ -383,6 +384,10 @@ export class DockerRuntime implements Runtime {
     const setup = await this.#imageFiles.read(docker, image, async (files) => {
       launch.checkImage?.((await files.config()).Labels ?? {})
       if (launch.caFile) await writeCaBundle(launch, await files.certificates())
+      if (launch.mirrors) {
+        const uvSettings = (await files.text('/etc/uv/uv.toml')) || (await files.text('/etc/xdg/uv/uv.toml'))
+        await writeMirrorSettings(launch, caBundleMount, !!uvSettings)
+      }
       return imageSetup(launch, files, mountTargets(launch))
     })
     if (launch.asks.user !== 'root') await makePerson(launch.ownFolder, launch.person, setup.names)

@@ -5,6 +5,7 @@ import { cacheEnvironment, cacheTarget } from '../cache/task-view.ts'
 import type { Launch } from '../runtime.ts'
 import { firstBootstrap, kernelsLabel } from './bootstrap.ts'
 import { homeOf, personEnvironment, personFiles } from './task-user.ts'
+import { mirrorSettingsOf, mirrorVariables } from '../task/mirror.ts'
 import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
@@ -53,7 +54,8 @@ const codeMount = '/code'
 const outputMount = '/output'
 const secretsMount = '/run/secrets'
 const caMount = '/run/submarine/ca.pem'
-const caBundleMount = '/run/submarine/submarine-cas.pem'
+export const caBundleMount = '/run/submarine/submarine-cas.pem'
+const mirrorMount = '/run/submarine/mirror-settings'
 
 /** The engine's own lower limits; it refuses to create a container below them. */
 const leastMemory = 6 * 1024 ** 2
@@ -217,6 +219,7 @@ function mounts(launch: Launch) {
           bind(passwd, '/etc/passwd', true),
           bind(group, '/etc/group', true),
         ]),
+    ...(launch.mirrors?.index ? [bind(mirrorSettingsOf(launch), mirrorMount, true)] : []),
     ...(launch.secrets ? [bind(launch.secrets.folder, secretsMount, true)] : []),
     ...(launch.cache ? [bind(launch.cache, cacheTarget(launch.asks.user === 'root'), false)] : []),
     // The home volume's .cache may be a symlink to where other users than root have their cache.
@@ -255,5 +258,9 @@ function environment(launch: Launch, host: Host): Record<string, string> {
     SUBMARINE_OUTPUT: outputMount,
     ...(launch.caFile ? { SUBMARINE_CA: caMount } : {}),
   }
-  return withTracking(env, { sdk: `${toolsPath}/python`, bundle: caBundleMount }, host.setup?.imageEnv)
+  const paths = { sdk: `${toolsPath}/python`, bundle: caBundleMount, settings: mirrorMount }
+  return {
+    ...withTracking(env, paths, host.setup?.imageEnv),
+    ...mirrorVariables(launch, { ...host.setup?.imageEnv, ...env }, paths),
+  }
 }

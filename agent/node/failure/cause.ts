@@ -9,6 +9,7 @@ import { codeFiles } from './code-files.ts'
 import { finalError, likelyError, type Line, linesOf } from './final-error.ts'
 import { hintFor } from './hints.ts'
 import { credentialsIn, mask } from './mask.ts'
+import { mirrorHint } from './mirror-misses.ts'
 
 /** This is enough for the tracebacks of eight ranks and their launcher. */
 const tail = 1000
@@ -28,12 +29,20 @@ export async function causeOf(attempt: Attempt, context: RunnerContext, signal: 
   const env = workload.spec.roles[task.role]?.env ?? {}
   const secrets = [record.token, ...credentialsIn(env), ...(await givenSecrets(attempt, context))]
   const error = await mask(found?.slice(0, longest.searched) ?? '', secrets)
-  if (kind === 'build') return { line: shortened(error, longest.build) }
+  const missed = await mirrorHint(
+    attempt,
+    context,
+    lines.map(({ text }) => text),
+  )
+  if (kind === 'build') return { line: shortened(error, longest.build), hint: missed }
   const hint = await hintOf(attempt, context, { error, lines }, signal).catch((err: unknown) => {
     context.log.warn({ err, task: task.id }, 'failed to search the code of a failed task')
     return undefined
   })
-  return { line: shortened(error, longest.task), hint }
+  return {
+    line: shortened(error, longest.task),
+    hint: missed && /No module named/.test(error) ? missed : (hint ?? missed),
+  }
 }
 
 /** Returns what has failed, or undefined if the log has nothing to add. `start` is a server that was never ready. */

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { closeSync, openSync } from 'node:fs'
+import { closeSync, existsSync, openSync } from 'node:fs'
 import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -26,6 +26,7 @@ import {
 import { type Claim, filesIn, type ProcessLaunch, type Running } from './folder.ts'
 import { taskCommand } from '../task/script.ts'
 import { threadEnvironment } from '../task/threads.ts'
+import { mirrorSettingsOf, mirrorVariables, writeMirrorSettings } from '../task/mirror.ts'
 import { caBundleOf, withTracking, writeCaBundle } from '../task/tracking.ts'
 import { ticketEnvironment } from '../task/ticket.ts'
 import { type Vendor, visibleDevices, withoutDeviceVariables } from '../task/visible.ts'
@@ -80,6 +81,7 @@ export class ProcessRuntime implements Runtime {
     const files = filesIn(handle)
     if (!(await readJson(files.launch))) {
       await writeCaBundle(launch, getCACertificates('system'))
+      await writeMirrorSettings(launch, caBundleOf(launch), existsSync('/etc/uv/uv.toml'))
       await writeJson(files.launch, processLaunch(launch, this.#vendorOf(launch), await cwdOf(launch)))
     }
     let found = await observe(handle, launch)
@@ -209,15 +211,20 @@ function processLaunch(launch: Launch, vendor: Vendor, cwd: string): ProcessLaun
     ...(secrets?.ticket ? ticketEnvironment(secrets.folder) : {}),
     ...(caFile ? { SUBMARINE_CA: caFile } : {}),
   }
+  const paths = {
+    sdk: shippedFiles.pythonSdk,
+    bundle: caBundleOf(launch),
+    settings: mirrorSettingsOf(launch),
+  }
   return {
     task,
     attempt,
     command: [...(launch.entrypoint ?? []), ...taskCommand(command, launch.entrypoint).command],
     cwd,
-    env: withTracking(
-      { ...env, ...proxyVariables(launch, env) },
-      { sdk: shippedFiles.pythonSdk, bundle: caBundleOf(launch) },
-    ),
+    env: {
+      ...withTracking({ ...env, ...proxyVariables(launch, env) }, paths),
+      ...mirrorVariables(launch, env, paths),
+    },
   }
 }
 

@@ -1,5 +1,6 @@
 import type { InlineEntry } from '../../tracking/media.ts'
 import type { Logger } from 'pino'
+import type { MirrorMissInput } from '../../../contract/mirror/mirror.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { TaskSecret } from '../../state/secret-access.ts'
 import type { TaskReport } from '../../state/commands.ts'
@@ -89,6 +90,8 @@ export interface NodeServices {
   readonly unsentReports?: UnsentReports | undefined
   /** Returns the last values of a task's metrics. Never rejects. */
   readonly resultsOf?: ((task: TaskRow) => Promise<TaskUse['results']>) | undefined
+  /** Records what a task has missed in the offline mirror. Never rejects. */
+  readonly recordMisses?: ((task: TaskRow, misses: readonly MirrorMissInput[]) => Promise<void>) | undefined
   /** Returns a GPU's latest measurement. */
   readonly gpuUse?: ((uuid: string) => GpuUse | undefined) | undefined
   /** Enforces this node's leases, if it uses any. */

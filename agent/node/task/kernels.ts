@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { chmod, writeFile } from 'node:fs/promises'
+import { chmod, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { getCACertificates } from 'node:tls'
 import { kernelPath } from '../../../contract/kernels/kernel.ts'
@@ -29,10 +29,17 @@ export async function withKernels(launch: Launch, { workload, task }: Attempt): 
   return { ...launch, binds: other, kernels }
 }
 
-async function buildBinds({ ownFolder, outputFolder }: Launch, name: string): Promise<Bind[]> {
+async function buildBinds(
+  { ownFolder, outputFolder, mirrors, caFile }: Launch,
+  name: string,
+): Promise<Bind[]> {
   // Small images have no certificates, and a site's mirror often has a private CA that the host trusts.
   const certificates = path.join(ownFolder, 'certificates.pem')
-  await writeFile(certificates, [...getCACertificates('default'), ...getCACertificates('system')].join('\n'))
+  const own = mirrors && caFile ? [await readFile(caFile, 'utf8')] : []
+  await writeFile(
+    certificates,
+    [...getCACertificates('default'), ...getCACertificates('system'), ...own].join('\n'),
+  )
   await chmod(certificates, 0o644)
   return [
     { source: outputFolder, target: kernelPath(name), readOnly: false },

@@ -33,6 +33,7 @@ import { taskEnvironment } from './environment.ts'
 import { prepareFiles } from './files.ts'
 import { inputsDirectory, modelEnvironment } from './inputs.ts'
 import { withKernels } from './kernels.ts'
+import { mirrorsOf } from './mirror.ts'
 import { withPythonServer } from './python-server.ts'
 import { appendNotes } from './notes.ts'
 import { withHostAccess } from './host-access.ts'
@@ -274,6 +275,7 @@ function launchOf(attempt: Attempt, context: RunnerContext): Launch {
     gpus: task.gpus,
     person: { name: workload.owner, uid: uidOf(cluster.state(), workload.owner) },
     clusterHosts: clusterHosts(cluster.state(), api.url),
+    mirrors: mirrorsOf(cluster.state(), attempt, { url: api.url, token: record.token }),
     gang: worksTogether(workload.spec),
     interactive: workload.spec.interactive,
     asks: containerAsks(workload.spec),

@@ -40,5 +40,5 @@ export function proxyVariables(
 }
 
 /** Every user could read a password in the URL, and a container cannot reach the host's loopback. */
-const isForTasks = (url: string) =>
+export const isForTasks = (url: string): boolean =>
   !url.includes('@') && !isLoopback(hostnameOf(url.includes('://') ? url : `http://${url}`))

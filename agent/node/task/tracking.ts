@@ -1,7 +1,7 @@
 // Connects the tracking clients in a task, which are our Python SDK, MLflow and wandb, to the cluster.
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { rootCertificates } from 'node:tls'
+import { getCACertificates, rootCertificates } from 'node:tls'
 import { caBundle, ownWandbVariable, wandbVariables } from '../../../contract/tracking/wandb.ts'
 import { publicAccessOf } from '../../state/public-access.ts'
 import type { State } from '../../state/state.ts'
@@ -34,23 +34,21 @@ export function withTracking(
 
 /** sdk/python/submarine_wandb.py removes the address and the key if the script has its own. */
 function forWandb(given: Variables, bundle: string | undefined): Variables {
-  const {
-    SUBMARINE_API: api,
-    SUBMARINE_TOKEN: token,
-    SUBMARINE_CONSOLE: consoleUrl,
-    SUBMARINE_CA: ca,
-  } = given
+  const { SUBMARINE_API: api, SUBMARINE_TOKEN: token, SUBMARINE_CONSOLE: consoleUrl } = given
   if (!api || !token) return {}
   const quiet = { WANDB_ERROR_REPORTING: given['WANDB_ERROR_REPORTING'] ?? 'false' }
   if (ownWandbVariable(given) || given['WANDB_BASE_URL']) return quiet
-  const variables = { ...quiet, ...wandbVariables(api, token, consoleUrl) }
-  if (!ca || !bundle) return variables
-  const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories } = given
-  // Go reads every file in these directories. Other programs ignore the added one, because it has no hashed names.
-  if (file || directories)
-    return { ...variables, SSL_CERT_DIR: `${directories || '/etc/ssl/certs'}:${path.dirname(ca)}` }
+  return { ...quiet, ...wandbVariables(api, token, consoleUrl), ...trustVariables(given, bundle) }
+}
+
+/** Returns the variables that make programs trust the cluster's CA, in addition to the CAs that `given` names. */
+export function trustVariables(given: Variables, bundle: string | undefined): Variables {
+  const { SUBMARINE_CA: ca, SSL_CERT_FILE: file, SSL_CERT_DIR: directories } = given
+  if (!ca || !bundle) return {}
+  // Go and uv read every file in these directories. Other programs ignore the added one, because it has no hashed names.
+  if (file || directories) return { SSL_CERT_DIR: `${directories || '/etc/ssl/certs'}:${path.dirname(ca)}` }
   // Some programs replace their built-in CAs with these, so a directory that the image may lack is not enough.
-  const trusting = { ...variables, SSL_CERT_FILE: bundle }
+  const trusting = { SSL_CERT_FILE: bundle }
   // Older clients also use `requests`. This is for a command that replaces PYTHONPATH: sitecustomize.py removes it.
   return given['REQUESTS_CA_BUNDLE'] || given['CURL_CA_BUNDLE']
     ? trusting
@@ -65,7 +63,9 @@ let lastBundle = { sources: '', text: '' }
 /** Saves the cluster's CA, the public CAs and those in `trusted`, which is PEM, as one file. */
 export async function writeCaBundle(launch: Launch, trusted: readonly string[]): Promise<void> {
   if (!launch.caFile) return
-  const sources = [await readFile(launch.caFile, 'utf8'), ...trusted].join('\n')
+  // A site's mirror often has a private CA that the host trusts.
+  const ofHost = launch.mirrors ? getCACertificates('system') : []
+  const sources = [await readFile(launch.caFile, 'utf8'), ...trusted, ...ofHost].join('\n')
   if (!lastBundle.text || sources !== lastBundle.sources)
     lastBundle = { sources, text: caBundle([sources, ...rootCertificates]) }
   const { text } = lastBundle

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import compiled_packages
 import indexes
+import missing
 from build_imports import LINKED, BuildImports
 from build_plan import conda_definition, directory, earlier_build, is_conda, prefix, project, read, records, work, write
 from installers import Pip, UvPip, choose_installer, is_readable_by_pip, uv_pip
@@ -132,7 +133,7 @@ class Build:
         except Failure as failure:
             if self.imports.supply(failure, self.installer):
                 return self.install()
-            if project["editable"] == "required":
+            if project["editable"] == "required" or missing.is_miss(failure):
                 raise
             self.warnings.append("The project itself is not installed. " + failure.summary())
 
@@ -239,12 +240,15 @@ def main():
     # Ninja counts the host's CPUs, and its compilers would then exceed the build's memory.
     for name in "MAX_JOBS", "CMAKE_BUILD_PARALLEL_LEVEL":
         os.environ.setdefault(name, os.environ.get("OMP_NUM_THREADS", "1"))
+    build = None
     try:
         build = Build(earlier)
         build.run()
     except Failure as failure:
         if not failure.is_printed:
             say(failure.output)
+        if missing.is_miss(failure):
+            missing.say_missing(failure, build)
         inputs = ", ".join(project["files"] + ["--with"] * bool(project["with"]))
         say("Error: %s%s" % (inputs and inputs + ": ", failure.summary()))
         sys.exit(1)

@@ -1,4 +1,4 @@
-"""Decides where packages come from. The cluster's mirror replaces PyPI, but never an index that the project or image names."""
+"""Decides where packages come from. A mirror replaces PyPI, but never an index that the project or image names."""
 
 import configparser
 import json
@@ -10,7 +10,8 @@ from build_plan import main_file, pack, project, read, work, write
 from site_packages import normalize
 
 # These hold only public packages, so the best version of any of them is safe to take, as pip does.
-PUBLIC_INDEX = r"https://(download\.pytorch\.org|pypi\.nvidia\.com|pypi\.org|pypi\.python\.org)(/|$)"
+PUBLIC_INDEX = r"https://(download\.pytorch\.org|pypi\.nvidia\.com|pypi\.org|pypi\.python\.org)(?![\w.:@-])"
+CLUSTER_INDEX = os.environ.get("SUBMARINE_MIRROR", "") + "/pypi/simple/"
 
 
 def pip_setting(name):
@@ -26,13 +27,21 @@ def find_mirror():
     if pack:
         return "file://%s/wheels" % pack
     own = [line for line in project["indexes"] if re.match("-i|--index-url|--no-index", line)]
-    if any("//pypi.org/" not in line for line in own):
+    is_offline = "SUBMARINE_MIRROR" in os.environ
+    if any("//pypi.org/" not in line and not (is_offline and re.search(PUBLIC_INDEX, line)) for line in own):
         return None
     candidates = pip_setting("index-url") + os.environ.get("KERNEL_INDEX", "").split()
+    candidates += [CLUSTER_INDEX] if is_offline else []
     return next((url for url in candidates if "//pypi.org/" not in url), None)
 
 
 mirror = find_mirror()
+is_cluster_mirror = mirror == CLUSTER_INDEX
+
+
+def is_replaced(line):
+    """Returns whether a line names a public index, for which the cluster's mirror stands in."""
+    return is_cluster_mirror and bool(re.match(r"""\s*(-i|--(extra-)?index-url|-f|--find-links)[ ="']*""" + PUBLIC_INDEX, line))
 
 
 def configure():
@@ -42,16 +51,19 @@ def configure():
         return
     url, is_flat = json.dumps(mirror), mirror.startswith("file:")
     index = '[[index]]\nurl = %s\ndefault = true\nformat = "%s"\n' % (url, "flat" if is_flat else "simple")
-    write(work / "config/uv/uv.toml", "no-index = true\nfind-links = [%s]\n" % url if pack else index)
+    # The agent has made the cluster's mirror uv's proxy for PyPI.
+    if not is_cluster_mirror:
+        write(work / "config/uv/uv.toml", "no-index = true\nfind-links = [%s]\n" % url if pack else index)
     os.environ.update({"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": mirror} if is_flat else {"PIP_INDEX_URL": mirror})
     if mirror.startswith("http:"):
-        os.environ["PIP_TRUSTED_HOST"] = mirror.split("/")[2]
+        os.environ["PIP_TRUSTED_HOST"] = mirror.split("/")[2].split("@")[-1]
 
 
 def pip_options():
     """Returns the options that make `uv pip install` search where pip would."""
     names = ["constraint"] if pack else ["constraint", "extra-index-url", "find-links", "trusted-host"]
     options = ["--%s=%s" % (name, word) for name in names for word in pip_setting(name) if word != mirror]
+    options = [option for option in options if not is_replaced(option)]
     urls = [line for line in project["indexes"] + options if re.match("-i|--(extra-)?index-url", line)]
     if urls and main_file.suffix != ".toml" and all(re.search(PUBLIC_INDEX, line) for line in urls):
         options.append("--index-strategy=unsafe-best-match")
@@ -65,6 +77,7 @@ def mirrored_requirements(wanted):
         fields = dict(reversed(re.findall(r"""^(name|version) = ["'](.*)["']""", entry, re.M)))
         name = normalize(fields["name"])
         is_public = "[package.source]" not in entry if project["tool"] == "poetry" else "//files.pythonhosted.org/" in entry
+        is_public = is_public or (is_cluster_mirror and re.search(r"(?m)^(source = . registry|index|url) = ." + PUBLIC_INDEX, entry))
         if is_public and wanted.get(name) == "%s==%s" % (name, fields.get("version")):
             hashes = re.findall(r"sha256\W+([0-9a-f]{64})", entry)
             lines.append(wanted[name] + "".join(" --hash=sha256:" + digest for digest in hashes))

@@ -19,6 +19,7 @@ from tool_output import Failure, run, say
 
 # `pip freeze` in a conda environment prints the directories in which conda-build built the packages.
 CONDA_BUILD_PATH = r" @ file:\S*(/work(?!\S)|_\d{10,13}/work/|/(conda-bld|feedstock_root|croot)/)\S*"
+POETRY = "poetry<=2.5.3"
 
 
 def uv_pip(args, environment=prefix, quiet=False):
@@ -54,6 +55,11 @@ class UvPip:
         if main_file.suffix == ".txt" and re.search(CONDA_BUILD_PATH, read(main_file)):
             say("Ignoring the paths that conda left in %s." % main_file.name)
             lines, self.args = read(main_file), self.args[2:]
+        elif self.args[:2] == ["-r", str(main_file)] and any(map(indexes.is_replaced, read(main_file).splitlines())):
+            lines, self.args = read(main_file), self.args[2:]
+        for line in filter(indexes.is_replaced, lines.splitlines()):
+            say("Using the cluster's mirror instead of " + line.strip())
+            lines = lines.replace(line, "", 1)
         if lines:
             lines = re.sub(r"(?m)^(-[rc] *)file:(?!/)", r"\1", re.sub(CONDA_BUILD_PATH, "", lines))
             lines = re.sub(r"(?m)^(-e +)?(?=\.)", lambda found: "%s%s/" % (found.group(), copy.parent), lines)
@@ -110,10 +116,13 @@ class UvSync:
 
 class Poetry:
     def __init__(self):
+        # Poetry can resolve only with an index that has the packages of all platforms.
+        if indexes.is_cluster_mirror and main_file.suffix != ".lock" and "poetry.source" not in read(directory / "pyproject.toml"):
+            raise Failure("An offline cluster needs a poetry.lock. Run `poetry lock` on a computer with internet access")
         say("Installing Poetry")
         # The newest version that supports the project's Python is chosen.
         run([UV, "venv", "--directory", "/", "--python", sys.executable, work / "poetry"], True)
-        run([UV, "pip", "install", "--directory", "/", "--python", work / "poetry", "poetry<=2.5.3"], True)
+        run([UV, "pip", "install", "--directory", "/", "--python", work / "poetry", POETRY], True)
         self.args = list(project["args"])
 
     def _run(self, words, environment, quiet=False):

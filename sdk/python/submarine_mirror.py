@@ -1,0 +1,160 @@
+"""Does for the offline mirror what variables cannot do (docs/decisions/0071). It must run on Python 3.6.
+
+pip, uv and Transformers hide the server's message, so this file prints the command that fills a miss.
+As a program, it runs uv: submarine_mirror.py UV ARGUMENT...
+"""
+
+import functools
+import os
+import re
+import sys
+
+_MIRROR = os.environ.get("SUBMARINE_MIRROR", "")
+_INDEX = _MIRROR + "/pypi/simple/"
+_PUBLIC_INDEX = r"https://(download\.pytorch\.org|pypi\.(ngc\.)?nvidia\.com|pypi\.(python\.)?org)(/|$)"
+_NAME = r"([A-Za-z0-9][\w.-]*)"
+#: How uv says that an index lacks a package, clearest first. The last one also occurs in a plain conflict.
+_LACKS = [
+    _NAME + r"\S* was not found in the package registry",
+    r"there (?:is|are) no versions? of " + _NAME,
+    _NAME + r"\S* (?:has|have) no (?:usable )?wheels",
+    _NAME + r"==\S+ (?:requires|depends on) Python",
+    r"only (?:the following versions of )?" + _NAME + r"\S* (?:is|are) available",
+]
+
+
+def missing_in(output):
+    """Returns the requirement that uv could not find in an index, or None. `output` has uv's error."""
+    text = " ".join(re.sub(r"\x1b\[[\d;]*m", "", output).split())
+    locked = re.search(r"Failed to download[^`]*`([\w.-]+==[^`]+)`.*\(404 ", text)
+    if locked or "No solution found" not in text:
+        return locked and locked.group(1)
+    text = re.sub(r"one of: (?:\S+[<>=]\S+ )*(\S+[<>=]\S+)", r"\1", re.sub(r"\{[^}]*\}", "", text))
+    for name in (name for pattern in _LACKS for name in re.findall(pattern, text)):
+        requirement = re.escape(name) + r"(?:\[[\w.,-]+\])?(?:[<>=!]\S*[\w*])?"
+        verbs = "was|is|are|has|have|depends|requires"
+        found = re.findall(r"(?:requires?|depends? on|and) (%s)(?=[,.]? (?!(?:%s) ))" % (requirement, verbs), text)
+        if found:
+            return found[-1]
+    return None
+
+
+def _serves_packages():
+    """A site that has its own index uses the cluster's mirror only for other content."""
+    return _INDEX in os.environ.get("UV_PROXY_INDEX", "")
+
+
+def _report(requirement, python="%d.%d" % sys.version_info[:2]):
+    """Records a miss, because the index cannot see one of a version. Returns a sentence with `fillCommand`."""
+    import json
+    import shlex
+    import ssl
+    from urllib.request import Request, urlopen
+
+    is_arm = os.uname().machine == "aarch64"
+    miss = {"type": "pip", "name": requirement, "python": python, "arch": "arm64" if is_arm else "x64"}
+    headers = {"authorization": "Bearer " + os.environ.get("SUBMARINE_TOKEN", ""), "content-type": "application/json"}
+    request = Request(os.environ["SUBMARINE_API"] + "/api/v2/mirror/misses", json.dumps({"misses": [miss]}).encode(), headers)
+    try:
+        urlopen(request, timeout=2, context=ssl.create_default_context(cafile=os.environ.get("SUBMARINE_CA"))).close()
+    except OSError:
+        pass  # The command also helps while the cluster has no leader.
+    command = "submarine mirror add %s --python %s%s" % (shlex.quote(requirement), python, " --arch arm64" * is_arm)
+    return "%s is not in the cluster's offline mirror. On a computer with internet access, run `%s`." % (requirement, command)
+
+
+@functools.lru_cache(maxsize=None)
+def _tell(text):
+    print("submarine: " + text, file=sys.stderr, flush=True)
+
+
+def _before(owner, name, action):
+    """Makes a method call `action` with its arguments first."""
+    method = getattr(owner, name)
+
+    @functools.wraps(method)
+    def patched(*args, **options):
+        action(*args, **options)
+        return method(*args, **options)
+
+    setattr(owner, name, patched)
+
+
+def _patch_ssl(ssl):
+    """Trusts the cluster's CA for the agent, whatever CAs the image, the user or the library has chosen."""
+    host, ca = re.search(r"@\[?(.*?)\]?:\d+/", _MIRROR).group(1), os.environ.get("SUBMARINE_CA")
+
+    def trust(context, *args, **options):
+        if ca and options.get("server_hostname") in (host, host.encode()):
+            context.load_verify_locations(ca)
+
+    for name in "wrap_socket", "wrap_bio":
+        _before(ssl.SSLContext, name, trust)
+
+
+def _patch_hub(utils):
+    def explain(error, message="", response=None, *args, **options):
+        text = getattr(response, "headers", {}).get("x-error-message", "")
+        if "`submarine mirror " in text:
+            _tell(text)
+
+    if hasattr(utils, "HfHubHTTPError"):
+        _before(utils.HfHubHTTPError, "__init__", explain)
+
+
+def _patch_datasets(config):
+    """The library would wait for the host datasets-server.HOST, and has no variable for this."""
+    if "/mirror/hub/~" in os.environ.get("HF_ENDPOINT", ""):
+        config.USE_PARQUET_EXPORT = False
+
+
+def _patch_pip(search_scope):
+    """Explains a miss, and replaces the public indexes that many images and instructions name."""
+    if not _serves_packages():
+        return
+    from pip._internal.exceptions import DistributionNotFound
+
+    create, indexes = search_scope.SearchScope.create, []
+
+    def create_with_mirror(find_links, index_urls, *args, **options):
+        indexes[:] = dict.fromkeys(_INDEX if re.match(_PUBLIC_INDEX, url) else url for url in index_urls)
+        return create(find_links, list(indexes), *args, **options)
+
+    def explain(error, message="", *args):
+        found = re.match(r"No matching distribution found for ([^\s;]+)", str(message))
+        if found and _INDEX in indexes:
+            _tell(_report(found.group(1)))
+
+    search_scope.SearchScope.create = staticmethod(create_with_mirror)
+    DistributionNotFound.__init__ = lambda error, *args: explain(error, *args) or Exception.__init__(error, *args)
+
+
+def _patch_uv(uv):
+    """IPython's %uv runs `python -m uv`, which replaces its process with the program."""
+    if sys.argv[:1] == ["-m"] and sys.argv[1:2] in (["pip"], ["add"], ["sync"], ["lock"]):
+        os.execvpe = lambda program, command, env: sys.exit(_run_uv(command, env))
+
+
+def _run_uv(command, env=None):
+    import subprocess
+
+    process, output = subprocess.Popen(command, env=env, stderr=subprocess.PIPE), b""
+    for line in process.stderr:
+        sys.stderr.buffer.write(line)
+        sys.stderr.flush()
+        output = output[-65536:] + line
+    text = output.decode("utf-8", "replace")
+    missing = process.wait() and _serves_packages() and missing_in(text)
+    if missing:
+        _tell(_report(missing, *re.findall(r"Using C?Python (3\.\d+)", text)[:1]))
+    return process.returncode
+
+
+def connect(module):
+    """Patches a module that sitecustomize.py names, and that has just been imported."""
+    patches = {"ssl": _patch_ssl, "huggingface_hub": _patch_hub, "datasets": _patch_datasets, "pip": _patch_pip, "uv": _patch_uv}
+    patches[module.__name__.split(".")[0]](module)
+
+
+if __name__ == "__main__":
+    sys.exit(_run_uv(sys.argv[1:]))
