@@ -50,9 +50,15 @@ class Site {
     return path.join(this.root, name)
   }
 
+  start(cwd: string, args: string[], env: NodeJS.ProcessEnv = {}) {
+    return exec(process.execPath, [this.at('cli/submarine.js'), ...args], {
+      cwd,
+      env: { ...this.#env, ...env },
+    })
+  }
+
   async cli(cwd: string, ...args: string[]): Promise<string> {
-    const command = [this.at('cli/submarine.js'), ...args]
-    return (await exec(process.execPath, command, { cwd, env: this.#env })).stdout.trim()
+    return (await this.start(cwd, args)).stdout.trim()
   }
 
   /** Uploads a project, and submits a task that copies it to its outputs. Returns the experiment's ID. */
@@ -70,7 +76,7 @@ class Site {
   }
 }
 
-async function withSite<T>(job: (site: Site) => Promise<T>): Promise<T> {
+export async function withSite<T>(job: (site: Site) => Promise<T>): Promise<T> {
   const root = await mkdtemp(path.join(os.tmpdir(), 'submarine-files-'))
   const lab = await Lab.start({ agents: 3 })
   try {
