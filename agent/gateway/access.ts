@@ -33,8 +33,9 @@ export class Access {
     return { actor: callerOf(this.#cluster.state(), actor), token }
   }
 
-  /** Looks up `OWNER/NAME`. Throws the same error whether the endpoint is private or does not exist. */
-  async endpoint(actor: Caller, id: string): Promise<EndpointRow> {
+  /** Looks up `OWNER/NAME`, where `-` is the caller. Throws the same error whether the endpoint is private or does not exist. */
+  async endpoint(actor: Caller, named: string): Promise<EndpointRow> {
+    const id = named.replace(/^-(?=\/)/, actor.name)
     const row = await this.#find((state) => callable(actor, endpointOf(state, id)))
     if (!row) throw notFound(id, confinementHint(actor))
     return row

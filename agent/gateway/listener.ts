@@ -1,12 +1,11 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type Server, ServerResponse } from 'node:http'
 import { type AddressInfo, createServer as createTcp, type Server as TcpServer, type Socket } from 'node:net'
-import { type Duplex, duplexPair } from 'node:stream'
+import { type Duplex, duplexPair, type Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { createServer as createTls, type SecureContextOptions, Server as TlsServer } from 'node:tls'
-import type { Invocation, InvocationEvent } from '../../contract/api/routes/gateway.ts'
+import type { InvocationEvent } from '../../contract/api/routes/gateway.ts'
 import { limits, ProblemError } from '../../contract/index.ts'
-import { formatJsonValues } from '../../contract/grammar/spelling.ts'
 import type { Gateway } from './gateway.ts'
 import { isWebSocket } from './headers.ts'
 import { isPortForward, type PortForwards } from './port-forward.ts'
@@ -22,6 +21,14 @@ const timeouts = { headersTimeout: 20_000, requestTimeout: 300_000, keepAliveTim
 const backlog = 4096
 /** A busy client reuses its connection within this time. It is then told to reconnect, instead of being cut off. */
 const lingerMs = 1000
+
+/** A request for `GatewayListener.invoke`. `path` is relative to the endpoint. */
+interface InnerRequest {
+  readonly method: string
+  readonly path: string
+  readonly contentType: string | undefined
+  readonly body: string | Readable
+}
 
 export const isUpgrade = (request: IncomingMessage): boolean => isWebSocket(request) || isPortForward(request)
 
@@ -118,15 +125,15 @@ export class GatewayListener {
   async *invoke(
     token: string,
     endpoint: string,
-    { method, path, body }: Invocation,
+    { method, path, contentType, body }: InnerRequest,
     signal: AbortSignal,
   ): AsyncGenerator<InvocationEvent> {
     const near = this.connect()
-    const json = body === undefined ? '' : formatJsonValues(body)
-    const content = json
-      ? { 'content-type': 'application/json', 'content-length': Buffer.byteLength(json) }
-      : {}
-    const headers = { authorization: `Bearer ${token}`, ...content }
+    const headers = {
+      authorization: `Bearer ${token}`,
+      ...(contentType && { 'content-type': contentType }),
+      ...(body && typeof body === 'string' && { 'content-length': Buffer.byteLength(body) }),
+    }
     const sent = request({
       method,
       path: `/endpoints/${endpoint}${path}`,
@@ -134,10 +141,11 @@ export class GatewayListener {
       signal,
       createConnection: () => near,
     })
+    sent.on('error', () => undefined)
+    if (typeof body === 'string') sent.end(body)
+    else body.pipe(sent)
     try {
-      const [answer] = (await once(sent.on('error', () => undefined).end(json), 'response')) as [
-        IncomingMessage,
-      ]
+      const [answer] = (await once(sent, 'response')) as [IncomingMessage]
       yield {
         type: 'response',
         status: answer.statusCode ?? 0,
@@ -148,6 +156,8 @@ export class GatewayListener {
       throw new ProblemError('node_unreachable', 'The response ended early.', { cause, hint: 'Try again.' })
     } finally {
       near.destroy()
+      // A browser reads the response only after it has sent everything.
+      if (typeof body !== 'string') body.unpipe().resume()
     }
   }
 

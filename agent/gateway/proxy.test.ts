@@ -396,7 +396,7 @@ describe('invoke', () => {
     rig.listener.invoke(
       rig.keys['ana'] ?? '',
       'ana/chat',
-      { method: 'POST', path: '/x', body: { a: 'é' } },
+      { method: 'POST', path: '/x', contentType: 'application/json', body: '{"a":"é"}' },
       signal,
     )
 

@@ -1,7 +1,9 @@
+import { once } from 'node:events'
 import type { gatewayRoutes } from '../../contract/api/routes/gateway.ts'
+import { formatJsonValues } from '../../contract/grammar/spelling.ts'
 import type { CoreServices } from '../api/index.ts'
 import type { GatewayListener } from '../gateway/listener.ts'
-import type { Handlers } from '../api/handlers.ts'
+import type { EventReply, Handlers } from '../api/handlers.ts'
 import type { SessionService } from '../kinds/notebook/sessions.ts'
 import { entryOf } from './guard.ts'
 import { gatewayPath } from './gateway-path.ts'
@@ -33,12 +35,28 @@ export function gatewayHandlers(
         needs_forward: isForwarded && !services.publicAccess.hasSessionUrl(),
       }
     },
-    'endpoints.invoke': ({ actor, credential, params, body, signal }) => {
+    'endpoints.invoke': ({ actor, credential, params, body: { method, path, body: json }, signal }) => {
       const id = services.gateways.callable(actor, params.endpoint)
-      async function* events() {
-        for await (const data of listener.invoke(credential?.token ?? '', id, body, signal)) yield { data }
-      }
-      return { events: events(), waitForFirst: false }
+      const body = json === undefined ? '' : formatJsonValues(json)
+      const inner = { method, path, body, contentType: body && 'application/json' }
+      return asEvents(listener.invoke(credential?.token ?? '', id, inner, signal))
+    },
+    'endpoints.upload': async ({ actor, credential, params, query, request, signal }) => {
+      const id = services.gateways.callable(actor, params.endpoint)
+      const inner = { method: 'POST', path: query.path, body: request.raw, contentType: query.content_type }
+      const response = listener.invoke(credential?.token ?? '', id, inner, signal)
+      const first = response.next()
+      // A proxy may stop passing on the body once the response has begun.
+      await Promise.race([first, once(request.raw, 'end').catch(() => undefined)])
+      return asEvents(response, first)
     },
   }
+}
+
+function asEvents(response: AsyncGenerator<unknown>, first?: Promise<IteratorResult<unknown>>): EventReply {
+  async function* events() {
+    if (first) yield { data: (await first).value as unknown }
+    for await (const data of response) yield { data }
+  }
+  return { events: events(), waitForFirst: false }
 }

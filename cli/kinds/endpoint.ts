@@ -1,20 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import type { Client } from '../../contract/api/client.ts'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
-import { exampleRequest } from '../../contract/serving/examples.ts'
 import type { Connection } from '../connection/open.ts'
 import { Exit, exitCode, UsageError } from '../failure.ts'
-import { readInputFile } from '../input-file.ts'
 import { endpointDetails, replicaCount } from '../output/endpoint.ts'
 import { print } from '../output/print.ts'
 import { plain } from '../output/table.ts'
-import { callEndpoint, exampleAccess } from '../serving/gateway.ts'
+import { callOptions } from '../serving/call.ts'
+import { exampleAccess } from '../serving/gateway.ts'
 import { printReplicaLog } from '../serving/logs.ts'
 import { awaitRollout } from '../serving/rollout.ts'
 import { isActive } from '../serving/replicas.ts'
 import { settingOptions, settingsOf } from '../serving/settings.ts'
-import { textOf } from '../spec/read.ts'
 import { type CommonOptions, connected, consistencyOf, readVerb, type Tool, verb } from '../tool.ts'
 import { orInterrupt } from '../verbs/follow.ts'
 import { integerOption } from '../verbs/options.ts'
@@ -48,7 +46,7 @@ export const endpointCommand: KindCommand<'endpoint'> = {
           print(tool.terminal, options.output, endpoint, () => text)
         }),
       )
-    callVerb(group, tool)
+    callOptions(endpointVerb(group, 'call', 'Send a request to an endpoint, and print the response'), tool)
     logsVerb(group, tool)
     changeVerbs(group, tool, show)
   },
@@ -131,35 +129,5 @@ function logsVerb(group: Command, tool: Tool): void {
       connected(tool, options, (connection) =>
         orInterrupt((signal) => printLogs(connection, endpoint, options, signal), ''),
       ),
-    )
-}
-
-function callVerb(group: Command, tool: Tool): void {
-  const { terminal } = tool
-  type CallOptions = CommonOptions & { data?: string; prompt?: string; path?: string }
-  const read = async (data: string) =>
-    data === '-'
-      ? textOf(terminal, data)
-      : data.startsWith('@')
-        ? String(await readInputFile(terminal, data.slice(1)))
-        : data
-  endpointVerb(group, 'call', 'Send a request to an endpoint, and print the response')
-    .option('--data <json>', 'Request body; @FILE reads a file, and - reads stdin')
-    .addOption(new Option('--prompt <text>', 'Chat message for a language model').conflicts('data'))
-    .option('--path <path>', 'Path on the server (default: /v1/chat/completions or /invocations)')
-    .action((ref: string, { data, prompt, path, ...options }: CallOptions) =>
-      connected(tool, options, async (connection) => {
-        if ((data ?? prompt ?? path) === undefined)
-          throw new UsageError('Nothing to send.', 'Use --prompt, --data or --path.')
-        const query = { consistency: 'local' } as const
-        const endpoint = await connection.client.call('endpoints.get', { params: { endpoint: ref }, query })
-        const isChat = prompt !== undefined
-        if (isChat && !endpoint.protocols.includes('openai'))
-          throw new UsageError(`Endpoint ${endpoint.id} is not a language model.`, 'Use --data.')
-        const chat = { model: endpoint.id, messages: [{ role: 'user', content: prompt }], stream: true }
-        const body = isChat ? JSON.stringify(chat) : data && (await read(data))
-        const below = (path ?? exampleRequest(endpoint).path).replace(/^\/?/, '/')
-        await callEndpoint(terminal, connection, { path: endpoint.path + below, body, isChat })
-      }),
     )
 }

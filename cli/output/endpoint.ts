@@ -30,7 +30,7 @@ const replicaColumns: Column<Endpoint['replicas'][number]>[] = [
   { title: 'REASON', cell: ({ reason }) => plain(reason?.message ?? '-') },
 ]
 
-/** Formats an endpoint's URLs. A language model is also served under the gateway's `/v1`. */
+/** Formats an endpoint's URLs. A server of OpenAI's API is also served under the gateway's `/v1`. */
 export function urlLines({ id, path, protocols }: Endpoint, gateway: string): [string, string][] {
   const shared: [string, string] = ['OpenAI URL', `${gateway}/v1 (model "${id}")`]
   return [['URL', gateway + path], ...(protocols.includes('openai') ? [shared] : [])]

@@ -3,6 +3,7 @@ import path from 'node:path'
 import { createParser } from 'eventsource-parser'
 import type { Endpoint } from '../../contract/kinds/endpoint.ts'
 import type { ExampleAccess } from '../../contract/serving/examples.ts'
+import { errorMessageIn } from '../../contract/serving/results.ts'
 import { configPath } from '../connection/config.ts'
 import { makeDirectory } from '../connection/directory.ts'
 import type { Connection } from '../connection/open.ts'
@@ -61,7 +62,7 @@ export async function saveCa(terminal: Terminal, name: string, pem: string): Pro
 
 /** Sends a request with the user's login token. There is no deadline, because a model may have to start first. */
 async function request({ transport }: Connection, url: string, init: HttpRequest): Promise<Response> {
-  const headers = { authorization: `Bearer ${transport.token ?? ''}`, 'content-type': 'application/json' }
+  const headers = { authorization: `Bearer ${transport.token ?? ''}`, ...init.headers }
   return transport.pool.fetch(url, { ...init, headers }).catch((error: unknown) => {
     throw new Exit(
       exitCode.unreachable,
@@ -96,20 +97,22 @@ interface ChatChunk {
   error?: { message?: string }
 }
 
-/**
- * Calls an endpoint through the gateway, and prints the response as it arrives. With `isChat`, prints only the text of
- * the streamed chat completion. Throws Exit for an error status.
- */
+/** Calls an endpoint through the gateway. Without a body, it sends a GET. Throws Exit for an error status. */
 export async function callEndpoint(
-  terminal: Terminal,
   connection: Connection,
-  call: { path: string; body: string | undefined; isChat: boolean },
-): Promise<void> {
+  path: string,
+  body: HttpRequest['body'],
+  contentType = 'application/json',
+): Promise<Response> {
   const { url } = await connection.client.call('gateway.get', {})
-  const init = call.body === undefined ? {} : { method: 'POST', body: call.body }
-  const response = await request(connection, url + call.path, init)
-  if (!response.ok)
-    throw new Exit(exitCode.failure, `error: HTTP ${response.status}: ${await response.text()}`)
+  const init = body === undefined ? {} : { method: 'POST', body, headers: { 'content-type': contentType } }
+  const response = await request(connection, url + path, init)
+  if (response.ok) return response
+  throw new Exit(exitCode.failure, `error: HTTP ${response.status}: ${errorMessageIn(await response.text())}`)
+}
+
+/** Prints a response as it arrives. With `asChat`, prints only the text of a streamed chat completion. */
+export async function printResponse(terminal: Terminal, response: Response, asChat: boolean): Promise<void> {
   let last = '\n'
   const write = (text: string) => {
     terminal.out(text)
@@ -122,7 +125,7 @@ export async function callEndpoint(
       write(choices?.[0]?.delta?.content ?? '')
     },
   })
-  const isChat = call.isChat && response.headers.get('content-type')?.startsWith('text/event-stream')
+  const isChat = asChat && response.headers.get('content-type')?.startsWith('text/event-stream')
   try {
     for await (const text of response.body?.pipeThrough(new TextDecoderStream()) ?? [])
       if (isChat) chat.feed(text)

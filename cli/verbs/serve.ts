@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander'
 import { ProblemError } from '../../contract/api/problem.ts'
 import { fieldErrors } from '../../contract/api/problem-schema.ts'
 import { type Endpoint, endpointKind } from '../../contract/kinds/endpoint.ts'
-import { curlExample, exampleRequest } from '../../contract/serving/examples.ts'
+import { callExample, curlExample, exampleRequest } from '../../contract/serving/examples.ts'
 import { servingProtocols } from '../../contract/serving/protocols.ts'
 import { modelTasks } from '../../contract/serving/tasks.ts'
 import type { Connection } from '../connection/open.ts'
@@ -183,12 +183,14 @@ async function howToCall(terminal: Terminal, connection: Connection, endpoint: E
   const access = await exampleAccess(terminal, connection)
   const inputs = await exampleInputs(connection, access.gateway, endpoint)
   const key = await createTrialKey(connection.client)
-  const isPlaceholder = !inputs && exampleRequest(endpoint).path === '/invocations'
+  const call = callExample(endpoint)
+  const isPlaceholder = !inputs && !call && exampleRequest(endpoint).path === '/invocations'
   return [
     isCanary(endpoint)
       ? `Revision ${revision} of ${id} gets ${canary_percent}% of the requests.\n`
       : `Endpoint ${id} is ${state} (revision ${revision}).\n`,
     properties([...(isCanary(endpoint) ? [] : modelLines(endpoint)), ...urlLines(endpoint, access.gateway)]),
+    ...(call ? [`${call}\n`] : []),
     `${curlExample(endpoint, { ...access, inputs, key: key?.token })}\n`,
     `${isPlaceholder ? 'Replace "inputs" with values for your model. ' : ''}${key ? `This key expires on ${key.expires_at?.slice(0, 10)}. ` : ''}To create a key: submarine endpoint api-key create NAME\n`,
   ].join('\n')

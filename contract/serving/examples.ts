@@ -1,9 +1,11 @@
 import type { Endpoint } from '../kinds/endpoint.ts'
+import { hasParameters, inputsOf, jsonBody, sampleFile, sampleInput, taskOf } from './requests.ts'
+import { type ModelTask, modelTasks } from './tasks.ts'
 
 /** The variable that examples read the API key from, unless they are given a key. */
 export const apiKeyVariable = 'SUBMARINE_API_KEY'
 
-type Served = Pick<Endpoint, 'id' | 'name' | 'path' | 'protocols'>
+type Served = Pick<Endpoint, 'id' | 'name' | 'path' | 'protocols' | 'model_task'>
 
 /** How a client reaches an endpoint. */
 export interface ExampleAccess {
@@ -17,37 +19,63 @@ export interface ExampleAccess {
   readonly inputs?: unknown
 }
 
-/** Returns a typical request for an endpoint's protocols. `path` is relative to the endpoint. Without a body, it is a GET. */
+/** Stands for the content of a file in an example body. */
+const fileContent = 'BASE64'
+
+/** Returns a typical JSON request for an endpoint. `path` is relative to the endpoint. Without a body, it is a GET. */
 export function exampleRequest(
-  { id, protocols }: Served,
+  endpoint: Served,
   inputs: unknown = [[1, 2, 3, 4]],
 ): { path: string; body?: object } {
-  if (protocols.includes('openai')) {
-    const messages = [{ role: 'user', content: 'What is the capital of France?' }]
-    return { path: '/v1/chat/completions', body: { model: id, messages, max_tokens: 100 } }
+  const [{ id, protocols }, task] = [endpoint, taskOf(endpoint)]
+  if (task) {
+    const body = jsonBody(task, id, { text: fileContent, ...sampleInput(task) })
+    return { path: modelTasks[task].path, body: task === 'chat' ? { ...body, max_tokens: 100 } : body }
   }
   if (protocols.includes('mlflow')) return { path: '/invocations', body: { inputs } }
   return { path: protocols.includes('oip') ? '/v2' : '/' }
 }
 
+/** The option of `submarine endpoint call` for each input. */
+export const inputOptions = { text: '--prompt', file: '--file', documents: '--document', labels: '--label' }
+
+/** Returns a `submarine endpoint call` command, if the endpoint's task is known. */
+export function callExample(endpoint: Served): string | undefined {
+  const task = taskOf(endpoint)
+  if (!task) return undefined
+  const sample = { ...sampleInput(task), file: sampleFile(task) }
+  const options = inputsOf(task).flatMap((name) =>
+    [sample[name] ?? []].flat().map((value) => `${inputOptions[name]} ${quote(value)}`),
+  )
+  return `submarine endpoint call ${endpoint.id} ${options.join(' ')}`
+}
+
 /** Returns a curl command for a POSIX shell, on one line. */
 export function curlExample(endpoint: Served, access: ExampleAccess): string {
   const { path, body } = exampleRequest(endpoint, access.inputs)
-  const ca = caOf(access)
-  return [
+  const [ca, task] = [caOf(access), taskOf(endpoint)]
+  const curl = [
     `curl ${quote(baseOf(endpoint, access) + path)}`,
     ...(ca ? [`--cacert ${quote(ca)}`] : []),
     `-H "Authorization: Bearer ${access.key ?? `$${apiKeyVariable}`}"`,
-    ...(body ? [`-H 'Content-Type: application/json' -d ${quote(JSON.stringify(body))}`] : []),
   ].join(' ')
+  const [file, asJson] = [task && sampleFile(task), "-H 'Content-Type: application/json' -d"]
+  if (!task || !file) return body ? `${curl} ${asJson} ${quote(JSON.stringify(body))}` : curl
+  if (task === 'transcription') return `${curl} -F model=${endpoint.id} -F file=@${file}`
+  if (!hasParameters(task))
+    return `${curl} -H 'Content-Type: application/octet-stream' --data-binary @${file}`
+  // An image is too large for an argument of curl, but printf is part of the shell.
+  return `printf ${quote(JSON.stringify(body).replace(fileContent, '%s'))} "$(base64 <${file})" | ${curl} ${asJson} @-`
 }
 
-/** Returns a Python program, which uses the `openai` package for a language model and `requests` otherwise. */
+/** Returns a Python program, which uses the `openai` package if that has the call, and `requests` otherwise. */
 export function pythonExample(endpoint: Served, access: ExampleAccess): string {
   const { path, body } = exampleRequest(endpoint, access.inputs)
-  const ca = caOf(access)
+  const [ca, task] = [caOf(access), taskOf(endpoint)]
   const key = access.key ? literal(access.key) : `os.environ[${literal(apiKeyVariable)}]`
-  const lines = endpoint.protocols.includes('openai')
+  const [call, file] = [task && openAiCall(task, literal(endpoint.id)), task && sampleFile(task)]
+  const json = body && literal(body)
+  const lines = call
     ? [
         ca && 'import ssl',
         'import openai\n',
@@ -57,26 +85,43 @@ export function pythonExample(endpoint: Served, access: ExampleAccess): string {
         ca &&
           `    http_client=openai.DefaultHttpxClient(verify=ssl.create_default_context(cafile=${literal(ca)})),`,
         ')',
-        'stream = client.chat.completions.create(',
-        `    model=${literal(endpoint.id)},`,
-        '    messages=[{"role": "user", "content": "What is the capital of France?"}],',
-        '    stream=True,',
-        ')',
-        'for chunk in stream:',
-        '    if chunk.choices:',
-        '        print(chunk.choices[0].delta.content or "", end="", flush=True)',
+        call,
       ]
     : [
+        file && 'import base64',
         'import requests\n',
+        file && `content = base64.b64encode(open(${literal(file)}, "rb").read()).decode()`,
         `response = requests.${body ? 'post' : 'get'}(`,
         `    ${literal(baseOf(endpoint, access) + path)},`,
         `    headers={"Authorization": "Bearer " + ${key}},`,
-        body && `    json=${literal(body)},`,
+        json && `    json=${json.replace(literal(fileContent), 'content')},`,
         ca && `    verify=${literal(ca)},`,
         ')',
         'print(response.text)',
       ]
   return [!access.key && 'import os', ...lines].filter(Boolean).join('\n')
+}
+
+/** `model` is a Python literal. */
+function openAiCall(task: ModelTask, model: string): string | undefined {
+  const text = literal(sampleInput(task).text)
+  const calls: Partial<Record<ModelTask, string>> = {
+    chat: `stream = client.chat.completions.create(
+    model=${model},
+    messages=[{"role": "user", "content": ${text}}],
+    stream=True,
+)
+for chunk in stream:
+    if chunk.choices:
+        print(chunk.choices[0].delta.content or "", end="", flush=True)`,
+    completion: `result = client.completions.create(model=${model}, prompt=${text}, max_tokens=100)
+print(result.choices[0].text)`,
+    embedding: `result = client.embeddings.create(model=${model}, input=[${text}])
+print(result.data[0].embedding)`,
+    transcription: `with open(${literal(sampleFile(task))}, "rb") as file:
+    print(client.audio.transcriptions.create(model=${model}, file=file).text)`,
+  }
+  return calls[task]
 }
 
 /** Returns a Python program that calls an Open Inference Protocol endpoint with `tritonclient`. */
@@ -95,7 +140,7 @@ result = client.infer(${literal(name)}, [tensor], headers=headers)
 print(result.as_numpy(result.get_response()["outputs"][0]["name"]))`
 }
 
-/** Language models share the gateway's `/v1`. */
+/** Servers of OpenAI's API share the gateway's `/v1`. */
 const baseOf = ({ path, protocols }: Served, { gateway }: ExampleAccess) =>
   protocols.includes('openai') ? gateway : gateway + path
 

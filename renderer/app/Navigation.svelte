@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Component } from 'svelte'
   import Activity from '@lucide/svelte/icons/activity'
+  import Archive from '@lucide/svelte/icons/archive'
   import BookOpen from '@lucide/svelte/icons/book-open'
   import ChartPie from '@lucide/svelte/icons/chart-pie'
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
@@ -42,6 +43,7 @@
         queue: Hourglass,
         usage: ChartPie,
         images: Package,
+        mirror: Archive,
         computes,
         events: Activity,
       },

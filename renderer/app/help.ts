@@ -29,6 +29,7 @@ export const help: Partial<Record<PageName, string>> = {
   queue: '/docs/guide/scheduling',
   usage: '/docs/admin/usage',
   images: '/docs/guide/images',
+  mirror: '/docs/guide/mirror',
   users: '/docs/admin/users',
   security: '/docs/admin/security',
   events: '/docs/reference/events',

@@ -27,6 +27,7 @@ const loaders: Record<PageName, Loader> = {
   queue: () => import('../pages/queue/QueuePage.svelte'),
   usage: () => import('../pages/usage/UsagePage.svelte'),
   images: () => import('../pages/images/ImagesPage.svelte'),
+  mirror: () => import('../pages/mirror/MirrorPage.svelte'),
   ...(Object.fromEntries(
     kindPageNames.map((page) => [page, kindLoaders[`../kinds/${kindPages[page]}/Page.svelte`]]),
   ) as Record<KindPage, Loader>),

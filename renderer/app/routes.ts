@@ -16,6 +16,7 @@ export const paths = {
   queue: '/queue',
   usage: '/usage',
   images: '/images',
+  mirror: '/mirror',
   ...(Object.fromEntries(kindPageNames.map((page) => [page, `/${page}`])) as { [P in KindPage]: `/${P}` }),
   users: '/users',
   security: '/security',

@@ -92,6 +92,7 @@ const fixedPages = texts({
   queue: ['Queue', '队列'],
   usage: ['Usage', '用量'],
   images: ['Images', '镜像'],
+  mirror: ['Mirror', '离线源'],
   users: ['Users', '用户'],
   security: ['Security', '安全'],
   events: ['Events', '事件'],

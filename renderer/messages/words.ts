@@ -8,7 +8,7 @@ import { texts } from './language.ts'
  * metric 指标 · log 日志 · event 事件 · notebook Notebook · environment 环境 · template 模板 · model 模型 ·
  * endpoint 服务端点 · agent Agent · leader Leader · voter 投票成员 · learner 学习成员 · tie-breaker 仲裁节点
  * cordon 停止调度 · drain 排空 ·
- * GPU memory 显存 · certificate 证书 · dataset 数据集 · storage (a server) 外部存储
+ * GPU memory 显存 · certificate 证书 · dataset 数据集 · storage (a server) 外部存储 · mirror 离线源
  */
 export const words = texts({
   actions: ['Actions', '操作'],

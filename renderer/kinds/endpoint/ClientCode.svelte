@@ -4,6 +4,7 @@
   import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
   import {
     apiKeyVariable,
+    callExample,
     curlExample,
     pythonExample,
     tritonExample,
@@ -19,10 +20,12 @@
   const { api, notices } = getConsole()
   let key = $state<string>()
   const access = $derived({ gateway: gateway.url, ...(gateway.needs_ca && { ca: 'ca.pem' }) })
+  const command = $derived(callExample(endpoint))
   const examples = $derived({
     curl: curlExample(endpoint, access),
     Python: pythonExample(endpoint, access),
     ...(endpoint.protocols.includes('oip') && { tritonclient: tritonExample(endpoint, access) }),
+    ...(command && { CLI: command }),
   })
 
   async function createKey() {

@@ -1,10 +1,12 @@
 <script lang="ts">
   import type { Snippet } from 'svelte'
   import type { Endpoint, EndpointPatch } from '../../../contract/kinds/endpoint.ts'
+  import { taskOf } from '../../../contract/serving/requests.ts'
   import { askDesktop, inDesktop } from '../../api/desktop.ts'
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/endpoints.ts'
   import { t as common } from '../../messages/resources.ts'
+  import Badge from '../../ui/Badge.svelte'
   import Button from '../../ui/Button.svelte'
   import ConfirmButton from '../../ui/ConfirmButton.svelte'
   import CopyButton from '../../ui/CopyButton.svelte'
@@ -19,6 +21,7 @@
   import Overview from './Overview.svelte'
   import ReplicaLog from './ReplicaLog.svelte'
   import State from './State.svelte'
+  import TaskForm from './TaskForm.svelte'
   import TryIt from './TryIt.svelte'
 
   const { endpoint, buttons, refresh }: { endpoint: Endpoint; buttons: Snippet; refresh: () => void } =
@@ -32,9 +35,10 @@
   if (inDesktop()) void local.refresh()
   const url = $derived((gateway.value?.url ?? '') + endpoint.path)
   const mayEdit = $derived(login.may('endpoints.edit', { ...endpoint, belongsToTeam: true }))
+  const task = $derived(taskOf(endpoint))
   const titles = $derived<Record<string, string>>({
     overview: t.overview,
-    ...(endpoint.protocols.includes('openai') && { chat: t.chat }),
+    ...(task === 'chat' && { chat: t.chat }),
     try: t.tryIt,
     client: t.client,
     ...(mayEdit && { logs: t.logs }),
@@ -50,7 +54,9 @@
 </script>
 
 <DetailPage list="endpoints" title={id} {titles}>
-  {#snippet beside()}<State state={endpoint.state} />{/snippet}
+  {#snippet beside()}<State state={endpoint.state} />{#if endpoint.model_task}<Badge title={t.task}
+        >{endpoint.model_task}</Badge
+      >{/if}{/snippet}
   {#snippet below()}
     <p class="plain-text"><code>{url}</code><CopyButton text={url} what={t.url} /></p>
     {#if local.value}
@@ -79,6 +85,7 @@
   {#snippet children(tab)}
     {#if tab === 'overview'}<Overview {endpoint} rollBack={mayEdit ? rollBack : undefined} />
     {:else if tab === 'chat'}<Chat {id} />
+    {:else if tab === 'try' && task && task !== 'chat'}{#key `${id} ${task}`}<TaskForm {id} {task} />{/key}
     {:else if tab === 'try'}<TryIt {endpoint} />
     {:else if tab === 'logs'}<ReplicaLog {endpoint} />
     {:else if local.value}<ClientCode {endpoint} gateway={local.value} />

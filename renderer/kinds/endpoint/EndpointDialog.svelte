@@ -2,6 +2,7 @@
   import { untrack } from 'svelte'
   import { createOnly } from '../../../contract/api/resource-client.ts'
   import type { Endpoint } from '../../../contract/kinds/endpoint.ts'
+  import { modelTasks } from '../../../contract/serving/tasks.ts'
   import { getConsole } from '../../app/context.ts'
   import { href } from '../../app/routes.ts'
   import { t } from '../../messages/endpoints.ts'
@@ -14,6 +15,7 @@
   import ClusterField from '../compute/ClusterField.svelte'
   import DialogCodeField from '../DialogCodeField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
+  import CallEndpointsField from './CallEndpointsField.svelte'
   import { bodyOf, formOf, scaleFields } from './form.ts'
 
   /** `endpoint` is the one to edit. Otherwise a new one is created, by default for `model`. */
@@ -29,11 +31,24 @@
     name: !endpoint && { label: words.name, at: '/path/endpoint' },
     model: { label: models.model, hint: t.modelHint, optional: true },
     runtime: { label: t.runtime, options: [...names].map((one) => [one, one || t.automatic] as const) },
+    task: {
+      label: t.task,
+      options: ['', ...Object.keys(modelTasks)].map((one) => [one, one || t.automatic] as const),
+    },
     resources: { label: t.resources, optional: true, example: 'cpu=2,memory=8Gi,gpu=1' },
     ...scaleFields,
     canary_percent: endpoint && { label: t.canary, hint: t.canaryHint },
   })
   const codeFields = $derived({
+    base_model: !!form.model && { label: t.baseModel, hint: t.baseModelHint, optional: true },
+    trust_remote_code: !!form.model && {
+      label: t.remoteCode,
+      hint: t.remoteCodeHint,
+      options: [
+        ['', t.notAllowed],
+        ['yes', t.allowed],
+      ] as const,
+    },
     image: !form.environment && {
       label: models.image,
       at: '/environment',
@@ -72,4 +87,5 @@
     initial={before.code}
     bind:this={codeField}
   />
+  <CallEndpointsField bind:value={form.calls} />
 </FormDialog>

@@ -1,5 +1,7 @@
-import type { CallInput } from '../../../contract/api/client.ts'
+import { type CallInput, parseEvents, type ServerEvent } from '../../../contract/api/client.ts'
 import type { ProblemError } from '../../../contract/api/problem.ts'
+import type { InvocationEvent } from '../../../contract/api/routes/gateway.ts'
+import type { ModelRequest } from '../../../contract/serving/requests.ts'
 import { type Api, problemFrom } from '../../api/client.ts'
 
 /** A response is cut off after this many characters, because an endless one would freeze the page. */
@@ -23,19 +25,33 @@ export class EndpointCall {
   readonly stop = (): void => this.#request?.abort()
 
   /** Resolves when the response has ended, has failed or was stopped. `onText` receives each piece of its body. */
-  async send(
+  send(
     endpoint: string,
     body: CallInput<'endpoints.invoke'>['body'],
+    onText?: (text: string) => void,
+  ): Promise<void> {
+    const params = { endpoint }
+    return this.#receive((signal) => this.#api.events('endpoints.invoke', { params, body, signal }), onText)
+  }
+
+  /** Like `send`, for a body of any type and size. */
+  upload(endpoint: string, { path, contentType, body }: ModelRequest): Promise<void> {
+    const input = { params: { endpoint }, query: { path, content_type: contentType } }
+    const api = this.#api
+    return this.#receive(async function* (signal) {
+      const response = await api.raw('endpoints.upload', { ...input, signal }, body)
+      if (response.body) yield* parseEvents<InvocationEvent>(response.body)
+    })
+  }
+
+  async #receive(
+    open: (signal: AbortSignal) => AsyncIterable<ServerEvent<InvocationEvent>>,
     onText?: (text: string) => void,
   ): Promise<void> {
     const { signal } = (this.#request = new AbortController())
     Object.assign(this, { status: undefined, text: '', problem: undefined, running: true })
     try {
-      for await (const { data } of this.#api.events('endpoints.invoke', {
-        params: { endpoint },
-        body,
-        signal,
-      })) {
+      for await (const { data } of open(signal)) {
         if (data.type === 'response') this.status = data.status
         else {
           this.text += data.text

@@ -1,4 +1,5 @@
 import { Deployment, type Endpoint, type EndpointInput } from '../../../contract/kinds/endpoint.ts'
+import { ModelTask } from '../../../contract/serving/tasks.ts'
 import { t } from '../../messages/endpoints.ts'
 import { commandText } from '../../../contract/workload/command-text.ts'
 
@@ -10,6 +11,9 @@ export function formOf(endpoint: Partial<Endpoint>) {
   return {
     name: endpoint.id ?? endpoint.model?.replace(/^.*\/|@.*$/g, '') ?? '',
     model: endpoint.model ?? '',
+    base_model: endpoint.base_model ?? '',
+    task: endpoint.task ?? '',
+    trust_remote_code: endpoint.trust_remote_code ? 'yes' : '',
     cluster,
     runtime: endpoint.runtime ?? '',
     environment: typeof environment === 'string' ? environment : '',
@@ -17,6 +21,7 @@ export function formOf(endpoint: Partial<Endpoint>) {
     script: endpoint.script ?? '',
     command: typeof command === 'string' ? command : commandText(command),
     resources: typeof resources === 'string' ? resources : pairs(resources).join(', '),
+    calls: endpoint.call_endpoints ? 'yes' : '',
     min_replicas: String(endpoint.min_replicas ?? 1),
     max_replicas: String(endpoint.max_replicas ?? 1),
     canary_percent: String(endpoint.canary_percent ?? 100),
@@ -49,12 +54,16 @@ export function bodyOf(form: Form, before: Partial<Endpoint>): EndpointInput {
   return {
     ...Deployment.parse(before),
     model: text('model'),
+    base_model: text('base_model'),
+    task: ModelTask.safeParse(form.task).data,
+    trust_remote_code: form.trust_remote_code ? true : undefined,
     cluster: text('cluster'),
     runtime: text('runtime'),
     script: text('script'),
     command: text('command'),
     resources: text('resources'),
     environment: form.environment || (image ? { image } : undefined),
+    call_endpoints: form.calls ? true : undefined,
     ...scaleOf(form),
     canary_percent: numberOf(form.canary_percent),
     stopped: before.stopped,

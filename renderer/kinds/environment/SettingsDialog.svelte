@@ -1,6 +1,7 @@
 <script lang="ts">
   import { getConsole } from '../../app/context.ts'
   import { t } from '../../messages/environments.ts'
+  import { t as mirror } from '../../messages/mirror.ts'
   import { listFrom } from '../../pages/security/policy.ts'
   import FormDialog from '../../ui/FormDialog.svelte'
   import ProblemView from '../../ui/ProblemView.svelte'
@@ -21,8 +22,10 @@
     session_url: { label: t.sessionUrl, optional: true, example: 'https://*.nb.example.org' },
   }
   let form = $state<Partial<Record<keyof typeof fields, string>>>()
+  let offline = $state<boolean>()
   const reading = new Reading(async () => {
-    const now = await api.call('environmentSettings.get', {})
+    const { offline: isOffline, ...now } = await api.call('environmentSettings.get', {})
+    offline = isOffline ?? false
     form = { ...now, approved_images: now.approved_images?.join(', ') }
   })
   void reading.refresh()
@@ -30,13 +33,14 @@
   async function save(): Promise<undefined> {
     const given = Object.entries(form ?? {}).map(([key, value]) => [key, value?.trim() || undefined] as const)
     await api.call('environmentSettings.set', {
-      body: { ...Object.fromEntries(given), approved_images: listFrom(form?.approved_images ?? '') },
+      body: { ...Object.fromEntries(given), offline, approved_images: listFrom(form?.approved_images ?? '') },
     })
   }
 </script>
 
 <FormDialog title={t.settings} {close} {save} lacking={!form}>
-  {#if form}<TextFields bind:form {fields} />{:else if reading.problem}<ProblemView
-      problem={reading.problem}
-    />{/if}
+  {#if form}
+    <label><input type="checkbox" bind:checked={offline} />{mirror.offlineSetting}</label>
+    <TextFields bind:form {fields} />
+  {:else if reading.problem}<ProblemView problem={reading.problem} />{/if}
 </FormDialog>

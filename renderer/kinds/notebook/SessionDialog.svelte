@@ -13,6 +13,7 @@
   import ClusterField from '../compute/ClusterField.svelte'
   import DataFields from '../DataFields.svelte'
   import DialogCodeField from '../DialogCodeField.svelte'
+  import CallEndpointsField from '../endpoint/CallEndpointsField.svelte'
   import EnvironmentField from '../environment/EnvironmentField.svelte'
   import { fromKernel, kernelOf } from '../environment/kernel-form.ts'
   import KernelFields from '../environment/KernelFields.svelte'
@@ -28,7 +29,7 @@
       memory: '8Gi',
       gpu: '0',
     },
-    ...{ cluster: '', environment: '', image: '', mounts: '', models: '', shared: '' },
+    ...{ cluster: '', environment: '', image: '', mounts: '', models: '', shared: '', calls: '' },
   })
   let kernel = $state(fromKernel())
   let data = $state({ datasets: '', storages: '' })
@@ -83,6 +84,7 @@
       ...kernelOf(kernel),
       models: listFrom(form.models),
       shared: !!form.shared,
+      call_endpoints: !!form.calls,
       datasets: data.datasets.match(/\S(.*\S)?/g) ?? [],
       storages,
       code,
@@ -97,6 +99,7 @@
   <ClusterField bind:value={form.cluster} />
   <EnvironmentField bind:value={form.environment} />
   <TextFields bind:form fields={more} />
+  <CallEndpointsField bind:value={form.calls} />
   <DataFields bind:form={data} />
   <DialogCodeField label={t.code} bind:this={codeField} />
   <KernelFields bind:form={kernel} />

@@ -2,6 +2,7 @@
   import { onMount } from 'svelte'
   import ChevronRight from '@lucide/svelte/icons/chevron-right'
   import { getConsole } from '../../app/context.ts'
+  import CallEndpointsField from '../../kinds/endpoint/CallEndpointsField.svelte'
   import { t as models } from '../../messages/models.ts'
   import { t } from '../../messages/new-experiment.ts'
   import { classes } from '../../messages/queue.ts'
@@ -26,6 +27,7 @@
     'restart',
     'syncInterval',
     'tensorboard',
+    'calls',
     'inputs',
     'models',
     'downloads',
@@ -136,6 +138,7 @@
         </select>
       {/snippet}
     </Field>
+    <div class="wide"><CallEndpointsField bind:value={form.values.calls} /></div>
     <div class="wide"><TextFields bind:form={form.values} fields={{ models: modelsField }} /></div>
     <div class="wide"><TextFields bind:form={form.values} fields={{ downloads: downloadsField }} /></div>
     <div class="wide">

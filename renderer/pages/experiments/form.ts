@@ -23,6 +23,8 @@ export interface FormValues extends KernelValues {
   query: string
   project: string
   tensorboard: 'enabled' | ''
+  /** "yes" if the tasks may call endpoints, or empty. */
+  calls: string
   /** A reference to an environment. If it is set, `image` is ignored. */
   environment: string
   image: string
@@ -82,6 +84,7 @@ export const emptyForm = (): FormValues => ({
   query: '',
   project: '',
   tensorboard: '',
+  calls: '',
   environment: '',
   image: '',
   command: '',
@@ -219,6 +222,7 @@ export function toInput(values: FormValues, upload?: string): ExperimentInput {
     name: values.name.trim(),
     ...tasksOf(values),
     ...given({ project: values.project.trim(), tensorboard: values.tensorboard }),
+    ...(values.calls ? { call_endpoints: true } : {}),
     ...(code ? { code } : {}),
     ...(tags.length ? { tags } : {}),
     ...(mounts ? { mounts } : {}),
@@ -262,6 +266,7 @@ const shownIn: Readonly<Record<string, readonly (keyof FormValues)[]>> = {
   localize_artifacts: ['downloads'],
   project: ['project'],
   tensorboard: ['tensorboard'],
+  call_endpoints: ['calls'],
   environment: ['environment', 'image'],
   image: ['image'],
   command: ['command'],
@@ -338,6 +343,7 @@ export function fromSpec(spec: ExperimentSpec): FormValues {
     query: spec.query ?? '',
     project: spec.project ?? '',
     tensorboard: spec.tensorboard ?? '',
+    calls: spec.call_endpoints ? 'yes' : '',
     timeout: spec.timeout_seconds === undefined ? '' : secondsText(spec.timeout_seconds),
     restart: !spec.restart || spec.restart === 'never' ? '' : spec.restart,
     tags: spec.tags.join(', '),

@@ -13,6 +13,7 @@ from typing import Any, Callable, Dict
 from urllib.parse import quote
 
 from ._config import load_config
+from ._endpoints import ModelCalls
 from ._errors import SubmarineError
 from ._transport import Request, Transport, read_json, save_to
 
@@ -58,6 +59,14 @@ class Resources(Collection):
         self._client.call(f"{self._name}.delete", name)
 
 
+class Endpoints(Resources, ModelCalls):
+    """Manages endpoints like other resources, and calls their models."""
+
+    def __init__(self, client: Client) -> None:
+        super().__init__(client, "endpoints")
+        self._transport = client._transport
+
+
 class Client:
     """A connection to a cluster. Every group of operations is an attribute, such as `runs`, `nodes` or `users`.
 
@@ -67,7 +76,7 @@ class Client:
 
     def __init__(self, api: str | None = None, token: str | None = None, ca: str | None = None) -> None:
         self._transport = Transport(load_config(api, token, ca))
-        self.endpoints = Resources(self, "endpoints")
+        self.endpoints = Endpoints(self)
         self.environments = Resources(self, "environments")
         self.models = Resources(self, "models")
         self.notebooks = Resources(self, "notebooks")

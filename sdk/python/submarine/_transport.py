@@ -36,6 +36,10 @@ class Request:
     query: Mapping[str, Any] = field(default_factory=dict)
     #: The cluster applies requests with the same key once.
     key: str = field(default_factory=lambda: uuid.uuid4().hex)
+    #: The type of a body of bytes.
+    content_type: str | None = None
+    #: If set, the path is below /gateway.
+    is_for_gateway: bool = False
 
 
 def _to_json(body: Any) -> str:
@@ -106,6 +110,8 @@ class Transport:
                 if response.getheader("Submarine-Consistency") == "stale" and self._switch_to_leader(address):
                     address = self._address
                     response = self._exchange(address, request, stack)
+                if response.status >= 300 and request.is_for_gateway:
+                    raise _gateway_error(response.status, response.read())
                 if response.status >= 300:
                     raise self._error(response.status, response.read())
                 if response.getheader("Submarine-Consistency") == "stale":
@@ -135,7 +141,7 @@ class Transport:
         headers = {"Authorization": f"Bearer {self.config.token}", "Idempotency-Key": request.key, "Referer": address}
         headers["Submarine-Allow-Stale"] = "1"
         if isinstance(body, (bytes, Path)):
-            headers["Content-Type"] = "application/octet-stream"
+            headers["Content-Type"] = request.content_type or "application/octet-stream"
         elif body is not None:
             headers["Content-Type"] = "application/json"
             body = _to_json(body).encode(errors="replace")
@@ -143,10 +149,12 @@ class Transport:
             headers["Content-Length"] = str(body.stat().st_size)
             body = stack.enter_context(body.open("rb"))
         query = {k: int(v) if isinstance(v, bool) else v for k, v in request.query.items() if v is not None}
-        connection = stack.enter_context(closing(self._connect(address)))
+        # A model may have to start first.
+        prefix, read_seconds = ("/gateway", 3600) if request.is_for_gateway else ("/api/v2", 120)
+        connection = stack.enter_context(closing(self._connect(address, read_seconds=read_seconds)))
         # An agent that rejects an upload responds without reading all of it.
         with suppress(ConnectionError, ssl.SSLEOFError):
-            connection.request(request.method, f"/api/v2{request.path}?{urlencode(query, True)}", body, headers)
+            connection.request(request.method, f"{prefix}{request.path}?{urlencode(query, True)}", body, headers)
         return stack.enter_context(connection.getresponse())
 
     def _connect(self, address: str, connect_seconds: float = 5, read_seconds: float = 120) -> HTTPConnection:
@@ -171,6 +179,15 @@ class Transport:
         hint = _TASK_HINT if code == "forbidden" and self.config.is_task else problem.get("hint", "")
         fields = "".join(f"\n  {one['pointer']}: {one['message']}" for one in problem.get("errors", [])[:10])
         return SubmarineError(code, f"{detail} {hint}{fields}", status)
+
+
+def _gateway_error(status: int, body: bytes) -> SubmarineError:
+    """Reads an error of OpenAI's or MLflow's API."""
+    code, message = None, body[:1000].decode(errors="replace")
+    with suppress(ValueError, KeyError, TypeError, AttributeError):
+        error = json.loads(body).get("error") or json.loads(body)
+        code, message = error.get("code") or error.get("error_code"), error["message"]
+    return SubmarineError(str(code or "request_failed").lower(), message, status)
 
 
 @contextmanager

@@ -144,6 +144,7 @@ export const calls: Partial<Record<RouteName, (object: Object) => Call>> = {
   'endpoints.edit': () => ({ body: { max_replicas: 2 } }),
   'endpoints.rollback': () => ({ body: { revision: 1 } }),
   'volumeStorage.set': () => ({ body: { shared_path: null } }),
+  'endpoints.upload': () => ({ query: { path: '/', content_type: 'image/png' }, bytes: Buffer.from('png') }),
   'endpoints.invoke': () => ({ body: { path: '/' } }),
   'shells.open': () => ({ body: {} }),
   'shells.input': () => ({ body: { sequence: 1, data: 'bHM=' } }),

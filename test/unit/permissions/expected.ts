@@ -20,6 +20,7 @@ export const expected: Readonly<Record<RouteName, string | Readonly<Record<Objec
   'publicAccess.get': '401 401 403 403 403 403 403 +   403 403',
   'publicAccess.update': '401 401 403 403 403 403 403 +   403 403',
   'gateway.get': '401 401 +   +   +   +   +   +   +   +',
+  'endpoints.upload': '401 401 404 404 404 +   404 +   403 403',
   'endpoints.invoke': '401 401 404 404 404 +   404 +   403 403',
   'cluster.replication': '401 401 +   +   +   +   +   +   403 403',
   'cluster.get': '401 401 +   +   +   +   +   +   403 403',
